@@ -10,6 +10,7 @@ import GithubSlugger from 'github-slugger'
 import { parse } from 'shell-quote'
 import { parse as parseYaml } from 'yaml'
 import { createProgram } from '#cli/program.ts'
+import { clientLibrary } from '#schema/client-library.ts'
 import { experimentFile } from '#tools/experiment/definition.ts'
 import { topologySchema } from '#stacks/compose/topology-schema.ts'
 import { settingsSchema as externalSchema } from '#stacks/external/definition.ts'
@@ -107,6 +108,7 @@ function yamlProblem(text: string): string | null {
     return isRunbook({ title: 'A drill', load: { rate: '50/s' }, method: [{ hold: '5s' }], ...excerpt })
       ? null
       : JSON.stringify(isRunbook.errors)
+  if ('recognize' in excerpt) return clientLibrary.safeParse(excerpt).error?.message ?? null
   if ('tables' in excerpt) return experimentFile.safeParse(excerpt).error?.message ?? null
   const { external, ...settings } = excerpt
   if (external !== undefined && !isTopology(excerpt)) return JSON.stringify(isTopology.errors)

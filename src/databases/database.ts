@@ -1,4 +1,5 @@
 // Everything that the core knows about a database. See "Adding a database" in HACKING.md.
+import type { ConnectionAttribute } from '#schema/client-library.ts'
 import type { AdminAction } from '#schema/database-failover.ts'
 import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
 import type { WorkloadName } from '#schema/workload.ts'
@@ -129,6 +130,8 @@ export interface FailoverSession extends Record<AdminAction, (attempt: Attempt) 
   canWrite(attempt: Attempt): Promise<boolean>
   /** Makes every commit wait before its reply, until `release` has run and this session has ended. */
   holdCommits(attempt: Attempt): Promise<CommitGate>
+  /** The names that the connected clients have reported for their libraries or themselves. */
+  readAttributes(attempt: Attempt): Promise<readonly ConnectionAttribute[]>
   /** Discards the state that a promoted standby lacks. Returns the names of the tables that it emptied. */
   loseVolatileState(attempt: Attempt): Promise<readonly string[]>
 }

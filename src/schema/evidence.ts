@@ -1,5 +1,6 @@
 // The observations that need a running world, as a drill records them. They contain no status: the rules judge them.
 import { z } from 'zod'
+import { clientFacts } from './client-library.ts'
 import { effectEvidence } from './effect.ts'
 import { nanoseconds } from './nanoseconds.ts'
 import { serviceEvidence } from './service-recovery.ts'
@@ -66,6 +67,7 @@ export const evidence = z.object({
   services: serviceEvidence.optional(),
   traffic: z.array(callerTraffic).readonly().optional(),
   effects: effectEvidence.optional(),
+  clients: z.array(clientFacts).readonly().optional(),
   world: worldDifferences.optional(),
   /** The final reads that failed. */
   readFailures: z.array(failure).readonly().optional(),

@@ -1,5 +1,6 @@
 // The schema of a drill's journal.json. The stable keys for scripts come first. `null` means "not measured", never zero.
 import { z } from 'zod'
+import { advice } from './client-library.ts'
 import { objectiveSource } from './objective-source.ts'
 import { failoverEvidence } from './database-failover.ts'
 import { diagnosis, logSource, roleChange } from './diagnosis.ts'
@@ -394,6 +395,8 @@ const dataSetJournal = z.object({
   roles: z.array(roleChange).readonly(),
   /** The services to or from which the workload caused no traffic. Absent if the traffic was not counted. */
   unexercised: z.array(z.string()).readonly().optional(),
+  /** Present if a client failed an emulated failover. */
+  advice: z.array(advice).readonly().optional(),
   logSources: z.array(logSource).readonly(),
   /** Absent if no client was steered. */
   steering: steeringResults.optional(),

@@ -1,5 +1,6 @@
 // The part of a topology that every stack has. A stack extends it with its own settings.
 import { z } from 'zod'
+import { type ClientLibraries, clientLibrary } from './client-library.ts'
 import type { EffectFacts } from './effect.ts'
 import { type ExternalSystem, externalSystem } from './external.ts'
 import { type hostSettings, type SwarmPlacement, swarmPlacement } from './hosts.ts'
@@ -22,6 +23,8 @@ export type Topology = Layout &
     /** The size of each real disk in bytes. Without it, volumes are folders on Docker's own disk. */
     disks?: number | undefined
     diagnosis?: DiagnosisSettings | undefined
+    /** The user's own advice. */
+    libraries?: ClientLibraries | undefined
     ignore?: IgnoreSettings | undefined
     /** The targets of `database-failover`, starting with the main database. One without a `product` has no driver. */
     managedStores?: readonly Readonly<{ service: string; isOptional: boolean; product?: string }>[] | undefined
@@ -48,6 +51,7 @@ export const storedTopology = z.looseObject({
   stack: z.string(),
   home: regionName,
   diagnosis: diagnosisSettings.optional(),
+  libraries: z.record(z.string(), clientLibrary).optional(),
   ignore: ignoreSettings.optional(),
   external: externalSystem.optional(),
   swarm: swarmPlacement.optional(),

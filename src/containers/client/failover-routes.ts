@@ -102,6 +102,10 @@ function addAdminRoutes(control: FastifyInstance, store: string, url: DatabaseUr
     return administer((session, attempt) => session[action](attempt).then(() => ({})))
   })
 
+  control.post(`/stores/${store}/clients`, () =>
+    administer(async (session, attempt) => ({ clients: await session.readAttributes(attempt) })),
+  )
+
   control.post(`/stores/${store}/lose-volatile-state`, () =>
     administer(async (session, attempt) => ({ emptiedTables: await session.loseVolatileState(attempt) })),
   )

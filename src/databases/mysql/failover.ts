@@ -12,6 +12,10 @@ const listTriggers = `SELECT CONCAT(${quoted('trigger_schema')}, '.', trigger_na
 const listSessions = `SELECT id FROM information_schema.processlist WHERE host LIKE '%:%' AND id <> CONNECTION_ID()`
 const signalReadOnly = `SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1290,
   MESSAGE_TEXT = 'The MySQL server is running with the --read-only option so it cannot execute this statement'`
+/** Empty if the Performance Schema is off, which is the default of MariaDB. */
+const listAttributes = `SELECT DISTINCT SUBSTRING_INDEX(host, ':', 1), CONCAT(attr_name, '=', attr_value)
+  FROM performance_schema.session_connect_attrs JOIN information_schema.processlist ON id = processlist_id
+  WHERE attr_name IN ('_client_name', '_connector_name', 'program_name') AND id <> CONNECTION_ID()`
 const listMemoryTables = `SELECT CONCAT(${quoted('table_schema')}, '.', ${quoted('table_name')})
   FROM information_schema.tables WHERE engine = 'MEMORY' AND table_type = 'BASE TABLE'`
 
@@ -79,6 +83,10 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
     check: (attempt) => alter(attempt, 'DO 0'),
     holdCommits: (attempt) => holdCommits(link, attempt),
     release: async () => {},
+    async readAttributes(attempt) {
+      const { rows } = await link.run(attempt, listAttributes)
+      return rows.map(([address, attribute]) => ({ address: String(address), attribute: String(attribute) }))
+    },
     async loseVolatileState(attempt) {
       const tables = (await link.query(listMemoryTables, attempt)).map(([name]) => name)
       for (const name of tables) await link.query(`TRUNCATE ${name}`, attempt)

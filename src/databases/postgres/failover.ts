@@ -11,6 +11,8 @@ const absentStandby = 'firedrill_absent'
 const listSessions = `SELECT host(client_addr), client_port, pid, CASE wait_event WHEN 'SyncRep' THEN backend_xid::text END
   FROM pg_stat_activity WHERE client_port > 0 AND client_addr NOT IN ('127.0.0.1', '::1')`
 type SessionRow = [address: string, port: number, pid: number, waitingTransaction: string | null]
+const listAttributes = `SELECT DISTINCT host(client_addr), application_name FROM pg_stat_activity
+  WHERE client_port > 0 AND application_name <> ''`
 const listUnlogged = `SELECT oid::regclass FROM pg_class WHERE relkind = 'r' AND relpersistence = 'u'`
 
 /** Canceling the wait for a standby completes the commit with a warning. */
@@ -57,6 +59,10 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
     async release(attempt) {
       if (isHolding || (await readStandbys(attempt)) === absentStandby)
         await run(attempt, 'ALTER SYSTEM RESET synchronous_standby_names', reload)
+    },
+    async readAttributes(attempt) {
+      const rows = (await link.run(attempt, listAttributes)) as [address: string, name: string][]
+      return rows.map(([address, name]) => ({ address, attribute: `application_name=${name}` }))
     },
     async loseVolatileState(attempt) {
       const tables = (await link.query(listUnlogged, attempt)).map(([name]) => name)

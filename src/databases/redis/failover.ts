@@ -33,6 +33,12 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
       }
     },
     release: async () => {},
+    async readAttributes(attempt) {
+      const clients = (await link.call<string>(attempt, 'CLIENT', 'LIST')).matchAll(
+        / addr=(\S+):\d+ .* (lib-name=\S+)/g,
+      )
+      return Array.from(clients, ([, address, attribute]) => ({ address: address!, attribute: attribute! }))
+    },
     loseVolatileState: (attempt) => flushScripts(attempt).then(() => []),
     disconnect: (attempt) =>
       Promise.all(['normal', 'pubsub'].map((type) => link.call(attempt, 'CLIENT', 'KILL', 'TYPE', type))),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { DrillRecord } from '#harness/measure/record.ts'
-import { diagnosesOf } from '#harness/report/sections.ts'
+import { diagnosesOf } from '#harness/report/diagnosis.ts'
 import type { Journal } from '#schema/journal.ts'
 import { resultOf } from '#schema/rules.ts'
 import { diagnosisSettings } from '#schema/log-patterns.ts'

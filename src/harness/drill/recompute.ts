@@ -9,6 +9,7 @@ import { caseFolder, checkManifest, type IntegrityResult } from '#harness/record
 import { firedrillVersion } from '#harness/record/environment.ts'
 import { journalOfCases } from '#harness/journal/cases.ts'
 import { computeJournal } from '#harness/journal/journal.ts'
+import { withAdvice } from '#harness/advice/advice.ts'
 import { diagnoseWithProducts } from '#harness/products/products.ts'
 import { parseRecord } from '#harness/record/record-files.ts'
 import { stackOf } from '#harness/registry.ts'
@@ -74,7 +75,7 @@ async function measureRecord(folder: string): Promise<Measured> {
       `${basename(folder)} has no ${missing.join(' and no ')}, so it cannot be recomputed. Run the drill again`,
     )
   const record = await readRecord(folder)
-  const journal = computeJournal(record, stackOf(record.runbook.topology), diagnoseWithProducts)
+  const journal = withAdvice(computeJournal(record, stackOf(record.runbook.topology), diagnoseWithProducts), record)
   const dataSets = splitByDataSet(record)
   const seedMismatches = dataSets.flatMap((own) =>
     findSeedMismatches(own).map((text) => (dataSets.length === 1 ? text : `${own.dataSet}: ${text}`)),

@@ -31,6 +31,7 @@ import { describeEnvironment } from '#harness/record/environment.ts'
 import { auditOperations } from '#harness/measure/history/collection.ts'
 import { buildHistory } from '#harness/measure/history/history.ts'
 import { journalOfHistories } from '#harness/journal/journal.ts'
+import { withAdvice } from '#harness/advice/advice.ts'
 import { diagnoseWithProducts } from '#harness/products/products.ts'
 import { sharedEvidence } from '#harness/workloads/workloads.ts'
 import { saveResults } from '#harness/report/write-report.ts'
@@ -44,6 +45,7 @@ import { parseOrDefault } from '#schema/fault-target.ts'
 import { durationOf } from '#harness/runbook/duration.ts'
 import { type InspectedState, inspectFinalState } from './final-state/final-state.ts'
 import { type DataSetBaseline, DrillRefused, readWanTraffic, runPreflight } from './reset/preflight.ts'
+import { withClientFacts } from './collect/client-facts.ts'
 import { Collector } from './collect/collector.ts'
 import {
   describeInterruption,
@@ -405,9 +407,11 @@ async function writeResults(
     const linearizability = await checkLinearizability(porcupine, sharedEvidence(view, auditOperations(view)), page)
     return { ...own, linearizability }
   })
-  const record: DrillRecord = { ...shared, ...first!, otherDataSets }
-  const histories = splitByDataSet(record).map(buildHistory)
-  const journal = journalOfHistories(histories, stackOf(world.topology), diagnoseWithProducts)
+  const observed: DrillRecord = { ...shared, ...first!, otherDataSets }
+  const histories = splitByDataSet(observed).map(buildHistory)
+  const judged = journalOfHistories(histories, stackOf(world.topology), diagnoseWithProducts)
+  const record = await withClientFacts(world, observed, judged)
+  const journal = withAdvice(judged, record)
   if (histories.some(({ anomalies }) => anomalies)) {
     const lines = histories.flatMap(({ anomalies, record: { dataSet } }) =>
       (anomalies ?? []).map((anomaly) => ({ ...anomaly, dataSet })),

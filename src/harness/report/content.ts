@@ -13,6 +13,8 @@ export interface Fact {
   readonly isCommand?: boolean
   /** A file in the drill's folder, which the text links to. */
   readonly file?: string
+  /** The URL of a documentation page, which follows the text. */
+  readonly link?: string
   /** A container's last log lines. */
   readonly lines?: readonly string[]
 }

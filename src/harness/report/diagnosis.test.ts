@@ -6,7 +6,7 @@ import { measure } from '#test/fixtures/measure.ts'
 import { plainRecord } from '#test/fixtures/plain-histories.ts'
 import { renderMarkdown } from './markdown.ts'
 import { renderTerminalReport } from './screen.ts'
-import { diagnosesOf } from './sections.ts'
+import { diagnosesOf } from './diagnosis.ts'
 
 const otherCauses = ['First', 'Second', 'Third', 'Fourth', 'Fifth', 'Sixth'].map(
   (name) => ({ topic: 'outage', summary: `${name} reason`, evidence: null, setting: null }) as const,

@@ -7,6 +7,7 @@ import { formatMs } from '#schema/values.ts'
 import { truncate } from './format.ts'
 
 const maxRows = 4
+const maxMainDiagnoses = 4
 /** The other objectives and liveness rules concern an outage. */
 const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
   rpo: 'loss',
@@ -159,4 +160,27 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
     if (rows.length + sentences.length === 0) return []
     return { topic, explainsMiss: missed.includes(topic), heading: headings[topic] + suffix, rows, sentences }
   })
+}
+
+/**
+ * The main diagnoses are all that explain a missed objective. Those of the incident behind the RTO follow, and then
+ * those of the first incidents that have a cause or that no step intended, such as an outage during a heal.
+ */
+export function diagnosesOf(journal: Journal): Record<'main' | 'others', readonly DiagnosisSummary[]> {
+  const { incidents, rto } = journal
+  const worst = incidents.filter(({ id }) => id === (rto.incident ?? incidents[0]?.id))
+  const notable = incidents.filter(
+    ({ cause, diagnosis }) =>
+      diagnosis?.causes.some(({ topic }) => topic !== 'logs') === true ||
+      ['heal', 'during', 'unexplained'].includes(cause),
+  )
+  const shown = [...new Set([...worst, ...notable])].slice(0, maxMainDiagnoses)
+  const summarize = (incident: Incident) => summarizeDiagnosis(journal, incident)
+  const first = shown.flatMap(summarize)
+  const rest = incidents.filter((incident) => !shown.includes(incident)).flatMap(summarize)
+  const isOptional = ({ explainsMiss }: DiagnosisSummary): boolean => !explainsMiss
+  return {
+    main: [...[...first, ...rest].filter(({ explainsMiss }) => explainsMiss), ...first.filter(isOptional)],
+    others: rest.filter(isOptional),
+  }
 }

@@ -14,7 +14,7 @@ import { steeringViews } from './ui/recovery-curves.tsx'
 import { timelineView } from './ui/timeline.tsx'
 
 const maxIncidents = 200
-const firstScreen = ['diagnosis', 'cases', 'results', 'data-sets']
+const firstScreen = ['diagnosis', 'fixes', 'cases', 'results', 'data-sets']
 
 function headerView(journal: Journal): ComponentChild {
   const { verdict, title, stack, startedAt } = journal

@@ -4,6 +4,7 @@ import type { CaseResult, Journal } from '#schema/journal.ts'
 import type { RuleResult } from '#schema/rules.ts'
 import { caseJournals, describeCase } from './cases.ts'
 import { resultLines } from './consistency.ts'
+import { fixesOf } from './fixes.ts'
 import { describeContainerExits } from './measurement-warnings.ts'
 import { checksOf, findingsOf, objectivesOf, separatePartsOf } from './rules.ts'
 import { forSummary, journalForSummary, type SummaryOptions } from './summary-options.ts'
@@ -72,7 +73,8 @@ function outputOf(journal: Journal): readonly string[] {
     text,
     ...lines.map((line) => `| ${line}`),
   ])
-  return [...exits, ...resultLines(journal)]
+  const fixes = fixesOf(journal).map(({ text, link = '' }) => `Fix: ${text} ${link}`.trim())
+  return [...fixes, ...exits, ...resultLines(journal)]
 }
 
 export function suiteOf(whole: Journal, options: SummaryOptions): Suite {

@@ -28,6 +28,13 @@ export function escapeParagraph(text: string): string {
     .replace(/^[-+=]|(?<=^\d+)[.)](?= )/, (sign) => `\\${sign}`)
 }
 
+function escapeAroundCode(text: string): string {
+  return text
+    .split(/`([^`]+)`/)
+    .map((part, index) => (index % 2 === 0 ? escapeMarkdown(part) : `\`${part}\``))
+    .join('')
+}
+
 function cell(value: Value): string {
   if (typeof value === 'object' && 'status' in value) return `${marks[value.status]} ${value.status}`
   return escapeMarkdown(textOf(value))
@@ -39,10 +46,11 @@ export function markdownTable({ title, note, columns, rows }: ReportTable): read
   return [`**${escapeMarkdown(title)}**`, '', escapeParagraph(note), '', ...grid, '']
 }
 
-function factLines({ label, text, level, isCommand, file, lines = [] }: Fact): readonly string[] {
+function factLines({ label, text, level, isCommand, file, link, lines = [] }: Fact): readonly string[] {
   let value = escapeMarkdown(text)
   if (isCommand) value = `\`${text.replaceAll('`', "'")}\``
   if (file !== undefined) value = `[${value}](<${encodeURIComponent(file)}>)`
+  if (link !== undefined) value = `${escapeAroundCode(text)} [Documentation](<${link}>)`
   const mark = level === undefined ? '' : `${marks[level]} `
   return [`- ${mark}**${escapeMarkdown(label)}:** ${value}`, ...lines.map((line) => `  > ${escapeParagraph(line)}  `)]
 }

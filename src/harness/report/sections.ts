@@ -1,12 +1,13 @@
 // The one list of sections that the terminal, Markdown and HTML reports render.
-import type { Incident, Journal } from '#schema/journal.ts'
+import type { Journal } from '#schema/journal.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
 import { caseJournals, casesTable } from './cases.ts'
 import { resultSections } from './consistency.ts'
 import type { Fact, ReportTable, Section } from './content.ts'
 import { dataSetsTable } from './data-set-rows.ts'
-import { type DiagnosisSummary, summarizeDiagnosis } from './diagnosis.ts'
+import { diagnosesOf } from './diagnosis.ts'
 import { environmentFacts } from './environment.ts'
+import { fixFacts } from './fixes.ts'
 import { lostIds } from './format-metrics.ts'
 import { describeOwnership } from './format.ts'
 import { objectiveSourceFacts } from './objective-sources.ts'
@@ -15,31 +16,7 @@ import { collectionTable, warningsOf } from './measurement-warnings.ts'
 import { faultsTable, metricFacts } from './results.ts'
 import { partsTable, passedChecksFacts, resultFacts, rulesTable } from './rules.ts'
 
-const maxMainDiagnoses = 4
 const maxLostWrites = 10
-
-/**
- * The main diagnoses are all that explain a missed objective. Those of the incident behind the RTO follow, and then
- * those of the first incidents that have a cause or that no step intended, such as an outage during a heal.
- */
-export function diagnosesOf(journal: Journal): Record<'main' | 'others', readonly DiagnosisSummary[]> {
-  const { incidents, rto } = journal
-  const worst = incidents.filter(({ id }) => id === (rto.incident ?? incidents[0]?.id))
-  const notable = incidents.filter(
-    ({ cause, diagnosis }) =>
-      diagnosis?.causes.some(({ topic }) => topic !== 'logs') === true ||
-      ['heal', 'during', 'unexplained'].includes(cause),
-  )
-  const shown = [...new Set([...worst, ...notable])].slice(0, maxMainDiagnoses)
-  const summarize = (incident: Incident) => summarizeDiagnosis(journal, incident)
-  const first = shown.flatMap(summarize)
-  const rest = incidents.filter((incident) => !shown.includes(incident)).flatMap(summarize)
-  const isOptional = ({ explainsMiss }: DiagnosisSummary): boolean => !explainsMiss
-  return {
-    main: [...[...first, ...rest].filter(({ explainsMiss }) => explainsMiss), ...first.filter(isOptional)],
-    others: rest.filter(isOptional),
-  }
-}
 
 function drillFacts(journal: Journal): readonly Fact[] {
   return [
@@ -85,6 +62,7 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     },
     tableSection('cases', casesTable(journal)),
     { id: 'diagnosis', title: 'Diagnosis', diagnoses: main },
+    { id: 'fixes', title: 'What to change', facts: fixFacts(journal) },
     tableSection('data-sets', dataSetsTable(journal)),
     { id: 'metrics', title: 'Metrics', facts: metricFacts(journal) },
     {

@@ -51,9 +51,12 @@ const examples = {
   // The tutorial's app.
   'cases-fail': await withCases(withCheck, {
     reset: { respond: recoversAfter(Infinity), exitsAfterMs: -4000 },
-    silent: { connections: { hung: 3 } },
+    silent: { connections: { hung: 3, owners: [{ service: 'app', state: 'hung' }] } },
     'read-only': null,
-    'new-address': { respond: recoversAfter(Infinity), connections: { connecting: 10 } },
+    'new-address': {
+      respond: recoversAfter(Infinity),
+      connections: { connecting: 10, owners: [{ service: 'app', state: 'connecting' }] },
+    },
   }),
   'cases-unknown': await withCases(withWrites, { reset: { connections: { spare: 0 } }, silent: {} }),
   pass: recorded('active-passive'),
@@ -97,9 +100,9 @@ void test('a PASS with a loss, a doubt and a long list of untested things still 
   assert.equal(countRows({ ...journal, rules, objectiveSources }), 8)
 })
 
-void test("with five cases, a PASS has at most 8 rows, and the tutorial's FAIL at most 18", () => {
+void test("with five cases, a PASS has at most 8 rows, and the tutorial's FAIL with its advice at most 22", () => {
   assert.ok(countRows(examples['cases-pass']) <= 8)
-  assert.ok(countRows(examples['cases-fail']) <= 18)
+  assert.ok(countRows(examples['cases-fail']) <= 22)
 })
 
 void test('a warning that all cases share appears once, and any other below its case', () => {

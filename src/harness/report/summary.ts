@@ -8,14 +8,13 @@ import { plainScreen, type Screen } from '#world/host/terminal.ts'
 import { caseJournals, suspectOf } from './cases.ts'
 import { doubtsOf, untestedIn } from './caveats.ts'
 import { summarizeConsistency, summarizeTables } from './consistency.ts'
-import { type DiagnosisSummary, totalMs } from './diagnosis.ts'
+import { diagnosesOf, type DiagnosisSummary, totalMs } from './diagnosis.ts'
 import { formatRestored } from './format-metrics.ts'
 import { fixesOf } from './fixes.ts'
 import { busyMachineWarning, truncate } from './format.ts'
 import { describeContainerExits } from './measurement-warnings.ts'
 import { describeAppliedSources, unappliedFacts } from './objective-sources.ts'
 import { type Level, renderRows, renderVerdict, type Row } from './rows.ts'
-import { diagnosesOf } from './sections.ts'
 import { isAppDrill, type Statement, statementsOf } from './statements.ts'
 import { summarizeSteering } from './steering.ts'
 
@@ -156,7 +155,7 @@ function otherRows(journal: Journal, form: Form): readonly Row[] {
 }
 
 function drillRows(journal: Journal, form: Form): readonly Row[] {
-  const fixes = fixesOf(journal).map((text): Row => ({ label: '', text, style: 'cyan' }))
+  const fixes = fixesOf(journal).map(({ text, link }): Row => ({ label: '', text, aside: link, style: 'cyan' }))
   return [
     ...problemRows(journal),
     ...labelFirst('Why', causeRows(journal)),
@@ -166,11 +165,25 @@ function drillRows(journal: Journal, form: Form): readonly Row[] {
   ]
 }
 
+/** A fix that an earlier result has is only referred to. */
+function fixRows(journal: Journal, earlier: readonly NamedResult[]): readonly Row[] {
+  const rows = fixesOf(journal).map(({ text, link }): Row => {
+    const first = earlier.find((result) => result.journal && fixesOf(result.journal).some((fix) => fix.text === text))
+    if (first !== undefined) return { label: '', text: `Fix: as for ${first.name}.`, style: 'cyan' }
+    return { label: '', text: `Fix: ${text}`, aside: link, style: 'cyan' }
+  })
+  return unique(rows)
+}
+
 /**
  * The first row is a summary of its own.
  * @param shownOnce warnings to omit
  */
-function namedRows(result: NamedResult, shownOnce: readonly Row[] = []): readonly Row[] {
+function namedRows(
+  result: NamedResult,
+  shownOnce: readonly Row[] = [],
+  earlier: readonly NamedResult[] = [],
+): readonly Row[] {
   const { name, status, reason = '', journal } = result
   const first = { level: levelOf(result), label: name }
   if (journal === undefined)
@@ -192,8 +205,7 @@ function namedRows(result: NamedResult, shownOnce: readonly Row[] = []): readonl
     const text = main.map((statement) => (statement.text === noLoss ? 'no write lost' : withLimit(statement)))
     return [{ ...first, text: text.join('; ') }, ...doubts]
   }
-  const fixes = fixesOf(journal).map((fix): Row => ({ label: '', text: `Fix: ${fix}`, style: 'cyan' }))
-  return [{ ...problem, ...first }, ...problems, ...causeRows(journal), ...fixes, ...doubts]
+  return [{ ...problem, ...first }, ...problems, ...causeRows(journal), ...fixRows(journal, earlier), ...doubts]
 }
 
 /** A warning that applies to every result that ran follows the list once. */
@@ -201,7 +213,7 @@ function listRows(results: readonly NamedResult[]): readonly Row[] {
   const selected = results.filter(({ status }) => status !== 'not-selected')
   const [first = [], ...others] = selected.flatMap(({ journal }) => (journal ? [doubtRows(journal)] : []))
   const shared = first.filter((row) => row.level && others.length > 0 && others.every((own) => includesRow(own, row)))
-  return [...selected.flatMap((result) => namedRows(result, shared)), ...shared]
+  return [...selected.flatMap((result, index) => namedRows(result, shared, selected.slice(0, index))), ...shared]
 }
 
 /** Lets the slowest recovery stand for a store's passed cases. One with a warning of its own keeps its row. */

@@ -17,6 +17,7 @@ import { bindGrantedFiles, type Mounts, planMounts } from './bind-mounts.ts'
 import { resolveClocks } from './clocks.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { checkAllowed } from './external-hosts.ts'
+import { readLibraries } from './libraries.ts'
 import { withLifecycle } from './lifecycle.ts'
 import { addMountedSecrets } from './mounted-secrets.ts'
 import { type Outline, readOutline, refuseUnsetVariables, serviceVariables } from './outline.ts'
@@ -120,6 +121,7 @@ export async function loadDefinition(
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
     ...(settings.diagnosis && { diagnosis: settings.diagnosis }),
+    ...(settings.libraries && { libraries: await readLibraries(file, settings.libraries) }),
     ...(settings.ignore && { ignore: settings.ignore }),
     ...(settings.disks && { disks: settings.disks }),
     ...hostSettings.parse(settings),

@@ -46,14 +46,16 @@ export function tableView({ note, columns, rows }: ReportTable): ComponentChild 
   )
 }
 
-function factView({ label, text, level, isCommand, file, lines }: Fact): ComponentChild {
+function factView({ label, text, level, isCommand, file, link, lines }: Fact): ComponentChild {
   let value: ComponentChild = isCommand ? <code>{text}</code> : text
+  if (link !== undefined) value = text.split('`').map((part, index) => (index % 2 === 0 ? part : <code>{part}</code>))
   if (file !== undefined) value = <a href={encodeURIComponent(file)}>{text}</a>
   return (
     <>
       <dt>{level ? statusView(level, label) : label}</dt>
       <dd>
         {value}
+        {link && [' ', <a href={link}>Documentation</a>]}
         {lines && <pre>{lines.join('\n')}</pre>}
       </dd>
     </>

@@ -1,0 +1,45 @@
+// Adds the changes that would cure each failed client to a finished journal, and so cannot change its verdict.
+import { databaseOf, nameOf } from '#databases/registry.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
+import { findStore } from '#harness/runbook/store-cases.ts'
+import type { Advice } from '#schema/client-library.ts'
+import type { Journal } from '#schema/journal.ts'
+import { librariesOf } from './libraries.ts'
+import { type Layers, recognizeLibrary } from './recognize.ts'
+import { type FailedClient, findFailedClients } from './symptoms.ts'
+
+function recognize({ runbook: { topology }, evidence, logs }: DrillRecord, client: FailedClient): readonly Layers[] {
+  const product = findStore(topology, client.store)?.product
+  if (product === undefined) return []
+  const facts = evidence.clients?.find(({ service, store }) => service === client.service && store === client.store)
+  const errors = logs.filter(({ service }) => service === client.service).map(({ text }) => text)
+  const signs = { attributes: [], packages: [], ...facts, errors }
+  return recognizeLibrary(librariesOf(topology), nameOf(databaseOf(product)), signs)
+}
+
+function adviseClient(record: DrillRecord, client: FailedClient): readonly Advice[] {
+  const recognized = recognize(record, client)
+  const candidates = recognized.length === 0 ? [[]] : recognized
+  return client.symptoms.flatMap((symptom) => {
+    const libraries = new Set(candidates.map((layers) => layers.find(({ advice }) => symptom in advice) ?? layers[0]))
+    return [...libraries].map((library) => ({
+      services: [client.service],
+      symptom,
+      library: library?.name ?? null,
+      isAmbiguous: libraries.size > 1,
+      remedy: library?.advice[symptom] ?? null,
+    }))
+  })
+}
+
+/** Services that need the same change share an entry. */
+export function withAdvice(journal: Journal, record: DrillRecord): Journal {
+  const entries = findFailedClients(record, journal).flatMap((client) => adviseClient(record, client))
+  if (entries.length === 0) return journal
+  const groups = Map.groupBy(entries, (entry) => JSON.stringify({ ...entry, services: null }))
+  const advice = [...groups.values()].map((same) => ({
+    ...same[0]!,
+    services: [...new Set(same.flatMap(({ services }) => services))],
+  }))
+  return { ...journal, advice }
+}

@@ -1,0 +1,99 @@
+// Finds the services whose clients are to blame for a failed emulated failover, and how each misbehaved.
+import { exitsDuring } from '#harness/measure/history/exits.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
+import { edgesOf } from '#harness/measure/services/dependencies.ts'
+import { findAffectedServices } from '#harness/measure/services/services.ts'
+import type { Symptom } from '#schema/client-library.ts'
+import type { FailoverMode, HeldState } from '#schema/database-failover.ts'
+import type { FaultRecord, Journal } from '#schema/journal.ts'
+import { resultOf } from '#schema/rules.ts'
+import { loadClients } from '#schema/traffic.ts'
+
+interface Finding {
+  readonly service: string
+  readonly symptoms: readonly Symptom[]
+}
+
+export interface FailedClient extends Finding {
+  readonly store: string
+}
+
+/** In `new-address`, a pool that is full of one kind of broken connection hides the other kind. */
+const symptomsOfMode: Record<FailoverMode, readonly Symptom[]> = {
+  reset: ['stays-down'],
+  silent: ['hung'],
+  'read-only': ['read-only'],
+  'new-address': ['hung', 'old-address'],
+}
+const harmfulStates: readonly HeldState[] = ['hung', 'connecting', 'active']
+
+const serviceOf = (container: string): string => container.replace(/\.[^.]+$/, '')
+const hasFailed = (journal: Journal, rule: string): boolean => resultOf(journal, rule).status === 'fail'
+
+/** The user's services that sent anything to the store. */
+export function callersOf({ evidence }: DrillRecord, store: string): readonly string[] {
+  const edges = edgesOf(evidence.traffic ?? []).filter(({ callee }) => callee === store)
+  return [...new Set(edges.map(({ caller }) => caller))].filter((caller) => ![loadClients, store].includes(caller))
+}
+
+/** A worker also calls the store, but fails no request. */
+function requestHandlers(record: DrillRecord, store: string): readonly string[] {
+  const callers = callersOf(record, store)
+  const edges = edgesOf(record.evidence.traffic ?? [])
+  const handlers = callers.filter((service) => edges.some(({ callee }) => callee === service))
+  return handlers.length > 0 ? handlers : callers
+}
+
+/** Without a broken connection at the end, a late recovery means long timeouts, and none means that the client gave up. */
+function inferSymptoms(mode: FailoverMode, hasRecovered: boolean): readonly Symptom[] {
+  if (hasRecovered) return symptomsOfMode[mode]
+  return mode === 'new-address' ? ['old-address', 'stays-down'] : ['stays-down']
+}
+
+function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
+  const { mode, store, connections, target } = fault
+  const exits = exitsDuring(record, fault).filter(({ container }) => container !== target)
+  const crashes = exits.map(({ container }): Finding => ({ service: serviceOf(container), symptoms: ['exited'] }))
+  const handlers = requestHandlers(record, serviceOf(target))
+  if (store?.isOptional) {
+    const symptoms = mode === 'silent' ? (['hung', 'not-optional'] as const) : (['not-optional'] as const)
+    return crashes.length > 0 ? crashes : handlers.map((service) => ({ service, symptoms }))
+  }
+  const held = (connections?.owners ?? []).filter(({ state }) => harmfulStates.includes(state))
+  const observed = [...crashes, ...held.map(({ service }) => ({ service, symptoms: symptomsOfMode[mode!] }))]
+  // No client setting explains a write that was acknowledged without being stored.
+  if (observed.length > 0 || Object.values(journal.rpo).some(({ lostCount }) => lostCount)) return observed
+  const symptoms = inferSymptoms(mode!, journal.rto.ongoingOutageMs === null)
+  return handlers.map((service) => ({ service, symptoms }))
+}
+
+function findFailedServices(record: DrillRecord, { mode, connections, target }: FaultRecord): readonly Finding[] {
+  const callers = callersOf(record, serviceOf(target))
+  return findAffectedServices(record.runbook, record.evidence)
+    .filter(({ name, state }) => state === 'failed' && callers.includes(name))
+    .map(({ name: service, hasRecovered = false }) => {
+      const holdsConnection = connections?.owners?.some((owner) => owner.service === service)
+      return { service, symptoms: holdsConnection ? symptomsOfMode[mode!] : inferSymptoms(mode!, hasRecovered) }
+    })
+}
+
+function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly FailedClient[] {
+  const store = serviceOf(fault.target)
+  const recovery = resultOf(journal, 'app-recovery')
+  const { status } = recovery.parts?.find(({ subject }) => subject === fault.id) ?? recovery
+  const findings = status === 'fail' ? [...findFailedRequests(record, journal, fault)] : []
+  if (hasFailed(journal, 'service-recovery'))
+    for (const finding of findFailedServices(record, fault))
+      if (!findings.some(({ service }) => service === finding.service)) findings.push(finding)
+  if (hasFailed(journal, 'no-duplicate-rows'))
+    for (const service of requestHandlers(record, store)) findings.push({ service, symptoms: ['duplicates'] })
+  return [...Map.groupBy(findings, ({ service }) => service)].map(([service, own]) => ({
+    service,
+    store,
+    symptoms: [...new Set(own.flatMap(({ symptoms }) => symptoms))],
+  }))
+}
+
+export function findFailedClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {
+  return record.faults.flatMap((fault) => (fault.mode === undefined ? [] : findInFailover(record, journal, fault)))
+}
