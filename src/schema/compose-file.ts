@@ -34,7 +34,7 @@ export interface WorldAllocation {
   readonly world: string
   /** Distinguishes this world from earlier ones with the same name. */
   readonly creationId: string
-  /** The first three octets of each /24 that the stack requested, such as `198.18.0`. */
+  /** The first three octets of each /24 that the stack requested, such as `172.16.128`. */
   readonly prefixes: readonly string[]
   /** The tag of firedrill's own images. */
   readonly tag: string

@@ -3,7 +3,7 @@
 import { type Layout, sitesOf } from './layout.ts'
 import type { Site } from './sites.ts'
 
-/** A layout with its addresses. `nets`: the prefix of each site's network, such as `198.18.0`, in the order of `sitesOf`. */
+/** A layout with its addresses. `nets`: the prefix of each site's network, such as `172.16.128`, in the order of `sitesOf`. */
 export type AddressPlan = Layout & Readonly<{ nets: readonly string[] }>
 
 /** Last octet of an uplink in the network of a site on a remote host. It lies above the addresses of all sites. */

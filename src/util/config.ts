@@ -157,11 +157,14 @@ const hostEnvironment = z.object({
   FIREDRILL_MIRROR: imagePrefix.optional(),
   /** The location of firedrill's own published images. */
   FIREDRILL_REGISTRY: imagePrefix.optional(),
-  /** The address range from which world networks are allocated. */
+  /** Replaces the pools from which world networks are allocated. */
   FIREDRILL_NETWORK_BASE: z
-    .cidrv4('expected a network such as 198.18.0.0/15')
-    .refine((network) => Number(network.split('/')[1]) <= 21, 'expected a /21 or larger (each world uses a /21)')
-    .default('198.18.0.0/15'),
+    .cidrv4('expected a network such as 10.231.0.0/16')
+    .refine(
+      (network) => Number(network.split('/')[1]) <= 21,
+      'expected a /21 or larger (each network of a world uses a /24)',
+    )
+    .optional(),
   /** The host on which published container ports are reachable, if it differs from the Docker host. */
   FIREDRILL_HOST: z
     .string()
@@ -186,7 +189,7 @@ export type HostConfig = Readonly<{
   base: string | null
   mirror: string | null
   registry: string | null
-  networkBase: string
+  networkBase: string | null
   host: string | null
   port: number | null
   maven: string | null
@@ -206,7 +209,7 @@ export function loadHostConfig(source: Readonly<Record<string, string | undefine
     base: value.FIREDRILL_BASE ?? null,
     mirror: value.FIREDRILL_MIRROR ?? null,
     registry: value.FIREDRILL_REGISTRY ?? null,
-    networkBase: value.FIREDRILL_NETWORK_BASE,
+    networkBase: value.FIREDRILL_NETWORK_BASE ?? null,
     host: value.FIREDRILL_HOST ?? null,
     port: value.FIREDRILL_PORT ?? null,
     maven: value.FIREDRILL_MAVEN ?? null,

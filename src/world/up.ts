@@ -13,10 +13,9 @@ import { topologyDifferences } from '#schema/topology-difference.ts'
 import {
   checkAddressRange,
   freeRangeHint,
-  networkPrefixes,
   removeStaleReservations,
   requireFreeSubnets,
-  reserveRange,
+  reservePrefixes,
 } from './docker/address-range.ts'
 import { stateFolder } from './host/checkout.ts'
 import { type Compose, ensureCompose, freeProjectName, saveComposeFile } from './docker/compose.ts'
@@ -229,9 +228,8 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
         `host ${name} already has a world named ${world}; choose another name with --world, or remove it: DOCKER_CONTEXT=${name} ./firedrill down --world ${world}`,
       )
   await removeStaleReservations()
-  const { range, hold } = await reserveRange(allEngines(engine.docker, topology), config.networkBase, stack)
+  const { prefixes, hold } = await reservePrefixes(allEngines(engine.docker, topology), config.networkBase, stack)
   await using _hold = hold
-  const prefixes = networkPrefixes(stack.networkCount, range)
   const allocation = { world, creationId: randomUUID(), prefixes, tag: images.tag }
   await saveComposeFile(world, worldComposeFile(topology, stack, allocation, config.port))
   await markCreationStarted(world, allocation.creationId)

@@ -11,7 +11,8 @@ import {
   type StartedTestContainer,
   Wait,
 } from 'testcontainers'
-import { machineRanges, overlaps } from '#world/docker/address-range.ts'
+import { overlaps } from '#world/docker/address-range.ts'
+import { machineRanges } from '#world/host/routes.ts'
 import { hostConfig, printNotice } from '#cli/shared.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { buildImages } from '#world/images/build-images.ts'
@@ -57,8 +58,8 @@ export async function eventually<Value>(
 }
 
 /** Checks the host's routes too. Docker checks only its own networks, and a killed daemon leaves its bridges behind. */
-function freeNet(): string {
-  const taken = machineRanges()
+async function freeNet(): Promise<string> {
+  const taken = await machineRanges()
   const all = Array.from({ length: 128 }, (_, index) => `198.19.${128 + index}`)
   const free = all.filter((net) => !overlaps(parseNetwork(`${net}.0/24`), taken))
   const net = free[randomInt(free.length)]
@@ -95,7 +96,7 @@ export class Rig implements AsyncDisposable {
     const client = await getContainerRuntimeClient()
     const name = `${this.name}-${suffix}`
     for (let attempt = 1; ; attempt += 1) {
-      const net = freeNet()
+      const net = await freeNet()
       const IPAM = { Config: [{ Subnet: `${net}.0/24`, Gateway: `${net}.${gateway}` }] }
       try {
         const network = await client.network.create({ Name: name, Labels: this.#labels, Internal: isInternal, IPAM })

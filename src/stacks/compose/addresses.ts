@@ -33,7 +33,7 @@ function subnetAround([first, ...rest]: readonly string[]): string | undefined {
   return around(first, rest.every((address) => around(address, 24) === around(first, 24)) ? 24 : 16)
 }
 
-/** @param prefixes a free /24 for each of `networkNames`, such as `198.18.0` */
+/** @param prefixes a free /24 for each of `networkNames`, such as `172.16.128` */
 export function planNetworks(project: ComposeProject, prefixes: readonly string[]): readonly Network[] {
   return networkNames(project).map((name, index) => {
     const taken = Object.values(project.services).flatMap(({ networks }) => networks[name]?.ipv4_address ?? [])

@@ -1,13 +1,23 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { array, assert as assertProperty, integer, property, record } from 'fast-check'
-import { type AddressRange, parseNetwork } from '#util/ipv4-address.ts'
-import { checkAddressRange, firstFreeRange, networkPrefixes, parseRoutes, requireFreeSubnets } from './address-range.ts'
+import { parseNetwork } from '#util/ipv4-address.ts'
+import { checkAddressRange, choosePrefixes, requireFreeSubnets, reservePrefixes } from './address-range.ts'
 import { worldLabel } from './world-containers.ts'
 import type { PreparedWorld } from '../deployment.ts'
 import type Dockerode from 'dockerode'
 
 const base = parseNetwork('198.18.0.0/15')
+const network = (subnet: string) => ({ ipam: { config: [{ subnet }] } })
+const stack = (subnet: string): PreparedWorld => ({
+  fingerprint: '',
+  secrets: [],
+  networkCount: 1,
+  composeFile: ({ prefixes }) => ({
+    services: {},
+    volumes: {},
+    networks: { front: network(`${prefixes[0]}.0/24`), back: network(subnet) },
+  }),
+})
 
 test('parsing a network clears its host bits', () => {
   assert.deepEqual(parseNetwork('198.18.5.9/24'), parseNetwork('198.18.5.0/24'))
@@ -19,91 +29,53 @@ test('rejects invalid networks', () => {
     assert.throws(() => parseNetwork(text), RangeError, text)
 })
 
-test('selects the first free /21', () => {
-  const at = (text: string) => firstFreeRange(6, base, text.split(' ').map(parseNetwork))
-  assert.deepEqual(networkPrefixes(6, firstFreeRange(6, base, []) ?? assert.fail()), [
-    '198.18.0',
-    '198.18.1',
-    '198.18.2',
-    '198.18.3',
-    '198.18.4',
-    '198.18.5',
-    '198.18.6',
-  ])
-  assert.deepEqual(at('198.18.3.0/24'), parseNetwork('198.18.8.0/21'))
-  assert.deepEqual(at('198.18.0.0/21 198.18.17.4/32'), parseNetwork('198.18.8.0/21'))
-  assert.deepEqual(at('198.18.0.0/16'), parseNetwork('198.19.0.0/21'))
-  assert.equal(at('198.0.0.0/8'), null)
+const choose = (networks: readonly string[], routes: readonly string[], networkBase: string | null = null): string =>
+  choosePrefixes(2, networkBase, { networks: networks.map(parseNetwork), routes: routes.map(parseNetwork) }).join(' ')
+
+test('a world gets the first free private subnets, but the host gets no route to a private one', () => {
+  assert.equal(choose([], []), '172.16.128 172.16.129 198.18.0')
+  assert.equal(choose(['172.16.128.0/24', '198.18.0.0/25'], ['172.16.130.53/32']), '172.16.129 172.16.131 198.18.1')
 })
 
-test('ignores the two /1 routes of a full-tunnel VPN', () => {
-  const route = (destination: string, mask: string): string =>
-    ['tun0', destination, '0100080A', '0003', '0', '0', '0', mask, '0', '0', '0'].join('\t')
-  const halves = [route('00000000', '00000080'), route('00000080', '00000080'), route('00000000', '00000000')]
-  assert.deepEqual(parseRoutes(['Iface\tDestination', ...halves, ''].join('\n')), [])
-  assert.deepEqual(parseRoutes(['Iface', route('000012C6', '0000FEFF')].join('\n')), [parseNetwork('198.18.0.0/15')])
+test("a VPN's broad route is avoided, unless it leaves no private address", () => {
+  assert.equal(choose([], ['172.16.0.0/12']), '10.231.0 10.231.1 198.18.0')
+  assert.equal(choose([], ['172.16.0.0/12', '10.0.0.0/8', '172.16.128.0/24']), '172.16.129 172.16.130 198.18.0')
+  assert.throws(() => choose(['172.16.0.0/12', '10.0.0.0/8'], []), /too few/)
+  assert.throws(() => choose([], ['198.0.0.0/8']), /free in 198\.18/)
 })
 
-test('64 worlds fit, and none overlaps another', () => {
-  const taken: AddressRange[] = []
-  for (let next = firstFreeRange(6, base, taken); next !== null; next = firstFreeRange(6, base, taken)) taken.push(next)
-  assert.equal(taken.length, 64)
+test('a stated pool supplies every subnet, and never overlaps a route', () => {
+  assert.equal(choose([], [], '10.9.0.0/21'), '10.9.0 10.9.1 10.9.2')
+  assert.throws(() => choose([], ['10.0.0.0/8'], '10.9.0.0/21'), /0 of the 3 needed/)
 })
 
-test('a world of more than seven sites takes a /20', async () => {
-  assert.deepEqual(firstFreeRange(9, base, [parseNetwork('198.18.0.0/24')]), parseNetwork('198.18.16.0/20'))
-  const docker = { listNetworks: async () => [] } as unknown as Dockerode
-  assert.match(
-    (await checkAddressRange(docker, '241.18.0.0/21', 9)) ?? '',
-    /is too small: a world of 9 networks needs a \/20$/,
-  )
+test("concurrent reservations avoid each other, Docker's pools and the stack's own subnets", async () => {
+  const info = async () => ({ DefaultAddressPools: [{ Base: '241.19.0.0/23' }, { Base: 'fd00::/48' }] })
+  const docker = { info, listNetworks: async () => [] } as unknown as Dockerode
+  const reserve = () => reservePrefixes([docker], '241.19.0.0/21', stack('241.19.2.0/24'))
+  const [first, second] = await Promise.all([reserve(), reserve()])
+  await using _first = first.hold
+  await using _second = second.hold
+  assert.deepEqual([...first.prefixes, ...second.prefixes].toSorted(), ['241.19.3', '241.19.4', '241.19.5', '241.19.6'])
+  await assert.rejects(reserve(), /1 of the 2 needed.*FIREDRILL_NETWORK_BASE/)
 })
 
 test('the range of a world that is being replaced counts as free', async () => {
   const networks = [
-    { Labels: { [worldLabel]: 'old' }, IPAM: { Config: [{ Subnet: '241.18.0.0/24' }] } },
-    { Labels: { [worldLabel]: 'other' }, IPAM: { Config: [{ Subnet: '241.18.8.0/24' }] } },
+    { Labels: { [worldLabel]: 'old' }, IPAM: { Config: [{ Subnet: '241.18.0.0/23' }] } },
+    { Labels: { [worldLabel]: 'other' }, IPAM: { Config: [{ Subnet: '241.18.8.0/23' }] } },
   ]
   const docker = {
+    info: async () => ({}),
     listNetworks: async ({ filters }: { filters: { label: readonly string[] } }) =>
       networks.filter(({ Labels }) => filters.label.every((each) => each === `${worldLabel}=${Labels[worldLabel]}`)),
   } as unknown as Dockerode
-  assert.match(
-    (await checkAddressRange(docker, '241.18.0.0/21', 6)) ?? '',
-    /^every \/21 of 241\.18\.0\.0\/21 is in use/,
-  )
+  assert.match((await checkAddressRange(docker, '241.18.0.0/21', 6)) ?? '', /6 of the 7 needed/)
   assert.equal(await checkAddressRange(docker, '241.18.0.0/21', 6, 'old'), null)
-  assert.match((await checkAddressRange(docker, '241.18.8.0/21', 6, 'old')) ?? '', /^every /)
-})
-
-test('a free range overlaps none of those taken', () => {
-  const network = record({
-    first: integer({ min: base.first, max: base.end - 1 }),
-    size: integer({ min: 1, max: 5000 }),
-  })
-  assertProperty(
-    property(array(network, { maxLength: 80 }), (networks) => {
-      const taken = networks.map(({ first, size }) => ({ first, end: first + size }))
-      const free = firstFreeRange(6, base, taken)
-      if (free === null) return
-      assert.ok(free.first >= base.first && free.end <= base.end)
-      for (const each of taken) assert.ok(each.end <= free.first || free.end <= each.first)
-    }),
-  )
+  assert.match((await checkAddressRange(docker, '241.18.8.0/21', 6, 'old')) ?? '', /^too few /)
 })
 
 test('a stated subnet must not overlap a network of anything but the same world', async () => {
-  const network = (subnet: string) => ({ ipam: { config: [{ subnet }] } })
-  const stack = (subnet: string): PreparedWorld => ({
-    fingerprint: '',
-    secrets: [],
-    networkCount: 1,
-    composeFile: ({ prefixes }) => ({
-      services: {},
-      volumes: {},
-      networks: { front: network(`${prefixes[0]}.0/24`), back: network(subnet) },
-    }),
-  })
   const existing = {
     Name: 'old_back',
     Labels: { 'firedrill.world': 'old' },

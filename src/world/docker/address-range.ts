@@ -1,76 +1,91 @@
-// Finds an address range for a world that overlaps no Docker network, host route or reservation by another `up`.
+// Finds free subnets for a world (contributing/decisions.md#private-addresses).
 import { readdir } from 'node:fs/promises'
-import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
-import { EnvironmentError } from '#util/errors.ts'
+import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { type AddressRange, formatAddress, parseNetwork } from '#util/ipv4-address.ts'
-import { tryReadFile } from '#util/files.ts'
 import { machineFolder } from '../host/checkout.ts'
 import { tryLock } from '../host/process-lock.ts'
+import { machineRanges } from '../host/routes.ts'
 import { worldLabel } from './world-containers.ts'
 import type { PreparedWorld } from '../deployment.ts'
 import type Dockerode from 'dockerode'
 
-const siteSize = 2 ** 8
-/** A /21: the minimum size of a world and the unit of reservation. */
-const unitSize = 8 * siteSize
+const subnetSize = 2 ** 8
+/** Outside Docker's default pools. The first matches `172.16.0.0/12`, with which many files mean Docker's networks. */
+const privatePools = ['172.16.128.0/17', '10.231.0.0/16']
+/** RFC 2544. The host gets a route to the out-of-band network, which must therefore never hide a real private one. */
+const outOfBandPool = '198.18.0.0/15'
 
-/** A world needs a /24 per network and one for the gateway: a /21 in total, or more with 8 or more networks. */
-function worldSize(networkCount: number): number {
-  return Math.max(unitSize, siteSize * 2 ** Math.ceil(Math.log2(networkCount + 1)))
+export interface UsedAddresses {
+  /** The subnets of Docker's networks, of the stack itself, and of other commands' reservations. */
+  readonly networks: readonly AddressRange[]
+  /** This machine's routes, and the pools from which Docker allocates. */
+  readonly routes: readonly AddressRange[]
 }
 
 export function overlaps(range: AddressRange, taken: readonly AddressRange[]): boolean {
   return taken.some((each) => each.first < range.end && range.first < each.end)
 }
 
-/** Returns the first range in `base` that fits the networks and overlaps none of `taken`, or null. */
-export function firstFreeRange(
-  networkCount: number,
-  base: AddressRange,
-  taken: readonly AddressRange[],
-): AddressRange | null {
-  const size = worldSize(networkCount)
-  for (let first = Math.ceil(base.first / size) * size; first + size <= base.end; first += size) {
-    const candidate = { first, end: first + size }
-    if (!overlaps(candidate, taken)) return candidate
-  }
-  return null
+function* freePrefixes(pools: readonly string[], taken: readonly AddressRange[]): Generator<string> {
+  for (const pool of pools.map(parseNetwork))
+    for (let first = pool.first; first < pool.end; first += subnetSize)
+      if (!overlaps({ first, end: first + subnetSize }, taken)) yield formatAddress(first).replace(/\.0$/, '')
 }
 
-/** The /24 prefixes of a world, the gateway's last: `198.18.0`, `198.18.1`, … */
-export function networkPrefixes(networkCount: number, range: AddressRange): readonly string[] {
-  return Array.from({ length: networkCount + 1 }, (_, index) =>
-    formatAddress(range.first + index * siteSize).replace(/\.0$/, ''),
+/**
+ * Returns a /24 prefix such as `172.16.128` for each network, and a last one for the out-of-band network.
+ * @param networkBase replaces all pools
+ * @throws EnvironmentError if too few are free
+ */
+export function choosePrefixes(networkCount: number, networkBase: string | null, used: UsedAddresses): string[] {
+  const taken = [...used.networks, ...used.routes]
+  if (networkBase !== null) return takePrefixes(networkCount + 1, [networkBase], taken)
+  // A VPN may route all private addresses. Internal networks can overlap such a route, because the host is not on them.
+  const hasRoom = [...freePrefixes(privatePools, taken)].length >= networkCount
+  const narrowRoutes = used.routes.filter(({ first, end }) => end - first <= 2 ** 16)
+  const internal = takePrefixes(networkCount, privatePools, hasRoom ? taken : [...used.networks, ...narrowRoutes])
+  return [...internal, ...takePrefixes(1, [outOfBandPool], taken)]
+}
+
+function takePrefixes(count: number, pools: readonly string[], taken: readonly AddressRange[]): string[] {
+  const prefixes = freePrefixes(pools, taken).take(count).toArray()
+  if (prefixes.length === count) return prefixes
+  throw new EnvironmentError(
+    `too few /24 subnets are free in ${pools.join(' and ')}: ${prefixes.length} of the ${count} needed (see docker network ls, ip route)`,
   )
 }
 
-/** Ranges used by Docker networks and by this machine's interfaces and routes. */
-async function takenRanges(...engines: readonly Dockerode[]): Promise<AddressRange[]> {
-  return [...(await Promise.all(engines.map((docker) => dockerRanges(docker)))).flat(), ...machineRanges()]
+async function readUsedAddresses(engines: readonly Dockerode[]): Promise<UsedAddresses> {
+  const networks = await Promise.all(engines.map((docker) => dockerRanges(docker)))
+  const routes = await Promise.all([machineRanges(), ...engines.map(configuredPools)])
+  return { networks: networks.flat(), routes: routes.flat() }
 }
 
-/** Returns why no range is free, or null if one is. @param leaving a world about to be removed; its range counts as free */
+async function configuredPools(docker: Dockerode): Promise<AddressRange[]> {
+  const info = (await docker.info()) as { DefaultAddressPools?: { Base: string }[] }
+  return (info.DefaultAddressPools ?? []).flatMap(({ Base }) => (Base.includes('.') ? parseNetwork(Base) : []))
+}
+
+/** Returns why a world does not fit, or null. @param leaving a world about to be removed; its subnets count as free */
 export async function checkAddressRange(
   docker: Dockerode,
-  networkBase: string,
+  networkBase: string | null,
   networkCount: number,
   leaving?: string,
 ): Promise<string | null> {
   const left = leaving === undefined ? [] : await dockerRanges(docker, [`${worldLabel}=${leaving}`])
-  const isLeft = (each: AddressRange): boolean => left.some(({ first, end }) => first <= each.first && each.end <= end)
-  const taken = (await takenRanges(docker)).filter((each) => !isLeft(each))
-  return firstFreeRange(networkCount, parseNetwork(networkBase), taken) === null
-    ? describeExhaustion(networkBase, networkCount)
-    : null
+  const stays = (range: AddressRange): boolean =>
+    !left.some(({ first, end }) => first <= range.first && range.end <= end)
+  const { networks, routes } = await readUsedAddresses([docker])
+  try {
+    choosePrefixes(networkCount, networkBase, { networks: networks.filter(stays), routes: routes.filter(stays) })
+    return null
+  } catch (error) {
+    return messageOf(error)
+  }
 }
 
-function describeExhaustion(networkBase: string, networkCount: number): string {
-  const length = 32 - Math.log2(worldSize(networkCount))
-  return Number(networkBase.split('/')[1]) > length
-    ? `${networkBase} is too small: a world of ${networkCount} networks needs a /${length}`
-    : `every /${length} of ${networkBase} is in use by Docker networks or routes (docker network ls, ip route)`
-}
 export const freeRangeHint =
   'bring a world down (./firedrill down --world NAME) or set FIREDRILL_NETWORK_BASE to a free network'
 
@@ -99,35 +114,36 @@ export async function requireFreeSubnets(docker: Dockerode, stack: PreparedWorld
 
 const rangesFolder = (): string => join(machineFolder(), 'ranges')
 
-/** Returns null if another `up` has reserved part of the range. */
-async function lockRange({ first, end }: AddressRange): Promise<AsyncDisposable | null> {
-  await using held = new AsyncDisposableStack()
-  for (let unit = first; unit < end; unit += unitSize) {
-    const attempt = await tryLock(join(rangesFolder(), String(unit)), 'bring up a world')
-    if (!attempt.taken) return null
-    held.use(attempt.lock)
-  }
-  return held.move()
-}
-
 /**
- * Reserves the first free range for a world. Dispose of the reservation once Docker has created the networks.
- * @throws EnvironmentError if no range is free
+ * Reserves the result of `choosePrefixes`. Dispose of the reservation once Docker has created the networks.
+ * @throws EnvironmentError if too few subnets are free
  */
-export async function reserveRange(
+export async function reservePrefixes(
   engines: readonly Dockerode[],
-  networkBase: string,
+  networkBase: string | null,
   stack: PreparedWorld,
-): Promise<{ readonly range: AddressRange; readonly hold: AsyncDisposable }> {
-  const base = parseNetwork(networkBase)
-  const { networkCount } = stack
-  const taken = [...(await takenRanges(...engines)), ...statedSubnets(stack).map(({ subnet }) => parseNetwork(subnet))]
+): Promise<{ readonly prefixes: readonly string[]; readonly hold: AsyncDisposable }> {
+  const used = await readUsedAddresses(engines)
+  const networks = [...used.networks, ...statedSubnets(stack).map(({ subnet }) => parseNetwork(subnet))]
+  const choose = (): readonly string[] => {
+    try {
+      return choosePrefixes(stack.networkCount, networkBase, { ...used, networks })
+    } catch (cause) {
+      throw new EnvironmentError(`${messageOf(cause)}; ${freeRangeHint}`, { cause })
+    }
+  }
+  await using locks = new AsyncDisposableStack()
+  const reserved = new Set<string>()
   for (;;) {
-    const range = firstFreeRange(networkCount, base, taken)
-    if (range === null) throw new EnvironmentError(`${describeExhaustion(networkBase, networkCount)}; ${freeRangeHint}`)
-    const hold = await lockRange(range)
-    if (hold !== null) return { range, hold }
-    taken.push(range)
+    const prefixes = choose()
+    const next = prefixes.find((prefix) => !reserved.has(prefix))
+    if (next === undefined) return { prefixes, hold: locks.move() }
+    const subnet = parseNetwork(`${next}.0/24`)
+    const attempt = await tryLock(join(rangesFolder(), String(subnet.first)), 'bring up a world')
+    if (attempt.taken) {
+      locks.use(attempt.lock)
+      reserved.add(next)
+    } else networks.push(subnet)
   }
 }
 
@@ -146,33 +162,4 @@ async function dockerRanges(docker: Dockerode, label: readonly string[] = []): P
 
 function rangesOf({ IPAM }: Dockerode.NetworkInspectInfo): AddressRange[] {
   return (IPAM?.Config ?? []).flatMap(({ Subnet }) => (Subnet?.includes('.') === true ? [parseNetwork(Subnet)] : []))
-}
-
-/** Wider routes are ignored. A full-tunnel VPN installs two /1 routes, which do not mean that addresses are in use. */
-const widestRoute = 2 ** 24
-
-/** Ranges of this machine's interfaces and non-default routes, including bridges left by a killed Docker daemon. */
-export function machineRanges(): AddressRange[] {
-  const own = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
-  const ranges = own.flatMap(({ cidr, family }) => (family === 'IPv4' && cidr !== null ? [parseNetwork(cidr)] : []))
-  return [...ranges, ...parseRoutes(tryReadFile('/proc/net/route') ?? '')]
-}
-
-/** @param table as in /proc/net/route */
-export function parseRoutes(table: string): AddressRange[] {
-  // Columns: interface, destination, gateway, flags, ..., mask (the eighth); numbers are little-endian hexadecimal.
-  return table
-    .split('\n')
-    .slice(1)
-    .map((line) => line.split('\t'))
-    .flatMap((columns) => {
-      const size = 2 ** 32 - littleEndian(columns[7])
-      const first = littleEndian(columns[1])
-      return size > widestRoute ? [] : [{ first, end: first + size }]
-    })
-}
-
-function littleEndian(hexadecimal: string | undefined): number {
-  if (hexadecimal === undefined || hexadecimal === '') return 0
-  return Buffer.from(hexadecimal, 'hex').readUInt32LE(0)
 }

@@ -85,7 +85,7 @@ test('any environment is either accepted or rejected with a one-line error', (co
     fc.property(fc.dictionary(fc.constantFrom(...names, ...more), text, { maxKeys: 3 }), (environment) => {
       try {
         const config = loadHostConfig({ DOCKER_CONFIG: folder, ...environment })
-        parseNetwork(config.networkBase)
+        if (config.networkBase !== null) parseNetwork(config.networkBase)
         findEndpoint(config)
       } catch (error) {
         const { message } = error as Error

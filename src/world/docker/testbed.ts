@@ -115,7 +115,7 @@ function completeEntry(
   return { ...defaults, ...settings, ...entry, environment: { ...environment, ...entry.environment }, labels }
 }
 
-/** The allocation for a file that is run with compose directly. */
+/** The allocation for a file that is run with compose directly. Nothing checks the routes then, so it is not private. */
 export function defaultAllocation(networkCount: number): WorldAllocation {
   const prefixes = Array.from({ length: networkCount + 1 }, (_, index) => `198.18.${index}`)
   return { world: 'default', creationId: 'by-compose', prefixes, tag: 'latest' }

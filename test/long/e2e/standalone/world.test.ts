@@ -112,7 +112,7 @@ describe('a world', () => {
 
     test('is not removed if its replacement cannot be created, or if up is interrupted early', async () => {
       const recreate = ['up', '--recreate', '--yes']
-      await untouched(recreate, /left unchanged: every \/21 of 127\.0\.0\.0\/21 is in use/, {
+      await untouched(recreate, /left unchanged: too few \/24 subnets are free in 127\.0\.0\.0\/21/, {
         FIREDRILL_NETWORK_BASE: '127.0.0.0/21',
       })
       const before = await idsOf()
@@ -343,7 +343,7 @@ test('a port conflict is reported and leaves nothing behind', async (context) =>
 
 test('an exhausted address range is reported', async () => {
   const stderr = await refusedUp(`${name}-range`, { FIREDRILL_NETWORK_BASE: '127.0.0.0/21' })
-  assert.match(stderr, /every \/21 of 127\.0\.0\.0\/21 is in use/)
+  assert.match(stderr, /too few \/24 subnets are free in 127\.0\.0\.0\/21/)
 })
 
 test('a FIREDRILL_HOST on which Docker does not publish ports is reported and leaves nothing behind', async () => {
