@@ -34,6 +34,7 @@ export interface Database {
   readonly consistencyLevels?: readonly string[]
   readonly service: ServicePatterns
   readonly init?: DraftHints
+  readonly administrator?: Administrator
   loadDriver(): Promise<UrlDriver>
   /** Enables the fault `database-failover`. */
   readonly failover?: EmulatedFailover
@@ -68,11 +69,21 @@ export interface ServicePatterns {
   readonly isPresumedMember?: true
 }
 
+/** Lets firedrill set the password of `init.defaultUser` in its own copy of a server. */
+export interface Administrator {
+  /** Whether that password is random or absent. @param description the image, the command and `NAME=value` lines */
+  isLocked(description: string): boolean
+  /** The variables with which the common images set the password at their first start. */
+  variablesFor(password: string): Readonly<Record<string, string>>
+}
+
 /** How `init` derives a topology. Patterns match a server's command, `NAME=value` lines and configuration files. */
 export interface DraftHints {
   /** The server's environment variables, in order of preference. */
   readonly variables?: { readonly [Part in 'user' | 'password' | 'database']?: readonly string[] }
   readonly defaultUser?: string
+  /** The variables with the password of `defaultUser`, in images whose `user` is no administrator. */
+  readonly adminPassword?: readonly string[]
   readonly defaultDatabase?: string
   /** Captures the password. */
   readonly passwordOption?: RegExp

@@ -125,6 +125,33 @@ for (const [name, services, expected] of cases)
     assert.match(stdout + stderr, /drills.* in .*firedrill.yaml is valid/)
   })
 
+for (const [server, user, variable] of [
+  ['image: mysql, environment: [MYSQL_RANDOM_ROOT_PASSWORD=1]', 'root', 'MYSQL_ROOT_PASSWORD'],
+  [
+    'image: mariadb, environment: [MARIADB_RANDOM_ROOT_PASSWORD=yes, MARIADB_ROOT_PASSWORD=unused]',
+    'root',
+    'MARIADB_ROOT_PASSWORD',
+  ],
+  ['image: mysql/mysql-server, environment: [MYSQL_USER=me]', 'root', 'MYSQL_ROOT_PASSWORD'],
+  ['image: bitnami/postgresql, environment: [POSTGRES_USER=me]', 'postgres', 'POSTGRESQL_POSTGRES_PASSWORD'],
+  [
+    'image: postgresql-16, environment: [POSTGRESQL_USER=me, POSTGRESQL_ADMIN_PASSWORD=$PW]',
+    'postgres',
+    'POSTGRESQL_ADMIN_PASSWORD',
+  ],
+] as const)
+  test(`the administrator gets a stable, secret password with ${server}`, async (context) => {
+    const { topology } = await init(context, `${web}, db: { ${server} }`)
+    const { outline, settings, secrets } = await loadDefinition(topology, {})
+    const { environment } = outline.project.services['db']!
+    const password = environment[variable]!
+    assert.match(JSON.stringify(settings.database), new RegExp(`//${user}:${password}@db`))
+    assert.doesNotMatch(JSON.stringify(environment), /RANDOM_ROOT_PASSWORD":"\w/)
+    assert.ok(secrets.includes(password) && !secrets.includes('%'))
+    assert.ok(!readFileSync(topology, 'utf8').includes(password))
+    assert.deepEqual((await loadDefinition(topology, {})).outline.project, outline.project)
+  })
+
 test('an app gets no region and no runbook, and its schema by a relative path', async (context) => {
   const { topology } = await init(context, `${web}, db: { ${postgres} }`)
   const text = readFileSync(topology, 'utf8')

@@ -3,6 +3,7 @@ import { stringify } from 'yaml'
 import { findScheme, listWithFailover, namesWithPurpose } from '#databases/registry.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { findSecrets, redactor } from '#util/secrets.ts'
+import { adminPasswordVariable } from '#stacks/compose/database/administrator.ts'
 import { openValue } from '#stacks/compose/definition.ts'
 import { type Outline, serviceVariables } from '#stacks/compose/outline.ts'
 import { commandLine, isShard } from '#stacks/compose/recognize.ts'
@@ -114,6 +115,11 @@ function storesEntry(context: Context, database: Candidate): string {
   ].join('\n')
 }
 
+function describeDatabase({ value }: Answer): string {
+  const purpose = 'The main database, whose failover is emulated.'
+  return value.includes(adminPasswordVariable) ? `${purpose} firedrill sets this password in its own copy.` : purpose
+}
+
 /** @param stores in order of preference */
 function planApp(context: Context, stores: Group, url: string | undefined): Plan {
   const { all } = context
@@ -128,7 +134,7 @@ function planApp(context: Context, stores: Group, url: string | undefined): Plan
   const proxies = ofKind(all, 'balancer').filter((proxy) => uses(proxy, target))
   const apps = ofKind(all, undefined).filter((app) => !stores.includes(app) && uses(app, [...target, ...proxies]))
   const sections = [
-    entry('database', answer, 'The main database, whose failover is emulated.'),
+    entry('database', answer, describeDatabase(answer)),
     storesEntry(context, database ?? stores[0]!),
     checkWorkload(context, apps, url),
   ]

@@ -3,6 +3,7 @@ import type { DraftHints } from '#databases/database.ts'
 import { findScheme } from '#databases/registry.ts'
 import type { Redact } from '#util/secrets.ts'
 import { commandLine } from '#stacks/compose/recognize.ts'
+import { adminPasswordVariable, findLockedAdministrator } from '#stacks/compose/database/administrator.ts'
 import type { Variables } from '#stacks/compose/source-file.ts'
 import { type Candidate, type Group, textOf } from './candidates.ts'
 
@@ -55,6 +56,13 @@ function passwordReference(context: Context, members: Group): string | null {
   return name === undefined ? null : `:\${${name}}`
 }
 
+/** The variable with the administrator's password, if that is not the usual one. */
+function findAdminVariable(context: Context, members: Group): string | undefined {
+  if (members.every(({ source, settings }) => findLockedAdministrator(source, settings))) return adminPasswordVariable
+  const stated = findVariable(context, members, draftHints(members[0]!.kind).adminPassword)
+  return stated?.value && context.variables[stated.name] === stated.value ? stated.name : undefined
+}
+
 /** @param members servers with a built-in driver @param hosts replaces their addresses */
 export function databaseUrl(context: Context, members: Group, hosts = members.map(addressOf).join(',')): Answer {
   const { kind, service } = members[0]!
@@ -65,12 +73,15 @@ export function databaseUrl(context: Context, members: Group, hosts = members.ma
     return /^[\w-]+$/.test(value) && context.redact(value) === value ? value : `\${${name}}`
   }
   const password = passwordReference(context, members)
-  const login = (nameFrom(hints.variables?.user) ?? hints.defaultUser ?? '') + (password ?? ':${DB_PASSWORD}')
+  // A single server's failover is emulated, which takes an administrator.
+  const admin = members.length === 1 || password === null ? findAdminVariable(context, members) : undefined
+  const user = nameFrom(hints.variables?.user) ?? hints.defaultUser ?? ''
+  const login = admin === undefined ? user + (password ?? ':${DB_PASSWORD}') : `${hints.defaultUser}:\${${admin}}`
+  const isKnown = admin !== undefined || password !== null
   const database = nameFrom(hints.variables?.database) ?? hints.defaultDatabase
   return {
     value: `${kind}://${login && `${login}@`}${hosts}${database === undefined ? '' : `/${database}`}`,
-    question:
-      password === null ? `What is the login for ${service}? Put its password in .env as DB_PASSWORD.` : undefined,
+    question: isKnown ? undefined : `What is the login for ${service}? Put its password in .env as DB_PASSWORD.`,
   }
 }
 

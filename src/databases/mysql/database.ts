@@ -29,6 +29,18 @@ export const database: Database = {
     primary: `{ exec: [sh, -c, 'mysql -p"$MYSQL_ROOT_PASSWORD" -Ne "SELECT @@read_only" | grep -qx 0'] }`,
     multiPrimary: /galera|wsrep|xtradb-cluster/i,
   },
+  administrator: {
+    isLocked(description) {
+      // The official images take any value for true, even "no".
+      if (/^(MYSQL|MARIADB)_RANDOM_ROOT_PASSWORD=./m.test(description)) return true
+      return /^(MYSQL|MARIADB)_USER=./m.test(description) && !/(ROOT|EMPTY)_PASSWORD\w*=/.test(description)
+    },
+    variablesFor(password) {
+      const settings = { ROOT_PASSWORD: password, ROOT_HOST: '%', RANDOM_ROOT_PASSWORD: '', ROOT_PASSWORD_FILE: '' }
+      const withPrefix = (prefix: string) => Object.entries(settings).map(([name, value]) => [prefix + name, value])
+      return { ...Object.fromEntries(['MYSQL_', 'MARIADB_'].flatMap(withPrefix)), MYSQL_ONETIME_PASSWORD: '' }
+    },
+  },
   loadDriver: async () => (await import('./driver.ts')).driver,
   failover: {
     connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),

@@ -1,6 +1,10 @@
 import { databaseWorkloads } from '#schema/workload.ts'
 import type { Database } from '../database.ts'
 
+/** In the images of Bitnami and Red Hat, the stated user is no superuser, and `postgres` has its own password. */
+const adminPassword = ['POSTGRESQL_POSTGRES_PASSWORD', 'POSTGRES_POSTGRES_PASSWORD', 'POSTGRESQL_ADMIN_PASSWORD']
+const ordinaryUser = /(^POSTGRESQL|^\S*bitnami\w*\/postgresql(?!\/)[^]*^POSTGRES)_USER(NAME)?=(?!postgres$)./m
+
 export const database: Database = {
   label: 'Postgres',
   folder: 'src/databases/postgres',
@@ -27,11 +31,17 @@ export const database: Database = {
       database: ['POSTGRES_DB', 'POSTGRESQL_DATABASE', 'PGDATABASE', 'POSTGRES_USER'],
     },
     defaultUser: 'postgres',
+    adminPassword,
     defaultDatabase: 'postgres',
     noPassword: /\btrust\b|ALLOW_EMPTY_PASSWORD=yes/,
     port: /(?:^PGPORT=|^POSTGRESQL_PORT_NUMBER=|^(?:postgres )?-p |-c port=)(\d+)/m,
     proxyPorts: [5432, 6432, 5000, 9999],
     primary: "{ http: ':8008/primary', standby: ':8008/replica' } # with Patroni",
+  },
+  administrator: {
+    isLocked: (description) =>
+      ordinaryUser.test(description) && !adminPassword.some((name) => description.includes(name)),
+    variablesFor: (password) => Object.fromEntries(adminPassword.map((name) => [name, password])),
   },
   loadDriver: async () => (await import('./driver.ts')).driver,
   failover: { connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address) },

@@ -31,6 +31,7 @@ import { steeringObstacles } from './steering.ts'
 import { topologySchema, type TopologySettings } from './topology-schema.ts'
 import type { ComposeTopology, Instance } from './topology.ts'
 import { resolveWorkload } from './workload.ts'
+import { adminPasswordVariable, deriveAdminPassword, setAdminPassword } from './database/administrator.ts'
 import { findApps } from './database/apps.ts'
 
 /** Everything except `topology` may contain passwords. */
@@ -69,10 +70,12 @@ export async function loadDefinition(
   const { workload, primary, database, stores } = stated
   const outline = await readOutline(compose, explicit)
   refuseUnsetVariables(outline)
+  const provided = { [adminPasswordVariable]: deriveAdminPassword(outline) }
   // The services' values precede .env, because Compose itself has parsed them.
-  const variables = { ...inherited, ...serviceVariables(outline), ...explicit, PWD: inherited['PWD'] }
+  const variables = { ...provided, ...inherited, ...serviceVariables(outline), ...explicit, PWD: inherited['PWD'] }
   const expanded = expandVariables(file, { workload, primary, database, stores }, variables, used)
   const settings = { ...stated, compose, ...own, ...expanded }
+  if (used[adminPasswordVariable] !== undefined) setAdminPassword(outline, used[adminPasswordVariable])
   const referenced = [...outline.variables, ...Object.keys(used)]
   const externalNames = [...referenced.filter((name) => !(name in own.environment)), ...Object.keys(usedInEnvironment)]
   const external = Object.fromEntries(externalNames.map((name) => [name, inherited[name]]))

@@ -85,7 +85,8 @@ function requestAsAdmin<Reply>(
 
 function refusal(store: ManagedStore, problem: string): EnvironmentError {
   const advice =
-    failoverOf(store)?.advise?.(problem) ?? 'Name a superuser in its URL in the topology; the app can keep its own user'
+    failoverOf(store)?.advise?.(problem) ??
+    'Name a superuser in its URL in the topology, with ${FIREDRILL_ADMIN_PASSWORD} if its password is random; the app can keep its own user'
   return new EnvironmentError(
     `${store.service} did not execute a statement of the emulated failover (${problem}). ${advice}`,
   )
