@@ -95,6 +95,8 @@ export interface DraftHints {
   readonly proxyPorts?: readonly number[]
   /** A suggestion for the topology's `primary`. */
   readonly primary?: string
+  /** Matches each setting in which the servers of independent clusters differ. It needs the flag `g`. */
+  readonly clusterName?: RegExp
   /** Matches a cluster in which every member accepts writes. */
   readonly multiPrimary?: RegExp
   /** Matches a cluster that the driver does not support. */

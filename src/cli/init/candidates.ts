@@ -2,7 +2,7 @@
 import { type ComposeService, otherNames } from '#stacks/compose/compose-model.ts'
 import type { Outline } from '#stacks/compose/outline.ts'
 import { listInstances } from '#stacks/compose/placement.ts'
-import { configurationOf, recognize, type ServiceKind } from '#stacks/compose/recognize.ts'
+import { commandLine, configurationOf, recognize, type ServiceKind } from '#stacks/compose/recognize.ts'
 import type { Instance } from '#stacks/compose/topology.ts'
 
 export interface Candidate extends Instance {
@@ -14,7 +14,19 @@ export interface Candidate extends Instance {
 }
 export type Group = readonly Candidate[]
 
-const jobName = /(?<![a-z])(init|setup|migrat\w+|seed|bootstrap|creator)(?![a-z])/
+const jobName = /(?<![a-z])(init|setup|migrat\w+|seed|bootstrap|creator|install|prestart|create.?buckets?)(?![a-z])/
+/** A statement that only prepares files, or a part of a condition. */
+const fileStatement =
+  /^((if|then|else) +)?((chown|chmod|mkdir|cp|touch|echo|set|test|\[) |\w+=("[^"]*"|\S*)$|(then|else|fi)?$)/
+
+/** Such a job often has the image and the volume of the server that it prepares. */
+function onlyPreparesFiles({ entrypoint, command }: ComposeService): boolean {
+  const script = commandLine(entrypoint, command)
+    .replaceAll(/^\s*#.*/gm, '')
+    .replace(/^\S*sh -\w*c\s+["']?/, '')
+    .replace(/["']\s*$/, '')
+  return script !== '' && script.split(/[;&|\n]/).every((statement) => fileStatement.test(statement.trim()))
+}
 
 export const namesOf = (group: Group): string[] => group.map(({ service }) => service)
 export const textOf = (group: Group): string => group.map(({ text }) => text).join('\n')
@@ -26,7 +38,8 @@ export function listCandidates(outline: Outline): Group {
     .map((instance): Candidate => {
       const settings = outline.services.get(instance.source)!
       const restarts = ['always', 'unless-stopped'].includes(String(settings['restart']))
-      const isJob = instance.role === 'job' || (jobName.test(instance.source) && !restarts)
+      const seemsToExit = jobName.test(instance.source) || onlyPreparesFiles(settings)
+      const isJob = instance.role === 'job' || (seemsToExit && !restarts)
       const kind = isJob ? 'job' : recognize(instance.source, settings)
       return { ...instance, settings, kind, text: configurationOf(settings) }
     })

@@ -8,6 +8,7 @@ import { parse } from 'yaml'
 import { loadDefinition } from '#stacks/compose/definition.ts'
 import { writeProject } from '#test/fixtures/compose-project.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
+import { composeCli } from '#world/docker/compose.ts'
 import { topologyFileSchema } from '../topology-file-schema.ts'
 
 const schema = await topologyFileSchema()
@@ -22,12 +23,13 @@ const files = {
 }
 const trusting = 'command: pg_autoctl create postgres --auth trust, environment: { PGUSER: me, PGDATABASE: shop }'
 const postgres = 'image: postgres, environment: [POSTGRES_PASSWORD=hunter2]'
+const socket = 'volumes: [/var/run/docker.sock:/s]'
 const app = (check: string, database = 'db'): string =>
   `web: { image: 'shop:postgres', depends_on: [${database}], environment: [PORT=81], healthcheck: { test: '${check}' } }`
 const web = app('curl -f http://localhost:$$PORT/up || exit 1')
 
 async function init(context: TestContext, services: string, ...options: string[]) {
-  const compose = `services: { ${services} }\nsecrets: { pw: { file: password.txt } }`
+  const compose = `services: { ${services} }\nsecrets: { pw: { file: password.txt }, env: { environment: PW } }`
   const folder = writeProject(context, { ...files, 'docker-compose.yml': compose })
   return { topology: join(folder, 'firedrill.yaml'), ...(await firedrillInProcess('init', folder, ...options)) }
 }
@@ -109,6 +111,40 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
     /^members: \[a1, a2, b1, b2\].*mongodb:..router.*^primary: none.*"replicas":\[\]/ms,
   ],
   [
+    'a secret from a variable',
+    `${web}, db: { image: postgres, secrets: [env], environment: [POSTGRES_PASSWORD_FILE=/run/secrets/env] }`,
+    /postgres:hunter2@db/,
+  ],
+  [
+    'a test runner, a proxy that reads Docker, and a worker with its socket',
+    `${web}, db: { ${postgres} }, e2e: { ipc: host, depends_on: [web] }, edge: { image: traefik, ${socket} },
+     worker: { ${socket}, environment: ['BROWSER=ws://playwright'] }, playwright: {}`,
+    /^omit: \[e2e, edge, .var.run.docker.sock\]/m,
+  ],
+  [
+    "a job that prepares a server's files, unlike a server that prepares its own",
+    `${web}, db: { ${postgres}, command: 'sh -c "chown 1 /d; A=1 postgres"' },
+     db-owner: { image: postgres, entrypoint: [sh, -ec, "if [ -d /d ]; then\\n# why\\nchown 1 /d && echo done; fi"] }`,
+    /^database: postgres.*^jobs: \[db-owner\]/ms,
+  ],
+  [
+    'two independent clusters',
+    ['a', 'b']
+      .map((name) => pair(name, `image: patroni, env_file: db.env, environment: [PATRONI_SCOPE=${name}]`))
+      .join(),
+    /To measure b1, b2.*^members: \[a1, a2\].*@a1,a2\//ms,
+  ],
+  [
+    'servers from local builds, but not an app with their variables',
+    `${pair('pgnode', 'build: ., env_file: db.env')}, shop: { build: ., env_file: db.env }`,
+    /^members: \[pgnode1, pgnode2\]/m,
+  ],
+  [
+    'a listener for tools on the host',
+    pair('kafka', 'environment: ["KAFKA_ADVERTISED_LISTENERS=A://kafka:9092,B://host.docker.internal:1"]'),
+    /Warning: host.docker.internal is unreachable/,
+  ],
+  [
     'a proxy, a job and a weak quorum',
     `${pair('db', postgres)}, etcd: {}, haproxy: { ports: ['1:5000', 7000] }, db-init: {}`,
     /quorum of etcd.*only load balancer.*@haproxy:5000.*jobs: \[db-init\]/s,
@@ -152,6 +188,26 @@ for (const [server, user, variable] of [
     assert.deepEqual((await loadDefinition(topology, {})).outline.project, outline.project)
   })
 
+test('init names the second compose file that has the database', async (context) => {
+  const folder = writeProject(context, {
+    'docker-compose.yml': 'services: { web: { image: shop } }',
+    'compose.metrics.yml': 'services:\n  metrics:\n    image: postgres-exporter',
+    'compose.stores.yml': 'services:\n  db:\n    image: postgres:17',
+  })
+  assert.match((await firedrillInProcess('init', folder)).stderr, /init --from \S+ --from \S+compose.stores.yml/)
+})
+
+test('a variable in an unused branch is not missing, although Compose 2 warns about it', async (context) => {
+  const config = composeCli.config.bind(composeCli)
+  const stderr = ['A', 'B', 'C'].map((name) => `The "${name}" variable is not set.`).join('\n')
+  context.mock.method(composeCli, 'config', async (...inputs: Parameters<typeof config>) => ({
+    ...(await config(...inputs)),
+    stderr,
+  }))
+  const { stdout } = await init(context, 'db: { image: redis, user: "${A:+x${A}} ${PW:-${B}} ${PW:+${C}}" }')
+  assert.match(stdout, /values of C\?/)
+})
+
 test('an app gets no region and no runbook, and its schema by a relative path', async (context) => {
   const { topology } = await init(context, `${web}, db: { ${postgres} }`)
   const text = readFileSync(topology, 'utf8')
@@ -189,6 +245,13 @@ const openCases: readonly (readonly [string, string, readonly string[], RegExp])
     /no built-in driver.*^primary: none/ms,
   ],
   ['shards', `${pair('shard-a', postgres)}, ${pair('shard-b', postgres)}`, ['members'], /other shards/],
+  ['a quorum without a driver', pair('s', 'image: minio/minio'), ['members', ...driver], /quorum of s1, s2/],
+  [
+    'a privilege and a login at once',
+    `${web}, db: { image: mysql, privileged: true }`,
+    ['allow', 'database'],
+    /db: .privileged/,
+  ],
   ['an unknown cluster', pair('node', 'image: x'), ['members', ...driver], /node1, node2/],
   [
     "workers with the servers' image",

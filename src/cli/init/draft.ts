@@ -1,16 +1,23 @@
 // Drafts a topology for a compose file. A value without evidence is left open, under its question.
+import { globSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
 import { findScheme, listWithFailover, namesWithPurpose } from '#databases/registry.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { findSecrets, redactor } from '#util/secrets.ts'
+import { shellQuote } from '#util/shell-quote.ts'
+import { composeService } from '#stacks/compose/compose-model.ts'
 import { adminPasswordVariable } from '#stacks/compose/database/administrator.ts'
 import { openValue } from '#stacks/compose/definition.ts'
+import { readOptionalFile } from '#stacks/compose/expansion.ts'
+import { withoutOmitted } from '#stacks/compose/omit.ts'
 import { type Outline, serviceVariables } from '#stacks/compose/outline.ts'
-import { commandLine, isShard } from '#stacks/compose/recognize.ts'
+import { commandLine, isShard, recognize } from '#stacks/compose/recognize.ts'
 import { findSourceSecrets } from '#stacks/compose/secrets.ts'
 import { displayPath, type Variables } from '#stacks/compose/source-file.ts'
 import { readVariables } from '#stacks/compose/sources.ts'
 import { type Candidate, type Group, listCandidates, namesOf, portsOf, stemOf, textOf, uses } from './candidates.ts'
+import { findOmissions, findPermissions, warnAboutDockerHost } from './isolation.ts'
 import { canFailOver, findOtherStores } from './stores.ts'
 import { addressOf, type Answer, type Context, databaseUrl, draftHints, healthEndpoint, sentinelUrl } from './urls.ts'
 
@@ -50,6 +57,8 @@ const nearest = (group: Group): string => (group.length === 1 ? group[0]!.servic
 const isCoordinator = (kind: Candidate['kind']): boolean => findScheme(kind)?.database.service.purpose === 'coordinator'
 const hasQuorum = (kind: Candidate['kind']): boolean =>
   kind === 'coordinator' || kind === 'sentinel' || draftHints(kind).hasQuorum === true
+/** The images of products without a driver whose clusters need a majority. */
+const quorumImage = /minio(:|$)|(elastic|open)search(:|$)|cockroach|yugabyte|rabbitmq|rqlite|typesense/
 
 /** In order of preference. */
 function listStoreKinds(): Kinds {
@@ -230,7 +239,8 @@ function findWeaknesses(group: Group, regionCount: number): readonly string[] {
   // The first region receives the largest part of each group.
   const largest = Math.ceil(group.length / regionCount)
   const warnings: string[] = []
-  if (hasQuorum(first?.kind) && 2 * largest >= group.length)
+  const needsMajority = hasQuorum(first?.kind) || (group.length > 1 && quorumImage.test(first?.settings.image ?? ''))
+  if (needsMajority && 2 * largest >= group.length)
     warnings.push(
       `the quorum of ${names} depends on one region: ${regionNames[0]} has ${largest} of ${group.length} votes. Use three or five members.`,
     )
@@ -245,7 +255,17 @@ function findWeaknesses(group: Group, regionCount: number): readonly string[] {
   return warnings
 }
 
-function planCluster(context: Context, members: Group, url: string | undefined): Plan {
+/** The first of the independent clusters that the servers' settings name, or else all servers. */
+function firstCluster(servers: Group): Group {
+  const { clusterName } = draftHints(servers[0]!.kind)
+  if (clusterName === undefined || areShards(servers)) return servers
+  const clusters = Map.groupBy(servers, ({ text }) => [...new Set(text.match(clusterName))].toSorted().join())
+  // A server may have the name in its image or a file.
+  return clusters.has('') ? servers : (clusters.values().find(({ length }) => length > 1) ?? servers)
+}
+
+function planCluster(context: Context, servers: Group, url: string | undefined): Plan {
+  const members = firstCluster(servers)
   const running = context.all.filter(({ kind }) => kind !== 'job')
   const owners = running.filter(({ service, networkOwner }) => service === networkOwner)
   const groups = [...Map.groupBy(owners, (owner) => (owner.kind !== 'tool' && owner.kind) || stemOf(owner)).values()]
@@ -264,6 +284,11 @@ function planCluster(context: Context, members: Group, url: string | undefined):
     : 'Which services store the same data? Omit other shards, clients, coordinators, arbiters and routers.'
   const workload = clusterWorkload(context, members, url)
   const warnings = groups.flatMap((group) => findWeaknesses(group, regionCount))
+  const untested = namesOf(servers.filter((server) => !members.includes(server)))
+  if (untested.length > 0)
+    warnings.push(
+      `only the cluster of ${namesOf(members).join(', ')} is measured. To measure ${untested.join(', ')}, change "members" and "workload".`,
+    )
   if (areShards(members))
     warnings.push(
       'the cluster is sharded, and only the shards that the workload uses are tested. Send "write" requests with keys that reach all of them.',
@@ -286,6 +311,33 @@ function planCluster(context: Context, members: Group, url: string | undefined):
   }
 }
 
+/** Some projects keep their database in a second compose file. */
+function adviseOnMissingDatabase(file: string): string {
+  const hasDatabase = (path: string): boolean => {
+    const images = readOptionalFile(path)?.match(/(?<=^ +image: *)\S+/gm) ?? []
+    return images.some((image) => findScheme(recognize('', composeService.parse({ image }))))
+  }
+  const siblings = globSync(join(dirname(file), '*compose*.{yml,yaml}')).filter((path) => path !== file)
+  const other = siblings.toSorted().find(hasDatabase)
+  if (other !== undefined)
+    return `${other} has one; try: ./firedrill init --from ${shellQuote(file)} --from ${shellQuote(other)}`
+  return `Add a ${describeManaged('disjunction')} service, set COMPOSE_PROFILES if it has a profile, or name the file that has it with --from.`
+}
+
+function allowEntry(all: Group): string {
+  const needed = findPermissions(all)
+  if (needed.size === 0) return ''
+  return entry('allow', {
+    value: flow(needed),
+    question: `May ${[...needed.keys()].join(', ')} have access to this machine? If not, list the service under "omit", or delete this key to see the settings to remove.`,
+  })
+}
+
+function omitEntry(omitted: readonly string[]): string {
+  const comment = 'The drill runs without these, because they run tests or have control of Docker.'
+  return omitted.length === 0 ? '' : entry('omit', { value: flow(omitted) }, comment)
+}
+
 function choosePlan(context: Context, file: string, url: string | undefined): Plan {
   const { all } = context
   const byKind = listStoreKinds().map((kind) => ofKind(all, kind))
@@ -305,8 +357,8 @@ function choosePlan(context: Context, file: string, url: string | undefined): Pl
   if (possible.length > 0) return planApp(context, possible, url)
   throw new EnvironmentError(
     stores.length === 0
-      ? `found no database among the services of ${file} (${namesOf(all).join(', ')}). Add a ${describeManaged('disjunction')} service, set COMPOSE_PROFILES if it has a profile, or name the file that has it with --from.`
-      : `${file} has no replica of ${stores[0]!.service}, and a failover can be emulated only for ${describeManaged('conjunction')}. Add a replica, then run ./firedrill init again.`,
+      ? `found no database among the services of ${file} (${namesOf(all).join(', ')}). ${adviseOnMissingDatabase(file)}`
+      : `the stack has no replica of ${stores[0]!.service}, and a failover can be emulated only for ${describeManaged('conjunction')}. Add a replica, then run ./firedrill init again.`,
   )
 }
 
@@ -322,9 +374,12 @@ export function draftTopology(
     throw new EnvironmentError(
       "--url contains a secret. Put it in .env and refer to it, as in --url 'http://app/?token=${TOKEN}'.",
     )
-  const all = listCandidates(outline)
-  const variables = { ...inherited, ...serviceVariables(outline), ...environment }
+  const omitted = findOmissions(listCandidates(outline))
+  const kept = withoutOmitted(outline, omitted)
+  const all = listCandidates(kept)
+  const variables = { ...inherited, ...serviceVariables(kept, inherited), ...environment }
   const plan = choosePlan({ all, variables, redact }, displayPath(path), url)
+  const warnings = [...plan.warnings, ...warnAboutDockerHost(all)]
   const unset = entry('environment', {
     value: flow(Object.fromEntries(outline.unset.map((name) => [name, '']))),
     question: `What are the values of ${outline.unset.join(', ')}? Set them in .env and delete this key, or set them here unless they are secret.`,
@@ -333,14 +388,16 @@ export function draftTopology(
     '# A firedrill topology; see docs/reference/compose-stacks.md. Variables come from your shell, the services or .env.',
     `compose: ${flow(compose.length === 1 ? compose[0] : compose)}`,
     outline.unset.length === 0 ? '' : unset,
-    ...plan.warnings.map((warning) => `# Warning: ${warning}`),
+    omitEntry(omitted),
+    allowEntry(all),
+    ...warnings.map((warning) => `# Warning: ${warning}`),
     ...plan.sections,
-    listEntry('jobs', ofKind(all, 'job'), 'Judging by their names or dependents, these run once and exit.'),
+    listEntry('jobs', ofKind(all, 'job'), 'Judging by their names, commands or dependents, these run once and exit.'),
     [
       '# "firedrill run" runs these built-in runbooks. "firedrill list" shows the others.',
       `drills:\n  ${plan.drill}:`,
       ...drills[plan.drill].map((setting) => `    ${setting}`),
     ].join('\n'),
   ]
-  return { ...plan, text: `${sections.filter(Boolean).join('\n\n')}\n` }
+  return { ...plan, warnings, text: `${sections.filter(Boolean).join('\n\n')}\n` }
 }

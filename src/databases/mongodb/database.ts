@@ -16,6 +16,7 @@ export const database: Database = {
       user: ['MONGO_INITDB_ROOT_USERNAME', 'MONGODB_INITDB_ROOT_USERNAME', 'MONGODB_ROOT_USER'],
       password: ['MONGO_INITDB_ROOT_PASSWORD', 'MONGODB_INITDB_ROOT_PASSWORD', 'MONGODB_ROOT_PASSWORD'],
     },
+    clusterName: /(?<=--replSet[ =]|REPLICA_SET_NAME=)[\w-]+/g,
     proxyPorts: [27_017],
     primary: "{ exec: [mongosh, --quiet, --eval, 'quit(db.hello().isWritablePrimary ? 0 : 1)'] }",
     hasQuorum: true,

@@ -70,7 +70,21 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
     /compose.yml:5:3: .*privileged/,
   ],
   ['the Docker socket', compose('    volumes: [/var/run/docker.sock:/s:ro]'), /compose.yml:7:5: .*docker-socket/],
-  ['a peer on the host', compose('    environment: [PEER=host.docker.internal:1]'), /compose.yml:7:.*service names/],
+  ...['environment: ["L=A://db3:1,B://host.docker.internal:2"]', 'command: ping host.docker.internal'].map(
+    (setting) =>
+      [
+        `a way to the host in ${setting}`,
+        { ...compose(`    ${setting}`), ...topology(/$/, 'allow: { db3: [internet] }') },
+        /external-hosts: \["host.docker.internal"\]/,
+      ] as const,
+  ),
+  ['an unknown omission', topology(/$/, 'omit: [db33]'), /topology.yaml:7:.*did you mean/],
+  [
+    'an omitted dependency',
+    { ...compose('    links: [db2:x]'), ...topology(/$/, 'omit: [db2]') },
+    /db3 depends on db2/,
+  ],
+  ['a URL with a server that is no member', topology(/$/, 'members: [db1, db2]'), /topology.yaml:6:.*names db3/],
   ['a device', compose('    devices: [/dev/sdb]'), /compose.yml:7:5: .*allow: \{ db3: \[privileged\]/],
   ['the API socket', compose('    use_api_socket: true'), /compose.yml:7:5: .*docker-socket/],
   ['invalid YAML', compose('    environment: { PASSWORD: @hunter2 }'), /compose.yml:7:/],

@@ -20,6 +20,7 @@ import { checkAllowed } from './external-hosts.ts'
 import { readLibraries } from './libraries.ts'
 import { withLifecycle } from './lifecycle.ts'
 import { addMountedSecrets } from './mounted-secrets.ts'
+import { checkOmitted, withoutOmitted } from './omit.ts'
 import { type Outline, readOutline, refuseUnsetVariables, serviceVariables } from './outline.ts'
 import { findUnsafeSettings } from './permissions.ts'
 import { placeInstances } from './placement.ts'
@@ -68,11 +69,19 @@ export async function loadDefinition(
   const own = expandVariables(file, { environment: stated.environment }, inherited, usedInEnvironment)
   const explicit = { ...environment, ...own.environment }
   const { workload, primary, database, stores } = stated
-  const outline = await readOutline(compose, explicit)
+  const complete = await readOutline(compose, explicit)
+  checkOmitted(file, complete, stated.omit)
+  const outline = withoutOmitted(complete, stated.omit)
   refuseUnsetVariables(outline)
   const provided = { [adminPasswordVariable]: deriveAdminPassword(outline) }
   // The services' values precede .env, because Compose itself has parsed them.
-  const variables = { ...provided, ...inherited, ...serviceVariables(outline), ...explicit, PWD: inherited['PWD'] }
+  const variables = {
+    ...provided,
+    ...inherited,
+    ...serviceVariables(outline, { ...inherited, ...explicit }),
+    ...explicit,
+    PWD: inherited['PWD'],
+  }
   const expanded = expandVariables(file, { workload, primary, database, stores }, variables, used)
   const settings = { ...stated, compose, ...own, ...expanded }
   if (used[adminPasswordVariable] !== undefined) setAdminPassword(outline, used[adminPasswordVariable])

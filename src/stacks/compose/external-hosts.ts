@@ -4,6 +4,7 @@ import { didYouMean } from '#util/did-you-mean.ts'
 import { otherNames } from './compose-model.ts'
 import type { Outline } from './outline.ts'
 import { type Allowed, internetAccessOf } from './permissions.ts'
+import { commandLine } from './recognize.ts'
 import { reject } from './source-file.ts'
 import type { TopologySettings } from './topology-schema.ts'
 
@@ -16,13 +17,21 @@ const hostLists = [
 const hostVariable = /(HOST(NAME)?|SERVER|ADDR(ESS)?|ENDPOINT|BROKER|NODE|DOMAIN|RELAY|UR[LI])S?(_|$)/i
 const notRemote = /^((.+\.)?localhost|127\..*|0\.0\.0\.0|\[::1?\]|\d*(\.\d+){0,2})$/
 
+export const dockerHostName = 'host.docker.internal'
+
 function findExternalHosts({ services }: Outline, service: string): readonly { variable: string; host: string }[] {
   const internal = [...services].flatMap(([name, own]) => [name, ...otherNames(own)])
-  return Object.entries(services.get(service)!.environment).flatMap(([variable, stated]) => {
-    const value = stated ?? ''
+  const { environment, command, entrypoint, healthcheck } = services.get(service)!
+  const variables = Object.entries(environment)
+  if (commandLine(command, entrypoint, healthcheck).includes(dockerHostName))
+    variables.push(['a command', dockerHostName])
+  return variables.flatMap(([variable, stated]) => {
+    // In a list of URLs, the next scheme is not another host.
+    const value = (stated ?? '').replaceAll(/,(?=[\w+]+:\/\/)/g, ' ')
     const lists = hostLists.flatMap((pattern) => Array.from(value.matchAll(pattern), (match) => match[1]!))
     const isBareHost = hostVariable.test(variable) && !/PASS|SECRET|TOKEN|KEY(_|$)/i.test(variable)
     if (isBareHost && /^[\w-]+\.[\w.,: -]+$/.test(value)) lists.push(value)
+    if (value.includes(dockerHostName)) lists.push(dockerHostName)
     const hosts = lists.flatMap((list) => list.split(/[, ]/)).map((address) => address.replace(/:[^\]]*$/, ''))
     return [...new Set(hosts)]
       .filter((host) => !internal.includes(host) && !notRemote.test(host))

@@ -36,7 +36,8 @@ export async function readOutline(paths: readonly string[], environment: Variabl
   const key = JSON.stringify([paths, sources, environment])
   if (!results.has(key)) results.set(key, composeCli.config(paths, environment))
   const { exitCode, stdout, stderr } = await results.get(key)!
-  const unset = [...new Set(stderr.matchAll(unsetVariable).map(([, warned, required]) => (warned ?? required)!))]
+  const reported = new Set(stderr.matchAll(unsetVariable).map(([, warned, required]) => (warned ?? required)!))
+  const unset = [...reported].filter((name) => !isOnlyInUnusedBranches(name, sources, variables))
   if (exitCode !== 0) {
     results.delete(key)
     refuseUnsetVariables({ ...sources, unset })
@@ -59,6 +60,18 @@ export async function readOutline(paths: readonly string[], environment: Variabl
   }
 }
 
+const referenceTo = (name: string): RegExp => new RegExp(`(?<!\\$)\\$\\{?${name}\\b`)
+
+/** Compose also warns about the inner variable of `${A:+${B}}` or `${A:-${B}}` if its value is not used. */
+function isOnlyInUnusedBranches(name: string, { files, envFiles }: Sources, variables: Variables): boolean {
+  const text = [...files.map(({ data }) => JSON.stringify(data)), ...envFiles].join('\n')
+  const conditional = /\$\{(\w+):?([-+])((?:[^{}]|\{[^{}]*\})*)\}/g
+  const effective = text.replaceAll(conditional, (_match, condition: string, operator: string, branch: string) =>
+    Boolean(variables[condition]) === (operator === '+') ? branch : '',
+  )
+  return referenceTo(name).test(text) && !referenceTo(name).test(effective)
+}
+
 function parseProject(output: string): ComposeProject {
   const document = parseDocument(output)
   // Compose 1.29 writes YAML 1.1, in which text such as 089 and 12e3 needs no quotes.
@@ -74,19 +87,20 @@ function parseProject(output: string): ComposeProject {
 export function refuseUnsetVariables({ files, unset }: Pick<Outline, 'files' | 'unset'>): void {
   for (const name of unset)
     for (const file of files) {
-      const use = stringsIn(file.data).find(({ text }) => new RegExp(`(?<!\\$)\\$\\{?${name}\\b`).test(text))
+      const use = stringsIn(file.data).find(({ text }) => referenceTo(name).test(text))
       const fix = 'Export it, or set it in .env or under "environment" in the topology (it may be empty).'
       if (use !== undefined) reject(file, use.path, `the variable ${name} is not set. ${fix}`)
     }
 }
 
 /** The variables on whose values all services agree. As in official images, `NAME_FILE` may name a secret for `NAME`. */
-export function serviceVariables({ services, project }: Outline): Variables {
+export function serviceVariables({ services, project }: Outline, inherited: Variables): Variables {
   const entries = [...services.values()].flatMap(({ environment }) => Object.entries(environment))
   const fromFiles = entries.flatMap(([name, value]) => {
-    const file = project.secrets[value?.split('/run/secrets/')[1] ?? '']?.file
-    if (file === undefined || !name.endsWith('_FILE')) return []
-    return [[name.replace(/_FILE$/, ''), readOptionalFile(file)?.trim()] as const]
+    const secret = project.secrets[value?.split('/run/secrets/')[1] ?? '']
+    if (secret === undefined || !name.endsWith('_FILE')) return []
+    const text = secret.file === undefined ? inherited[secret.environment ?? ''] : readOptionalFile(secret.file)
+    return [[name.replace(/_FILE$/, ''), text?.trim()] as const]
   })
   const byName = Map.groupBy(
     [...entries, ...fromFiles].filter(([, value]) => value),

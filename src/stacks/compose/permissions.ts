@@ -29,7 +29,7 @@ export function internetAccessOf(allow: Allowed | undefined, service: string): '
   return own.includes('internet') ? 'startup' : 'never'
 }
 
-function* requirementsOf(service: ComposeService): Generator<[Permission, key: string, reason: string]> {
+export function* requirementsOf(service: ComposeService): Generator<[Permission, key: string, reason: string]> {
   for (const [key, value] of Object.entries(service))
     if (!knownKeys.includes(key) && !key.startsWith('x-') && isEnabled(value))
       yield ['privileged', key, 'this setting may give access to this machine']
@@ -61,7 +61,7 @@ export function findUnsafeSettings(outline: Outline, allow: Allowed): readonly s
     for (const [permission, key, reason] of requirementsOf(service))
       if (!allow[name]?.includes(permission))
         refuse([key], `${reason}. Remove it, or add "allow: { ${name}: [${permission}] }" to the topology.`)
-    const { network_mode: mode = 'bridge', environment, command, entrypoint, healthcheck } = service
+    const { network_mode: mode = 'bridge' } = service
     if (!/^(host|bridge|service:.+)$/.test(mode))
       refuse(['network_mode'], `"${mode}" is not supported. Use a compose network.`)
     const owner = networkOwner(service) ?? name
@@ -73,14 +73,6 @@ export function findUnsafeSettings(outline: Outline, allow: Allowed): readonly s
       (key) => isReservedLabel(key) || key.startsWith('com.docker.compose.'),
     )
     if (label !== undefined) refuse(['labels'], `the label ${JSON.stringify(label)} is reserved. Remove it.`)
-    const viaHost = stringsIn({ environment, command, entrypoint, healthcheck }).find(({ text }) =>
-      text.includes('host.docker.internal'),
-    )
-    if (viaHost !== undefined)
-      refuse(
-        viaHost.path,
-        'traffic to host.docker.internal bypasses the emulated WAN. Address peers by their service names.',
-      )
   }
   return problems
 }

@@ -58,7 +58,17 @@ export function commandLine(...parts: readonly unknown[]): string {
     .join(' ')
 }
 
-/** Tries the options, the name, the program, the image and the health check. Returns undefined if nothing matches. */
+/** An app often shares its database's variables, but it also has the server's address, or another kind of name. */
+function recognizeByLogin(name: string, { environment }: ComposeService): ServiceKind | undefined {
+  const hasServerName = /^pg|(^|[-_])(db|database)[-_]?(\d*|primary|replica|standby)$/.test(name)
+  if (!hasServerName || Object.keys(environment).some((key) => /(HOST|SERVER|URL|URI)$/.test(key))) return undefined
+  const [database, ...others] = listDatabases().filter(({ init }) =>
+    init?.variables?.password?.some((key) => key in environment),
+  )
+  return database !== undefined && others.length === 0 ? nameOf(database) : undefined
+}
+
+/** Tries the options, the name, the program, the image, the health check and the login. Returns undefined if nothing matches. */
 export function recognize(name: string, service: ComposeService): ServiceKind | undefined {
   const { image = '', environment } = service
   const command = commandLine(service['entrypoint'], service['command'])
@@ -71,6 +81,7 @@ export function recognize(name: string, service: ComposeService): ServiceKind | 
     firstMatch(kinds, text.toLowerCase()),
   )
   others.push(firstMatch(rulesOf('healthCheck'), commandLine(service['healthcheck'])))
+  others.push(recognizeByLogin(name, service))
   // A proxy or coordinator may be named after its database.
   return others.find((kind) => kind === 'balancer' || kind === 'coordinator') ?? byName ?? others.find(Boolean)
 }

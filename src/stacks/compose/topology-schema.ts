@@ -89,6 +89,7 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
       .describe('The services in each of 1 to 7 regions. An app with one database needs none.'),
     outside: names.default([]).describe('Services and named volumes that no delay or fault affects.'),
     jobs: names.default([]).describe('Services that run once, and must succeed before the stack is ready.'),
+    omit: names.default([]).describe('Services that do not start, and host paths that are not mounted.'),
     dormant: names.default([]).describe('Services that run only after a `start` step.'),
     areas: z
       .record(areaName, regionName)

@@ -1,7 +1,7 @@
 // Derives each load client's driver settings, and the database members, from a topology's `workload`.
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { databaseOf, listDatabases, listWithFailover, nameOf, requireScheme } from '#databases/registry.ts'
+import { databaseOf, findScheme, listDatabases, listWithFailover, nameOf, requireScheme } from '#databases/registry.ts'
 import { canEmulateFailover, memberUrl, parseDatabaseUrl } from '#databases/url.ts'
 import { databaseUrlOf, type DriverSettings } from '#schema/driver.ts'
 import type { DatabaseHost } from '#schema/database-url.ts'
@@ -118,6 +118,18 @@ function kindOf({ services }: Outline, { source }: Instance): string | undefined
   return service && recognize(source, service)
 }
 
+/** The clients would write to whichever cluster of the URL has a primary, and so miss the outage of the members. */
+function refuseOtherServers({ file, outline }: Context, hosts: readonly Member[], members: readonly Member[]): void {
+  const isMember = ({ instance }: Member): boolean => members.some((member) => member.instance === instance)
+  const member = hosts.find(isMember)
+  const kind = member && kindOf(outline, member.instance)
+  if (kind === undefined || findScheme(kind)?.discoversServers) return
+  const others = hosts.filter((host) => !isMember(host) && kindOf(outline, host.instance) === kind)
+  if (others.length === 0) return
+  const names = [...new Set(others.map(({ instance }) => instance.service))].join(', ')
+  reject(file, ['workload'], `the URL names ${names}, but "members" does not. List the servers of one cluster in both.`)
+}
+
 /** The stated members; otherwise the hosts of the database URLs; otherwise the services that look like that database. */
 function findMembers(context: Context, urls: readonly string[]): readonly Member[] {
   const { file, settings, outline, instances } = context
@@ -126,14 +138,17 @@ function findMembers(context: Context, urls: readonly string[]): readonly Member
     .flatMap((url) => (requireScheme(url.scheme).namesMonitors ? [] : url.hosts))
     .flatMap(({ host, port }) => findInstances(outline, instances, host).map((instance) => ({ instance, port })))
   const portOf = (instance: Instance): number | undefined => hosts.find((each) => each.instance === instance)?.port
-  if (settings.members !== undefined)
-    return settings.members.flatMap((text, index) => {
+  if (settings.members !== undefined) {
+    const members = settings.members.flatMap((text, index) => {
       const [host = '', port] = text.split(':')
       const found = requireHost(context, host, ['members', index])
       if (found.some(({ site }) => site === null))
         reject(file, ['members', index], `${host} is not in a region. Place it in one.`)
       return found.map((instance) => ({ instance, port: port === undefined ? portOf(instance) : Number(port) }))
     })
+    refuseOtherServers(context, hosts, members)
+    return members
+  }
   const listed = hosts.filter(({ instance }) => instance.site !== null && kindOf(outline, instance) !== 'balancer')
   const distinct = [...new Map(listed.map((each) => [each.instance, each])).values()]
   if (distinct.length > 1) return distinct
