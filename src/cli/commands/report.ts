@@ -4,6 +4,7 @@ import { renderMarkdown } from '#harness/report/markdown.ts'
 import { findDrill, reportDrill } from '#harness/report/past-drill.ts'
 import { exitCodes } from '#schema/journal.ts'
 import { EnvironmentError, messageOf, UserError } from '#util/errors.ts'
+import { mergeResults } from '#tools/experiment/merge.ts'
 import { renderJunit } from '#tools/experiment/render.ts'
 import { isStoredResult, readResult, type Result } from '#tools/experiment/result.ts'
 import { allDrills, findDuplicateGroups, findGroup } from '#harness/report/find-drills.ts'
@@ -40,7 +41,7 @@ export function registerReport(program: Command): void {
     .description('show the results of past drills and experiments')
     .argument(
       '[results...]',
-      'a drill, whose HTML report is also regenerated, or a stored experiment (default: the latest drill)',
+      'a drill, whose HTML report is also regenerated, or a stored experiment or its parts (default: the latest drill)',
     )
     .option('-v, --verbose', 'print all results instead of the summary')
     .addOption(
@@ -74,13 +75,13 @@ async function report(names: readonly string[], options: ReportOptions): Promise
   if (options.slo !== undefined && options.soak !== true)
     throw new EnvironmentError('--slo applies only to a soak test; specify --soak too')
   if (options.compare === true) return showExperiment(await groupDrills(names, options.out), options)
-  if (names.length > 1) throw new EnvironmentError('specify one result, or compare several drills with --compare')
-  const [name] = names
-  if (name !== undefined && isStoredResult(name)) {
+  if (names.length > 0 && names.every(isStoredResult)) {
     if (options.open)
       throw new EnvironmentError("--open applies only to a drill; open the report.html in the experiment's folder")
-    return showExperiment(await readResult(name), options)
+    return showExperiment(mergeResults(await Promise.all(names.map(readResult))), options)
   }
+  if (names.length > 1) throw new EnvironmentError('specify one result, or compare several drills with --compare')
+  const [name] = names
   if (options.junit !== undefined)
     throw new EnvironmentError('--junit applies only to an experiment or --compare; for a drill, specify it with run')
 

@@ -6,7 +6,8 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { busyMachineWarning } from '#harness/report/format.ts'
 import { steeringCaveats } from '#harness/report/steering.ts'
-import { type Journal, verdicts } from '#schema/journal.ts'
+import { advice } from '#schema/client-library.ts'
+import { type CaseResult, type Journal, verdicts } from '#schema/journal.ts'
 import { entryName } from '#schema/names.ts'
 import { firstIssue, UserError } from '#util/errors.ts'
 import { makeFolder } from '#util/files.ts'
@@ -16,6 +17,13 @@ import { metricName, scatter, table } from './definition.ts'
 import { measurement, notApplicable, type WritePath } from './measurement.ts'
 import { metrics } from './metrics.ts'
 import { maxRuns } from './statistics.ts'
+
+const caseOutcome = z.object({
+  name: z.string(),
+  status: z.string(),
+  advice: z.array(advice.pick({ library: true, symptom: true })),
+})
+export type CaseOutcome = z.infer<typeof caseOutcome>
 
 const run = z.object({
   /** `error`: the drill did not run. */
@@ -33,6 +41,7 @@ const run = z.object({
   problems: z.record(z.string(), z.string()),
   /** Omits the metrics that do not apply. */
   metrics: z.record(z.string(), measurement),
+  cases: z.array(caseOutcome).optional(),
 })
 export type Run = z.infer<typeof run>
 
@@ -80,6 +89,10 @@ function describeEnvironment({ environment }: Journal): string | undefined {
   return `firedrill ${firedrill.commit ?? firedrill.version}; ${hardware}; Docker ${docker?.version ?? 'unknown'}`
 }
 
+function outcomeOf({ name, status, journal }: CaseResult): CaseOutcome {
+  return caseOutcome.parse({ name, status, advice: journal?.advice ?? [] })
+}
+
 export function runOf(journal: Journal, writePath?: WritePath): Run {
   const { verdict, drill, seed, durationMs } = journal
   const problems: Run['problems'] = {}
@@ -91,7 +104,9 @@ export function runOf(journal: Journal, writePath?: WritePath): Run {
   if (busy !== null) problems['machine'] = busy
   const values = Object.entries(metrics).map(([name, { measure }]) => [name, measure(journal, writePath)] as const)
   const applicable = Object.fromEntries(values.filter(([, value]) => value !== notApplicable))
-  return { verdict, drill, seed, durationMs, environment: describeEnvironment(journal), problems, metrics: applicable }
+  const environment = describeEnvironment(journal)
+  const cases = journal.cases?.map(outcomeOf)
+  return { verdict, drill, seed, durationMs, environment, problems, metrics: applicable, cases }
 }
 
 const fileName = 'experiment.json'

@@ -6,8 +6,10 @@ recognize:
   packages: [maven/postgresql]
 advice:
   hung:
-    set: '`connectTimeout=2&socketTimeout=5` in the URL. The second must exceed your slowest query'
+    set: '`socketTimeout=10` in the URL, or more than your slowest query'
     docs: https://jdbc.postgresql.org/documentation/use/#connection-parameters
+    tested: true
   old-address:
-    set: '`connectTimeout=2` in the URL, and the JVM option `-Dsun.net.inetaddr.ttl=1`'
+    set: '`connectTimeout=3` in the URL, and the JVM option `-Dsun.net.inetaddr.ttl=1`'
     docs: https://docs.oracle.com/en/java/javase/21/core/java-networking.html
+    tested: true
