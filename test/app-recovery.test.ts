@@ -64,7 +64,6 @@ const apps: Readonly<Record<string, readonly [AppModel, Verdict, RegExp]>> = {
   'fails a tenth of the requests': [{ respond: failsRatio(0.1) }, 'fail', /^still down/],
   'crashes and is restarted by Docker': [{ exitsAfterMs: -4000 }, 'fail', /exited with code 1.*Error: read ECONNRESET/],
   'does not need the database': [{ respond: () => 'ok' }, 'unknown', /succeeded while the database was down/],
-  'bypasses a pool that has keepalives': [{ connections: { used: 0 } }, 'unknown', /none of the app's 10 open/],
   'has only busy connections': [{ connections: { spare: 0 } }, 'unknown', /every connection was busy/],
   'has a second, unused pool': [{ connections: { idle: 9 } }, 'unknown', /kept 9 broken connections/],
 }
@@ -84,7 +83,14 @@ const relapses = (afterMs: number) => (afterMs < 0 || (afterMs > 32_000 && after
 for (const [behavior, model, starvedStatus, text] of [
   ['recovers too late', { respond: recoversAfter(18_500) }, 'unknown', /18\.\d+ s/],
   ['goes down again', { respond: relapses }, 'unknown', /went down again/],
-  ['has hung connections', { connections: { hung: 2 } }, 'unknown', /2 connections hung/],
+  ['has hung connections', { connections: { hung: 2 } }, 'fail', /2 connections hung/],
+  ['fills the server', { connections: { isServerFull: true } }, 'fail', /used up the database's connections/],
+  [
+    'stays read-only',
+    { case: 'read-only', respond: recoversAfter(Infinity), connections: { active: 1 } },
+    'fail',
+    /1 read-only connection in use/,
+  ],
   ['crashes', { exitsAfterMs: -4000 }, 'fail', /exited/],
   ['loses writes', { respond: recoversAfter(0, 'lost') }, 'fail', /writes lost/],
 ] as const)
@@ -96,13 +102,19 @@ for (const [behavior, model, starvedStatus, text] of [
     assert.match(resultWith(800).reason, text)
   })
 
-test('an app without persistent connections passes only with writes', async () => {
-  const model = { connections: { open: 0, used: 0 } }
-  assert.equal(checked(await modelledFailover(model)).verdict, 'pass')
-  assert.equal(checked(await modelledFailover(model, withCheck)).verdict, 'unknown')
+test('an app with a connection for each request passes, unless only a check bypasses its pool', async () => {
+  for (const [open, options, verdict, finding] of [
+    [0, withWrites, 'pass', 'pass'],
+    [0, withCheck, 'pass', 'warning'],
+    [10, withWrites, 'pass', 'warning'],
+    [10, withCheck, 'unknown', 'warning'],
+  ] as const) {
+    const journal = checked(await modelledFailover({ connections: { open, used: 0 } }, options))
+    assert.deepEqual([journal.verdict, resultOf(journal, 'pool-untested').status], [verdict, finding])
+  }
 })
 
-test('reads that hide the database behind a cache or a 404 do not pass', async () => {
+test('cached reads pass only with verified writes, and reads that fail or hide an error never do', async () => {
   const record = await modelledFailover({})
   const { key } = record.operations.find(({ kind, outcome }) => kind === 'write' && outcome === 'ok')!
   const backMs = Number(record.faults[0]!.databaseBackNs) / 1e6
@@ -122,7 +134,13 @@ test('reads that hide the database behind a cache or a 404 do not pass', async (
   assert.equal(checked(cached).rpo['database']?.lostCount, null)
   const topology = { ...cached.runbook.topology, hasVerify: true }
   const verified = checked(withStackFacts({ ...cached, runbook: { ...cached.runbook, topology } }))
-  assert.deepEqual([verified.verdict, verified.rpo['database']?.lostCount], ['unknown', 0])
+  assert.deepEqual([verified.verdict, verified.rpo['database']?.lostCount], ['pass', 0])
+  const failing = withReads(0, 30_000, { outcome: 'failed' }).operations
+  const operations = cached.operations.map((own, index) => (index % 5 === 0 ? failing[index]! : own))
+  assert.match(
+    statusAndReason(withStackFacts({ ...cached, operations, runbook: { ...cached.runbook, topology } })),
+    /^fail still down/,
+  )
 })
 
 test('an app that acknowledges failed writes fails without an rpo objective', async () => {
@@ -132,18 +150,14 @@ test('an app that acknowledges failed writes fails without an rpo objective', as
   assert.match(objectivesOf(journal)[0]!.target!, /missing data/)
 })
 
-test('idle read-only connections pass only if the app discarded one, and a silent case tests the whole pool', async () => {
-  const withIdle = (idle: number, name = 'read-only') => modelledFailover({ case: name, connections: { idle } })
-  const spare = await withIdle(9)
-  assert.equal(checked(spare).verdict, 'pass')
-  assert.equal(checked({ ...spare, runbook: { ...spare.runbook, case: undefined } }).verdict, 'unknown')
-  const alone = await modelledFailover(
-    { case: 'read-only', connections: { idle: 9 } },
-    { ...withWrites, cases: ['read-only'] },
-  )
-  assert.match(statusAndReason(alone), /^unknown .*also run the case silent/)
-  assert.equal(checked(await withIdle(10)).verdict, 'unknown')
-  assert.equal(checked(await withIdle(9, 'silent')).verdict, 'unknown')
+test('idle read-only connections pass only if their service has discarded another', async () => {
+  const verdictWith = async (name: string, discardedBy: string[]) => {
+    const connections = { idle: 1, owners: [{ service: 'web', state: 'idle' }], discardedBy } as const
+    return checked(await modelledFailover({ case: name, connections })).verdict
+  }
+  assert.equal(await verdictWith('read-only', ['web']), 'pass')
+  assert.equal(await verdictWith('read-only', ['worker']), 'unknown')
+  assert.equal(await verdictWith('silent', ['web']), 'unknown')
 })
 
 test('a topology that hides connections from the fault, or may lead to real data, is refused', async (context) => {

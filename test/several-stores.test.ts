@@ -60,7 +60,6 @@ test('each store has its cases, the main database first', async (context) => {
     casesOf(runbook).flatMap(({ name, skipped }) => (skipped ? name : [])),
     ['job-queue-read-only'],
   )
-  assert.deepEqual(byTarget.get('cache')![0]!.runbook.case!.otherFailoverModes, ['silent'])
   assert.deepEqual(
     appsOf(runbook.topology).map(({ service }) => service),
     ['app', 'worker'],

@@ -131,6 +131,8 @@ export interface EmulatedFailover {
   connect(url: DatabaseUrl, address: DatabaseHost): Promise<FailoverSession>
   /** A program in `folder`, as bundled in the image `node`, through which all connections pass. Its argument is the server's port. */
   readonly relay?: string
+  /** Matches the server's error if it has no free connection. */
+  readonly connectionLimitError: RegExp
   /** A client usually sends all requests over one connection, instead of a pool. */
   readonly isMultiplexed?: true
   /** Advice for an error of the session, unless the cause is a missing privilege. */

@@ -31,6 +31,10 @@ const appConnections = z.object({
     .array(z.object({ service: z.string(), state: heldState }))
     .readonly()
     .optional(),
+  /** The services that have closed any of their open connections. */
+  discardedBy: z.array(z.string()).readonly().optional(),
+  /** Set if the server refused a further connection, because the apps had opened too many. */
+  isServerFull: z.literal(true).optional(),
 })
 export type AppConnections = z.infer<typeof appConnections>
 
@@ -58,7 +62,7 @@ export const failoverEvidence = z.object({
   commitGateError: z.string().optional(),
   /** The tables whose rows do not survive a failover. */
   emptiedTables: z.array(z.string()).optional(),
-  /** Counted just before the heal. Absent if that failed. */
+  /** Counted when they had missed the limit, or else just before the heal. Absent if that failed. */
   connections: appConnections.optional(),
 })
 
@@ -103,13 +107,10 @@ export const dropRequest = z.object({
 export type DropRequest = z.infer<typeof dropRequest>
 export const droppedReplies = z.object({
   commits: z.number(),
-  /** The client ports of the connections that lost a reply, and of all connections of those clients. */
+  /** The client ports of the connections that lost a reply. */
   mutedPorts: z.array(z.number()),
-  poolPorts: z.array(z.number()),
   /** No commit waited during this time from the start of the request. */
   quietMs: z.number(),
-  /** The longest time for which commits waited for a pool to grow. */
-  stalledMs: z.number(),
 })
 export type DroppedReplies = z.infer<typeof droppedReplies>
 
@@ -120,7 +121,7 @@ export const probeRequest = z.object({
 })
 export type ProbedConnection = z.infer<typeof probeRequest>['connection']
 export const probeReply = z.object({
-  state: z.enum(['writable', 'read-only', 'silent', 'closed']),
+  state: z.enum(['writable', 'read-only', 'silent', 'closed', 'over the limit']),
   error: z.string().optional(),
 })
 export type ProbeReply = z.infer<typeof probeReply>

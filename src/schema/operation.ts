@@ -54,6 +54,28 @@ export const loadEnd = z.strictObject({
   untilNs: nanoseconds,
 })
 
+/**
+ * POST /load/pause delays further requests until POST /load/resume. It returns `loadStatus` once only the `hanging`
+ * requests await a response, or after 1 s.
+ */
+export const loadPause = z.strictObject({ hanging: z.int() })
+
+/** POST /extra-requests. Each client sends one request, and further ones until `forMs` has passed or one has failed. */
+export const extraRequests = z.strictObject({
+  clients: z.int().min(1).max(100),
+  forMs: z.number().max(10_000),
+  reads: fraction,
+  timeoutMs: clientTimeoutMs,
+})
+export type ExtraRequests = z.infer<typeof extraRequests>
+const extraReplies = z.object({ latenciesMs: z.array(z.number()), failed: z.int() })
+export type ExtraReplies = z.infer<typeof extraReplies>
+
+export function extraRequestsCall(body: ExtraRequests) {
+  const timeoutMs = body.forMs + body.timeoutMs + 5000
+  return { method: 'POST', path: '/extra-requests', body, reply: extraReplies, timeoutMs } as const
+}
+
 export const loadStatus = z.object({
   /** True until the last operation has finished. */
   running: z.boolean(),

@@ -461,7 +461,7 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
     )
     .optional(),
   /** Set if this is one case of a runbook. */
-  case: z.object({ name: caseName, otherFailoverModes: z.array(z.string()) }).optional(),
+  case: z.object({ name: caseName }).optional(),
   rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys }, rollbackKinds)).default([]),
 })
 export type Runbook<T extends Topology = Topology> = Omit<z.infer<typeof runbook>, 'topology'> & { topology: T }

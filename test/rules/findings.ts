@@ -1,4 +1,5 @@
 // Examples of the rules of the kind `finding`.
+import { modelledFailover } from '#test/fixtures/modelled-failovers.ts'
 import { registerStack } from '#harness/registry.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
@@ -115,6 +116,14 @@ export const findingExamples: Examples = {
     isSilent('the app gets writes', emulated),
     warns('it gets only a check', withoutWrites(emulated), 'Writes were not tested'),
     doesNotApply('no failover is emulated', withoutWrites(good), 'no failover was emulated'),
+  ],
+  'cached-reads': [
+    isSilent('reads fail without the database', emulated),
+    warns('they succeed', await modelledFailover({ respond: () => 'ok' }), 'A cache answered'),
+  ],
+  'pool-untested': [
+    isSilent('the workload uses the pool', emulated),
+    warns('it does not', await modelledFailover({ connections: { used: 0 } }), 'no lasting connection'),
   ],
   'retries-untested': [
     isSilent('a commit was in doubt', withFault(emulated, { commitsInDoubt: 1 })),

@@ -1,13 +1,6 @@
 title: Reset the app's connections
 objectives: { app-recovery: 5s }
 load: { rate: 20/s, reads: 0.5 }
-cases:
-  - name: first
-    method:
-      - fault: { id: failover, kind: database-failover, mode: reset, downtime: 2s }
-      - { hold: 12s, until: recovered }
-  # The app survives if no connection is idle at that instant.
-  - name: again
-    method:
-      - fault: { id: failover, kind: database-failover, mode: reset, downtime: 2s }
-      - { hold: 12s, until: recovered }
+method:
+  - fault: { id: failover, kind: database-failover, mode: reset, downtime: 2s }
+  - { hold: 12s, until: recovered }

@@ -33,10 +33,10 @@ void test('a client loses the replies to the first, second and third commit of a
 })
 
 void test('before a reset, a pool keeps two connections for each one that it loses', async () => {
-  assert.partialDeepStrictEqual(await drop({ keepsIdle: true }, () => 2), { commits: 0, stalledMs: 400 })
+  assert.partialDeepStrictEqual(await drop({ keepsIdle: true }, () => 2), { commits: 0 })
   assert.equal((await drop({ keepsIdle: true }, () => 8)).commits, 2)
   const growing = await drop({ keepsIdle: true }, (ms) => (ms > 200 ? 3 : 1))
-  assert.partialDeepStrictEqual(growing, { commits: 1, lost: [1], stalledMs: 200 })
+  assert.partialDeepStrictEqual(growing, { commits: 1, lost: [1] })
 })
 
 void test('the wait for a commit is limited, and is not part of the outage', async () => {

@@ -40,8 +40,6 @@ export async function dropReplies(
   let intact: readonly ClientSession[] = []
   let quietMs = elapsedMs()
   let windowEndMs = Infinity
-  let flowedAtMs = elapsedMs()
-  let stalledMs = 0
 
   function choose({ address }: ClientSession): 'mute' | 'pass' | 'wait' {
     const dropped = muted.filter((session) => session.address === address).length
@@ -61,7 +59,6 @@ export async function dropReplies(
     if (waiting.length > 0) windowEndMs = Math.min(windowEndMs, listedMs + windowMs)
     if (windowEndMs === Infinity) quietMs = listedMs
     if (waiting.length > 0 && waiting.every((session) => choose(session) === 'wait')) {
-      stalledMs = Math.max(stalledMs, elapsedMs() - flowedAtMs)
       endMs = windowEndMs
       continue
     }
@@ -74,15 +71,11 @@ export async function dropReplies(
       } else skipped.set(session.address, (skipped.get(session.address) ?? 0) + 1)
     }
     await gate.pass()
-    flowedAtMs = elapsedMs()
   }
 
-  const siblings = intact.filter(({ address }) => muted.some((session) => session.address === address))
   return {
     commits: muted.reduce((sum, { commits }) => sum + commits, 0),
     mutedPorts: muted.map(({ port }) => port),
-    poolPorts: siblings.map(({ port }) => port),
     quietMs,
-    stalledMs,
   }
 }

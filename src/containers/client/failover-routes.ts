@@ -79,7 +79,8 @@ export function addFailoverRoutes(
       return { state: (await canWrite(connection, attempt)) ? 'writable' : 'read-only' }
     } catch (error) {
       if (attempt.remainingMs < timerSlackMs) return { state: 'silent' }
-      return { state: 'closed', error: quote(messageOf(error)) }
+      const isFull = url !== undefined && databaseOf(url.scheme).failover!.connectionLimitError.test(messageOf(error))
+      return { state: isFull ? 'over the limit' : 'closed', error: quote(messageOf(error)) }
     }
   })
 

@@ -2,7 +2,15 @@
 import { randomUUID } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import type { Layout } from '#schema/layout.ts'
-import { loadEnd, loadPlan, type LoadPlan, type LoadStatus, type Operation } from '#schema/operation.ts'
+import {
+  extraRequests,
+  loadEnd,
+  loadPause,
+  loadPlan,
+  type LoadPlan,
+  type LoadStatus,
+  type Operation,
+} from '#schema/operation.ts'
 import type { Area } from '#schema/sites.ts'
 import { finalValuesRequest } from '#schema/workload.ts'
 import { monotonicNs } from '#util/clock.ts'
@@ -11,6 +19,7 @@ import type { Log } from '#util/log.ts'
 import { expectShape, MalformedRequest } from '#util/malformed.ts'
 import { addMetricsRoute } from '#util/metrics.ts'
 import type { ClientSetup } from './client-setup.ts'
+import { sendExtraRequests } from './extra-requests.ts'
 import { readReplicas } from './final-values.ts'
 import { type Load, startLoad } from './load.ts'
 import { createClientMetrics } from './metrics.ts'
@@ -49,6 +58,12 @@ function addDriverRoutes(
       .ended
     ending.abort()
     return writes
+  })
+  control.post('/extra-requests', async ({ body }) => {
+    const request = expectShape(extraRequests, body)
+    const [direct, ending] = [await client.prepare(), new AbortController()]
+    const driver = steer?.(direct, ending.signal, client.dataSet) ?? direct
+    return sendExtraRequests(driver, site, request).finally(() => ending.abort())
   })
   control.post('/final-values', async ({ body }) =>
     readReplicas(await client.prepare(), site, expectShape(finalValuesRequest, body)),
@@ -105,6 +120,14 @@ export function createClientListener(client: ClientSetup, options: ListenerOptio
   })
   control.post('/load/burst', () => {
     latest?.load.burst()
+    return status()
+  })
+  control.post('/load/pause', async ({ body }) => {
+    await latest?.load.gate.close(expectShape(loadPause, body).hanging)
+    return status()
+  })
+  control.post('/load/resume', () => {
+    latest?.load.gate.open()
     return status()
   })
   control.post('/load/end', async (incoming, reply) => {

@@ -10,6 +10,7 @@ import type { OperationLog } from './operation-log.ts'
 import type { Workload } from './workloads/workload.ts'
 import { workloads } from './workloads/workloads.ts'
 import { ProbeSchedule } from './probe-schedule.ts'
+import { RequestGate } from './request-gate.ts'
 
 export interface LoadOptions {
   readonly layout: Layout
@@ -25,6 +26,7 @@ export interface Load {
   endAt(untilNs: bigint): void
   /** Starts a burst of probe writes, if the plan allows them. */
   burst(): void
+  readonly gate: RequestGate
   /** Resolves when the last operation has completed. */
   readonly ended: Promise<void>
 }
@@ -45,6 +47,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     : workloads[plan.workload](plan, area, layout)
   const source = arrivals(layout, plan, area)
   const probes = new ProbeSchedule()
+  const gate = new RequestGate()
   let probeSeq = firstProbeSeq
   let probeTimer: NodeJS.Timeout | undefined
   let upcoming = source.next()
@@ -91,7 +94,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     if (requestLimit.isSet && toMs(startedNs - intendedNs) > maxCatchUpMs)
       return record({ outcome: 'failed', sentNs: null, reason: 'shed: the client was paused', shed: true })
     inFlight += 1
-    record(await driver.invoke(invocation, plan.timeoutMs))
+    record(await gate.pass(() => driver.invoke(invocation, plan.timeoutMs)))
     inFlight -= 1
     if (isOver() && inFlight === 0) end()
     sendProbes()
@@ -102,7 +105,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     const nowNs = monotonicNs()
     const dueMs = probes.nextMs(toMs(nowNs))
     // Probes must not cause the load to be shed.
-    if (!plan.probes || dueMs === null || isOver() || inFlight >= plan.maxInFlight / 2) return
+    if (!plan.probes || dueMs === null || gate.isClosed || isOver() || inFlight >= plan.maxInFlight / 2) return
     const waitMs = Math.max(dueMs, requestLimit.spareAtMs('probe')) - toMs(nowNs)
     if (waitMs > 0) {
       probeTimer = setTimeout(sendProbes, Math.ceil(waitMs))
@@ -137,6 +140,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
 
   return {
     ended,
+    gate,
     status: () => ({ running: !isOver() || inFlight > 0, planned, inFlight, done }),
     burst() {
       probes.startBurst(toMs(monotonicNs()))

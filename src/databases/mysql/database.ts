@@ -44,6 +44,7 @@ export const database: Database = {
   loadDriver: async () => (await import('./driver.ts')).driver,
   failover: {
     connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),
+    connectionLimitError: /Too many connections|max_user_connections/,
     advise: (problem) =>
       problem.includes('Lock wait timeout')
         ? 'An open transaction blocks the mode read-only in MySQL; end it, or use another mode'

@@ -45,7 +45,10 @@ export const database: Database = {
     variablesFor: (password) => Object.fromEntries(adminPassword.map((name) => [name, password])),
   },
   loadDriver: async () => (await import('./driver.ts')).driver,
-  failover: { connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address) },
+  failover: {
+    connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),
+    connectionLimitError: /too many (clients|connections)|remaining connection slots/,
+  },
   external: {
     load: async () => (await import('./external.ts')).external,
     variables: { password: 'PGPASSWORD', tlsMode: 'PGSSLMODE', sent: ['PGOPTIONS'] },

@@ -42,6 +42,7 @@ export const database: Database = {
   loadDriver: async () => (await import('./driver.ts')).driver,
   failover: {
     connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),
+    connectionLimitError: /max number of clients/,
     relay: 'relay-main.cjs',
     isMultiplexed: true,
   },

@@ -7,6 +7,8 @@ import { findingsOf, objectivesOf } from './rules.ts'
 export const untestedByFinding: Readonly<Record<string, string>> = {
   emulated: 'a real failover (emulated)',
   'writes-untested': 'writes (no write request)',
+  'cached-reads': 'reads without the cache',
+  'pool-untested': 'any pool that the workload does not use',
   'duplicates-unchecked': 'duplicates (no verify.query)',
   'own-client': "the RTO with your app's client (firedrill's reconnects)",
   'one-standby': 'the other standbys (--vary target=each)',

@@ -3,6 +3,7 @@
 import { formatTiming } from '#harness/measure/format.ts'
 import { countsTowardsRto, failoverOf, restoreSteps } from '#harness/measure/incidents/causes.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
+import { hasCachedReads } from '#harness/measure/history/downtime.ts'
 import { lateHealMs } from '#harness/measure/history/fault-spans.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { hasAcceptedWrites } from '#harness/workloads/effect.ts'
@@ -210,6 +211,33 @@ const coverageFindings = [
       context.stack.isAvailabilityOnly
         ? 'Writes were not tested, and may not have recovered: the workload has only a check.'
         : null,
+  }),
+  finding({
+    id: 'cached-reads',
+    summary: 'No read finds its key while the database is down.',
+    remedy: 'Use a `read` that bypasses the cache.',
+    notApplicable: needsEmulatedWrites,
+    find: ({ context }) =>
+      context.record.faults.some((fault) => hasCachedReads(context, fault))
+        ? 'A cache answered reads while the database was down, so only writes and cache misses show the recovery.'
+        : null,
+  }),
+  finding({
+    id: 'pool-untested',
+    summary: "The workload reaches the app's pools.",
+    remedy: 'Add a `write` request, and run the case `silent`.',
+    notApplicable: needsEmulation,
+    find: ({ context: { record, stack } }) =>
+      record.faults.flatMap(({ connections, store, mode }) => {
+        if (connections === undefined || store?.isOptional) return []
+        const { open, used, idle, active } = connections
+        if (mode === 'read-only' && idle > 0 && active === 0)
+          return 'Some read-only connections stayed idle, and were not tested.'
+        const mayBypassPool = store === undefined && used === 0 && (open > 0 || stack.isAvailabilityOnly)
+        return mayBypassPool
+          ? 'The workload used no lasting connection, so a pool for other requests was not tested.'
+          : []
+      }),
   }),
   finding({
     id: 'retries-untested',

@@ -1,5 +1,5 @@
 // The cases of a runbook. A complete runbook's method has the steps of all of them, in order.
-import { allLeaves, emulatedFailovers, formatPath, type LeafStep, type Path } from '#schema/runbook-steps.ts'
+import { allLeaves, formatPath, type LeafStep, type Path } from '#schema/runbook-steps.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
 import { findInapplicable } from './applicability.ts'
@@ -29,16 +29,9 @@ export function casesOf({ cases = [], ...whole }: Runbook): readonly RunbookCase
     const rollback = whole.rollback.map((step) =>
       otherFaults.has(step.heal ?? '') ? { ...step, skipped: 'the fault belongs to another case' } : step,
     )
-    const otherFailoverModes = cases
-      .filter((other) => other.name !== name && other.isSelected)
-      .flatMap((other) =>
-        emulatedFailovers({ ...whole, method: whole.method.slice(other.firstStep).slice(0, other.stepCount) }),
-      )
-      .filter(({ fault }) => emulatedFailovers(own).some((step) => step.fault!.target === fault!.target))
-      .map(({ fault }) => String(fault!['mode']))
     const pathInWhole = (path: Path): Path =>
       path[0] === 'method' && path.length > 1 ? path.with(1, Number(path[1]) + firstStep) : path
-    const runbook = withExercisedObjectives({ ...own, rollback, case: { name, otherFailoverModes } })
+    const runbook = withExercisedObjectives({ ...own, rollback, case: { name } })
     return { name, isSelected, skipped, runbook, pathInWhole }
   })
 }

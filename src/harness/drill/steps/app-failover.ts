@@ -16,6 +16,7 @@ import type { Collector } from '../collect/collector.ts'
 import type { Note } from '../progress.ts'
 import { tryWorkload } from '../reset/restart-apps.ts'
 import type { AwaitedEvents } from './awaited-events.ts'
+import { ConnectionDeadlines } from './connection-deadlines.ts'
 import type { LiveFaults } from './live-faults.ts'
 import { describeOutagesSince, unmetRecoveryConditions } from './steadiness.ts'
 
@@ -38,6 +39,7 @@ export function needsEmptyDnsCache(runbook: Runbook): boolean {
 /** Null if the apps hold no connection from before the failover. */
 function describeHeldConnections(connections: AppConnections | undefined): string | null {
   if (connections === undefined) return 'the connections could not be counted'
+  if (connections.isServerFull) return 'the database had no free connection'
   const count = connections.hung + connections.connecting + connections.active + connections.idle
   return count === 0 ? null : `${formatCount(count, 'broken connection')} remained`
 }
@@ -67,24 +69,41 @@ export class FailoverWaits {
     const limitMs = appRecoveryLimitMs(objectives)
     const backNs = BigInt(failover.databaseBackNs!)
     const elapsedMs = async (): Promise<number> => sinceMs(backNs, (await this.#collector.clock.now()).atNs)
+    const dueMs = limitMs + marginMs
+    const deadlines = new ConnectionDeadlines(dueMs)
+    let unmet: readonly string[] = []
+    let connections: AppConnections | undefined
+    let countedAtMs = 0
     const poll = async (): Promise<readonly string[]> => {
-      const unmet = await this.#events.missingForSteadyState(backNs, unmetRecoveryConditions)
-      // Even if requests succeed, the apps have until the limit to give up their broken connections.
-      if (unmet.length > 0 || (await elapsedMs()) >= limitMs) return unmet
-      const evidence = await this.#faults.preview(failover.id).catch(() => undefined)
-      const held = describeHeldConnections(evidence?.connections)
-      return held === null ? [] : [held]
+      unmet = await this.#events.missingForSteadyState(backNs, unmetRecoveryConditions)
+      const nowMs = await elapsedMs()
+      // Counting is costly, and decides nothing while requests fail within the limit.
+      if (unmet.length > 0 && nowMs < dueMs) return unmet
+      countedAtMs = nowMs
+      connections = (await this.#faults.preview(failover.id).catch(() => undefined))?.connections
+      const held = describeHeldConnections(connections)
+      return held === null ? unmet : [...unmet, held]
     }
     const isMissed = async (): Promise<boolean> => {
       if (describeExit(this.#collector.events, failover) !== null) return (await elapsedMs()) > windowMs
-      if ((await elapsedMs()) < limitMs + marginMs + load.timeout) return false
-      const dueNs = backNs + BigInt(Math.round((limitMs + marginMs) * 1e6))
-      return (await this.#events.missingForSteadyState(dueNs, describeOutagesSince)).length > 0
+      if (connections !== undefined && deadlines.isMissed(connections, countedAtMs)) {
+        this.#faults.keepPreview(failover.id, { connections })
+        unmet = [...unmet, describeHeldConnections(connections)!]
+        return true
+      }
+      // Unless a read-only connection proves the defect, a near miss gets its exact time.
+      if (unmet.length === 0 || countedAtMs < dueMs + (connections?.active ? 0 : load.timeout)) return false
+      return this.#hasOverdueOutage()
     }
-    const decidedMs = limitMs + marginMs + load.timeout + windowMs
-    const unmet = await waitUntil(poll, Math.max(withinMs, decidedMs), signal, note, pollMs, isMissed)
+    await waitUntil(poll, Math.max(withinMs, dueMs + load.timeout + windowMs), signal, note, pollMs, isMissed)
     this.#hasGivenUp = unmet.length > 0
     note(this.#hasGivenUp ? `not recovered: ${unmet.join('; ')}` : 'requests succeed')
+  }
+
+  async #hasOverdueOutage(): Promise<boolean> {
+    const dueMs = appRecoveryLimitMs(this.#collector.loads[0].runbook.objectives) + marginMs
+    const dueNs = BigInt(this.#faults.failover!.databaseBackNs!) + BigInt(Math.round(dueMs * 1e6))
+    return (await this.#events.missingForSteadyState(dueNs, describeOutagesSince)).length > 0
   }
 
   /** Apps that have not recovered would never complete the sample. */
@@ -92,7 +111,8 @@ export class FailoverWaits {
     if (this.#hasGivenUp) return {}
     const backNs = BigInt(this.#faults.failover!.databaseBackNs!)
     const isOnlyChange = changesNs.length === 1
-    return this.#events.waitForSample([...changesNs, backNs], signal, note, isOnlyChange ? { minMs: minWatchMs } : {})
+    const options = { minMs: minWatchMs, isHopeless: () => this.#hasOverdueOutage() }
+    return this.#events.waitForSample([...changesNs, backNs], signal, note, isOnlyChange ? options : {})
   }
 }
 

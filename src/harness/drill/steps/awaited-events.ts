@@ -58,6 +58,13 @@ interface Wait extends Disturbance {
   readonly lastChange: () => LastChange | null
 }
 
+interface SampleOptions {
+  readonly minMs?: number
+  readonly lastChange?: Wait['lastChange']
+  /** Replaces the test for a missed RTO. */
+  readonly isHopeless?: () => Promise<boolean>
+}
+
 const samplePollMs = 500
 /** `assumedLagMs` applies to several regions without an RPO, and `backgroundMs` to a stack that may have a worker. */
 const baseline = { minMs: 2000, backgroundMs: 6000, assumedLagMs: 5000, maxMs: 15_000 }
@@ -250,7 +257,7 @@ export class AwaitedEvents {
     changesNs: readonly bigint[],
     signal: AbortSignal,
     note: Note,
-    { minMs = minWatchMs, lastChange }: { minMs?: number; lastChange?: Wait['lastChange'] } = {},
+    { minMs = minWatchMs, lastChange, isHopeless }: SampleOptions = {},
   ): Promise<Evidence> {
     const [{ runbook }] = this.#collector.loads
     if (expectsFinalOutage(runbook)) return {}
@@ -265,7 +272,7 @@ export class AwaitedEvents {
     const withinMs = sampleMs + waitLimitMs(runbook.topology, 'steady', 0)
     const poll = () => this.missingForSteadyState(sinceNs, unmetSampleConditions)
     const isMissed = async () => (await this.#findMissedLimits(lastChange?.() ?? null)).length > 0
-    let unmet = await waitUntil(poll, withinMs, signal, note, samplePollMs, isMissed)
+    let unmet = await waitUntil(poll, withinMs, signal, note, samplePollMs, isHopeless ?? isMissed)
     if (unmet.length > 0) {
       const unsteady = await this.missingForSteadyState(sinceNs)
       // A service that has recovered in time may finish its sample.

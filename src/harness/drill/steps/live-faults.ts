@@ -34,6 +34,7 @@ interface LiveFault {
   /** The heal in progress, if any. It may overlap later steps, because it can depend on other faults being healed. */
   healing: Promise<string> | null
   readonly healsInBackground: boolean
+  hasFinalEvidence?: true
 }
 
 type FaultIdentity = Pick<
@@ -273,6 +274,13 @@ export class LiveFaults {
     return (await faultOfWorld(world, entry.kind).observe?.(world, entry, 'ending')) ?? {}
   }
 
+  /** Records a preview that has decided the result. A later timeout must not erase it before the heal. */
+  keepPreview(id: string, evidence: Partial<FaultRecord>): void {
+    const fault = this.#faults.find(({ record }) => record.id === id)!
+    fault.record = { ...fault.record, ...evidence }
+    fault.hasFinalEvidence = true
+  }
+
   isKnown(id: string): boolean {
     return [...this.#faults.map(({ record }) => record), ...this.#context.hosts.faults].some((each) => each.id === id)
   }
@@ -307,7 +315,7 @@ export class LiveFaults {
         `the fault had already ended ${formatMs(Number(BigInt(endedNs) - BigInt(firstNs)) / 1e6)} after it began: ${endedBy}`,
       )
     const stage = endedNs === null ? 'ending' : 'ended'
-    if (fault.record.healBeganNs === null)
+    if (fault.record.healBeganNs === null && !fault.hasFinalEvidence)
       await this.#observe(fault, stage).catch((error: unknown) => note(`evidence is missing: ${messageOf(error)}`))
     // If the heal is retried, keep the start time of the first attempt.
     const beganNs = fault.record.healBeganNs ?? (await world.wan.clockNs().catch(() => null))?.toString() ?? null

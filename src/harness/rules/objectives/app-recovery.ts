@@ -1,12 +1,13 @@
 // How an app recovered from each emulated database failover.
 import { formatTiming } from '#harness/measure/format.ts'
-import { countMisses, downtimeOf, hasCachedReads } from '#harness/measure/history/downtime.ts'
+import { countMisses, downtimeOf } from '#harness/measure/history/downtime.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { failoverOf } from '#harness/measure/incidents/causes.ts'
+import { minFailures } from '#harness/measure/incidents/service.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { compareWithLimit, type Timing, widenLowerBound, worstFirst } from '#harness/measure/timing.ts'
 import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
-import { isOfOptionalStores, ownersOf } from '#schema/database-failover.ts'
+import { type AppConnections, isOfOptionalStores, ownersOf } from '#schema/database-failover.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import { appRecoveryLimitMs } from '#schema/runbook.ts'
@@ -15,6 +16,9 @@ import { formatCount, formatMs } from '#schema/values.ts'
 import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule.ts'
 import { atMostMs } from './objective.ts'
 import { findTrafficDoubt, judgeOptionalStore } from './other-stores.ts'
+
+/** An error that arrives this soon is no timeout. */
+const promptMs = 1000
 
 /** Unlike the other objectives, it has a limit even if the runbook sets none. */
 export const appRecovery = {
@@ -70,14 +74,11 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   if (fault.store?.isOptional) return judgeOptionalStore(drill, fault)
   const comparison = compareWithLimit(timing, limitMs)
   const relapses = findRelapses(drill, failover)
-  const hung = healMs >= backMs + limitMs ? countHung(fault) : 0
-  const details: string[] = []
+  const details = healMs >= backMs + limitMs ? findConnectionDefects(drill, fault, backMs + limitMs) : []
   const misses = [...relapses]
-  if (relapses.length > 0) details.push('went down again')
-  if (hung > 0) {
-    details.push(`${formatCount(hung, 'connection')} hung`)
-    misses.push({ kind: 'delay', fromMs: backMs, toMs: healMs, excessMs: healMs - backMs - limitMs })
-  }
+  // Waiting for a CPU delays a timeout only by a moment, and makes no server refuse a request.
+  if (details.length > 0) misses.push({ kind: 'event', fromMs: backMs, toMs: healMs })
+  if (relapses.length > 0) details.unshift('went down again')
   if (comparison === 'above') {
     const excessMs = timing.lowMs - limitMs
     misses.push({ kind: 'delay', fromMs: backMs, toMs: backMs + timing.lowMs, excessMs, isOutage: true })
@@ -132,13 +133,24 @@ function findRelapses({ incidents }: Drill, { incident, backMs }: Failover): rea
     }))
 }
 
-function countHung({ connections }: FaultRecord): number {
-  return connections === undefined ? 0 : connections.hung + connections.connecting
+function findConnectionDefects({ context }: Drill, { connections }: FaultRecord, dueMs: number): string[] {
+  if (connections === undefined) return []
+  const { hung, connecting, active, isServerFull } = connections
+  const refusedWrites = context
+    .writes()
+    .sent.filter(({ outcome, sentMs, doneMs }) => outcome !== 'ok' && sentMs > dueMs && doneMs - sentMs < promptMs)
+  const defects: string[] = []
+  if (hung + connecting > 0) defects.push(`${formatCount(hung + connecting, 'connection')} hung`)
+  if (active > 0 && refusedWrites.length >= minFailures)
+    defects.push(`${formatCount(active, 'read-only connection')} in use`)
+  if (isServerFull) defects.push("the app used up the database's connections")
+  return defects
 }
 
 /** Describes why the requests do not show that they need the main database and its pool; null if they do. */
 function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null {
-  const { record, operations } = context
+  const { record, account } = context
+  const operations = [...context.operations, ...account.probes].filter(({ shed }) => !shed)
   const down = downtimeOf(context, fault)
   // A health check may be cached briefly, and an app that writes may serve its reads from a cache.
   const secondHalf = { ...down, fromMs: (down.fromMs + down.toMs) / 2 }
@@ -150,14 +162,11 @@ function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null
     return relevantKind === 'write'
       ? 'requests succeeded while the database was down; the app acknowledges writes that it has not stored, or does not use this database over TCP'
       : 'requests succeeded while the database was down; use a URL that needs it, over TCP'
-  if (hasCachedReads(context, fault))
-    return 'reads succeeded while the database was down; use a read that bypasses the cache'
   if (fault.connections === undefined) return null
   const { open, used, spare } = fault.connections
-  if (open === 0 && relevantKind === 'read')
-    return 'the app had no open connection, so these requests may bypass its pool; add a write request'
   if (spare === 0) return 'every connection was busy, so the reset of an idle one was not tested; lower load.rate'
-  if (open > 0 && used === 0)
+  // A health check may open a connection of its own. A write takes the app's real path.
+  if (open > 0 && used === 0 && relevantKind === 'read')
     return `the workload used none of the app's ${formatCount(open, 'open connection')}; use requests that go through its pool`
   return null
 }
@@ -168,22 +177,20 @@ function findRecoveryDoubt(
   { fault, backMs, healMs }: Failover,
   recoveredInMs: number,
 ): string | null {
-  const { record } = context
   const { connections, store } = fault
   if (countMisses(context, { fromMs: backMs + recoveredInMs, toMs: healMs }) > 0)
     return 'reads still missed existing keys after requests succeeded again; the app may hide database errors'
   if (connections === undefined) return "the app's connections could not be counted"
-  const { open, hung, connecting, active, idle } = connections
+  const { hung, connecting, active, idle } = connections
   if (store !== undefined && active > 0)
     return `${ownersOf(connections, ['active'])} kept using a read-only connection; it hides the errors, or the workload never writes to ${store.service}`
-  // A last-in, first-out pool reaches its spare connections only when requests queue, as they do in the silent mode.
-  // That case does not pass if the workload leaves any connection unused.
-  const isPoolCovered = record.runbook.case?.otherFailoverModes.includes('silent') === true
-  const mayBeSpare = fault.mode === 'read-only' && idle < open
-  const held = hung + connecting + active + (mayBeSpare && isPoolCovered ? 0 : idle)
-  if (mayBeSpare && held > 0 && held === idle)
-    return `${ownersOf(connections)} kept ${formatCount(held, 'broken connection')} idle; also run the case silent, which uses the whole pool`
+  const held = hung + connecting + active + (fault.mode === 'read-only' && areIdleOnesSpare(connections) ? 0 : idle)
   return held === 0
     ? null
     : `${ownersOf(connections)} kept ${formatCount(held, 'broken connection')}; use requests that go through its pool`
+}
+
+/** A pool that has replaced some connections may close the others only when it next needs them. */
+function areIdleOnesSpare({ owners, discardedBy = [] }: AppConnections): boolean {
+  return owners?.every(({ service }) => discardedBy.includes(service)) === true
 }

@@ -114,17 +114,31 @@ export async function loseVolatileState(world: ComposeWorld, store: ManagedStore
   return reply.emptiedTables
 }
 
+export function probe(
+  world: ComposeWorld,
+  store: ManagedStore,
+  connection: ProbedConnection,
+  timeoutMs = probeMs.reply,
+) {
+  const call = { ...post, path: `/stores/${store.service}/probe`, body: { connection, timeoutMs }, reply: probeReply }
+  return world.gateway.control(`client.${store.site}`, call)
+}
+
 /** Returns a description of the evidence. @throws FaultUnproven if the connection is in another state */
 export async function expectState(
   world: ComposeWorld,
   store: ManagedStore,
   connection: ProbedConnection,
-  expected: ProbeReply['state'],
+  ...states: readonly ProbeReply['state'][]
 ) {
-  const body = { connection, timeoutMs: expected === 'silent' ? probeMs.silence : probeMs.reply }
-  const call = { ...post, path: `/stores/${store.service}/probe`, body, reply: probeReply }
-  const { state, error } = await world.gateway.control(`client.${store.site}`, call)
+  const [expected] = states
+  const { state, error } = await probe(
+    world,
+    store,
+    connection,
+    expected === 'silent' ? probeMs.silence : probeMs.reply,
+  )
   const evidence = `${connectionNames[connection]} was ${state}`
-  if (state === expected) return evidence
+  if (states.includes(state)) return evidence
   throw new FaultUnproven(`${evidence} instead of ${expected}${error === undefined ? '' : ` (${error})`}`)
 }

@@ -7,6 +7,7 @@ import { servicesTarget } from '#schema/faults.ts'
 import { type Target, targetName } from '#schema/service.ts'
 import { durationWithin, formatCount, formatMs } from '#schema/values.ts'
 import type { LedgerEntry } from '#schema/wan.ts'
+import { retryUntilSuccess } from '#util/wait.ts'
 import type { ComposeWorld } from '../health.ts'
 import { internetAccessOf } from '../permissions.ts'
 import { type ComposeTopology, failoverOf, type ManagedStore, membersOf } from '../topology.ts'
@@ -15,13 +16,23 @@ import {
   expectState,
   loseVolatileState,
   otherPods,
+  probe,
   readAppSockets,
   runInPods,
   storeOf,
   storePod,
 } from './control.ts'
 import { type InDoubt, putCommitsInDoubt } from './in-doubt.ts'
-import { type AppSocket, countHeld, countSpare, findPooled, parseSockets } from './sockets.ts'
+import { controlLoad, keepConnectionsBusy, useIdleConnections } from './pool.ts'
+import {
+  type AppSocket,
+  countHeld,
+  countSpare,
+  findDiscarding,
+  findPooled,
+  type OwnedSocket,
+  parseSockets,
+} from './sockets.ts'
 
 const options = {
   mode: z.enum(failoverModes).default('reset').describe('The fate of the connections that were open before.'),
@@ -33,7 +44,7 @@ const options = {
 const detail = z.object({
   mode: options.mode,
   downtime: z.number(),
-  ports: z.array(z.number()),
+  pooled: z.array(z.object({ service: z.string(), inode: z.string() })),
   used: z.number(),
   mark: z.string(),
 })
@@ -46,6 +57,10 @@ const expectedStates = {
   'new-address': { old: 'silent', whileDown: 'silent' },
 } as const
 const proofMs = 5000
+/** A server that the apps have filled with connections is reachable too. */
+const reachable = ['writable', 'over the limit'] as const
+/** A connection that lasts this long belongs to a pool, not to one slow request. */
+const pooledAfterMs = 1000
 
 interface Cut {
   readonly atNs: bigint
@@ -108,23 +123,32 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const first = await readEstablished(world, store)
     await expectState(world, store, 'canary', 'writable')
     await checkPrerequisites(world, spec)
+    // Whether there is a pool decides how many commits a reset puts in doubt.
+    if (spec.mode === 'reset' && first.length > 0 && world.topology.driver !== 'check') await world.sleep(pooledAfterMs)
     return { ...findPooled(first, await readEstablished(world, store)), mark: String(randomInt(1, 2 ** 31)) }
   },
   async inject(world, entry) {
     const store = storeOf(world.topology, entry)
-    const { mode, mark, ports } = detail.parse(entry.detail)
-    const hasPool = ports.length > (failoverOf(store)?.isMultiplexed ? 1 : 0)
-    const keepsIdle = mode === 'reset' && hasPool
-    const inDoubt = await putCommitsInDoubt(world, store, { mode, mark, ports, keepsIdle })
+    const { mode, mark, pooled } = detail.parse(entry.detail)
+    const isMultiplexed = failoverOf(store)?.isMultiplexed === true
+    const keepsIdle = mode === 'reset' && pooled.length > (isMultiplexed ? 1 : 0)
+    // A pool that often replaces its connections may not have been recognized.
+    const pausesLoad = mode === 'reset' && !store.isOptional && (keepsIdle || !isMultiplexed)
+    if (expectedStates[mode].old === 'silent' && world.topology.driver === 'check') await keepConnectionsBusy(world)
+    const inDoubt = await putCommitsInDoubt(world, store, { mode, mark, keepsIdle })
+    const beganNs = inDoubt.firstNs ?? (await world.wan.clockNs())
+    if (pausesLoad) await controlLoad(world, 'pause', { hanging: inDoubt.mutedPorts.length })
+    const ports = keepsIdle && pausesLoad ? await readIntactPorts(world, store, inDoubt) : []
     let spare: number | undefined
     const { firstNs, lastNs } = await world.wan.time(async () => {
       const closed = await runInPods(world, [storePod(store)], 'fail', mode, mark)
-      if (keepsIdle) spare = countSpare(parseSockets(closed), inDoubt.ports)
+      if (ports.length > 0) spare = countSpare(parseSockets(closed), ports)
       // The sessions of a lost server keep neither locks nor connection slots.
       await administer(world, store, mode === 'read-only' ? 'demote' : 'disconnect')
     })
+    if (pausesLoad) await controlLoad(world, 'resume')
     cuts.set(mark, { atNs: firstNs, inDoubt, spare })
-    return { firstNs: inDoubt.firstNs ?? firstNs, lastNs }
+    return { firstNs: beganNs, lastNs }
   },
   async prove(world, entry) {
     const store = storeOf(world.topology, entry)
@@ -136,11 +160,12 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
       expectState(world, store, 'old', old),
       expectState(world, store, 'new', whileDown),
     ])
+    if (!store.isOptional) useIdleConnections(world, oldSockets)
     // In the mode `read-only`, the old sessions still use those tables.
     const emptiedTables = mode === 'read-only' ? [] : await loseVolatileState(world, store)
     await world.sleep(Math.max(0, downtime - (await elapsedMs(world, cut.atNs))))
     const { firstNs, lastNs } = await reopen(world, entry)
-    const proofs = [expectState(world, store, 'old', old), expectState(world, store, 'new', 'writable')]
+    const proofs = [expectState(world, store, 'old', old), expectState(world, store, 'new', ...reachable)]
     if (mode === 'new-address') proofs.push(expectState(world, store, 'old-address', 'silent'))
     const after = await Promise.all(proofs)
     downtimes.set(entry, { downUntilNs: firstNs, backNs: lastNs, oldSockets, emptiedTables })
@@ -149,7 +174,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
   },
   async observe(world, entry, stage) {
     const store = storeOf(world.topology, entry)
-    const { mode, mark, ports, used } = detail.parse(entry.detail)
+    const { mode, mark, pooled, used } = detail.parse(entry.detail)
     const downtime = downtimes.get(entry)
     if (downtime === undefined || stage === 'ended') return {}
     const { downUntilNs, backNs, oldSockets, emptiedTables } = downtime
@@ -164,22 +189,26 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
         commitGateError: inDoubt.problem,
         emptiedTables,
       }
-    const held = countHeld(mode, oldSockets, await readAppSockets(world, store), await elapsedMs(world, backNs))
-    return { connections: { open: ports.length, used, spare, ...held } }
+    const current = await readAppSockets(world, store)
+    const held = countHeld(mode, oldSockets, current, await elapsedMs(world, backNs))
+    const connections = { open: pooled.length, used, spare, ...held, discardedBy: findDiscarding(pooled, current) }
+    const isServerFull = current.length > pooled.length && (await isFull(world, store))
+    return { connections: isServerFull ? { ...connections, isServerFull } : connections }
   },
   probeEnded: async (world, entry) =>
     (await hasRules(world, storeOf(world.topology, entry))) ? null : "the rules in the database's pod are gone",
   async heal(world, entry) {
     const store = storeOf(world.topology, entry)
     await runInPods(world, await changedPods(world, entry), 'heal')
-    if (detail.parse(entry.detail).mode === 'read-only') await administer(world, store, 'restore')
+    const { mode, mark } = detail.parse(entry.detail)
+    if (mode === 'read-only') await restoreWrites(world, store, mark)
     // Needed only if the load client died while it held commits. `isHealed` notices if they still wait.
     else await administer(world, store, 'release').catch(() => {})
   },
   async isHealed(world, entry) {
     const store = storeOf(world.topology, entry)
     if ((await runInPods(world, await changedPods(world, entry), 'changes')) !== '') return null
-    return `no rule is left, and ${await expectState(world, store, 'new', 'writable')}`
+    return `no rule is left, and ${await expectState(world, store, 'new', ...reachable)}`
   },
 }
 
@@ -204,6 +233,26 @@ async function reopen(world: ComposeWorld, entry: LedgerEntry) {
   return world.wan.time(() => runInPods(world, [storePod(store)], 'reopen', mode, mark))
 }
 
+async function isFull(world: ComposeWorld, store: ManagedStore): Promise<boolean> {
+  return (await probe(world, store, 'new')).state === 'over the limit'
+}
+
+/** If the apps have left no connection for the administrator, they are locked out meanwhile. */
+async function restoreWrites(world: ComposeWorld, store: ManagedStore, mark: string): Promise<void> {
+  if (!(await isFull(world, store))) return administer(world, store, 'restore')
+  try {
+    await runInPods(world, [storePod(store)], 'fail', 'reset', mark)
+    await retryUntilSuccess(() => administer(world, store, 'restore'), proofMs)
+  } finally {
+    await runInPods(world, [storePod(store)], 'heal')
+  }
+}
+
+async function readIntactPorts(world: ComposeWorld, store: ManagedStore, { mutedPorts }: InDoubt): Promise<number[]> {
+  const ports = (await readEstablished(world, store)).map(({ localPort }) => localPort)
+  return ports.filter((port) => !mutedPorts.includes(port))
+}
+
 async function changedPods(world: ComposeWorld, entry: LedgerEntry): Promise<readonly Target[]> {
   const store = storeOf(world.topology, entry)
   const others = detail.parse(entry.detail).mode === 'new-address' ? await otherPods(world, store) : []
@@ -214,7 +263,7 @@ async function hasRules(world: ComposeWorld, store: ManagedStore): Promise<boole
   return (await runInPods(world, [storePod(store)], 'changes')) !== ''
 }
 
-async function readEstablished(world: ComposeWorld, store: ManagedStore): Promise<readonly AppSocket[]> {
+async function readEstablished(world: ComposeWorld, store: ManagedStore): Promise<readonly OwnedSocket[]> {
   return (await readAppSockets(world, store)).filter(({ isEstablished }) => isEstablished)
 }
 

@@ -3,6 +3,7 @@ import type { FailoverMode } from '#schema/database-failover.ts'
 import type { ComposeWorld } from '../health.ts'
 import { failoverOf, type ManagedStore } from '../topology.ts'
 import { requestDroppedReplies, runInPods, storePod } from './control.ts'
+import { controlLoad } from './pool.ts'
 
 /** A client with one connection loses one reply, so each mode chooses another of a request's commits. */
 const firstSkips = { reset: 0, silent: 1, 'new-address': 2 }
@@ -13,33 +14,29 @@ export interface InDoubt {
   readonly problem?: string
   /** No request was affected before this time. Absent if none was. */
   readonly firstNs?: bigint
-  /** The client ports of the pooled connections that still work. */
-  readonly ports: readonly number[]
+  /** The client ports of the connections that lost a reply. */
+  readonly mutedPorts: readonly number[]
 }
 
 /**
  * Drops the replies to a few commits. The cut must follow at once.
- * @param failover `ports` are those of the pooled connections, some of which must be idle afterwards if `keepsIdle` is set
+ * @param failover with `keepsIdle`, most connections of a pool remain intact
  * @throws EnvironmentError
  */
 export async function putCommitsInDoubt(
   world: ComposeWorld,
   store: ManagedStore,
-  failover: Readonly<{ mode: FailoverMode; mark: string; ports: readonly number[]; keepsIdle: boolean }>,
+  failover: Readonly<{ mode: FailoverMode; mark: string; keepsIdle: boolean }>,
 ): Promise<InDoubt> {
-  const { mode, mark, ports, keepsIdle } = failover
+  const { mode, mark, keepsIdle } = failover
   if (mode === 'read-only' || store.isOptional || failoverOf(store) === undefined || world.topology.driver === 'check')
-    return { commits: 0, ports }
+    return { commits: 0, mutedPorts: [] }
   await runInPods(world, [storePod(store)], 'allow-muting', mark)
+  // A low rate has too few commits, and the burst that announced the fault may have ended.
+  await controlLoad(world, 'burst')
   const startNs = await world.wan.clockNs()
   const reply = await requestDroppedReplies(world, store, { keepsIdle, firstSkip: firstSkips[mode] })
-  if ('problem' in reply) return { commits: 0, ports, firstNs: startNs, problem: reply.problem }
-  const { commits, mutedPorts, poolPorts, quietMs, stalledMs } = reply
-  // The requests that have queued meanwhile would keep every connection busy.
-  await world.sleep(stalledMs)
-  return {
-    commits,
-    firstNs: startNs + BigInt(Math.floor(quietMs * 1e6)),
-    ports: [...ports, ...poolPorts].filter((port) => !mutedPorts.includes(port)),
-  }
+  if ('problem' in reply) return { commits: 0, mutedPorts: [], firstNs: startNs, problem: reply.problem }
+  const { commits, mutedPorts, quietMs } = reply
+  return { commits, mutedPorts, firstNs: startNs + BigInt(Math.floor(quietMs * 1e6)) }
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { countHeld, countSpare, findPooled, parseSockets } from './sockets.ts'
+import { countHeld, countSpare, findDiscarding, findPooled, parseSockets } from './sockets.ts'
 
 const sockets =
   parseSockets(`ESTAB 0      38     198.18.0.2:4001 198.18.0.3:5432 ino:71 sk:1 cubic lastsnd:900 lastrcv:9000
@@ -41,8 +41,10 @@ void test('a read-only connection is active if it was used after the database wa
 })
 
 void test("a request's own connection does not show that the pool is used", () => {
-  assert.deepEqual(findPooled(old, sockets), { ports: [4001, 4002, 4003], used: 1 })
-  assert.deepEqual(findPooled(old, sockets.slice(1)), { ports: [4002, 4003], used: 0 })
+  const { pooled, used } = findPooled(old, sockets)
+  assert.deepEqual([pooled.length, used], [3, 1])
+  assert.deepEqual(findPooled(old, sockets.slice(1)), { pooled: pooled.slice(1), used: 0 })
+  assert.deepEqual(findDiscarding(pooled, sockets.slice(1)), ['worker'])
 })
 
 void test('a connection is spare if it is in the pool and the server has answered it', () => {

@@ -32,10 +32,19 @@ export function parseSockets(output: string): readonly AppSocket[] {
 }
 
 /** Finds the connections that are in both of two successive readings. */
-export function findPooled(first: readonly AppSocket[], second: readonly AppSocket[]) {
+export function findPooled(first: readonly OwnedSocket[], second: readonly AppSocket[]) {
   const pooled = first.filter(({ inode }) => second.some((socket) => socket.inode === inode))
   const used = pooled.filter(({ sentMsAgo }) => sentMsAgo < recentUseMs).length
-  return { ports: pooled.map(({ localPort }) => localPort), used }
+  return { pooled: pooled.map(({ service, inode }) => ({ service, inode })), used }
+}
+
+/** The services that have closed any of their pooled connections. */
+export function findDiscarding(
+  pooled: ReturnType<typeof findPooled>['pooled'],
+  current: readonly AppSocket[],
+): string[] {
+  const closed = pooled.filter(({ inode }) => current.every((socket) => socket.inode !== inode))
+  return [...new Set(closed.map(({ service }) => service))]
 }
 
 /** Counts the server's connections from the given ports on which it has answered the last request. */

@@ -25,6 +25,7 @@ for (const [topology, defect, name, verdict, reason] of [
   ['topology.yaml', 'hang', 'silent', 'fail', /connections hung/],
   ['topology.yaml', 'one-bad', 'read-only', 'fail', /still down/],
   ['topology.yaml', 'swallow', 'new-address', 'fail', /acknowledged writes lost/],
+  ['topology.yaml', 'leak', 'read-only', 'fail', /used up the database's connections/],
   ['check.yaml', 'static', 'reset', 'unknown', /requests succeeded while the database was down/],
   ['check.yaml', 'bypass', 'silent', 'unknown', /the workload used none of the app's 10 open connections/],
   ['check.yaml', 'none', 'new-address', 'pass', /^recovered/],

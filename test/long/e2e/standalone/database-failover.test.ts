@@ -96,7 +96,7 @@ for (const [name, product] of Object.entries(products))
         assert.equal((await run('db', ...product.shell, ...product.sessions)).includes('spare'), mode === 'read-only')
         const { connections } = await fault.observe!(world, entry, 'ending')
         const spare = mode === 'reset' ? 2 : undefined
-        const { owners, ...counts } = connections!
+        const { owners, discardedBy: _services, ...counts } = connections!
         assert.ok(owners!.every(({ service }) => service === 'app'))
         assert.deepEqual(
           { ...counts, used: 0 },

@@ -1,0 +1,44 @@
+// Sends the workload's requests from concurrent clients, each of which waits for its response. They enter no record.
+import { randomUUID } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ExtraReplies, ExtraRequests } from '#schema/operation.ts'
+import type { Area } from '#schema/sites.ts'
+import { monotonicNs } from '#util/clock.ts'
+import { availabilityCheck, type Driver } from './drivers/driver.ts'
+import { createSetWorkload } from './workloads/set.ts'
+
+/** Keeps a fast app from receiving thousands of requests. */
+const minIntervalMs = 20
+
+export async function sendExtraRequests(driver: Driver, area: Area, request: ExtraRequests): Promise<ExtraReplies> {
+  const { clients, forMs, reads, timeoutMs } = request
+  const workload = createSetWorkload({ drill: `extra-${randomUUID().slice(0, 13)}` }, area)
+  const endMs = performance.now() + forMs
+  const replies: ExtraReplies = { latenciesMs: [], failed: 0 }
+  let seq = 0
+
+  async function sendOne(): Promise<boolean> {
+    seq += 1
+    const kind = Math.floor(seq * reads) > Math.floor((seq - 1) * reads) ? 'read' : 'write'
+    const invocation = driver.isAvailabilityOnly
+      ? availabilityCheck
+      : workload.generate({ seq, kind, pick: Math.random(), offsetNs: 0n }, monotonicNs())
+    const startMs = performance.now()
+    const completion = await driver.invoke(invocation, timeoutMs)
+    replies.latenciesMs.push(performance.now() - startMs)
+    // The key may be read at once, because a stale read does not matter here.
+    workload.completed?.(invocation, completion, 0n)
+    if (completion.outcome !== 'ok') replies.failed += 1
+    return completion.outcome === 'ok'
+  }
+
+  async function runClient(): Promise<void> {
+    for (;;) {
+      const [isOk] = await Promise.all([sendOne(), sleep(minIntervalMs)])
+      if (!isOk || performance.now() >= endMs) return
+    }
+  }
+
+  await Promise.all(Array.from({ length: clients }, runClient))
+  return replies
+}

@@ -1,0 +1,32 @@
+// Brings an app's connections into a known state, whatever the load's rate (contributing/fault-injection.md#the-state-of-the-pool).
+import { areasOf } from '#schema/layout.ts'
+import { extraRequestsCall, loadStatus } from '#schema/operation.ts'
+import type { ComposeWorld } from '../health.ts'
+import type { AppSocket } from './sockets.ts'
+
+/** More requests would leave a slow app with a backlog. */
+const maxClients = 32
+const timeoutMs = 3000
+
+/** A client that does not respond is reported through its missing operations. */
+export async function controlLoad(world: ComposeWorld, action: 'burst' | 'pause' | 'resume', body = {}): Promise<void> {
+  const call = { method: 'POST', path: `/load/${action}`, body, reply: loadStatus, timeoutMs } as const
+  await Promise.allSettled(areasOf(world.topology).map((area) => world.gateway.control(`client.${area}`, call)))
+}
+
+/** Does not wait, because the requests are meant to fail. */
+function startRequests(world: ComposeWorld, clients: number, forMs: number): void {
+  const call = extraRequestsCall({ clients, forMs, reads: 0, timeoutMs })
+  for (const area of areasOf(world.topology)) world.gateway.control(`client.${area}`, call).catch(() => {})
+}
+
+/** Lasts until the cut, which would otherwise meet the connection of a single request only by chance. */
+export async function keepConnectionsBusy(world: ComposeWorld): Promise<void> {
+  startRequests(world, 3, timeoutMs)
+  await world.sleep(200)
+}
+
+/** Sends one request for each broken connection at once, which reaches the bottom of a last-in, first-out pool. */
+export function useIdleConnections(world: ComposeWorld, broken: readonly AppSocket[]): void {
+  if (broken.some(({ isWaiting }) => !isWaiting)) startRequests(world, Math.min(broken.length, maxClients), 0)
+}
