@@ -17,7 +17,7 @@ export async function withTemporaryWorld(
   { name, doing, interrupted, isOwnName }: TemporaryWorld,
   use: (manager: WorldManager) => Promise<void>,
 ): Promise<void> {
-  await using manager = await WorldManager.open({ world: name, doing, interrupted })
+  await using manager = await WorldManager.open({ world: name, doing, interrupted, isTemporary: true })
   const { engine, lock } = manager
   if (isOwnName !== true && (await listWorlds(engine.docker)).includes(name))
     throw new EnvironmentError(

@@ -3,13 +3,14 @@
 import type { Command } from 'commander'
 import { isDueForRecreation, leftoverReason } from '#harness/drill/reset/leftover-state.ts'
 import { prepareWorld } from '#harness/drill/reset/ready-world.ts'
+import { describeStack } from '#harness/registry.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import type { Topology } from '#schema/topology.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
-import { EnvironmentError } from '#util/errors.ts'
-import { topologyDifferences } from '#schema/topology-difference.ts'
+import { EditNeeded, EnvironmentError } from '#util/errors.ts'
+import { topologyDifferences, withWorkloadOf } from '#schema/topology-difference.ts'
 import { recreateCommand } from '#world/topology-environment.ts'
 import { bringUp } from '#world/up.ts'
 import type { LockOwner } from '#schema/locks.ts'
@@ -18,7 +19,7 @@ import { ensureDashboard } from '#tools/dashboard/address.ts'
 import { canPrompt, promptYesNo } from './prompt.ts'
 import { drillProgress } from './drill-progress.ts'
 import { ensureWatchdog } from './watchdog.ts'
-import { hostConfig, printNotice } from './shared.ts'
+import { formatWorldFlag, hostConfig, printNotice } from './shared.ts'
 
 export interface RecreateOptions {
   readonly recreate?: true
@@ -42,6 +43,18 @@ export interface WorldManagerOptions extends RecreateOptions {
   readonly interrupted: AbortSignal
   /** Start the world's dashboard too. */
   readonly dashboard?: boolean
+  /** The caller removes the world, even if its start fails. */
+  readonly isTemporary?: true
+}
+
+/** The world may have found its requests since the runbook was loaded. @throws EnvironmentError after another change */
+function withCompletedWorkload(runbook: Runbook, actual: Topology): Runbook {
+  const { topology } = runbook
+  const isOfSameKind =
+    describeStack(topology).isAvailabilityOnly === describeStack(actual).isAvailabilityOnly &&
+    topology.isWriteOnly === actual.isWriteOnly
+  if (isOfSameKind) return { ...runbook, topology: withWorkloadOf(topology, actual) }
+  throw new EnvironmentError(`the workload in ${topology.file} was edited after this command began; run it again`)
 }
 
 export class WorldManager implements AsyncDisposable {
@@ -91,6 +104,12 @@ export class WorldManager implements AsyncDisposable {
       confirmDelete: this.#removalConfirmation(),
       startWatchdog,
       onContainersStarted,
+    }).catch((error: unknown) => {
+      if (error instanceof EditNeeded && !this.#options.isTemporary)
+        printNotice(
+          `world ${name} is kept for your next attempt; to remove it: ./firedrill down${formatWorldFlag(name)}`,
+        )
+      throw error
     })
     this.#mayDelete ||= up.created
     this.#world = up.world
@@ -116,6 +135,7 @@ export class WorldManager implements AsyncDisposable {
     const resetWorld = (): Promise<DockerWorld> => this.ready(runbook.topology)
     return runCases({
       ...options,
+      loaded: { ...options.loaded, runbook: withCompletedWorkload(runbook, world.topology) },
       world,
       resetWorld,
       progress: drillProgress,

@@ -2,6 +2,7 @@
 import type { ConnectionAttribute } from '#schema/client-library.ts'
 import type { AdminAction } from '#schema/database-failover.ts'
 import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
+import type { Column } from '#schema/search.ts'
 import type { WorkloadName } from '#schema/workload.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type {
@@ -119,9 +120,17 @@ export interface UrlDriver {
   prepareUrl?(url: DatabaseUrl): Promise<DatabaseUrl>
   /** Finds the servers. Default: the URL's hosts. */
   discover?(url: DatabaseUrl, connector: Connector): Discovery
+  /**
+   * Finds the columns that contain a text, so that a write needs no `verify`.
+   * @param select runs a `verify.query`, and returns its first column
+   * @param marker lower-case letters and digits
+   */
+  findColumns?(select: Select, marker: string): Promise<readonly Column[]>
   /** Builds a driver with further operations from the standard ones that `open` returns. */
   extend?(url: DatabaseUrl, options: DatabaseOptions, open: OpenDatabase): Promise<ConfiguredDriver>
 }
+
+export type Select = (query: string) => Promise<readonly string[]>
 
 export type OpenDatabase = (url: DatabaseUrl, options: DatabaseOptions) => Promise<DatabaseDriver>
 

@@ -1,12 +1,16 @@
 // The settings of a load client's driver, and the client's routes that use the driver outside a load plan.
 import { z } from 'zod'
 import { effectSettings } from './effect.ts'
-import { httpAccess, httpTemplate } from './http-template.ts'
+import { httpAccess, httpTemplate, responseSummary } from './http-template.ts'
 import { workloadNames } from './workload.ts'
 
 /** Final reads bypass the app and its caches. `query` returns the stored keys in its first column. */
 export const verifySettings = z
-  .strictObject({ url: z.string().describe('A database URL.'), query: z.string().describe('Returns the stored keys.') })
+  .strictObject({
+    url: z.string().describe('A database URL.'),
+    query: z.string().describe('Returns the stored keys.'),
+    embedded: z.boolean().optional().describe('The query returns longer texts or JSON that contain the keys.'),
+  })
   .describe('Reads the keys from the database at the end, so that a cache cannot hide a loss.')
 const requests = z.array(httpTemplate).min(1)
 
@@ -29,12 +33,13 @@ export const driverSettings = z.discriminatedUnion('kind', [
   httpAccess.extend({
     kind: z.literal('http'),
     write: requests,
-    read: requests,
+    /** Without a read, only `verify` finds the keys. */
+    read: z.array(httpTemplate),
     verify: verifySettings.optional(),
     effect: effectSettings.optional(),
   }),
-  /** Measures availability only: every operation sends these requests, and counts as a read. */
-  httpAccess.extend({ kind: z.literal('check'), check: requests }),
+  /** Measures availability only: every operation sends these requests, and counts as a read. There are none before the search. */
+  httpAccess.extend({ kind: z.literal('check'), check: z.array(httpTemplate) }),
   /** A program in the client's network namespace that speaks JSON lines; see `driverCommandPort`. */
   z.object({
     kind: z.literal('command'),
@@ -75,6 +80,13 @@ export const clientSettings = z.object({
   secrets: z.array(z.string()),
 })
 export type ClientSettings = z.infer<typeof clientSettings>
+
+/** PUT /workload replaces these settings of a running client. */
+export const workloadSettings = clientSettings.pick({ driver: true, replicas: true, secrets: true })
+export type WorkloadSettings = z.infer<typeof workloadSettings>
+export const workloadReply = z.object({ isChanged: z.boolean() })
+/** The same settings in the client's container, for its next start. They take precedence over FIREDRILL_CLIENT. */
+export const workloadFile = '/tmp/workload.json'
 
 export const memberRoles = ['primary', 'standby', 'down'] as const
 export type MemberRole = (typeof memberRoles)[number]
@@ -118,6 +130,8 @@ export type VerifyProblem = z.infer<typeof verifyProblem>
 /** POST /verify sets up the driver, writes a key, reads it back, and checks that an unwritten key is absent. */
 export const verifyReply = z.object({
   problem: verifyProblem.nullable(),
+  /** With a problem: the response to the last HTTP request, without secrets. */
+  response: responseSummary.optional(),
   /** The key of the latest successful test, which the other clients must be able to read. */
   written: writtenKey.optional(),
 })

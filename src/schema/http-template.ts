@@ -72,6 +72,8 @@ export const httpTemplate = z.object({
 export type HttpTemplate = z.infer<typeof httpTemplate>
 
 export const httpAccess = z.object({
+  /** The placeholders that the topology's `setup` has captured. */
+  values: texts.optional(),
   login: z.array(httpTemplate).optional(),
   /** Options of `tls.connect`. */
   tls: z
@@ -88,3 +90,13 @@ export function splitUrl(url: string): readonly [origin: string, path: string] {
   const [origin = ''] = /^https?:\/\/(?:[^/?#\\]*@)?[^/?#\\{]*/.exec(url) ?? []
   return [origin, url.slice(origin.length)]
 }
+
+/** The response to a request, as far as a message needs it. */
+export const responseSummary = z.object({
+  /** The method and the URL. */
+  request: z.string(),
+  status: z.int(),
+  location: z.string().optional(),
+  body: z.string(),
+})
+export type ResponseSummary = z.infer<typeof responseSummary>

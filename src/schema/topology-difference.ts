@@ -35,9 +35,20 @@ export interface TopologyDifference {
   readonly actual: string
 }
 
-/** Ignores `defaults` and `ignore`, which affect only drills, and `swarm`, which follows from `hosts`. */
+/** These follow from the workload in a topology file, which can change while the world runs. */
+const workloadFacts = ['driver', 'hasVerify', 'isWriteOnly', 'writeHosts', 'effect', 'entryPoints', 'apps', 'bypassed']
+/** `defaults` and `ignore` affect only drills, and `swarm` follows from `hosts`. */
+const uncompared = ['defaults', 'ignore', 'swarm', ...workloadFacts]
+
+export function withWorkloadOf<Own extends Topology>(topology: Own, source: Topology): Own {
+  const kept = Object.entries(topology).filter(([name]) => !workloadFacts.includes(name))
+  const taken = Object.entries(source).filter(([name]) => workloadFacts.includes(name))
+  return Object.fromEntries([...kept, ...taken]) as Own
+}
+
+/** The differences that need another world. */
 export function topologyDifferences(wanted: Topology, actual: Topology): readonly TopologyDifference[] {
   return (wanted.stack === actual.stack ? Object.keys({ ...wanted, ...actual }) : ['stack'])
     .map((name) => ({ name, wanted: formatSetting(wanted, name), actual: formatSetting(actual, name) }))
-    .filter((each) => !['defaults', 'ignore', 'swarm'].includes(each.name) && each.wanted !== each.actual)
+    .filter((each) => !uncompared.includes(each.name) && each.wanted !== each.actual)
 }

@@ -30,6 +30,8 @@ export type Topology = Layout &
     managedStores?: readonly Readonly<{ service: string; isOptional: boolean; product?: string }>[] | undefined
     /** The services that receive the writes of an HTTP workload. */
     writeHosts?: readonly string[] | undefined
+    /** Set if an HTTP workload has no read, so that every operation is a write. */
+    isWriteOnly?: boolean | undefined
     /** Set if each write causes background work, which the load clients can look up. */
     effect?: EffectFacts | undefined
     /** For a stack with a topology file of its own: its absolute path. */

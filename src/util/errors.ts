@@ -14,6 +14,9 @@ export class EnvironmentError extends UserError {
   override name = 'EnvironmentError'
 }
 
+/** The world runs, but its workload or setup must be edited. The world is kept, and the next command continues in it. */
+export class EditNeeded extends EnvironmentError {}
+
 export function refuseExternal(subject: string): never {
   throw new EnvironmentError(
     `${subject} needs containers, but the topology is an external system; use ./firedrill run or ./firedrill watch`,

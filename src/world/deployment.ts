@@ -69,6 +69,8 @@ export interface ReadyOptions {
   readonly signal: AbortSignal
   /** Receives the unmet conditions while waiting. */
   readonly note?: (text: string) => void
+  /** Prints a message that stays, such as that a file was changed. */
+  readonly say?: (text: string) => void
 }
 
 /** The part of `Stack` that src/world/ calls. */

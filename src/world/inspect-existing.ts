@@ -8,7 +8,7 @@ import { openWorldOn } from './docker/docker-world.ts'
 import type { ExistingWorld } from './existing.ts'
 import { readTopology, recreateCommand } from './topology-environment.ts'
 import { missingContainers, readInventory, worldLabel } from './docker/world-containers.ts'
-import { deploymentOf, dormantTargets, jobsOf, userImagesOf } from './registry.ts'
+import { deploymentOf, dormantTargets, jobsOf, listServices, userImagesOf } from './registry.ts'
 import { fingerprintLabel } from './docker/testbed.ts'
 import type { WorldInputs } from './prepare.ts'
 
@@ -28,9 +28,12 @@ export async function inspectExistingWorld(
     differenceOf(docker, containers, topology, inputs),
     queryWorld(docker, name, containers),
   ])
-  const awake = containers.filter(
-    (each) => !includesTarget(state?.dormant ?? jobsOf(actual), each) || each.state === 'paused',
-  )
+  const usersOwn = listServices(actual).filter(({ kind, image }) => kind === 'stack' && image === undefined)
+  // The stack itself starts a user's container for the first time, once its dependencies are ready.
+  const isWaiting = (facts: ContainerFacts): boolean => facts.state === 'created' && includesTarget(usersOwn, facts)
+  const awake = containers
+    .filter((facts) => !isWaiting(facts))
+    .filter((each) => !includesTarget(state?.dormant ?? jobsOf(actual), each) || each.state === 'paused')
   const inState = (...states: readonly ContainerFacts['state'][]): readonly string[] =>
     awake.filter(({ state }) => states.includes(state)).map(targetName)
   return {

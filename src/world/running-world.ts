@@ -95,6 +95,8 @@ export interface Containers {
    * @param priority by default `spare`, except in a world of one region, whose clients wait for these containers
    */
   start(targets: readonly Target[], priority?: StartPriority): Promise<void>
+  /** Starts one container, even a job, and does not wait. Its pod must be running. */
+  launch(target: Target): Promise<void>
   pause(targets: readonly Target[]): Promise<void>
   unpause(targets: readonly Target[]): Promise<void>
   /** @param limitMs timeout (default: three minutes), after which the command may still be running */
@@ -121,8 +123,12 @@ export interface Containers {
   ): ReturnType<Containers['exec']>
   /** Builds one of firedrill's images if it is missing. `signal` interrupts the build and the job. */
   prepareJob(image: string, signal: AbortSignal): Promise<Job>
-  /** Adds to the secrets that are redacted when the world is next opened. Call it before a service can log them. */
+  /** Adds to the secrets that are redacted, also by later commands. Call it before a service can log them. */
   storeSecrets(secrets: readonly string[]): Promise<void>
+  /** Makes `topology` describe the workload of `source`, also for later commands. */
+  adoptWorkload(source: Topology): Promise<void>
+  /** The TCP ports of the image's EXPOSE, and the health check of the compose file or else of the image. */
+  declarationsOf(target: Target): Promise<Readonly<{ ports: readonly number[]; healthCheck: string }>>
   /** Writes a small file into a container, even a stopped one. The parent folder must exist. */
   writeFile(target: Target, path: string, text: string): Promise<void>
   /** The target must own its network namespace, and may be stopped. Denying access also cuts open connections. */

@@ -6,7 +6,7 @@ import { remoteHostsOf } from '#schema/hosts.ts'
 import { worldName } from '#schema/names.ts'
 import type { Topology } from '#schema/topology.ts'
 import type { HostConfig } from '#util/config.ts'
-import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { EditNeeded, EnvironmentError, messageOf } from '#util/errors.ts'
 import { type Target, targetName } from '#schema/service.ts'
 import { type Redact, redactor } from '#util/secrets.ts'
 import { topologyDifferences } from '#schema/topology-difference.ts'
@@ -51,6 +51,8 @@ import { waitForWorld } from './ready.ts'
 import type Dockerode from 'dockerode'
 import { diskKeeper } from '#schema/disks.ts'
 
+const readyTitle = 'Wait until the world is ready'
+
 export interface UpOptions {
   readonly engine: Engine
   readonly config: HostConfig
@@ -79,6 +81,7 @@ export interface UpResult {
  * its primary may be outside the home region. Any other is replaced only if `confirmDelete` agrees, or if it has
  * neither data nor faults.
  * @throws EnvironmentError after removing the partly created world, unless another command has locked it
+ * @throws EditNeeded, in which case the world is kept
  */
 export async function bringUp(options: UpOptions): Promise<UpResult> {
   const { engine, config, world, say, signal } = options
@@ -99,7 +102,8 @@ export async function bringUp(options: UpOptions): Promise<UpResult> {
   } catch (error) {
     const message = redactor(inputs.stack.secrets)(messageOf(error))
     // The original error is not attached, because it contains a password.
-    throw message === messageOf(error) ? error : new EnvironmentError(message)
+    if (message === messageOf(error)) throw error
+    throw error instanceof EditNeeded ? new EditNeeded(message) : new EnvironmentError(message)
   }
 }
 
@@ -124,6 +128,7 @@ async function createOrResume(options: UpOptions, inputs: WorldInputs, compose: 
   try {
     return { world: await start(options, inputs, compose), created: true }
   } catch (error) {
+    if (error instanceof EditNeeded && !signal.aborted) throw error
     await removeFailed(options, redactor(inputs.stack.secrets)).catch((cause: unknown) => {
       throw new EnvironmentError(`${messageOf(error)}\n${messageOf(cause)}`, { cause })
     })
@@ -192,12 +197,14 @@ async function resumeWorld(options: UpOptions, inputs: WorldInputs, found: Exist
     say(repairs.length === 0 ? `world ${name} is already running` : `world ${name} was repaired: ${repairs.join(', ')}`)
     await options.startWatchdog?.()
     await requireHosts(world, signal)
-    await waitForWorld(world, { isNew: false, signal: AbortSignal.any([signal, lock.lost]) })
+    const waiting = { isNew: false, signal: AbortSignal.any([signal, lock.lost]), say }
+    await showStep(readyTitle, (note) => waitForWorld(world, { ...waiting, note }), { redact: world.redact })
     await markCreationFinished(name)
     return world
   } catch (error) {
     await world[Symbol.asyncDispose]()
     signal.throwIfAborted()
+    if (error instanceof EditNeeded) throw error
     const reason = messageOf(error)
     const helps = error instanceof DecisionNeeded ? reason : describeNotReady(existing, reason)
     throw new EnvironmentError(`world ${name} was left unchanged: ${helps}`, { cause: error })
@@ -266,8 +273,10 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
   const waitUntilReady = async (note: ProgressCallback): Promise<void> => {
     const signal = AbortSignal.any([options.signal, lock.lost])
     try {
-      if (running) await waitForWorld(running, { isNew: true, signal, note })
+      if (running) await waitForWorld(running, { isNew: true, signal, note, say: options.say })
     } catch (error) {
+      await running?.[Symbol.asyncDispose]()
+      if (error instanceof EditNeeded) throw error
       throw new EnvironmentError(`world ${world}: ${messageOf(error)}`, { cause: error })
     }
     await markCreationFinished(world)
@@ -275,7 +284,7 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
   const startedMs = performance.now()
   const redact = redactor(stack.secrets)
   await showStep(`Start world ${world}`, startContainers, { redact })
-  await showStep('Wait until the world is ready', waitUntilReady, { redact })
+  await showStep(readyTitle, waitUntilReady, { redact })
   options.say(`started world ${world} in ${Math.round((performance.now() - startedMs) / 1000)} s`)
   if (running === undefined) throw new Error('compose ended without a world')
   return running

@@ -116,7 +116,7 @@ async function findReadinessProblems(
   try {
     const signal = AbortSignal.any([])
     await requireHosts(world, signal)
-    await waitForWorld(world, { note, isNew: false, recreated, signal })
+    await waitForWorld(world, { note, say: printNotice, isNew: false, recreated, signal })
     await markCreationFinished(world.name)
     return []
   } catch (error) {

@@ -5,9 +5,9 @@ import type { Command } from 'commander'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { runbookSchema } from '#harness/runbook/schema.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
-import { makeFolder } from '#util/files.ts'
+import { makeFolder, tryReadFile } from '#util/files.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
-import { readOutline } from '#stacks/compose/outline.ts'
+import { type Outline, readOutline } from '#stacks/compose/outline.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import { findComposeFiles } from '../compose-files.ts'
@@ -37,7 +37,7 @@ export function registerInit(program: Command): void {
       collectRepeatedOption,
       [],
     )
-    .option('--url <url>', 'a URL of your app that queries the database (default: its health check)')
+    .option('--url <url>', 'a URL of your app that queries the database (default: the first run searches for one)')
     .addHelpText(
       'after',
       '\nWithout a compose file, it creates a starter runbook for the reference stack in gamedays/.',
@@ -57,7 +57,8 @@ async function init(folder: string | undefined, { from, url }: InitOptions): Pro
 async function initProject(folder: string, paths: readonly string[], url: string | undefined): Promise<void> {
   const { environment } = hostConfig()
   const compose = paths.map((path) => relative(folder, path))
-  const draft = draftTopology(await readOutline(paths, environment), { compose, environment, url })
+  const outline = await readOutline(paths, environment)
+  const draft = draftTopology(outline, { compose, environment, url })
   const template = (name: string): string => readFileSync(join(checkout, 'src/cli/init/templates', name), 'utf8')
   const files = [
     { name: topologyName, text: `# yaml-language-server: $schema=./${schemaName}\n${draft.text}` },
@@ -68,7 +69,7 @@ async function initProject(folder: string, paths: readonly string[], url: string
     for (const name of ['driver/driver.py', 'driver/Dockerfile']) files.push({ name, text: template(name) })
   await writeNewFiles(folder, files)
   for (const { name } of files) print(`created ${join(folder, name)}`)
-  for (const warning of draft.warnings) printNotice(`warning: ${warning}`)
+  for (const warning of [...draft.warnings, ...findBuildWarnings(outline, folder)]) printNotice(`warning: ${warning}`)
   const topology = join(folder, topologyName)
   const option = findUpwards('.', [topologyName]) === resolve(topology) ? '' : ` --topology ${shellQuote(topology)}`
   try {
@@ -78,6 +79,20 @@ async function initProject(folder: string, paths: readonly string[], url: string
     if (!(error instanceof RunbookInvalid)) throw error
     print(`\n${error.message}\n\nnext: edit ${topology}, then ./firedrill run${option}`)
   }
+}
+
+/** An image that contains the topology or the reports changes with every edit and drill, which needs a new world. */
+function findBuildWarnings({ services }: Outline, folder: string): readonly string[] {
+  if (tryReadFile(join(folder, '.dockerignore'))?.includes('firedrill')) return []
+  for (const [name, { build }] of services) {
+    const { context, dockerfile = 'Dockerfile' } = (build ?? {}) as { context?: string; dockerfile?: string }
+    if (context !== resolve(folder)) continue
+    if (/^(COPY|ADD) +(--\S+ +)*\.\/? /m.test(tryReadFile(resolve(context, dockerfile)) ?? ''))
+      return [
+        `the image of ${name} contains this whole folder. Add ${topologyName} and drills to .dockerignore, or every edit needs a new world.`,
+      ]
+  }
+  return []
 }
 
 async function initRunbook(folder: string): Promise<void> {

@@ -1,5 +1,5 @@
 // Collects the evidence about each container of a compose file.
-import { type ComposeService, otherNames } from '#stacks/compose/compose-model.ts'
+import { type ComposeService, otherNames, statedPorts } from '#stacks/compose/compose-model.ts'
 import type { Outline } from '#stacks/compose/outline.ts'
 import { listInstances } from '#stacks/compose/placement.ts'
 import { commandLine, configurationOf, recognize, type ServiceKind } from '#stacks/compose/recognize.ts'
@@ -52,10 +52,4 @@ export function uses({ settings, text }: Candidate, group: Group): boolean {
   return group.some((other) => [other.source, ...otherNames(other.settings)].some((name) => words.includes(name)))
 }
 
-/** The container's side of its published and exposed ports. */
-export function portsOf({ settings }: Candidate): readonly number[] {
-  const stated = [settings['ports'] ?? [], settings['expose'] ?? []].flat() as (string | number | { target: number })[]
-  return stated.map((port) =>
-    typeof port === 'object' ? port.target : Number.parseInt(String(port).split(':').at(-1)!),
-  )
-}
+export const portsOf = ({ settings }: Candidate): readonly number[] => statedPorts(settings)

@@ -13,13 +13,14 @@ import { readOptionalFile } from '#stacks/compose/expansion.ts'
 import { withoutOmitted } from '#stacks/compose/omit.ts'
 import { type Outline, serviceVariables } from '#stacks/compose/outline.ts'
 import { commandLine, isShard, recognize } from '#stacks/compose/recognize.ts'
+import { checkComment } from '#stacks/compose/search/edit-topology.ts'
 import { findSourceSecrets } from '#stacks/compose/secrets.ts'
 import { displayPath, type Variables } from '#stacks/compose/source-file.ts'
 import { readVariables } from '#stacks/compose/sources.ts'
 import { type Candidate, type Group, listCandidates, namesOf, portsOf, stemOf, textOf, uses } from './candidates.ts'
 import { findOmissions, findPermissions, warnAboutDockerHost } from './isolation.ts'
 import { canFailOver, findOtherStores } from './stores.ts'
-import { addressOf, type Answer, type Context, databaseUrl, draftHints, healthEndpoint, sentinelUrl } from './urls.ts'
+import { addressOf, type Answer, type Context, databaseUrl, draftHints, sentinelUrl } from './urls.ts'
 
 /** Shows the settings that users most often change, with their default values. */
 const drills = {
@@ -91,28 +92,21 @@ function listEntry(key: string, group: Group, comment: string): string {
   return group.length === 0 ? '' : entry(key, { value: flow(namesOf(group)) }, comment)
 }
 
-function checkWorkload(context: Context, apps: Group, url: string | undefined): string {
-  const checked = apps.filter((app) => healthEndpoint(context, app) !== undefined)
-  const app =
-    checked[0] ?? [...apps, ...ofKind(context.all, undefined)].find((other) => portsOf(other).length > 0) ?? apps[0]
-  const copies = context.all.filter((other) => app !== undefined && stemOf(other) === stemOf(app))
-  const endpoint = app && (healthEndpoint(context, app) ?? `:${portsOf(app)[0] ?? 'PORT'}/PATH`)
-  const suggested = app === undefined ? 'http://SERVICE:PORT/PATH' : `http://${nearest(copies)}${endpoint}`
-  const isKnown = url !== undefined || new Set(checked.map(stemOf)).size === 1
-  const question = isKnown
-    ? undefined
-    : "Which URL of your app queries the database? Use the service's name and its container port."
-  return [
-    '# A check measures availability only. To find lost writes and read-only connections too, replace it with',
-    '# "write" and "read" requests: see docs/reference/drivers.md.',
-    'workload:\n  check:',
-    entry(
-      '    get',
-      { value: flow(url ?? suggested), question },
-      `From ${url === undefined ? 'the health check' : '--url'}. It must query the database through the app's connection pool.`,
-    ),
-  ].join('\n')
+function checkWorkload(url: Answer): string {
+  const comment = "From --url. It must query the database through the app's connection pool."
+  return [checkComment, 'workload:\n  check:', entry('    get', { ...url, value: flow(url.value) }, comment)].join('\n')
 }
+
+/** The search for requests needs a managed database. */
+function askForUrl(apps: Group): Answer {
+  const copies = apps.filter((app) => stemOf(app) === stemOf(apps[0]!))
+  const question = "Which URL of your app queries the database? Use the service's name and its container port."
+  return { value: `http://${nearest(copies)}:PORT/PATH`, question }
+}
+
+const setupExample = `# A world starts with empty volumes. If the app needs migrations or a user, name the commands:
+# setup:
+#   - { in: SERVICE, command: ./manage.py migrate }`
 
 function storesEntry(context: Context, database: Candidate): string {
   const stores = [...findOtherStores(context, database)]
@@ -131,7 +125,6 @@ function describeDatabase({ value }: Answer): string {
 
 /** @param stores in order of preference */
 function planApp(context: Context, stores: Group, url: string | undefined): Plan {
-  const { all } = context
   const database = stores.find(canFailOver)
   let answer = database && databaseUrl(context, [database])
   if (answer === undefined || database !== stores[0] || ofKind(stores, database?.kind).length > 1)
@@ -139,13 +132,11 @@ function planApp(context: Context, stores: Group, url: string | undefined): Plan
       value: answer?.value ?? `postgres://USER:\${DB_PASSWORD}@${stores[0]!.service}/DATABASE`,
       question: `Which is the main database (${namesOf(stores).join(' or ')})? It must be ${describeManaged('disjunction')}.`,
     }
-  const target = database === undefined ? stores : [database]
-  const proxies = ofKind(all, 'balancer').filter((proxy) => uses(proxy, target))
-  const apps = ofKind(all, undefined).filter((app) => !stores.includes(app) && uses(app, [...target, ...proxies]))
   const sections = [
     entry('database', answer, describeDatabase(answer)),
     storesEntry(context, database ?? stores[0]!),
-    checkWorkload(context, apps, url),
+    setupExample,
+    url === undefined ? '' : checkWorkload({ value: url }),
   ]
   return { drill: 'database-failover', sections, warnings: [] }
 }
@@ -196,7 +187,8 @@ function clusterWorkload(
   })
   const reason = whyWithoutRoles(members)
   const primary = reason === null ? probe : entry('primary', { value: 'none' }, reason)
-  if (url !== undefined || apps.length > 0) return { sections: [checkWorkload(context, apps, url), primary] }
+  if (url !== undefined || apps.length > 0)
+    return { sections: [checkWorkload(url === undefined ? askForUrl(apps) : { value: url }), primary] }
   const description = `${members[0]!.settings.image} ${textOf(members)}`
   const { unsupported } = draftHints(kind)
   const isUnsupported = unsupported?.test(description) && ofKind(others, 'sentinel').length === 0

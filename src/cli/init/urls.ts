@@ -1,8 +1,7 @@
-// Derives the URLs of a database and an app from a compose file. They refer to secrets only through variables.
+// Derives the URLs of a database from a compose file. They refer to secrets only through variables.
 import type { DraftHints } from '#databases/database.ts'
 import { findScheme } from '#databases/registry.ts'
 import type { Redact } from '#util/secrets.ts'
-import { commandLine } from '#stacks/compose/recognize.ts'
 import { adminPasswordVariable, findLockedAdministrator } from '#stacks/compose/database/administrator.ts'
 import type { Variables } from '#stacks/compose/source-file.ts'
 import { type Candidate, type Group, textOf } from './candidates.ts'
@@ -92,19 +91,4 @@ export function sentinelUrl(context: Context, members: Group, sentinels: Group):
     value: `${value.replace('://', '+sentinel://')}/${master ?? 'mymaster'}`,
     question: question ?? (master === undefined ? 'Which master name do the Sentinels monitor?' : undefined),
   }
-}
-
-/** The port and path of a service's health check, unless it needs TLS, a query, a header or a secret. */
-export function healthEndpoint({ redact }: Context, { source, settings }: Candidate): string | undefined {
-  const line = commandLine(settings['healthcheck']).replaceAll(
-    /\$\{?(\w+)\}?/g,
-    (all, name: string) => settings.environment[name] ?? all,
-  )
-  if (/\s(-[HudX]|--(header|(http-)?user|data|post|unix))|headers/.test(line)) return undefined
-  const host = String.raw`(?:localhost|127\.0\.0\.1|0\.0\.0\.0|${source})`
-  const url = new RegExp(
-    String.raw`(?:http://|(?:curl|wget)\b.*?\s["']?)${host}((?::\d+)?(?:/[\w./-]*)?)(?=$|[\s;|]|["'](?!\s*\+))`,
-  )
-  const endpoint = url.exec(line)?.[1]
-  return endpoint === undefined || redact(endpoint) !== endpoint || /\w{20}/.test(endpoint) ? undefined : endpoint
 }

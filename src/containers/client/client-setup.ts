@@ -1,8 +1,18 @@
 // Connects a load client to the driver in its settings, and serves the routes of src/schema/driver.ts.
 import { appendFileSync } from 'node:fs'
+import { isDeepStrictEqual } from 'node:util'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { listDatabases } from '#databases/registry.ts'
-import { type ClientSettings, finalReadRequest, trialRequest, verifyRequest, type WrittenKey } from '#schema/driver.ts'
+import {
+  type ClientSettings,
+  finalReadRequest,
+  trialRequest,
+  verifyRequest,
+  type WorkloadSettings,
+  workloadSettings,
+  type WrittenKey,
+} from '#schema/driver.ts'
+import { keySearchRequest, visitRequest } from '#schema/search.ts'
 import { type Area, ports } from '#schema/sites.ts'
 import { addEventsRoute, EventLog } from '#util/event-log.ts'
 import { issuedSecretsFile, marksOf } from '#util/issued-secrets.ts'
@@ -14,6 +24,8 @@ import { quoteOutput } from '#util/quoted-output.ts'
 import { type Driver, finalReadTimeoutMs, type Observer, ServersDiverged } from './drivers/driver.ts'
 import { createDriver, createReplicaReader, readMember } from './create-driver.ts'
 import { addFailoverRoutes } from './failover-routes.ts'
+import { searchKeys } from './key-search.ts'
+import { summarizeResponse } from './response-summary.ts'
 import { createRoleMonitor } from './roles.ts'
 import { addTestDataRoutes } from './external-data-routes.ts'
 import { runTrial } from './trial.ts'
@@ -61,22 +73,39 @@ function createSecretRecorder(): Observer {
 }
 
 export async function configuredClient(
-  settings: ClientSettings,
+  initial: ClientSettings,
   area: Area,
   clients: number,
   log: Log,
   observer = createSecretRecorder(),
 ): Promise<ClientSetup> {
-  const removeSecrets = redactor(settings.secrets)
+  let settings = initial
+  let removeSecrets = redactor(settings.secrets)
   // Truncating first could leave part of a password.
   const redact = (text: string): string => removeSecrets(text).slice(0, maxMessageLength)
   const quote = (text: string): string => quoteOutput(redact(text))
-  const driver = await createDriver(settings.driver, clients, observer)
+  let driver = await createDriver(settings.driver, clients, observer)
   const events = new EventLog('client', area, undefined, log)
   const roles = await createRoleMonitor(settings.members, quote)
   let testKey: WrittenKey | undefined
   let isDeferred: true | undefined
-  const verify = createVerifier(driver, { onDeferred: () => (isDeferred = true) }, (key) => (testKey = key))
+  const newVerifier = () => createVerifier(driver, { onDeferred: () => (isDeferred = true) }, (key) => (testKey = key))
+  let verify = newVerifier()
+  /** An unchanged driver keeps its login. */
+  async function replaceWorkload(edited: WorkloadSettings) {
+    const isChanged = !isDeepStrictEqual(edited.driver, settings.driver)
+    if (isChanged) {
+      const previous = driver
+      driver = await createDriver(edited.driver, clients, observer)
+      previous.close()
+      verify = newVerifier()
+      testKey = undefined
+      isDeferred = undefined
+    }
+    settings = { ...settings, ...edited, secrets: [...new Set([...settings.secrets, ...edited.secrets])] }
+    removeSecrets = redactor(settings.secrets)
+    return { isChanged }
+  }
   const unavailable = (reply: FastifyReply) => (error: unknown) =>
     reply.code(503).send({ error: 'unavailable', reason: quote(messageOf(error)) })
   const reader = await createReplicaReader(settings.replicas)
@@ -108,8 +137,18 @@ export async function configuredClient(
       control.get('/roles', async () => ({ members: await roles.read() }))
       control.post('/verify', async ({ body }) => {
         const problem = await verify(expectShape(verifyRequest, body))
-        return { problem: problem && { ...problem, message: redact(problem.message) }, written: testKey }
+        if (problem === null) return { problem, written: testKey }
+        const exchange = driver.lastExchange?.()
+        const response = exchange && summarizeResponse(exchange, removeSecrets)
+        return { problem: { ...problem, message: redact(problem.message) }, response, written: testKey }
       })
+      control.put('/workload', ({ body }) => replaceWorkload(expectShape(workloadSettings, body)))
+      control.post('/visit', async ({ body }) =>
+        (await import('./visit.ts')).visit(expectShape(visitRequest, body), observer),
+      )
+      control.post('/key-search', ({ body }, reply) =>
+        searchKeys(driver, expectShape(keySearchRequest, body)).catch(unavailable(reply)),
+      )
       if (driver.testData !== undefined) addTestDataRoutes(control, driver.testData, removeSecrets)
       control.post('/trial', ({ body }) => {
         const request = expectShape(trialRequest, body)

@@ -17,6 +17,7 @@ import {
 } from './drivers/database.ts'
 import { type ConfiguredDriver, type Driver, finalReadTimeoutMs, type Observer } from './drivers/driver.ts'
 import type { OpenQuery } from './drivers/effect.ts'
+import { extractKeys } from './drivers/embedded-keys.ts'
 import type { Connection, ServerStatus } from './drivers/endpoint.ts'
 import { externalPoolSize, guardConnections, protectSystem } from './drivers/external/protect.ts'
 import { invokeOnItems } from './drivers/items.ts'
@@ -69,7 +70,15 @@ export async function createDriver(
   const open: OpenQuery = async (query) => {
     const database = await createUrlDriver(query, clients)
     databases.push(database)
-    return database
+    if (!query.embedded) return database
+    return {
+      ...database,
+      finalRead: async (writes, timeoutMs) =>
+        extractKeys(
+          await database.finalRead(writes, timeoutMs),
+          writes.map(({ key }) => key),
+        ),
+    }
   }
   const driver =
     settings.kind === 'command'
@@ -99,14 +108,17 @@ async function createAppDriver(
 export async function readMember({ driver, replicas }: ClientSettings, member: string, keys: readonly string[]) {
   const url = replicas.find(({ service }) => service === member)?.url
   if (url === undefined) throw new Error('the workload has no database URL')
-  const query = 'verify' in driver ? driver.verify?.query : undefined
+  const { query, embedded } = ('verify' in driver && driver.verify) || {}
   const link = (await loadMember(url))()
   const attempt = new Attempt(finalReadTimeoutMs)
   try {
     await new Attempt(memberConnectMs).send(async () => link.open?.())
     const { acceptsWrites } = await link.status(new Attempt(memberConnectMs))
     const rows = await (query === undefined ? link.find(keys, attempt, !acceptsWrites) : queryOn(link, query, attempt))
-    return { rows, isStandby: !acceptsWrites || !(await link.status(attempt)).acceptsWrites }
+    return {
+      rows: embedded ? extractKeys(rows, keys) : rows,
+      isStandby: !acceptsWrites || !(await link.status(attempt)).acceptsWrites,
+    }
   } finally {
     link.close()
   }
@@ -132,7 +144,7 @@ export async function loadRoleProbe(
   }
 }
 
-async function loadMember(text: string): Promise<() => DatabaseConnection> {
+export async function loadMember(text: string): Promise<() => DatabaseConnection> {
   const url = loadUrl(text)
   const driver = await databaseOf(url.scheme).loadDriver()
   return () => driver.connect(url, url.hosts[0]!, maxConnections)

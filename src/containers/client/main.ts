@@ -1,7 +1,9 @@
 // Entry point of an area's load clients, one per data set.
 import type { Database } from '#databases/database.ts'
+import { workloadFile, workloadSettings } from '#schema/driver.ts'
 import { areasOf } from '#schema/layout.ts'
 import { loadClientConfig, loadSecrets, loadSteeringConfig } from '#util/config.ts'
+import { readJsonFile } from '#util/files.ts'
 import { createLog } from '#util/log.ts'
 import { importStackModule, sourceRoot } from '#containers/stack-module.ts'
 import type { ClientModule, ClientSetup } from './client-setup.ts'
@@ -28,7 +30,8 @@ async function loadClients(): Promise<readonly ClientSetup[]> {
     registerDatabase(database, sourceRoot)
   }
   const { configuredClient } = await import('./client-setup.ts')
-  return [await configuredClient(settings, site, areasOf(topology).length, processLog)]
+  const edited = await readJsonFile(workloadFile, workloadSettings)
+  return [await configuredClient({ ...settings, ...edited }, site, areasOf(topology).length, processLog)]
 }
 
 for (const client of clients) {

@@ -12,7 +12,7 @@ const maxEffectMs = 20_000
 /** Characters per message. More is searched than shown, because truncating can split a secret. */
 const [searchedLength, shownLength] = [20_000, 3000]
 /** A token that a faulty login fails to capture is known only by its appearance. */
-const likelyToken = /(?=[\w+=.%-]*[A-Z\d])[\w+=.%-]{20,}/g
+export const likelyToken = /(?=[\w+=.%-]*[A-Z\d])[\w+=.%-]{20,}/g
 
 export async function runTrial(request: TrialRequest, clients: number, observer: Observer): Promise<TrialReply> {
   const secrets = [...request.secrets]

@@ -125,19 +125,23 @@ export function createVerifier(
     const [fresh, unwritten] = [`verify-${randomUUID()}`, `verify-${randomUUID()}`]
     const ack = await invoke({ kind: 'write', type: 'add', key: fresh, value: testValue, seq: 0 })
     const write = { key: fresh, id: ack.id ?? null }
+    if (driver.writeOnly === 'unverified') return
+    if (driver.writeOnly && hasPassed && !withSetup) return
     // A health check asks only whether requests succeed. The rule `effect` judges the worker.
     const awaitsEffect = testEffect !== undefined && (withSetup || !hasPassed)
     const isRead = driver.effect?.isRead === true
     const { key: written, id } = isRead && awaitsEffect ? await testEffect(write, deadline) : write
-    const has = async (key: string): Promise<boolean> =>
-      !(await invoke({ kind: 'read', type: 'contains', key, id })).stale
+    const has = async (key: string): Promise<boolean> => {
+      if (!driver.writeOnly) return !(await invoke({ kind: 'read', type: 'contains', key, id })).stale
+      return (await driver.finalRead([{ key, id }], deadline.remainingMs)).some(([stored]) => stored === key)
+    }
     if (isRead && !awaitsEffect) return void (await has(written))
     const visibility = new Attempt(visibleWithinMs)
     while (!(await has(written))) {
       if (!hasPassed) onDeferred()
       if (visibility.remainingMs === 0)
         throw new DriverError(
-          `the workload cannot find a key that it wrote; check that its read returns the key. ${backgroundHint}`,
+          `the workload cannot find a key that it wrote; check that ${driver.writeOnly ? 'verify.query' : 'its read'} returns the key. ${backgroundHint}`,
           missing,
         )
       await setTimeout(100)

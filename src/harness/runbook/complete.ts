@@ -183,7 +183,7 @@ export function completeRunbook(
   const runbook: Runbook = {
     ...shared,
     topology,
-    load: describeStack(topology).isAvailabilityOnly ? { ...file.load, reads: 1 } : file.load,
+    load: withPossibleReads(file.load, topology),
     'steady-state-hypothesis': defaults['steady-state-hypothesis'],
     objectives: {},
     method: completed.flat(),
@@ -203,4 +203,9 @@ export function completeRunbook(
     return origin === undefined ? path : [...origin.path, ...rest]
   }
   return { ...applyLimits(runbook, file, defaults.stated ?? stated, context), pathInFile }
+}
+
+function withPossibleReads(load: Runbook['load'], topology: Runbook['topology']): Runbook['load'] {
+  if (describeStack(topology).isAvailabilityOnly) return { ...load, reads: 1 }
+  return topology.isWriteOnly ? { ...load, reads: 0 } : load
 }

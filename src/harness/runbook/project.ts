@@ -1,6 +1,6 @@
 // A project is a folder with a topology, which can choose built-in runbooks, and any runbooks of its own.
 import { existsSync, globSync } from 'node:fs'
-import { basename, dirname, join, parse, relative, resolve } from 'node:path'
+import { dirname, join, parse, relative, resolve } from 'node:path'
 import { orShipped } from '#world/host/checkout.ts'
 import { readChosenDrills } from './chosen-drills.ts'
 
@@ -29,7 +29,7 @@ export function yamlFilesIn(folder: string): readonly string[] {
 
 /** The runbooks that a command uses if it names none. @throws RunbookInvalid */
 export async function defaultRunbooks(topology = ''): Promise<readonly string[]> {
-  const own = basename(topology) === topologyName ? yamlFilesIn(join(dirname(topology), runbookFolder)) : []
+  const own = existsSync(topology) ? yamlFilesIn(join(dirname(topology), runbookFolder)) : []
   return [...(await readChosenDrills(topology)).map(({ name }) => name), ...own]
 }
 

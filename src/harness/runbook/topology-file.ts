@@ -6,6 +6,7 @@ import { describeStack, registeredStacks, stackOf } from '#harness/registry.ts'
 import { electorateOf } from '#schema/layout.ts'
 import { runbookDefaultsShape } from '#schema/runbook.ts'
 import { storedTopology, type Topology, type TopologySettings } from '#schema/topology.ts'
+import { withWorkloadOf } from '#schema/topology-difference.ts'
 import { orShipped } from '#world/host/checkout.ts'
 import { refuseOtherFile } from './file-kind.ts'
 import { type OptionFile, parseAndValidate, readOptionFile, shippedNames } from './option-file.ts'
@@ -53,10 +54,11 @@ export async function reloadTopology(topology: Topology, moreOverrides: readonly
   return file === undefined ? undefined : stackOf(topology).load?.(file, [...overrides, ...moreOverrides])
 }
 
-/** A world stores its topology when it is created, but the objectives in the file may have changed since. */
+/** A world stores its topology when it is created, but the objectives and the workload in the file may have changed since. */
 export async function withCurrentDefaults(world: Topology): Promise<Topology> {
   const current = (await reloadTopology(world))?.topology
-  return current === undefined ? world : Object.assign({}, world, { defaults: describeStack(current).defaults })
+  if (current === undefined) return world
+  return Object.assign(withWorkloadOf(world, current), { defaults: describeStack(current).defaults })
 }
 
 type SettingsSchema = z.ZodObject & z.ZodType<Topology>

@@ -89,3 +89,11 @@ export function otherNames({ container_name: container, hostname, networks }: Co
 export function isDockerSocket({ type, source = '' }: Mount): boolean {
   return type === 'bind' && /(docker|containerd|podman)\.sock(\.raw)?$|^(\/var)?\/run\/?$/.test(source)
 }
+
+/** The container's side of its published and exposed ports. */
+export function statedPorts(service: ComposeService): readonly number[] {
+  const stated = [service['ports'] ?? [], service['expose'] ?? []].flat() as (string | number | { target: number })[]
+  return stated.map((port) =>
+    typeof port === 'object' ? port.target : Number.parseInt(String(port).split(':').at(-1)!),
+  )
+}

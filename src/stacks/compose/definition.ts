@@ -68,7 +68,7 @@ export async function loadDefinition(
   const inherited = readVariables(compose[0] ?? '', environment)
   const own = expandVariables(file, { environment: stated.environment }, inherited, usedInEnvironment)
   const explicit = { ...environment, ...own.environment }
-  const { workload, primary, database, stores } = stated
+  const { workload, setup, primary, database, stores } = stated
   const complete = await readOutline(compose, explicit)
   checkOmitted(file, complete, stated.omit)
   const outline = withoutOmitted(complete, stated.omit)
@@ -82,7 +82,7 @@ export async function loadDefinition(
     ...explicit,
     PWD: inherited['PWD'],
   }
-  const expanded = expandVariables(file, { workload, primary, database, stores }, variables, used)
+  const expanded = expandVariables(file, { workload, setup, primary, database, stores }, variables, used)
   const settings = { ...stated, compose, ...own, ...expanded }
   if (used[adminPasswordVariable] !== undefined) setAdminPassword(outline, used[adminPasswordVariable])
   const referenced = [...outline.variables, ...Object.keys(used)]
@@ -114,6 +114,7 @@ export async function loadDefinition(
       `a cluster needs this key, because its members (${members.join(', ')}) would all fail together. List the services of each region.`,
     )
   checkIgnoredDependencies(file, settings, resolved.instances)
+  checkSetupServices(file, settings, resolved.instances)
   const topology = {
     stack: 'compose',
     ...layout,
@@ -125,7 +126,6 @@ export async function loadDefinition(
       .map((instance) => withProduct(withResources(instance, outline), outline))
       .map((instance) => withLifecycle(instance, outline)),
     defaults: mergeRunbookDefaults(genericDefaults, settings),
-    ...(typeof settings.workload === 'object' && 'verify' in settings.workload && { hasVerify: true }),
     ...(resolved.managedStores && {
       apps: findApps(outline, resolved.instances, resolved.managedStores, settings.workload),
     }),
@@ -142,6 +142,18 @@ export async function loadDefinition(
   const problems = steeringObstacles(topology)
   if (problems.length > 0) throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
   return { topology, file, settings, outline, mounts, clients, external, secrets }
+}
+
+/** Reads the topology's file again. @throws RunbookInvalid */
+export function reloadDefinition({ file, overrides }: ComposeTopology): Promise<Definition> {
+  return loadDefinition(file, undefined, overrides)
+}
+
+function checkSetupServices(file: SourceFile, { setup }: TopologySettings, instances: readonly Instance[]): void {
+  const names = new Set(instances.flatMap(({ source, isDormant }) => (isDormant ? [] : source)))
+  for (const [index, { in: name }] of setup.entries())
+    if (!names.has(name))
+      reject(file, ['setup', index, 'in'], `no service ${name} is started. Use one of ${[...names].join(', ')}.`)
 }
 
 function checkIgnoredDependencies(
@@ -221,7 +233,9 @@ export function parseSettings<Settings>(file: SourceFile, schema: z.ZodType<Sett
   const problems = file.schemaProblems(schema).map((problem): Problem => {
     const mayQuotePassword =
       problem.atKey !== true &&
-      ['external', 'workload', 'primary', 'database', 'stores', 'environment'].includes(String(problem.path[0]))
+      ['external', 'workload', 'setup', 'primary', 'database', 'stores', 'environment'].includes(
+        String(problem.path[0]),
+      )
     return mayQuotePassword ? { path: problem.path, message: problem.expected } : problem
   })
   throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))

@@ -26,6 +26,13 @@ export function exactlyOne(keys: readonly string[]): [(value: object) => boolean
   return [(value) => keys.filter((key) => key in value).length === 1, `expected exactly one of ${keys.join(', ')}`]
 }
 
+export const captureName = z
+  .string()
+  .regex(
+    /^(?!(key|value|id|region)$)\w+$/,
+    'expected a name of letters, digits and underscores other than key, value, id and region',
+  )
+
 const request = z
   .strictObject({ ...urls, ...requestShape })
   .refine(...exactlyOne(methodKeys))
@@ -87,8 +94,15 @@ function workloadForms(oneOrMore: OneOrMore) {
     }),
     writeAndRead: common.extend({
       write: oneOrMore('write', request.safeExtend(writeShape)).describe('The requests that store `{key}`.'),
-      read: oneOrMore('read', request.safeExtend(readShape)).describe('The requests that return `{key}`.'),
-      verify: verifySettings.optional(),
+      read: oneOrMore('read', request.safeExtend(readShape))
+        .optional()
+        .describe(
+          'The requests that return `{key}`. Without them and `verify`, firedrill finds the column of the keys.',
+        ),
+      verify: verifySettings
+        .extend({ url: z.string().optional().describe('A database URL. Default: that of `database`.') })
+        .optional()
+        .describe(verifySettings.description!),
       effect: effect.optional(),
     }),
   }
@@ -116,12 +130,16 @@ interface Context {
   readonly file: SourceFile
   readonly workload: z.infer<ReturnType<typeof httpWorkloadSchema>>
   readonly requireHost: (host: string, path: Path) => unknown
+  /** The URL of the topology's `database`. */
+  readonly databaseUrl?: string | undefined
+  /** The placeholders that the topology's `setup` defines. */
+  readonly captured?: readonly string[]
 }
 
 /** @param given the placeholders that the first request may use */
 function toTemplates(context: Context, name: string, stated: Request | Request[], given: string[]): HttpTemplate[] {
   const { file, workload, requireHost } = context
-  const known = new Set(given)
+  const known = new Set([...given, ...(context.captured ?? [])])
   return [stated].flat().map((step, index) => {
     const place = ['workload', ...name.split('.')]
     const path = Array.isArray(stated) ? [...place, index] : place
@@ -141,7 +159,7 @@ function toTemplates(context: Context, name: string, stated: Request | Request[]
           `${text} is not defined here. Capture it in the login or an earlier request, as in "capture: { ${used}: /${used} }".`,
         )
     for (const captured of Object.keys(step.capture ?? {})) {
-      if (/^(key|value|id|region)$|\W/.test(captured))
+      if (!captureName.safeParse(captured).success)
         reject(
           file,
           [...path, 'capture', captured],
@@ -164,6 +182,13 @@ function effectOf(context: Context, stated: z.infer<typeof effect>, session: str
   return { ...settings, backlog: toTemplates(context, 'effect.backlog', jobs, session) }
 }
 
+function verifyOf({ file, databaseUrl }: Context, stated: { url?: string | undefined; query: string } | undefined) {
+  if (stated === undefined) return undefined
+  const url = stated.url ?? databaseUrl
+  if (url === undefined) reject(file, ['workload', 'verify'], 'the topology has no "database". Add "url" here.')
+  return { ...stated, url }
+}
+
 /** @throws RunbookInvalid */
 export function httpDriverOf(context: Context): DriverSettings {
   const { file, workload } = context
@@ -180,9 +205,11 @@ export function httpDriverOf(context: Context): DriverSettings {
     return { kind: 'check', login, tls, check: toTemplates(context, 'check', workload.check, session) }
 
   const write = toTemplates(context, 'write', workload.write, [...session, 'key', 'value'])
-  const read = toTemplates(context, 'read', workload.read, [...session, 'key', 'id'])
+  const read = toTemplates(context, 'read', workload.read ?? [], [...session, 'key', 'id'])
   if (!JSON.stringify(write).includes('{key}'))
     reject(file, ['workload', 'write'], 'expected a request that contains {key}')
+  if ((workload.read ?? workload.verify ?? context.databaseUrl) === undefined)
+    reject(file, ['workload'], 'the written keys can be searched only in a "database". Add "read" or "verify".')
   if (read.slice(0, -1).some(({ found, value }) => (found ?? value) !== undefined))
     reject(
       file,
@@ -207,7 +234,7 @@ export function httpDriverOf(context: Context): DriverSettings {
     tls,
     write,
     read,
-    verify: workload.verify,
+    verify: verifyOf(context, workload.verify),
     effect: workload.effect && effectOf(context, workload.effect, session),
   }
 }

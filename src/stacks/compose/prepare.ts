@@ -1,5 +1,5 @@
 // Turns a compose stack's definition into the compose file and the startup procedure of a world.
-import { statSync } from 'node:fs'
+import { realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { remoteHostsOf } from '#schema/hosts.ts'
 import type { PrepareContext, PreparedStack } from '#harness/plugin.ts'
@@ -9,14 +9,21 @@ import type { Definition } from './definition.ts'
 import { refuseSharing } from './hosts.ts'
 import { obtainImages } from './project.ts'
 import { startStack } from './startup.ts'
-import type { ComposeTopology } from './topology.ts'
+import { originsOf } from './steering.ts'
+import { type ComposeTopology, hasHttpWorkload } from './topology.ts'
 import { buildWorldFile } from './world-file.ts'
 
 /** The modification times of the files that a driver command names. A reused world would keep running the old ones. */
 function driverVersions({ file, settings: { workload } }: Definition): readonly (number | undefined)[] {
-  if (typeof workload === 'string' || !('command' in workload)) return []
+  if (typeof workload !== 'object' || !('command' in workload)) return []
   const names = workload.command.join(' ').match(/(?<=\/workload\/)[\w./-]+/g) ?? []
   return names.map((name) => statSync(join(dirname(file.path), name), { throwIfNoEntry: false })?.mtimeMs)
+}
+
+/** The parts of the workload that a running world cannot take over. It can take over any HTTP templates. */
+function fixedWorkloadOf({ topology, settings, clients }: Definition): unknown {
+  if (!hasHttpWorkload(topology)) return [settings.workload, clients]
+  return [originsOf(topology), Object.values(clients).map(({ members, stores }) => [members, stores])]
 }
 
 /** @throws UserError for invalid files and missing images */
@@ -39,15 +46,15 @@ export async function prepareStack(
   const references = stringsIn(Object.values(project.services).map(({ image, build }) => [image, build?.['args']]))
   await context.buildBundledImages(references.map(({ text }) => text))
   const images = await obtainImages(definition, project, context)
+  // A service may mount the whole project.
+  const topologyPath = realpathSync(definition.file.path)
   const versions = mountedFileVersions(
     copies.flatMap((own) => own.mounts),
     mounts.emptied,
-  )
-  const { workload, database, members, primary } = definition.settings
-  // A reused world would not know a new secret.
+  ).filter((version) => !version.startsWith(`${topologyPath} `))
+  const { database, members, primary } = definition.settings
   context.addInputs([
-    workload,
-    definition.clients,
+    fixedWorkloadOf(definition),
     database,
     members,
     primary,
@@ -56,7 +63,9 @@ export async function prepareStack(
     images,
     versions,
     driverVersions(definition),
-    secrets.toSorted(),
+    Object.values(project.secrets).map(
+      ({ environment: name = '' }) => definition.settings.environment[name] ?? definition.external[name],
+    ),
   ])
   const diskFolders = foldersOnDisks(definition.topology, mounts)
   return {

@@ -120,7 +120,7 @@ export async function obtainImages(
   const services: Record<string, Image> = {}
   for (const [name, service] of Object.entries(project.services))
     services[name] = await obtain(name, service, (key, message) => outline.describe(name, [key], message))
-  if (typeof workload === 'string' || !('command' in workload)) return { services }
+  if (typeof workload !== 'object' || !('command' in workload)) return { services }
   if (workload.service !== undefined) return { services, driver: services[workload.service] }
   const source = {
     image: workload.image,

@@ -73,7 +73,8 @@ export function findStackSecrets({ file, settings, outline, external }: SecretSo
   // `capture: { token: /token }` is only the place of a secret.
   const workload = mapStrings(settings.workload, (text, path) => (path.slice(1, 3).includes('capture') ? '' : text))
   const secrets = new Set([
-    ...findSecrets([{ ...settings, workload }, services]),
+    ...findSecrets([{ ...settings, workload, setup: null }, services]),
+    ...settings.setup.flatMap(({ command }) => findSecrets({ command })),
     ...contents.flatMap((text) => findFileSecrets(text)),
     ...findVariableSecrets([...expanded, ...Object.entries(external), ...inServices, ...fields], publicNames),
     ...contents.filter(Boolean),

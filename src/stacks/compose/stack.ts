@@ -6,14 +6,15 @@ import { formatSettingValue, topologyDifferences } from '#schema/topology-differ
 import { describeMounts } from './bind-mounts.ts'
 import { composeClockSkew } from './clocks.ts'
 import { databaseFailover } from './database/failover.ts'
-import { type Definition, loadDefinition } from './definition.ts'
+import { type Definition, loadDefinition, reloadDefinition } from './definition.ts'
 import { describeInternetAccess } from './external-hosts.ts'
 import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
 import { checkHosts } from './hosts.ts'
 import { displayPath, reject } from './source-file.ts'
-import { isStarting, verifyWorkload, waitUntilReady } from './startup.ts'
+import { verifyWorkload, waitUntilReady } from './readiness.ts'
+import { isStarting } from './startup.ts'
 import { dataSetName, servingRegions } from './steering.ts'
-import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
+import { composeServices, type ComposeTopology, hasHttpWorkload, membersOf } from './topology.ts'
 import { addCommands } from './try-workload.ts'
 
 async function findProblems(world: ComposeWorld): Promise<readonly string[]> {
@@ -37,16 +38,15 @@ function summarize(topology: ComposeTopology): string {
   return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${placement}${allowed.join('')}`
 }
 
-function reload({ file, overrides = [] }: ComposeTopology): Promise<Definition> {
-  return loadDefinition(file, undefined, overrides)
-}
-
 async function definitionOf(topology: ComposeTopology): Promise<Definition> {
-  const definition = await reload(topology)
+  const definition = await reloadDefinition(topology)
   // The topology may have been inherited from a running world.
   const changed = topologyDifferences(definition.topology, topology)
   const message = `the file has changed since the world was created. Add --topology ${displayPath(topology.file)} --recreate.`
-  return changed.length > 0 ? reject(definition.file, [], message) : { ...definition, topology }
+  // The containers of a command or a database URL cannot take over another workload.
+  const isOtherKind =
+    definition.topology.driver !== topology.driver && ![definition.topology, topology].every(hasHttpWorkload)
+  return changed.length > 0 || isOtherKind ? reject(definition.file, [], message) : { ...definition, topology }
 }
 
 export const composeStack: Stack<ComposeTopology> = {
@@ -66,7 +66,9 @@ export const composeStack: Stack<ComposeTopology> = {
     return prepareStack(await definitionOf(topology), await connect())
   },
   precheck: async (topology, dockerAt) => topology.swarm && checkHosts(await definitionOf(topology), dockerAt),
-  waitUntilReady: async (world, options) => waitUntilReady(world, await reload(world.topology), options),
+  waitUntilReady: async (world, options) => waitUntilReady(world, await reloadDefinition(world.topology), options),
+  // A world that has never been ready has only the data of its setup.
+  countRecords: async (world) => ((await isStarting(world)) ? 0 : null),
   commandOptions: ({ file, overrides = [] }) => [
     '--topology',
     displayPath(file),

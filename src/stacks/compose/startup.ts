@@ -1,17 +1,9 @@
-// Starts a compose stack and waits until it is healthy and its workload works from every client.
-import {
-  type PrepareContext,
-  proveWanPath,
-  type ReadyOptions,
-  type StartContext,
-  watchRivalPrimaries,
-} from '#harness/plugin.ts'
-import { finalReadReply, verifyReply, type VerifyRequest, type WrittenKey } from '#schema/driver.ts'
-import { areasOf, sitesOf } from '#schema/layout.ts'
-import type { Area, Region } from '#schema/sites.ts'
+// Starts a compose stack and waits until it is set up.
+import { type PrepareContext, type ReadyOptions, type StartContext, watchRivalPrimaries } from '#harness/plugin.ts'
+import { sitesOf } from '#schema/layout.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { retryUntilSuccess, waitUntil } from '#util/wait.ts'
-import { type Target, targetName, uplinkOf, wanTarget } from '#schema/service.ts'
+import { includesTarget, type Target, targetName, uplinkOf, wanTarget } from '#schema/service.ts'
 import { composeKey } from '#schema/compose-file.ts'
 import { lastLines } from '#util/child-process.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
@@ -20,14 +12,14 @@ import { copyMounts } from './copy-mounts.ts'
 import type { Definition } from './definition.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, type HealthProblem, roleCommandFile } from './health.ts'
 import { internetAccessOf } from './permissions.ts'
-import { servingRegions } from './steering.ts'
+import { readListeningPorts } from './ports.ts'
+import { runSetup, type SetupResult } from './setup/run-setup.ts'
+import { findHeldServices, startWaitingServices } from './setup/start-order.ts'
+import { lacksSchema, migrationHint } from './setup/symptoms.ts'
 import { composeServices, type ComposeTopology, podOf, relaysOf } from './topology.ts'
 
 /** Compose files are tested without latency, and some fail to start with it. This link change removes the delays. */
-const startupChange = 'startup'
-const verifyTimeoutMs = 15_000
-/** A server that is initializing may reject a correct password for a few seconds. */
-const workloadErrorGraceMs = 15_000
+export const startupChange = 'startup'
 const relayStartMs = 30_000
 const pollIntervalMs = 1000
 
@@ -77,11 +69,12 @@ export async function startStack(
       const socket = await retryUntilSuccess(() => world.gateway.connect(targetName(relay), relay.port!), relayStartMs)
       socket.destroy()
     }
-    const { dormant = [], active = [] } = Object.groupBy(composeServices(world.topology), ({ isDormant }) =>
-      isDormant ? 'dormant' : 'active',
+    const held = findHeldServices(definition)
+    const { later = [], active = [] } = Object.groupBy(composeServices(world.topology), (service) =>
+      service.isDormant || includesTarget(held, service) ? 'later' : 'active',
     )
     await context.up({ services: active.map(composeKey), signal: AbortSignal.any([signal, timeout]) })
-    if (dormant.length > 0) await context.up({ services: dormant.map(composeKey), start: false })
+    if (later.length > 0) await context.up({ services: later.map(composeKey), start: false })
   } catch (error) {
     signal.throwIfAborted()
     await refuseExited(world, definition)
@@ -106,25 +99,17 @@ function internetUsers({ topology, outline }: Definition, access: 'startup' | 'a
     .map(({ site, service }) => ({ site, service: site === null ? service : podOf(service) }))
 }
 
-/** @param sockets the contents of /proc/net/tcp and tcp6. Loopback addresses, which Docker's resolver uses, do not count */
-export function isListening(sockets: string): boolean {
-  const addresses = sockets.match(/\w+(?=:\w+ 0+:0000 0A )/g) ?? []
-  return addresses.some((address) => !/7F$|^0+1000000$/.test(address))
-}
-
 /** Finds the services that may still need the internet. Sends no request, which an app could forward to a real server. */
 async function findStarting(world: ComposeWorld): Promise<readonly HealthProblem[]> {
   const problems = (await findHealthProblems(world)).filter(({ isOfContainer }) => isOfContainer)
   const containers = await world.containers()
   for (const target of world.topology.instances) {
-    const { source, site, networkOwner, role } = target
+    const { source, role } = target
     if (problems.length > 0) break
     if (role === 'job' || target.isDormant || internetAccessOf(world.topology.allow, source) !== 'startup') continue
     if (findContainer(containers, target)?.health !== undefined) continue
-    const owner = site === null ? target : { site, service: podOf(networkOwner) }
-    const sockets = await world.exec(owner, ['cat', '/proc/net/tcp', '/proc/net/tcp6']).catch(() => null)
     const message = `${source} is not listening on a port (if it never does, give it a health check, which shows when its internet access can end)`
-    if (!isListening(sockets?.stdout ?? '')) problems.push({ target, message })
+    if ((await readListeningPorts(world, target)).length === 0) problems.push({ target, message })
   }
   return problems
 }
@@ -135,7 +120,7 @@ export async function isStarting(world: ComposeWorld): Promise<boolean> {
 }
 
 /** Adds the place in the user's files, and the end of the container's log. */
-async function explain(
+export async function explain(
   world: ComposeWorld,
   { file, outline, topology }: Definition,
   { target, message }: HealthProblem,
@@ -148,11 +133,13 @@ async function explain(
   const tail =
     target === undefined || target.service === 'client' ? '' : lastLines(await world.logs(target).catch(() => ''), 15)
   if (target === undefined || tail === '') return new EnvironmentError(located)
-  return new EnvironmentError(`${located}\nThe log of ${targetName(target)} ends with:\n${quoteOutput(tail)}`)
+  const withLog = `${located}\nThe log of ${targetName(target)} ends with:\n${quoteOutput(tail)}`
+  if (source !== undefined && lacksSchema(tail)) return new EnvironmentError(`${withLog}\n${migrationHint(source)}`)
+  return new EnvironmentError(withLog)
 }
 
 /** A container with a restart policy is `restarting` instead, and may still recover. */
-async function refuseExited(world: ComposeWorld, definition: Definition): Promise<void> {
+export async function refuseExited(world: ComposeWorld, definition: Definition): Promise<void> {
   const containers = await world.containers()
   for (const target of composeServices(world.topology)) {
     const { state, exitCode } = findContainer(containers, target) ?? {}
@@ -165,60 +152,8 @@ async function refuseExited(world: ComposeWorld, definition: Definition): Promis
   }
 }
 
-const trialHint =
-  '. To see each response, start the world with a "check" workload, restore this one, and run firedrill try-workload.'
-const workloadHints = {
-  credentials: 'the credentials were rejected',
-  contract: 'the workload is faulty',
-  unavailable: 'the workload does not work',
-}
-
-/** Makes every client write a key and read it back. @param keys receives each client's key */
-export async function verifyWorkload(
-  world: ComposeWorld,
-  body: VerifyRequest,
-  keys?: Map<Area, WrittenKey>,
-): Promise<readonly (HealthProblem & { readonly isPermanent: boolean })[]> {
-  const problems = areasOf(world.topology).map(async (site) => {
-    const reply = await world.gateway
-      .control(`client.${site}`, {
-        method: 'POST',
-        path: '/verify',
-        body,
-        reply: verifyReply,
-        timeoutMs: verifyTimeoutMs,
-      })
-      .catch((error: unknown) => ({ problem: { cause: 'unavailable' as const, message: messageOf(error) } }))
-    const { problem } = reply
-    if ('written' in reply && reply.written) keys?.set(site, reply.written)
-    if (problem === null) return []
-    const target: Target = { site, service: world.topology.driver === 'command' ? 'driver' : 'client' }
-    return [
-      {
-        target,
-        message: `${workloadHints[problem.cause]} (client in ${site}): ${quoteOutput(problem.message)}`,
-        isPermanent: problem.cause !== 'unavailable',
-      },
-    ]
-  })
-  return (await Promise.all(problems)).flat()
-}
-
-/** The final read asks each client for the keys of all clients. Returns a message for each client that lacks one. */
-export async function findUnsharedKeys(world: ComposeWorld, keys: ReadonlyMap<Area, WrittenKey>): Promise<string[]> {
-  const body = { writes: [...keys.values()] }
-  const call = { method: 'POST', path: '/final-read', body, reply: finalReadReply, timeoutMs: verifyTimeoutMs } as const
-  const problems = [...keys.keys()].map(async (site) => {
-    const reply = await world.gateway.control(`client.${site}`, call).catch(messageOf)
-    if (typeof reply === 'string') return `the client in ${site} cannot read the other clients' keys (${reply})`
-    const [writer] = [...keys].find(([, { key }]) => !reply.present.includes(key)) ?? []
-    return writer === undefined ? [] : `the client in ${site} does not find a key that the client in ${writer} wrote`
-  })
-  return (await Promise.all(problems)).flat()
-}
-
 /** @throws EnvironmentError if a container exits, or if a problem remains after `ready-within` */
-async function waitUntilResolved(
+export async function waitUntilResolved(
   world: ComposeWorld,
   definition: Definition,
   { signal, note, isNew }: ReadyOptions,
@@ -228,6 +163,7 @@ async function waitUntilResolved(
   let problems: readonly HealthProblem[] = []
   const poll = async (): Promise<readonly string[]> => {
     await refuseExited(world, definition)
+    await startWaitingServices(world, definition, await world.containers())
     problems = await findProblems(world)
     return problems.map(({ message }) => message)
   }
@@ -240,52 +176,20 @@ async function waitUntilResolved(
   throw await explain(world, definition, { target: problems[0]?.target, message })
 }
 
-/** Returns the key that each client wrote. */
-async function waitUntilUsable(
+/** Runs the pending setup commands, and ends the internet access of the startup. Requests may be sent afterwards. */
+export async function finishSetup(
   world: ComposeWorld,
   definition: Definition,
   options: ReadyOptions,
-): Promise<ReadonlyMap<Area, WrittenKey>> {
-  const keys = new Map<Area, WrittenKey>()
-  const hint = world.topology.driver === 'http' ? trialHint : ''
-  let failingSinceMs: number | null = null
-  await waitUntilResolved(world, definition, options, async () => {
-    const problems = await findHealthProblems(world)
-    // Jobs and health checks may still be creating users and tables. A failed role probe may mean a wrong password.
-    const workload = problems.every(({ isOfContainer }) => isOfContainer !== true)
-      ? await verifyWorkload(world, { withSetup: true }, keys)
-      : []
-    const permanent = workload.find(({ isPermanent }) => isPermanent)
-    failingSinceMs = permanent === undefined ? null : (failingSinceMs ?? performance.now())
-    if (permanent !== undefined && performance.now() - (failingSinceMs ?? 0) > workloadErrorGraceMs)
-      throw await explain(world, definition, { ...permanent, message: permanent.message + hint })
-    return permanent === undefined ? [...problems, ...workload.slice(0, 1)] : [permanent]
-  })
-  return keys
-}
-
-/** @throws EnvironmentError if the stack or its workload does not work, or if traffic bypasses the WAN */
-export async function waitUntilReady(
-  world: ComposeWorld,
-  definition: Definition,
-  options: ReadyOptions,
-): Promise<readonly Region[]> {
+): Promise<SetupResult> {
+  if (!options.isNew) await world.storeSecrets(definition.secrets)
+  const result = await runSetup(world, definition, options)
   const online = internetUsers({ ...definition, topology: world.topology }, 'startup')
-  if (options.isNew && online.length > 0) await waitUntilResolved(world, definition, options, findStarting)
+  if (online.length > 0 && (await isStarting(world))) await waitUntilResolved(world, definition, options, findStarting)
   // Also in an existing world, whose startup may have been interrupted.
   for (const target of online) {
     await world.setInternetAccess(target, false)
     if (target.site !== null) await world.exec(target, ['firedrill-pod', 'offline'])
   }
-  if (options.isNew) await waitUntilUsable(world, definition, options)
-  await world.wan.removeLinkChange(startupChange)
-  await proveWanPath(world)
-  const keys = await waitUntilUsable(world, definition, options)
-  const lagMs = definition.settings['ready-within'] / 3
-  const [unshared] = await waitUntil(() => findUnsharedKeys(world, keys), lagMs, options.signal, options.note)
-  if (unshared !== undefined) {
-    const message = `the driver was refused: after ${Math.round(lagMs / 1000)} s, ${unshared}. A read must find any client's key in the store, without state in the driver's memory. If replication takes longer, raise "ready-within".`
-    throw new EnvironmentError(definition.file.describe({ path: ['workload'], message }))
-  }
-  return servingRegions(world.topology)
+  return result
 }

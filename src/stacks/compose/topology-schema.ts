@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { verifySettings } from '#schema/driver.ts'
 import { hostSettings } from '#schema/hosts.ts'
 import { scalar, texts } from '#schema/http-template.ts'
-import { diagnosisSettings } from '#schema/log-patterns.ts'
+import { diagnosisSettings, regularExpression } from '#schema/log-patterns.ts'
 import { lineOfText } from '#schema/names.ts'
 import { runbookDefaultsShape } from '#schema/runbook.ts'
 import { ignoreSettings } from '#schema/service-recovery.ts'
@@ -11,7 +11,7 @@ import { areaName, regionName } from '#schema/sites.ts'
 import { statedSteering } from '#schema/steering/settings.ts'
 import { positiveDurationText } from '#schema/values.ts'
 import { workloadNames } from '#schema/workload.ts'
-import { anyHttpWorkload, exactlyOne, httpWorkloadSchema } from './http-workload.ts'
+import { anyHttpWorkload, captureName, exactlyOne, httpWorkloadSchema } from './http-workload.ts'
 import { diskSettings } from '#schema/disks.ts'
 
 const permissions = [
@@ -73,6 +73,24 @@ const store = z
   .refine(...exactlyOne(['url', 'port']))
 export type StoreSettings = z.infer<typeof store>
 
+const setupCommand = z.strictObject({
+  in: z.string({ error: 'expected the name of a service' }).describe('The service in which it runs.'),
+  command: z
+    .union([z.string().min(1), argv], { error: 'expected a shell command or a list of arguments' })
+    .describe('A command for `sh -c`, or a list of arguments, which needs no shell.'),
+  capture: z
+    .record(
+      captureName,
+      z.strictObject(
+        { regex: regularExpression.describe('Selects its first group from the output.') },
+        'expected { regex: PATTERN }',
+      ),
+    )
+    .default({})
+    .describe('Defines secret placeholders for later commands and for HTTP templates.'),
+})
+export type SetupCommand = z.infer<typeof setupCommand>
+
 function withWorkload<Workload extends z.ZodType>(workload: Workload) {
   return z.strictObject({
     compose: z
@@ -103,7 +121,15 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
     steering: statedSteering.optional(),
     ...diskSettings.shape,
     ...hostSettings.shape,
-    workload: workload.describe("The clients' operations: a database URL, HTTP templates or a command."),
+    workload: workload
+      .optional()
+      .describe(
+        "The clients' operations: a database URL, HTTP templates or a command. With `database`, firedrill can find a check.",
+      ),
+    setup: z
+      .array(setupCommand, { error: 'expected a list such as [{ in: app, command: ./migrate }]' })
+      .default([])
+      .describe('Commands that run once in each world, in this order, such as migrations or the creation of a user.'),
     database: z
       .union([z.string(), z.strictObject({ url: storeUrl, optional })], {
         error: 'expected a URL such as postgres://app:${DB_PASSWORD}@db/app, or { url: URL, optional: true }',

@@ -79,6 +79,8 @@ export type ComposeTopology = Omit<Topology, 'managedStores'> &
     entryPoints?: Readonly<{ hosts: Record<Region, string>; port: number }>
   }>
 
+export const hasHttpWorkload = ({ driver }: ComposeTopology): boolean => ['http', 'check'].includes(driver)
+
 export const podOf = (service: string): string => `pod-${service}`
 
 export function membersOf({ instances }: ComposeTopology): readonly (Instance & { readonly site: Region })[] {
@@ -147,7 +149,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
       hostname: `firedrill-client-${site}`,
       pod: podOf('client'),
     } as const
-    const receivesSecrets = ['http', 'check'].includes(topology.driver)
+    const receivesSecrets = hasHttpWorkload(topology)
     const client = { ...common, service: 'client', image: 'node', port: ports.control, receivesSecrets }
     return topology.driver === 'command' ? [{ ...common, service: 'driver', port: null }, client] : [client]
   })

@@ -85,8 +85,17 @@ function checkDatabaseUrl(context: Context, url: string, path: Path): string {
 function driverFor(context: Context, region: Region): DriverSettings {
   const { file, outline } = context
   const workload = localWorkload(context, region)
+  const { database, setup } = context.settings
+  if (workload === undefined) {
+    if (database !== undefined) return { kind: 'check', check: [] }
+    reject(
+      file,
+      ['workload'],
+      'a topology without "database" needs this key. Add a database URL, HTTP templates or a command.',
+    )
+  }
   if (typeof workload === 'string') return { kind: 'url', url: checkDatabaseUrl(context, workload, ['workload']) }
-  if ('verify' in workload && workload.verify)
+  if ('verify' in workload && workload.verify?.url !== undefined)
     workload.verify.url = checkDatabaseUrl(context, workload.verify.url, ['workload', 'verify', 'url'])
   if ('effect' in workload && workload.effect) {
     const { effect } = workload
@@ -110,7 +119,14 @@ function driverFor(context: Context, region: Region): DriverSettings {
     }
     return { kind: 'command', workloads: workload.workloads, verify: workload.verify }
   }
-  return httpDriverOf({ file, workload, requireHost: (host, path) => requireHost(context, host, path) })
+  const url = typeof database === 'object' ? database.url : database
+  return httpDriverOf({
+    file,
+    workload,
+    requireHost: (host, path) => requireHost(context, host, path),
+    databaseUrl: url && checkDatabaseUrl(context, url, ['database']),
+    captured: setup.flatMap(({ capture }) => Object.keys(capture)),
+  })
 }
 
 function kindOf({ services }: Outline, { source }: Instance): string | undefined {
@@ -232,6 +248,7 @@ function hostNamesIn(workload: TopologySettings['workload']): readonly string[] 
 
 /** The proxies and apps in front of the workload's hosts. Those that may be behind a host are presumed to be in use. */
 function findBypassed({ settings: { workload }, outline, instances }: Context, members: readonly Member[]): string[] {
+  if (workload === undefined) return []
   const isUrl = typeof workload === 'string'
   // Consumers are behind the broker, and cannot be distinguished from other apps.
   if (isUrl ? /[?&]processed=/.test(workload) : 'command' in workload && workload.workloads.includes('queue')) return []
@@ -256,7 +273,7 @@ function capabilitiesOf(
     const { workloads = ['set'], consistencyLevels = [] } = databaseOf(scheme)
     return { workloads, consistencyLevels }
   }
-  if (!('command' in workload)) return { workloads: ['set'], consistencyLevels: [] }
+  if (workload === undefined || !('command' in workload)) return { workloads: ['set'], consistencyLevels: [] }
   return { workloads: [...new Set(['set', ...workload.workloads] as const)], consistencyLevels: workload.consistency }
 }
 
@@ -276,10 +293,17 @@ function findEntryPoints(context: Context, regions: readonly Region[]): Pick<Com
   return ports.size === 1 ? { entryPoints: { hosts, port: [...ports][0]! } } : {}
 }
 
+/** A workload without a read gets its `verify` before the world is ready. */
+function hasVerify(driver: DriverSettings): boolean {
+  return isWriteOnly(driver) || ('verify' in driver && driver.verify !== undefined)
+}
+
+const isWriteOnly = (driver: DriverSettings): boolean => driver.kind === 'http' && driver.read.length === 0
+
 function describeEffect(driver: DriverSettings | undefined): Pick<ComposeTopology, 'effect'> {
   if (driver?.kind !== 'http' || driver.effect === undefined) return {}
   const { withinMs, source } = driver.effect
-  const isListed = !Array.isArray(source ?? driver.verify ?? driver.read)
+  const isListed = !Array.isArray(source) && (source !== undefined || hasVerify(driver))
   return { effect: { withinMs, isRead: source === undefined, isListed } }
 }
 
@@ -348,6 +372,8 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     ...findEntryPoints(context, layout.regions),
     ...findWriteHosts(drivers),
     ...describeEffect(first),
+    ...(drivers.some(hasVerify) && { hasVerify: true }),
+    ...(drivers.some(isWriteOnly) && { isWriteOnly: true }),
     bypassed: findBypassed(context, members),
     roleProbe,
     ...(managed && { managedStores: stores.map(({ store }) => store) }),

@@ -447,7 +447,7 @@ class WorldFile {
     const { topology } = definition
     const region = nearestRegion(topology, area)
     const workload = localWorkload({ ...definition, instances: topology.instances }, region)
-    if (typeof workload === 'string' || !('command' in workload) || image === undefined)
+    if (typeof workload !== 'object' || !('command' in workload) || image === undefined)
       throw new TypeError('the workload is not a command')
     return escapeDollars({
       image: image.reference,

@@ -4,7 +4,8 @@ import type Dockerode from 'dockerode'
 import type { CpuReading } from '#schema/cpu-wait.ts'
 import { remoteHostsOf } from '#schema/hosts.ts'
 import { ports } from '#schema/sites.ts'
-import type { Topology } from '#schema/topology.ts'
+import { storedTopology, type Topology } from '#schema/topology.ts'
+import { withWorkloadOf } from '#schema/topology-difference.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
 import { loadHostConfig, type Secrets, secretsShape } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
@@ -16,6 +17,7 @@ import {
   targetName,
   wanTarget,
 } from '#schema/service.ts'
+import { parseJson } from '#util/parse-json.ts'
 import type { Redact } from '#util/secrets.ts'
 import { pause, pollFor } from '#util/wait.ts'
 import { readAddresses, replaceAddresses } from './addresses.ts'
@@ -67,6 +69,8 @@ import { DockerDisks } from '../disks/docker-disks.ts'
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
 export const secretsFile = '/run/firedrill/secrets.json'
+/** Takes precedence over the topology in the WAN's environment, which cannot change. */
+const editedTopologyFile = '/var/lib/firedrill/wan/topology.json'
 const gatewayTokenFile = '/var/lib/firedrill/wan/token'
 
 /** Maximum wait for a site's containers to start listening. */
@@ -78,14 +82,14 @@ const listenPauseMs = 200
 /** A ContainerWorld with the Docker-specific members that only `src/world/` and `src/cli/` need. */
 export class DockerWorld implements ContainerWorld {
   readonly name: string
-  readonly topology: Topology
+  topology: Topology
   readonly redact: Redact = (text) => this.redactKnown(text)
   readonly secrets: Secrets
   readonly gateway: DockerGateway
   readonly wan: WanClient
   readonly disks: DockerDisks
   readonly docker: Dockerode
-  private readonly redactStated: Redact
+  private redactStated: Redact
   private redactKnown: Redact
   private secretsUpdate: Promise<Redact> | null = null
   private ids = new Map<string, string>()
@@ -226,7 +230,7 @@ export class DockerWorld implements ContainerWorld {
     }
   }
 
-  private async launch(target: Target): Promise<void> {
+  async launch(target: Target): Promise<void> {
     await this.each([target], async (container) => container.start().catch(ignoreUnchanged))
   }
 
@@ -392,7 +396,26 @@ export class DockerWorld implements ContainerWorld {
   }
 
   async storeSecrets(secrets: readonly string[]): Promise<void> {
-    if (secrets.length > 0) await this.on(wanTarget, (wan) => storeSecrets(wan, secrets))
+    if (secrets.length === 0) return
+    this.redactStated = await this.on(wanTarget, async (wan) => {
+      await storeSecrets(wan, secrets)
+      return redactorOf(wan, (await wan.inspect()).Config.Env)
+    })
+    await this.updateSecrets()
+  }
+
+  async adoptWorkload(source: Topology): Promise<void> {
+    this.topology = withWorkloadOf(this.topology, source)
+    await this.writeFile(wanTarget, editedTopologyFile, JSON.stringify(this.topology))
+  }
+
+  async declarationsOf(target: Target): ReturnType<ContainerWorld['declarationsOf']> {
+    const { Config: config } = await this.on(target, (container) => container.inspect())
+    const exposed = Object.keys(config.ExposedPorts ?? {}).filter((port) => port.endsWith('/tcp'))
+    return {
+      ports: exposed.map((port) => Number.parseInt(port)),
+      healthCheck: config.Healthcheck?.Test?.join(' ') ?? '',
+    }
   }
 
   /** An app may log the tokens that it has issued. Concurrent calls share one update. */
@@ -452,7 +475,8 @@ export async function openWorldOn(docker: Dockerode, name: string): Promise<Dock
     controlToken: secrets.control,
     findPort: async () => publishedGateway(await container.inspect()),
   }
-  const topology = readTopology(facts.Config.Env)
+  const edited = storedTopology.safeParse(parseJson(await readContainerFile(container, editedTopologyFile)))
+  const topology = edited.data ?? readTopology(facts.Config.Env)
   if (topology === null) throw invalidSettingsError(name)
   return new DockerWorld({
     name,

@@ -1,8 +1,10 @@
 // A driver makes one attempt at one operation on the system under test. It never retries.
+import type { IncomingHttpHeaders } from 'node:http'
 import type { Deliveries } from '#schema/delivery.ts'
 import type { VerifyProblem, WrittenKey } from '#schema/driver.ts'
 import type { EffectFacts } from '#schema/effect.ts'
 import type { Inspection, Leftovers, TeardownRequest } from '#schema/external-data.ts'
+import type { ResponseSummary } from '#schema/http-template.ts'
 import type { Operation } from '#schema/operation.ts'
 import type { SharedInvocation, WorkloadName } from '#schema/workload.ts'
 import type { AttemptOutcome, AttemptRequest } from '#util/attempt.ts'
@@ -89,7 +91,17 @@ export interface ConfiguredDriver extends Driver {
   /** For the `queue` workload. */
   deliveries?(timeoutMs: number): Promise<Deliveries>
   readonly effect?: EffectReader | undefined
+  /** Set for a workload without a read. Its keys are found by `verify`, or not at all until their column is known. */
+  readonly writeOnly?: 'verified' | 'unverified' | undefined
+  /** Undefined if the last HTTP request got no response. */
+  lastExchange?(): Exchange | undefined
   close(): void
+}
+
+/** Contains secrets. */
+export interface Exchange extends ResponseSummary {
+  readonly headers: IncomingHttpHeaders
+  readonly isOfLogin: boolean
 }
 
 /** Its functions reject if the source cannot be read. */

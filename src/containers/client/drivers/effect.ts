@@ -8,7 +8,11 @@ import { valueAt } from './http-messages.ts'
 import type { HttpSession } from './http-session.ts'
 import { readerOf } from './http.ts'
 
-export type OpenQuery = (settings: { url: string; query: string }) => Promise<ConfiguredDriver>
+export type OpenQuery = (settings: {
+  url: string
+  query: string
+  embedded?: boolean | undefined
+}) => Promise<ConfiguredDriver>
 
 const timeoutMs = 3000
 /** The lookups run beside the load, and must not exhaust the app's pool. */
@@ -63,7 +67,7 @@ export async function createEffectReader(
   session: HttpSession,
   open: OpenQuery,
 ): Promise<EffectReader | undefined> {
-  if (effect === undefined) return undefined
+  if (effect === undefined || (read.length === 0 && verify === undefined)) return undefined
   return {
     withinMs: effect.withinMs,
     isRead: effect.source === undefined,

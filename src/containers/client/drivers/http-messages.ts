@@ -31,7 +31,7 @@ export function renderRequest(template: HttpTemplate, scope: Scope): HttpRequest
   const [base, path] = splitUrl(template.url)
   // A placeholder directly after the host is a whole path, such as that of a Location header.
   const filled = fill(path, scope, (value, offset) => (offset === 0 ? value : encodeURIComponent(value)))
-  const url = new URL(`${base}/${filled.replace(/^\//, '')}`)
+  const url = new URL(`${fill(base, scope, (value) => encodeURIComponent(value))}/${filled.replace(/^\//, '')}`)
   const { origin, pathname, search, username, password } = url
   const { form, headers: stated, body: raw = null } = mapStrings(template, (text) => fill(text, scope))
   let body = form === undefined ? raw : new URLSearchParams(form).toString()

@@ -7,7 +7,7 @@ import { parseJson } from '#util/parse-json.ts'
 import { withTimeout } from '#util/wait.ts'
 import { type Attempt, connectTimeoutMs, type HttpResponse } from './attempt.ts'
 import { Cookies } from './cookies.ts'
-import { DriverError, type Observer, type Result } from './driver.ts'
+import { DriverError, type Exchange, type Observer, type Result } from './driver.ts'
 import {
   extract,
   formatMessage,
@@ -60,8 +60,8 @@ function failureOf(pass: Pass, error: unknown): DriverError {
 /** A 404 may pass with time, because a proxy can return it until its backend has started. */
 function statusError(status: number): DriverError {
   let cause: Result['cause'] = 'unavailable'
-  if (status === 401 || status === 403) cause = 'credentials'
-  if ([400, 405, 415, 422].includes(status)) cause = 'contract'
+  if (status === 401) cause = 'credentials'
+  if ([400, 403, 405, 415, 422].includes(status)) cause = 'contract'
   return new DriverError(`status ${status}`, { status, cause })
 }
 
@@ -76,7 +76,10 @@ function redirectsAsExpected({ redirect }: HttpTemplate, response: HttpResponse)
 }
 
 export class HttpSession {
+  /** Undefined if the last request got no response. */
+  lastExchange: Exchange | undefined
   #pool: Agent
+  readonly #values: Readonly<Record<string, string>>
   readonly #createPool: () => Agent
   readonly #loginSteps: readonly HttpTemplate[]
   readonly #observer: Observer
@@ -86,7 +89,8 @@ export class HttpSession {
   #login: Promise<Scope> | null = null
   #loginCount = 0
 
-  constructor({ login = [], tls }: HttpAccess, observer: Observer) {
+  constructor({ login = [], tls, values = {} }: HttpAccess, observer: Observer) {
+    this.#values = values
     this.#createPool = () => createConnectionPool(connectTimeoutMs, undefined, tls)
     this.#pool = this.#createPool()
     this.#loginSteps = login
@@ -100,7 +104,7 @@ export class HttpSession {
     values: Record<string, string>,
     attempt: Attempt,
   ): Promise<Ending> {
-    const pass = startPass(name, steps, attempt, values)
+    const pass = startPass(name, steps, attempt, { ...this.#values, ...values })
     try {
       return await (this.#loginSteps.length === 0 ? this.#sendRemaining(pass) : this.#sendLoggedIn(pass))
     } catch (error) {
@@ -138,7 +142,7 @@ export class HttpSession {
 
   async #logIn(attempt: Attempt): Promise<Scope> {
     this.#loginCount += 1
-    const pass = startPass('login', this.#loginSteps, attempt, {})
+    const pass = startPass('login', this.#loginSteps, attempt, this.#values)
     try {
       return (await this.#sendRemaining(pass)).scope
     } catch (error) {
@@ -176,12 +180,20 @@ export class HttpSession {
     const request = renderRequest(step, pass.scope)
     const describe = (): string => formatMessage(`${request.method} ${request.origin}${request.path}`, request)
     const response = await pass.attempt.http(this.#pool, request).catch((error: unknown) => {
+      this.lastExchange = undefined
       const code = messageOf(error)
       onExchange?.(stepName(pass), describe(), code)
       if (!/CERT|LEAF_SIGNATURE/.test(code)) throw error
       const remedy = 'set workload.ca, and a Host header if the certificate has another name'
       throw new DriverError(`${code}; ${remedy}`, { cause: 'contract' })
     })
+    const { location } = response.headers
+    this.lastExchange = {
+      ...response,
+      request: `${request.method} ${response.url}`,
+      location: location?.toString(),
+      isOfLogin: pass.name === 'login',
+    }
     onExchange?.(stepName(pass), describe(), formatMessage(String(response.status), response))
     for (const value of pass.scope.cookies.receive(response)) onSecret?.(value, pass.name === 'login')
     return response

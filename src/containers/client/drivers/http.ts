@@ -41,6 +41,8 @@ export function readerOf(
 
 export function createHttpDriver(settings: DriverSettings & { kind: 'http' }, observer: Observer = {}): HttpDriver {
   const session = new HttpSession(settings, observer)
+  const hasRead = settings.read.length > 0
+  const writeOnly = settings.verify === undefined ? 'unverified' : 'verified'
   const invoke = invokeWith({
     async add({ key, value }, attempt) {
       const { response, scope, login } = await session.run(
@@ -52,12 +54,14 @@ export function createHttpDriver(settings: DriverSettings & { kind: 'http' }, ob
       const result = { outcome: 'ok', status: response.status, id: scope.values.get('id') ?? null } as const
       return login === undefined || result.id === null ? result : { ...result, login }
     },
-    contains: readerOf(session, 'read', settings.read),
+    contains: hasRead ? readerOf(session, 'read', settings.read) : undefined,
   })
   const readAll = readEach(invoke)
   return {
     invoke,
     session,
+    writeOnly: hasRead ? undefined : writeOnly,
+    lastExchange: () => session.lastExchange,
     finalRead(writes, timeoutMs) {
       // An external app's name may have moved, while its old server still answers on the open connections.
       if (requestLimit.isSet) session.reconnect()
@@ -71,6 +75,7 @@ export function createCheckDriver(settings: DriverSettings & { kind: 'check' }, 
   const session = new HttpSession(settings, observer)
   return {
     isAvailabilityOnly: true,
+    lastExchange: () => session.lastExchange,
     invoke: invokeWith({
       async contains(_invocation, attempt) {
         const { response } = await session.run('check', settings.check, {}, attempt)

@@ -1,0 +1,63 @@
+// Writes keys through the app, and finds the columns of the database in which they arrive.
+import { randomBytes } from 'node:crypto'
+import type { Select } from '#databases/database.ts'
+import { databaseOf } from '#databases/registry.ts'
+import type { Column, KeyColumn, KeySearchRequest } from '#schema/search.ts'
+import { pause, pollUntil } from '#util/wait.ts'
+import { loadMember, loadUrl } from './create-driver.ts'
+import { Attempt } from './drivers/attempt.ts'
+import { queryOn } from './drivers/database.ts'
+import { type Driver, finalReadTimeoutMs } from './drivers/driver.ts'
+import { extractKeys } from './drivers/embedded-keys.ts'
+import { open } from './drivers/endpoint.ts'
+
+/** Many keys reveal a table that keeps only the latest ones. A slow app gets fewer. */
+const writes = { min: 3, max: 25, withinMs: 3000 }
+/** Lets a worker empty a table of jobs. */
+const settleMs = 1000
+
+/** The keys have the length and the characters of those of a drill, so that the app treats them alike. */
+async function writeKeys(driver: Driver, marker: string): Promise<readonly string[]> {
+  const keys: string[] = []
+  const budget = new Attempt(writes.withinMs)
+  for (let seq = 0; seq < (budget.remainingMs > 0 ? writes.max : writes.min); seq += 1) {
+    const key = `2000-01-01T00-00-00Z-${marker}-search.1-marker-local-${String(seq).padStart(6, '0')}`
+    const write = { kind: 'write', type: 'add', key, value: seq, seq } as const
+    const { outcome, reason } = await driver.invoke(write, finalReadTimeoutMs)
+    if (outcome !== 'ok') throw new Error(`write ${seq + 1}, with a key of ${key.length} characters, failed: ${reason}`)
+    keys.push(key)
+  }
+  return keys
+}
+
+async function countRows(select: Select, column: Column, keys: readonly string[]): Promise<KeyColumn> {
+  const texts = await select(column.query)
+  const stored = extractKeys(
+    texts.map((text) => [text]),
+    keys,
+  )
+  return {
+    ...column,
+    rows: keys.map((key) => stored.filter(([found]) => found === key).length),
+    embedded: !keys.every((key) => texts.includes(key)),
+  }
+}
+
+export async function searchKeys(app: Driver, { url, withinMs }: KeySearchRequest) {
+  const database = await databaseOf(loadUrl(url).scheme).loadDriver()
+  const marker = randomBytes(5).toString('hex')
+  const keys = await writeKeys(app, marker)
+  await pause(settleMs)
+  const link = (await loadMember(url))()
+  const select: Select = async (query) =>
+    (await queryOn(link, query, new Attempt(finalReadTimeoutMs))).map(([text]) => text)
+  const search = async () =>
+    Array.fromAsync((await database.findColumns?.(select, marker)) ?? [], (column) => countRows(select, column, keys))
+  const isComplete = (columns: readonly KeyColumn[]): boolean => columns.some(({ rows }) => !rows.includes(0))
+  try {
+    await open(link)
+    return { columns: await pollUntil(search, isComplete, withinMs, settleMs) }
+  } finally {
+    link.close()
+  }
+}

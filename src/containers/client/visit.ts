@@ -1,0 +1,27 @@
+// Sends the GET requests of the search for a workload. Like a check, it keeps no cookie and follows no redirect.
+import type { VisitReply, VisitRequest } from '#schema/search.ts'
+import { messageOf } from '#util/errors.ts'
+import { Attempt } from './drivers/attempt.ts'
+import type { Observer } from './drivers/driver.ts'
+import { HttpSession } from './drivers/http-session.ts'
+
+const timeoutMs = 5000
+/** No further request begins after this time. */
+const repeatForMs = 3000
+
+export async function visit({ url, headers, count }: VisitRequest, observer: Observer): Promise<VisitReply> {
+  const session = new HttpSession({ tls: { rejectUnauthorized: false } }, observer)
+  const budget = new Attempt(repeatForMs)
+  const reply: VisitReply = { succeeded: 0, problem: null }
+  try {
+    for (; reply.succeeded < count && budget.remainingMs > 0; reply.succeeded += 1)
+      await session.run('check', [{ method: 'GET', url, headers }], {}, new Attempt(timeoutMs))
+  } catch (error) {
+    reply.problem = messageOf(error)
+  }
+  session.close()
+  if (session.lastExchange === undefined) return reply
+  const { request, status, location, body, headers: received } = session.lastExchange
+  const hasRateLimit = Object.keys(received).some((name) => /rate-?limit/.test(name))
+  return { ...reply, response: { request, status, location, body, hasRateLimit } }
+}

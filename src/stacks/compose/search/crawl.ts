@@ -1,0 +1,184 @@
+// Visits the pages of one port of an app. Every request goes to that port, whichever host a link or a redirect names.
+import { unescape } from 'node:querystring'
+import { z } from 'zod'
+import type { VisitReply } from '#schema/search.ts'
+import { parseJson } from '#util/parse-json.ts'
+import { isInstaller } from '../setup/symptoms.ts'
+
+export interface Entrance {
+  /** Such as `http://app:8080`. */
+  readonly origin: string
+  /** The paths of the stack's health checks. */
+  readonly healthPaths: readonly string[]
+  /** The hosts, with their ports, under which the app may expect to be reached. */
+  readonly publicHosts: readonly string[]
+}
+
+export interface PageRequest {
+  readonly url: string
+  readonly headers: Readonly<Record<string, string>>
+}
+
+export interface Page extends PageRequest, VisitReply {
+  /** True for `/` and for the targets of its redirects. */
+  readonly isHome: boolean
+}
+
+export interface Crawler {
+  readonly visit: (request: PageRequest) => Promise<VisitReply>
+  readonly isSecret: (text: string) => boolean
+}
+
+const limits = { redirects: 5, hosts: 5, links: 25, operations: 15 }
+const conventionalPaths = [
+  '/login',
+  '/api',
+  '/ready',
+  '/readyz',
+  '/health/ready',
+  '/health',
+  '/healthz',
+  '/healthcheck',
+  '/api/health',
+  '/status',
+]
+const documentPaths = ['/openapi.json', '/swagger.json', '/api/openapi.json', '/api/v1/openapi.json', '/v3/api-docs']
+/** Some apps act on a GET request. */
+const action =
+  /(log|sign).?(out|off)|delete|destroy|remove|unsubscribe|shutdown|(?<![a-z])(del|drop|purge|clear|flush|reset|revoke|cancel|disable|toggle|trash|wipe|truncate|restart|reload|stop|kill|quit|exit|crash|cron|seed|migrate|upgrade|(un)?install|setup|pprof)(?![a-z])/
+const staticFile =
+  /\.(css|m?js|map|png|jpe?g|gif|svg|ico|webp|avif|woff2?|ttf|mp[34]|pdf|zip|gz|bundle|txt|webmanifest)(\?|$)/
+const loopback = /^(localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1?\])$/
+
+const pathOf = ({ pathname, search }: URL): string => pathname + search
+
+function isHarmless(path: string): boolean {
+  const words = unescape(path)
+    .replaceAll(/(?<=[a-z])(?=[A-Z])/g, '-')
+    .toLowerCase()
+  // In a topology, these characters would start a variable or a placeholder.
+  return !action.test(words) && !staticFile.test(words) && !/[${}]/.test(words) && path.length <= 200
+}
+
+/** Pages that differ only in numbers or in the values of their parameters run the same code. */
+const shapeOf = (path: string): string => path.replaceAll(/=[^&]*|(?<=\/)\d+/g, '')
+
+function urlsIn(pattern: RegExp, { url, response }: Page): readonly URL[] {
+  return [...(response?.body ?? '').matchAll(pattern)]
+    .flatMap(([, text = '']) => URL.parse(text.replaceAll(/&(amp|#0*38);/g, '&').replaceAll('\\/', '/'), url) ?? [])
+    .filter(({ protocol }) => protocol.startsWith('http'))
+}
+
+/** A link with a method or a confirmation stands for a form. */
+const anchor = /<a\s(?![^<>]*data-[\w-]*(?:method|confirm))[^<>]*?(?<![\w-])href=["']?([^"'\s<>]+)/gi
+const jsonLink = /:\s*"((?:https?:|\\?\/)[^"\s]*)"/g
+/** An app's icons, feeds and forms reveal the base URL that it is configured with. */
+const ownReference =
+  /<(?:form\s|link\s(?=[^<>]*rel=["']?(?:canonical|alternate|icon)))[^<>]*?(?:href|action)=["']?([^"'\s<>]+)/gi
+
+const parameters = z.array(z.object({ required: z.boolean().optional() })).default([])
+const openApi = z.object({
+  basePath: z.string().optional(),
+  servers: z.array(z.object({ url: z.string() })).optional(),
+  paths: z.record(z.string(), z.object({ parameters, get: z.object({ parameters }).optional() })),
+})
+
+/** The GET operations of an OpenAPI document that need no parameter. */
+function operationsIn({ url, response }: Page): readonly string[] {
+  const { data } = openApi.safeParse(parseJson(response?.body ?? null))
+  if (data === undefined) return []
+  const base = URL.parse(data.basePath ?? data.servers?.[0]?.url ?? '/', url)?.pathname.replace(/\/$/, '') ?? ''
+  return Object.entries(data.paths)
+    .filter(([, item]) => item.get && [...item.parameters, ...item.get.parameters].every(({ required }) => !required))
+    .map(([path]) => base + path)
+}
+
+class Crawl {
+  readonly #entrance: Entrance
+  readonly #crawler: Crawler
+  readonly #seen = new Set<string>()
+  readonly #ownHosts: Set<string>
+  readonly #links: string[] = []
+  readonly #operations: string[] = []
+  #headers: PageRequest['headers'] = {}
+
+  constructor(entrance: Entrance, crawler: Crawler) {
+    this.#entrance = entrance
+    this.#crawler = crawler
+    this.#ownHosts = new Set([new URL(entrance.origin).host, ...entrance.publicHosts])
+  }
+
+  async *pages(): AsyncGenerator<Page> {
+    let page = await this.#visitRoot()
+    yield page
+    // The port has another protocol.
+    if (page.response === undefined) return
+    for (let count = 0; count < limits.redirects && page.response?.location !== undefined; count += 1) {
+      const path = this.#links.pop()
+      if (path === undefined || !this.#isWanted(path)) break
+      page = await this.#visit(path, 'home')
+      yield page
+    }
+    if (page.response && isInstaller(page.response)) return
+    yield* this.#visitEach([...this.#entrance.healthPaths], Infinity)
+    yield* this.#visitEach(this.#links, limits.links)
+    yield* this.#visitEach([...documentPaths, ...conventionalPaths], Infinity)
+    yield* this.#visitEach(this.#operations, limits.operations)
+    yield* this.#visitEach(this.#links, limits.redirects)
+  }
+
+  /** An app may reject the name of its service, or redirect to its public name. */
+  async #visitRoot(): Promise<Page> {
+    const plain = await this.#visit('/', 'home')
+    const { status = 0, location } = plain.response ?? {}
+    const target = location === undefined ? null : URL.parse(location, plain.url)
+    let choices: Record<string, string>[] = []
+    if ([400, 403, 404, 421].includes(status))
+      choices = ['localhost', ...this.#entrance.publicHosts].map((Host) => ({ Host }))
+    if (target?.pathname === '/' && target.origin !== new URL(plain.url).origin)
+      choices = [{ Host: target.host, 'X-Forwarded-Proto': target.protocol.slice(0, -1) }]
+    for (const headers of choices.filter(({ Host = '' }) => !this.#crawler.isSecret(Host)).slice(0, limits.hosts)) {
+      this.#headers = headers
+      const page = await this.#visit('/', 'home')
+      const isRejected = [undefined, 400, 403, 421].includes(page.response?.status)
+      if (!isRejected && (page.response?.status !== status || page.response.location !== location)) return page
+    }
+    this.#headers = {}
+    return plain
+  }
+
+  #isWanted(path: string): boolean {
+    return path.startsWith('/') && !this.#seen.has(shapeOf(path)) && isHarmless(path) && !this.#crawler.isSecret(path)
+  }
+
+  /** @param queue may grow meanwhile */
+  async *#visitEach(queue: string[], limit: number): AsyncGenerator<Page> {
+    let count = 0
+    while (queue.length > 0 && count < limit) {
+      const path = queue.shift()!
+      if (!this.#isWanted(path)) continue
+      count += 1
+      yield await this.#visit(path, 'other')
+    }
+  }
+
+  async #visit(path: string, kind: 'home' | 'other'): Promise<Page> {
+    this.#seen.add(shapeOf(path))
+    const request = { url: this.#entrance.origin + path, headers: this.#headers }
+    const page = { ...request, ...(await this.#crawler.visit(request)), isHome: kind === 'home' }
+    const { location, body = '' } = page.response ?? {}
+    const target = location === undefined ? null : URL.parse(location, page.url)
+    const redirects = target === null ? [] : [target]
+    if (page.isHome) for (const { host } of [...redirects, ...urlsIn(ownReference, page)]) this.#ownHosts.add(host)
+    const links = [...urlsIn(/^\s*[[{]/.test(body) ? jsonLink : anchor, page), ...redirects]
+    const own = links.filter(({ host, hostname }) => this.#ownHosts.has(host) || loopback.test(hostname))
+    this.#links.push(...own.map(pathOf))
+    this.#operations.push(...operationsIn(page))
+    return page
+  }
+}
+
+/** Yields a bounded number of pages, starting with `/`. A page is requested only when the caller asks for it. */
+export function crawl(entrance: Entrance, crawler: Crawler): AsyncGenerator<Page> {
+  return new Crawl(entrance, crawler).pages()
+}

@@ -1,0 +1,67 @@
+// Adds the results of a search to the user's topology file. The existing text stays exactly as it is.
+import { access, chmod, constants, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { isMap, isScalar, parse, type ParsedNode, parseDocument, stringify } from 'yaml'
+import type { SourceFile } from '#harness/plugin.ts'
+import { EditNeeded, messageOf } from '#util/errors.ts'
+import { displayPath } from '../source-file.ts'
+
+export const checkComment = `# A check measures availability only. To find lost writes and read-only connections too, replace it
+# with a "write" request: see docs/how-to/your-app.md.`
+
+export const toFlow = (value: unknown): string =>
+  stringify(value, { collectionStyle: 'flow', singleQuote: true, lineWidth: 0 }).trim()
+
+export interface Addition {
+  /** The path of the mapping. */
+  readonly parent: readonly string[]
+  /** One key with its value and comments, without indentation. */
+  readonly yaml: string
+}
+
+function insert(text: string, mapping: ParsedNode, yaml: string): string {
+  const [start] = mapping.range
+  if (!isMap(mapping)) return text
+  if (mapping.flow) return `${text.slice(0, start + 1)} ${toFlow(parse(yaml)).slice(2, -2)},${text.slice(start + 1)}`
+  const last = mapping.items.findLast(({ key }) => !isScalar(key) || key.value !== 'drills')!
+  const valueEnd = text.slice(0, (last.value ?? last.key).range[1]).trimEnd().length
+  const lineEnd = valueEnd + text.slice(valueEnd).search(/\r?\n|$/)
+  const indent = ' '.repeat(start - text.lastIndexOf('\n', start) - 1)
+  const newline = text.includes('\r\n') ? '\r\n' : '\n'
+  const lines = yaml.split('\n').map((line) => newline + indent + line)
+  return text.slice(0, lineEnd) + lines.join('') + text.slice(lineEnd)
+}
+
+/** @throws Error if the result would not have exactly the intended meaning */
+export function withAddition(text: string, { parent, yaml }: Addition): string {
+  const document = parseDocument(text)
+  const edited = insert(text, document.getIn(parent) as ParsedNode, yaml)
+  for (const [key, value] of Object.entries(parse(yaml) as object)) document.setIn([...parent, key], value)
+  if (isDeepStrictEqual(parse(edited), document.toJS())) return edited
+  throw new Error('its layout is not supported')
+}
+
+async function editAtomically(path: string, addition: Addition): Promise<void> {
+  await access(path, constants.W_OK)
+  const temporary = `${path}.${process.pid}.tmp`
+  try {
+    await writeFile(temporary, withAddition(await readFile(path, 'utf8'), addition), { mode: 0o600, flush: true })
+    await chmod(temporary, (await stat(path)).mode)
+    await rename(temporary, path)
+  } finally {
+    await rm(temporary, { force: true })
+  }
+}
+
+/** @throws EditNeeded with the text to add, if the file cannot be changed */
+export async function addToTopology(file: SourceFile, addition: Addition): Promise<void> {
+  try {
+    if (file.overrides.some(({ path }) => path[0] === 'workload')) throw new Error('--set changes its workload')
+    await editAtomically(await realpath(file.path), addition)
+  } catch (error) {
+    const [reason] = messageOf(error).split('\n')
+    throw new EditNeeded(
+      `cannot edit ${displayPath(file.path)} (${reason}). Add this yourself:\n${addition.yaml.trim()}`,
+    )
+  }
+}

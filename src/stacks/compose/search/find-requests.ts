@@ -1,0 +1,205 @@
+// Gives a topology without a workload a check: a few GET requests that together reach each store.
+import type { ReadyOptions } from '#harness/plugin.ts'
+import { type VisitReply, visitReply } from '#schema/search.ts'
+import { EditNeeded } from '#util/errors.ts'
+import { redactMarked } from '#util/issued-secrets.ts'
+import { startOfBody } from '#util/page-text.ts'
+import { wrapLine } from '#util/text-table.ts'
+import { pause, throwIfInterrupted, waitUntil } from '#util/wait.ts'
+import type { Definition } from '../definition.ts'
+import type { ComposeWorld } from '../health.ts'
+import { findSetupHint, formatResponse } from '../setup/symptoms.ts'
+import { displayPath } from '../source-file.ts'
+import { refuseExited } from '../startup.ts'
+import { crawl, type Entrance, type Page, type PageRequest } from './crawl.ts'
+import { addToTopology, checkComment, toFlow } from './edit-topology.ts'
+import { findServers, type Server } from './entrances.ts'
+import { counterReaderOf, createTrafficMeter, findReachedStores, type TrafficMeter } from './request-traffic.ts'
+
+/** Once the main database is reached, the other stores get less time. */
+const limits = { totalMs: 90_000, otherStoresMs: 20_000, pages: 150 }
+const startPollMs = 1000
+const healthPath = /health|ready|live|status|ping/i
+
+interface Finding {
+  readonly page: Page
+  readonly stores: readonly string[]
+}
+
+/** A health check may have a connection of its own, or answer 200 without the database. */
+function isLastResort({ url, response }: Page, { healthPaths }: Entrance): boolean {
+  const { pathname } = new URL(url)
+  if (response?.hasRateLimit) return true
+  return pathname !== '/' && (healthPaths.includes(pathname) || healthPath.test(pathname))
+}
+
+class RequestSearch {
+  readonly #world: ComposeWorld
+  readonly #definition: Definition
+  readonly #options: ReadyOptions
+  /** The main database comes first. */
+  readonly #stores: readonly string[]
+  readonly #findings: Finding[] = []
+  /** The reason why each page was not chosen. */
+  readonly #tried = new Map<Page, string>()
+  #deadlineMs = Infinity
+
+  constructor(world: ComposeWorld, definition: Definition, options: ReadyOptions) {
+    this.#world = world
+    this.#definition = definition
+    this.#options = options
+    this.#stores = world.topology.managedStores!.map(({ networkOwner }) => networkOwner)
+  }
+
+  get unreached(): readonly string[] {
+    return this.#stores.filter((store) => this.#findings.every(({ stores }) => !stores.includes(store)))
+  }
+
+  get #isOver(): boolean {
+    return this.unreached.length === 0 || performance.now() > this.#deadlineMs || this.#tried.size >= limits.pages
+  }
+
+  /** @throws EditNeeded if no request reaches the main database */
+  async run(): Promise<readonly Finding[]> {
+    const servers = await this.#waitForServers()
+    const meter = await createTrafficMeter(await counterReaderOf(this.#world), (ms) => pause(ms, this.#options.signal))
+    this.#deadlineMs = performance.now() + limits.totalMs
+    for (const server of servers)
+      for (const entrance of server.entrances) if (!this.#isOver) await this.#searchPort(meter, server, entrance)
+    if (!this.unreached.includes(this.#stores[0]!)) return this.#findings
+    const failed = this.#tried.keys().find(({ response }) => response !== undefined && response.status >= 500)
+    if (failed !== undefined) await this.#requireSetUp(failed)
+    throw this.#askForUrl(failed)
+  }
+
+  #visit({ url, headers }: PageRequest, count = 1): Promise<VisitReply> {
+    throwIfInterrupted(this.#options.signal)
+    const call = {
+      method: 'POST',
+      path: '/visit',
+      body: { url, headers, count },
+      reply: visitReply,
+      timeoutMs: 30_000,
+    } as const
+    return this.#world.gateway.control(`client.${this.#world.topology.managedStores![0]!.site}`, call)
+  }
+
+  /** An app without a health check may still be starting. After the time limit, the search uses what is there. */
+  async #waitForServers(): Promise<readonly Server[]> {
+    let servers: readonly Server[] = []
+    const poll = async (): Promise<readonly string[]> => {
+      await refuseExited(this.#world, this.#definition)
+      servers = await findServers(this.#world, this.#definition)
+      const [front] = servers.flatMap(({ entrances }) => entrances)
+      const silent = servers.filter(
+        ({ hasStatedPort, entrances }) => entrances.length === 0 && (hasStatedPort || !front),
+      )
+      if (front === undefined || silent.length > 0)
+        return silent.map(({ instance }) => `${instance.source} is not listening yet`)
+      const { response, problem } = await this.#visit({ url: `${front.origin}/`, headers: {} })
+      const isStarting = problem === 'timeout' || [502, 503, 504].includes(response?.status ?? 0)
+      return isStarting ? [`${front.origin} is not ready (${problem})`] : []
+    }
+    await waitUntil(
+      poll,
+      this.#definition.settings['ready-within'] / 2,
+      this.#options.signal,
+      this.#options.note,
+      startPollMs,
+    )
+    return servers
+  }
+
+  async #searchPort(meter: TrafficMeter, server: Server, entrance: Entrance): Promise<void> {
+    const crawler = {
+      visit: (request: PageRequest) => this.#visit(request),
+      isSecret: (text: string) => this.#redact(text) !== text,
+    }
+    const postponed: Page[] = []
+    for await (const page of crawl(entrance, crawler)) {
+      this.#options.note?.(`searching for requests: ${page.url}`)
+      this.#tried.set(page, page.response ? `status ${page.response.status}` : 'no HTTP response')
+      if (page.isHome || page.response?.status === 500) await this.#requireSetUp(page)
+      if (page.problem === null && isLastResort(page, entrance)) postponed.push(page)
+      else if (page.problem === null) await this.#measure(meter, server, page)
+      if (this.#isOver) break
+    }
+    for (const [index, page] of postponed.entries()) {
+      // Slow pages must not use up the time for the health check.
+      const isDue = index === 0 && this.#findings.length === 0
+      if (isDue || !this.#isOver) await this.#measure(meter, server, page)
+    }
+  }
+
+  async #measure(meter: TrafficMeter, { instance }: Server, page: Page): Promise<void> {
+    const replicas = this.#world.topology.instances.filter(({ source }) => source === instance.source)
+    const entries = replicas.map(({ networkOwner }) => networkOwner)
+    this.#tried.set(page, `does not query ${this.#stores[0]} every time`)
+    const send = async (count: number): Promise<number> => {
+      const { succeeded, problem, response } = await this.#visit(page, count)
+      if (problem === null) return succeeded
+      this.#tried.set(page, `${response ? `status ${response.status}` : problem} when repeated`)
+      return 0
+    }
+    const stores = await findReachedStores(this.unreached, (count) => meter(entries, () => send(count)))
+    if (stores.length > 0) this.#findings.push({ page, stores })
+    if (stores.includes(this.#stores[0]!)) this.#deadlineMs = performance.now() + limits.otherStoresMs
+  }
+
+  #redact(text: string): string {
+    return redactMarked(this.#world.redact(text), new Set())
+  }
+
+  #describe({ response }: Page): string {
+    return this.#redact(formatResponse({ ...response!, body: startOfBody(this.#redact(response!.body)) }))
+  }
+
+  #failure(message: string, details: readonly string[]): EditNeeded {
+    return new EditNeeded([`${displayPath(this.#definition.file.path)}: ${message}`, ...details].join('\n'))
+  }
+
+  /** An installer or a health check may query the database, but its drill would say nothing about the app. */
+  async #requireSetUp(page: Page): Promise<void> {
+    if (page.response === undefined || this.#findings.length > 0) return
+    const hint = await findSetupHint(this.#world, page.response)
+    if (hint !== undefined) throw this.#failure('the app cannot be drilled yet.', [this.#describe(page), hint])
+  }
+
+  #askForUrl(failed: Page | undefined): EditNeeded {
+    const pages = [...this.#tried.keys()]
+    const groups = Map.groupBy(pages, (page) => `${new URL(page.url).origin}, ${this.#tried.get(page)}`)
+    const tried = [...groups].flatMap(([heading, group]) => {
+      const paths = new Set(group.map(({ url }) => new URL(url).pathname))
+      return wrapLine(`${heading}: ${[...paths].join(' ')}`, 92, 2).map((line) => `  ${line}`)
+    })
+    const answering = pages.find(({ response }) => response !== undefined)
+    const origin = answering ? new URL(answering.url).origin : 'http://SERVICE:PORT'
+    const details = [`workload: { check: { get: '${origin}/PATH' } }`]
+    if (tried.length > 0) details.push('These were tried:', ...tried)
+    else details.push('No app listens for other containers. Bind it to 0.0.0.0, or raise "ready-within".')
+    if (failed !== undefined) details.push(this.#describe(failed))
+    return this.#failure(
+      `found no request that queries ${this.#stores[0]}. Which URL of your app does? Add it:`,
+      details,
+    )
+  }
+}
+
+function formatFinding({ page: { url, headers }, stores }: Finding): string {
+  const request = Object.keys(headers).length === 0 ? { get: url } : { get: url, headers }
+  return `- ${toFlow(request)} # reaches ${stores.join(', ')}`
+}
+
+/** @throws EditNeeded if the app is not set up, or if no request reaches the main database */
+export async function addRequests(world: ComposeWorld, definition: Definition, options: ReadyOptions): Promise<void> {
+  const search = new RequestSearch(world, definition, options)
+  const findings = await search.run()
+  const requests = findings.map(formatFinding)
+  const lines = ['', '# firedrill found these requests. Delete "workload" to search again.', checkComment, 'workload:']
+  if (findings.some(({ page }) => page.url.startsWith('https:'))) lines.push('  insecure: true')
+  lines.push('  check:', ...requests.map((request) => `    ${request}`))
+  await addToTopology(definition.file, { parent: [], yaml: lines.join('\n') })
+  options.say?.([`found a workload, and added it to ${displayPath(definition.file.path)}:`, ...requests].join('\n'))
+  if (search.unreached.length > 0)
+    options.say?.(`found no GET request that always reaches ${search.unreached.join(' or ')}; add a request that does`)
+}

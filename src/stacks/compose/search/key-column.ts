@@ -1,0 +1,77 @@
+// Gives a workload that only writes its `verify`.
+import type { ReadyOptions } from '#harness/plugin.ts'
+import { type KeyColumn, keySearchReply } from '#schema/search.ts'
+import { EditNeeded, reasonOf } from '#util/errors.ts'
+import { escapeDollars } from '#util/json-strings.ts'
+import type { Definition } from '../definition.ts'
+import type { ComposeWorld } from '../health.ts'
+import { displayPath } from '../source-file.ts'
+import { addToTopology, toFlow } from './edit-topology.ts'
+
+const visibleWithinMs = 5000
+const searchTimeoutMs = 120_000
+const maxListed = 10
+
+const formatVerify = ({ query, embedded }: KeyColumn): string =>
+  `verify: ${toFlow(escapeDollars(embedded ? { query, embedded } : { query }))}`
+const repeatsKeys = ({ rows }: KeyColumn): boolean => rows.some((count) => count > 1)
+
+function describeIncomplete({ query, rows }: KeyColumn): string {
+  const found = rows.filter(Boolean).length
+  return `${query} returns ${found === 0 ? 'only shortened or altered keys' : `only ${found} of ${rows.length} keys`}`
+}
+
+function describeChoice(column: KeyColumn): string {
+  return formatVerify(column) + (repeatsKeys(column) ? ' # repeats each key: narrow it to one row' : '')
+}
+
+/** The columns of one table, such as a name and its slug, are lost together, so the best one stands for the table. */
+export function chooseColumn(columns: readonly KeyColumn[]): KeyColumn | { question: string; details: string[] } {
+  const rank = (column: KeyColumn): number => 2 * Number(repeatsKeys(column)) + Number(column.embedded)
+  const complete = columns.filter(({ rows }) => !rows.includes(0)).toSorted((left, right) => rank(left) - rank(right))
+  const choices = [...Map.groupBy(complete, ({ table }) => table).values()].map(([best]) => best!)
+  const [first] = choices
+  if (first === undefined)
+    return {
+      question:
+        'the write succeeds, but no column of "database" keeps every key. Put {key} in a field that is stored unchanged, or add "read" or "verify".',
+      details: columns.map(describeIncomplete),
+    }
+  if (choices.length === 1 && !repeatsKeys(first)) return first
+  return {
+    question:
+      'each key is stored more than once. Which is the record that must not be lost? Add its line to the workload:',
+    details: choices.map(describeChoice),
+  }
+}
+
+/** @throws EditNeeded unless exactly one table keeps the keys */
+export async function addKeyColumn(
+  world: ComposeWorld,
+  { file, topology, clients }: Definition,
+  { note, say }: ReadyOptions,
+): Promise<void> {
+  const { service, site } = topology.managedStores![0]!
+  const locate = (message: string): string => file.describe({ path: ['workload', 'write'], message })
+  note?.(`searching ${service} for the written keys`)
+  const withinMs = Math.max(visibleWithinMs, topology.effect?.withinMs ?? 0)
+  const body = { url: Object.values(clients)[0]!.stores![service], withinMs }
+  const call = {
+    method: 'POST',
+    path: '/key-search',
+    body,
+    reply: keySearchReply,
+    timeoutMs: withinMs + searchTimeoutMs,
+  } as const
+  const { columns } = await world.gateway.control(`client.${site}`, call).catch((error: unknown) => {
+    throw new EditNeeded(
+      locate(`the search for the keys failed: ${reasonOf(error)}. Correct the write, or add "verify".`),
+    )
+  })
+  const choice = chooseColumn(columns)
+  if ('question' in choice)
+    throw new EditNeeded([locate(choice.question), ...choice.details.slice(0, maxListed)].join('\n'))
+  const yaml = `# firedrill found the written keys here.\n${formatVerify(choice)}`
+  await addToTopology(file, { parent: ['workload'], yaml })
+  say?.(`found the written keys in ${service}, and added this to ${displayPath(file.path)}:\n${formatVerify(choice)}`)
+}

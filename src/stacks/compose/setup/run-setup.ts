@@ -1,0 +1,195 @@
+// Runs the topology's `setup` commands, each once in a world.
+import { hash } from 'node:crypto'
+import { addAbortListener } from 'node:events'
+import type { ReadyOptions } from '#harness/plugin.ts'
+import { placeholder } from '#schema/http-template.ts'
+import { type ContainerFacts, wanTarget } from '#schema/service.ts'
+import { lastLines } from '#util/child-process.ts'
+import { EditNeeded, messageOf } from '#util/errors.ts'
+import { redactMarked } from '#util/issued-secrets.ts'
+import { quoteOutput } from '#util/quoted-output.ts'
+import { throwIfInterrupted, toInterruptedError, waitUntil } from '#util/wait.ts'
+import type { Definition } from '../definition.ts'
+import { type ComposeWorld, findContainer, readMembers } from '../health.ts'
+import { readListeningPorts } from '../ports.ts'
+import type { SetupCommand } from '../topology-schema.ts'
+import type { Instance } from '../topology.ts'
+import { startWaitingServices } from './start-order.ts'
+
+/** In the WAN's volume: the output of each completed command, so that an edited `capture` needs no second run. */
+const completedFile = '/var/lib/firedrill/wan/setup.json'
+const maxOutputLength = 20_000
+const pollIntervalMs = 500
+/** A service that listens may pass its health check only after the command. */
+const healthGraceMs = 15_000
+/** A shorter value, such as an ID, would hide ordinary words and numbers. */
+const minSecretLength = 6
+
+type Output = readonly [stdout: string, stderr: string]
+
+export interface SetupResult {
+  /** The captured values, by placeholder. */
+  readonly values: Record<string, string>
+  readonly secrets: string[]
+  /** Whether this call ran a command, after which services may still be starting. */
+  hasRun: boolean
+}
+
+function hasCrashed(facts: ContainerFacts | undefined): boolean {
+  return facts?.state === 'restarting' || (facts?.state === 'exited' && facts.exitCode !== 0)
+}
+
+class Setup {
+  readonly #world: ComposeWorld
+  readonly #definition: Definition
+  readonly #options: ReadyOptions
+  readonly #withinMs: number
+  readonly #result: SetupResult = { values: {}, secrets: [], hasRun: false }
+
+  constructor(world: ComposeWorld, definition: Definition, options: ReadyOptions) {
+    this.#world = world
+    this.#definition = definition
+    this.#options = options
+    this.#withinMs = definition.settings['ready-within']
+  }
+
+  async run(): Promise<SetupResult> {
+    const { setup } = this.#definition.settings
+    if (setup.length === 0) return this.#result
+    const { stdout } = await this.#world.exec(wanTarget, ['cat', completedFile])
+    const completed = JSON.parse(stdout || '{}') as Record<string, Output>
+    const texts: string[] = []
+    for (const [index, command] of setup.entries()) {
+      const argv = this.#argvOf(command)
+      const text = JSON.stringify([command.in, argv])
+      texts.push(text)
+      // A command that is listed twice runs twice.
+      const id = hash('sha256', texts.filter((earlier) => earlier === text).join())
+      if (completed[id] === undefined) {
+        completed[id] = await this.#execute(index, command, argv)
+        await this.#world.writeFile(wanTarget, completedFile, JSON.stringify(completed))
+      }
+      await this.#capture(index, command, completed[id])
+    }
+    if (this.#result.hasRun) await this.#restartCrashed(this.#world.topology.instances)
+    return this.#result
+  }
+
+  #argvOf({ command }: SetupCommand): readonly string[] {
+    const argv = typeof command === 'string' ? ['sh', '-c', command] : command
+    return argv.map((word) => word.replaceAll(placeholder, (match, name: string) => this.#result.values[name] ?? match))
+  }
+
+  async #restartCrashed(instances: readonly Instance[]): Promise<void> {
+    const containers = await this.#world.containers()
+    for (const instance of instances.filter((own) => hasCrashed(findContainer(containers, own)))) {
+      // A restart policy may wait up to a minute.
+      await this.#world.stop([instance])
+      await this.#world.launch(instance)
+    }
+  }
+
+  /** Ends without an error, because the command may be the remedy. Otherwise its output shows the problem. */
+  async #waitAWhile(text: string, isReady: (containers: readonly ContainerFacts[]) => Promise<boolean>): Promise<void> {
+    const poll = async (): Promise<readonly string[]> => {
+      const containers = await this.#world.containers()
+      if (await isReady(containers)) return []
+      await startWaitingServices(this.#world, this.#definition, containers)
+      return [text]
+    }
+    await waitUntil(poll, this.#withinMs / 2, this.#options.signal, this.#options.note, pollIntervalMs)
+  }
+
+  /** Waits until the service has started, or has shown that it cannot. */
+  async #waitForService(instance: Instance): Promise<void> {
+    const world = this.#world
+    const hasPrimary = async () => (await readMembers(world)).some(({ role }) => role === 'primary')
+    if (instance.role !== 'replica') await this.#waitAWhile('setup waits for the database', hasPrimary)
+    // It may have lacked only the database, or the previous command.
+    await this.#restartCrashed([instance])
+    let listensSinceMs: number | undefined
+    await this.#waitAWhile(`setup waits until ${instance.source} is healthy or listens`, async (containers) => {
+      const { state, health } = findContainer(containers, instance) ?? {}
+      if (state !== 'running') return state !== 'created'
+      if (health === 'healthy' || health === 'unhealthy') return true
+      if ((await readListeningPorts(world, instance)).length === 0) {
+        // A worker never listens, and must not delay every command.
+        const sinceMs = (await world.runningSinceMs(instance)) ?? Date.now()
+        return Date.now() - sinceMs > this.#withinMs / 2
+      }
+      listensSinceMs ??= performance.now()
+      return health === undefined || performance.now() - listensSinceMs > healthGraceMs
+    })
+  }
+
+  /** A service that cannot run yet is replaced by a temporary copy, as in `docker compose run`. */
+  async #runIn(instance: Instance, argv: readonly string[]) {
+    const world = this.#world
+    const { signal } = this.#options
+    const sinceMs = await world.runningSinceMs(instance)
+    if (sinceMs !== null) {
+      const interrupted = Promise.withResolvers<never>()
+      using _listener = addAbortListener(signal, () => interrupted.reject(toInterruptedError(signal)))
+      const result = await Promise.race([world.exec(instance, argv, this.#withinMs), interrupted.promise])
+      // If the service has crashed, it has taken the command with it.
+      if (result.exitCode === 0 || (await world.runningSinceMs(instance)) === sinceMs) return result
+    }
+    return world.execInCopy(instance, argv, this.#withinMs, signal)
+  }
+
+  async #execute(index: number, { in: name }: SetupCommand, argv: readonly string[]): Promise<Output> {
+    const { signal, note, say } = this.#options
+    const instance = this.#world.topology.instances.find(({ source }) => source === name)!
+    await this.#waitForService(instance)
+    note?.(`running setup[${index}] in ${name}`)
+    const { exitCode, stdout, stderr } = await this.#runIn(instance, argv).catch((error: unknown) => {
+      throwIfInterrupted(signal)
+      return { exitCode: null, stdout: '', stderr: messageOf(error) }
+    })
+    const output: Output = [stdout.slice(-maxOutputLength).trim(), stderr.slice(-maxOutputLength).trim()]
+    if (/exec: \W*sh\b|exec sh failed/.test(output.join()))
+      throw this.#failure(
+        index,
+        `${name} has no shell. Write the command as a list, such as [PROGRAM, ARGUMENT].`,
+        output,
+      )
+    if (exitCode === null)
+      throw this.#failure(
+        index,
+        `the command did not complete in ${name}. Correct it, or raise "ready-within".`,
+        output,
+      )
+    if (exitCode !== 0)
+      throw this.#failure(
+        index,
+        `the command exited with status ${exitCode} in ${name}. Correct it, and try again.`,
+        output,
+      )
+    say?.(`ran setup[${index}] in ${name}`)
+    this.#result.hasRun = true
+    return output
+  }
+
+  async #capture(index: number, { capture }: SetupCommand, output: Output): Promise<void> {
+    for (const [name, { regex }] of Object.entries(capture)) {
+      const [match, value = match] = output.map((text) => new RegExp(regex).exec(text)).find(Boolean) ?? []
+      if (!value) throw this.#failure(index, `the output has no ${name}. Correct "capture".`, output)
+      this.#result.values[name] = value
+      if (value.length < minSecretLength) continue
+      this.#result.secrets.push(value)
+      await this.#world.storeSecrets([value])
+    }
+  }
+
+  /** A token that was not captured is known only by its appearance. */
+  #failure(index: number, message: string, output: Output): EditNeeded {
+    const ends = output.filter(Boolean).map((text) => lastLines(redactMarked(this.#world.redact(text), new Set()), 15))
+    const shown = ends.length === 0 ? 'It printed nothing.' : quoteOutput(ends.join('\n'))
+    return new EditNeeded(`${this.#definition.file.describe({ path: ['setup', index], message })}\n${shown}`)
+  }
+}
+
+/** @throws EditNeeded with the output of the command that failed */
+export function runSetup(world: ComposeWorld, definition: Definition, options: ReadyOptions): Promise<SetupResult> {
+  return new Setup(world, definition, options).run()
+}
