@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { eu, na } from '#test/fixtures/layouts.ts'
 import type { ComposeWorld } from './health.ts'
-import { findUnsharedKeys, isListening } from './startup.ts'
+import { listeningPortsIn } from './ports.ts'
+import { findUnsharedKeys } from './readiness.ts'
 
 test('every client must find the keys of the others', async () => {
   const keys = new Map([na, eu].map((area) => [area, { key: area, id: null }]))
@@ -17,6 +18,6 @@ test('neither a download nor a loopback listener shows that a service has starte
   const starting = `0: 0B00007F:A1B3 00000000:0000 0A 00000000:00000000
     1: 020012AC:C350 010011AC:01BB 01 00000000:00000000
     0: 00000000000000000000000001000000:1F90 ${any6}:0000 0A 00000000:00000000`
-  assert.ok(!isListening(starting))
-  for (const any of ['00000000', any6]) assert.ok(isListening(`${starting}\n2: ${any}:1F90 ${any}:0000 0A 00000000`))
+  assert.deepEqual(listeningPortsIn(starting), [])
+  for (const any of ['00000000', any6]) assert.deepEqual(listeningPortsIn(`${starting}\n2: ${any}:1F90 ${any}:0000 0A 00000000`), [8080])
 })

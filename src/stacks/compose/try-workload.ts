@@ -22,7 +22,7 @@ async function tryWorkload(world: ComposeWorld, path: string, { print, printNoti
     reject(file, [], `world ${world.name} has other services or regions. Run firedrill up --recreate.`)
   const options = { isNew: false, signal: AbortSignal.any([]), say: printNotice }
   const setup = await finishSetup(world, stated, options)
-  const needsWait = hasHttpWorkload(topology) && (setup.hasRun || isIncomplete(stated))
+  const needsWait = [topology, stated.topology].every(hasHttpWorkload) && (setup.hasRun || isIncomplete(stated))
   const definition = needsWait ? await completeWorkload(world, stated, setup, options) : stated
   const area = areasOf(topology)[0]!
   const { driver, secrets } = workloadOf(definition, area, setup)

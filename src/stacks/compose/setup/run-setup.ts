@@ -44,6 +44,8 @@ class Setup {
   readonly #definition: Definition
   readonly #options: ReadyOptions
   readonly #withinMs: number
+  /** A worker never listens, and must not delay every command. */
+  readonly #usedInPlace = new Set<Instance>()
   readonly #result: SetupResult = { values: {}, secrets: [], hasRun: false }
 
   constructor(world: ComposeWorld, definition: Definition, options: ReadyOptions) {
@@ -73,6 +75,10 @@ class Setup {
     }
     if (this.#result.hasRun) await this.#restartCrashed(this.#world.topology.instances)
     return this.#result
+  }
+
+  #instanceOf(name: string): Instance {
+    return this.#world.topology.instances.find(({ source }) => source === name)!
   }
 
   #argvOf({ command }: SetupCommand): readonly string[] {
@@ -112,11 +118,7 @@ class Setup {
       const { state, health } = findContainer(containers, instance) ?? {}
       if (state !== 'running') return state !== 'created'
       if (health === 'healthy' || health === 'unhealthy') return true
-      if ((await readListeningPorts(world, instance)).length === 0) {
-        // A worker never listens, and must not delay every command.
-        const sinceMs = (await world.runningSinceMs(instance)) ?? Date.now()
-        return Date.now() - sinceMs > this.#withinMs / 2
-      }
+      if ((await readListeningPorts(world, instance)).length === 0) return this.#usedInPlace.has(instance)
       listensSinceMs ??= performance.now()
       return health === undefined || performance.now() - listensSinceMs > healthGraceMs
     })
@@ -132,14 +134,19 @@ class Setup {
       using _listener = addAbortListener(signal, () => interrupted.reject(toInterruptedError(signal)))
       const result = await Promise.race([world.exec(instance, argv, this.#withinMs), interrupted.promise])
       // If the service has crashed, it has taken the command with it.
-      if (result.exitCode === 0 || (await world.runningSinceMs(instance)) === sinceMs) return result
+      const hasSurvived = (await world.runningSinceMs(instance)) === sinceMs
+      if (hasSurvived) this.#usedInPlace.add(instance)
+      if (result.exitCode === 0 || hasSurvived) return result
     }
     return world.execInCopy(instance, argv, this.#withinMs, signal)
   }
 
   async #execute(index: number, { in: name }: SetupCommand, argv: readonly string[]): Promise<Output> {
     const { signal, note, say } = this.#options
-    const instance = this.#world.topology.instances.find(({ source }) => source === name)!
+    const instance = this.#instanceOf(name)
+    const previous = this.#instanceOf(this.#definition.settings.setup[index - 1]?.in ?? name)
+    // This command may rely on a service that the previous one has enabled to start.
+    if (previous !== instance && hasCrashed(findContainer(await this.#world.containers(), previous))) await this.#waitForService(previous)
     await this.#waitForService(instance)
     note?.(`running setup[${index}] in ${name}`)
     const { exitCode, stdout, stderr } = await this.#runIn(instance, argv).catch((error: unknown) => {

@@ -1,0 +1,17 @@
+services:
+  miniflux:
+    build: .
+    restart: always
+    ports: ['127.0.0.1:8080:8080']
+    environment:
+      DATABASE_URL: postgres://miniflux:not-a-real-secret@db/miniflux?sslmode=disable${DB_OPTIONS:-}
+      CREATE_ADMIN: 1
+      ADMIN_USERNAME: admin
+      ADMIN_PASSWORD: ${ADMIN_PASSWORD}
+    depends_on:
+      db: { condition: service_healthy }
+
+  db:
+    build: ../postgres # stands in for "image: postgres:17"
+    environment: { POSTGRES_USER: miniflux, POSTGRES_PASSWORD: not-a-real-secret, POSTGRES_DB: miniflux }
+    healthcheck: { test: [CMD, pg_isready, -U, miniflux], interval: 2s, start_period: 1m }

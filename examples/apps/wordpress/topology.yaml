@@ -1,0 +1,14 @@
+compose: compose.yaml
+database: mysql://root:${MYSQL_ROOT_PASSWORD}@db/blog
+setup:
+  - in: wordpress
+    command: >-
+      curl -fsS 'http://wordpress/wp-admin/install.php?step=2' -d weblog_title=Blog -d admin_email=admin@example.test
+      -d user_name=admin -d admin_password=${ADMIN_PASSWORD} -d admin_password2=${ADMIN_PASSWORD}
+workload:
+  login:
+    - { post: 'http://wordpress/wp-login.php', form: { log: admin, pwd: '${ADMIN_PASSWORD}' }, redirect: /wp-admin/ }
+    - { get: 'http://wordpress/wp-admin/admin-ajax.php?action=rest-nonce', capture: { nonce: { regex: '\w+' } } }
+  headers: { X-WP-Nonce: '{nonce}' }
+  write: { post: 'http://wordpress/?rest_route=/wp/v2/tags', json: { name: '{key}' } }
+  verify: { query: 'SELECT `name` FROM `wp_terms`' }
