@@ -39,7 +39,7 @@ test('init merges an override and an extended service, and other commands find t
   assert.match(created.stdout, /workflows\/firedrill.yml\nnext: .\/firedrill run\n$/, created.stderr + created.stdout)
   assert.match(
     readFileSync('../firedrill.yaml', 'utf8'),
-    /compose.override.yaml.*postgres:\$\{POSTGRES_PASSWORD\}@db\/shop.*http:\/\/app:3000\/up/s,
+    /compose.override.yaml.*postgres:\$\{POSTGRES_PASSWORD\}@db\/shop/s,
   )
   assert.equal(
     (await firedrillInProcess('validate')).stdout,

@@ -79,9 +79,9 @@ export async function follow(
   assert.deepEqual(missing, [])
 }
 
-/** The user's files by path, which no command may change. */
+/** The user's files by path, which no command may change. A search adds to the topology. */
 function projectFiles(folder: string): ReadonlyMap<string, string> {
-  const paths = globSync(['.env', '**/*'], { cwd: folder, exclude: ['drills', 'results'] })
+  const paths = globSync(['.env', '**/*'], { cwd: folder, exclude: ['drills', 'results', 'firedrill.yaml'] })
   const files = paths.filter((path) => statSync(join(folder, path)).isFile())
   return new Map(files.map((path) => [path, readFileSync(join(folder, path), 'utf8')]))
 }

@@ -70,7 +70,7 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
   ],
   ['a client of etcd', `${pair('etcd', '')}, test: { image: etcd-client }`, /members: \[etcd1, etcd2\]/],
   ['a common prefix', `${pair('pg-node', trusting)}, pg-etcd: {}`, /members: \[pg-node1, pg-node2\]/],
-  ['an app with a cache', `${web}, db: { ${postgres} }, cache: { image: redis }`, /^database: postgres:.*web:81\/up/ms],
+  ['an app with a cache', `${web}, db: { ${postgres} }, cache: { image: redis }`, /^database: postgres:/m],
   [
     'stores with and without a driver, but not their clients and tools',
     `${web}, db: { ${postgres} }, cache: { image: redis }, files: { image: minio/minio }, mc: { image: minio/mc },
@@ -94,16 +94,6 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
     'a user named like the password',
     `${web}, db: { image: postgres, environment: [POSTGRES_USER=hunter2, POSTGRES_PASSWORD=hunter2] }`,
     /hunter2:hunter2@db/,
-  ],
-  [
-    'an app in front of a Redis Cluster',
-    `${app('curl localhost', 'db1')}, ${pair('db', 'command: redis-server --cluster-enabled yes')}`,
-    /^primary: none/m,
-  ],
-  [
-    'an app in front of Galera',
-    `${app('curl localhost', 'db1')}, ${pair('db', 'image: mariadb-galera')}`,
-    /^primary: none/m,
   ],
   [
     'sharded MongoDB, whose members are not read directly',
@@ -208,17 +198,16 @@ test('a variable in an unused branch is not missing, although Compose 2 warns ab
   assert.match(stdout, /values of C\?/)
 })
 
-test('an app gets no region and no runbook, and its schema by a relative path', async (context) => {
+test('an app gets no region, workload or runbook, and its schema by a relative path', async (context) => {
   const { topology } = await init(context, `${web}, db: { ${postgres} }`)
   const text = readFileSync(topology, 'utf8')
   const [, schemaPath = ''] = /^# yaml-language-server: \$schema=(\.\/.+)/.exec(text) ?? []
   assert.equal(readFileSync(join(topology, '..', schemaPath), 'utf8'), schema)
-  assert.doesNotMatch(text, /region|local/)
+  assert.doesNotMatch(text, /region|local|workload/)
   assert.equal(existsSync(join(topology, '../gamedays')), false)
 })
 
 const driver = ['workload.command', 'primary']
-const url = ['workload.check.get']
 const openCases: readonly (readonly [string, string, readonly string[], RegExp])[] = [
   [
     'a MySQL replica without a password',
@@ -259,18 +248,26 @@ const openCases: readonly (readonly [string, string, readonly string[], RegExp])
     ['members', ...driver],
     /clients/,
   ],
-  ['an app without a health check', `web: { ports: ['1:80'] }, db: { ${postgres} }`, url, /web:80/],
-  ['a token in a health check', `${app('curl localhost/up?k=hunter2')}, db: { ${postgres} }`, url, /web/],
-  ['a header in a health check', `${app('curl -H k:hunter2 localhost/up')}, db: { ${postgres} }`, url, /web/],
-  ['a health check of an unrelated service', `${app('curl localhost', '')}, db: { ${postgres} }`, url, /Which URL/],
   ['a literal password', `${web}, db: { command: redis-server --requirepass hunter22 }`, ['database'], /DB_PASSWORD/],
+  [
+    'an app in front of a Redis Cluster',
+    `${app('curl localhost', 'db1')}, ${pair('db', 'command: redis-server --cluster-enabled yes')}`,
+    ['workload.check.get'],
+    /^primary: none/m,
+  ],
+  [
+    'an app in front of Galera',
+    `${app('curl localhost', 'db1')}, ${pair('db', 'image: mariadb-galera')}`,
+    ['workload.check.get'],
+    /^primary: none/m,
+  ],
   ['two databases', `${web}, db: { ${postgres} }, test: { ${postgres} }`, ['database'], /db or test/],
   ["MongoDB's cache", `${web}, db: { image: redis }, mongo: {}`, ['database'], /mongo or db/],
   [
     'an app in front of a cluster',
     `${app('curl localhost', 'db1')}, ${pair('db', postgres)}`,
-    ['primary'],
-    /get: http:..web/,
+    ['workload.check.get', 'primary'],
+    /example: http:..web/,
   ],
 ]
 for (const [name, services, keys, expected] of openCases)

@@ -19,5 +19,6 @@ test('neither a download nor a loopback listener shows that a service has starte
     1: 020012AC:C350 010011AC:01BB 01 00000000:00000000
     0: 00000000000000000000000001000000:1F90 ${any6}:0000 0A 00000000:00000000`
   assert.deepEqual(listeningPortsIn(starting), [])
-  for (const any of ['00000000', any6]) assert.deepEqual(listeningPortsIn(`${starting}\n2: ${any}:1F90 ${any}:0000 0A 00000000`), [8080])
+  for (const any of ['00000000', any6])
+    assert.deepEqual(listeningPortsIn(`${starting}\n2: ${any}:1F90 ${any}:0000 0A 00000000`), [8080])
 })

@@ -146,7 +146,8 @@ class Setup {
     const instance = this.#instanceOf(name)
     const previous = this.#instanceOf(this.#definition.settings.setup[index - 1]?.in ?? name)
     // This command may rely on a service that the previous one has enabled to start.
-    if (previous !== instance && hasCrashed(findContainer(await this.#world.containers(), previous))) await this.#waitForService(previous)
+    if (previous !== instance && hasCrashed(findContainer(await this.#world.containers(), previous)))
+      await this.#waitForService(previous)
     await this.#waitForService(instance)
     note?.(`running setup[${index}] in ${name}`)
     const { exitCode, stdout, stderr } = await this.#runIn(instance, argv).catch((error: unknown) => {

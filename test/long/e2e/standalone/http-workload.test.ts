@@ -80,7 +80,7 @@ test('a workload with expiring tokens finds exactly the lost writes, and reveals
   writeFileSync(topology, withLogin('/grant'))
   await assertPrints(0, /write\[1\]: POST .*"paid":1.*works/s, 'try-workload')
 
-  await assertPrints(1, /FAIL/, 'run', join(folder, 'hold.yaml'), ...options, '--out', drills, '--recreate', '--yes')
+  await assertPrints(1, /FAIL/, 'run', join(folder, 'hold.yaml'), ...options, '--out', drills)
   await assertPrints(0, /admin used \*{3}.*granted \*{3}/s, 'logs', 'app')
   const read = (name: string): string => readFileSync(join(drills, 'latest', name), 'utf8')
   assert.equal(journal.parse(JSON.parse(read('journal.json'))).rpo['database']?.lostCount, 3)

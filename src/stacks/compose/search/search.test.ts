@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { ResponseSummary } from '#schema/http-template.ts'
+import { isInstaller, lacksSchema } from '../setup/symptoms.ts'
+import { crawl, type PageRequest } from './crawl.ts'
+import { withAddition } from './edit-topology.ts'
+import { chooseColumn } from './key-column.ts'
+import { createTrafficMeter, findReachedStores } from './request-traffic.ts'
+
+const origin = 'http://app:8080'
+const page = { request: '', status: 200, body: '', hasRateLimit: false }
+const links = (...urls: string[]): string => urls.map((url) => `<a class="x" href="${url}">`).join('')
+
+/** Returns the paths that were requested and exist. */
+async function crawlSite(serve: (path: string, host?: string) => Partial<ResponseSummary> | undefined) {
+  const visit = async ({ url, headers }: PageRequest) => {
+    assert.equal(new URL(url).origin, origin)
+    const response = { ...page, ...(serve(url.slice(origin.length), headers['Host']) ?? { status: 404 }) }
+    return { succeeded: 1, problem: null, response }
+  }
+  const entrance = { origin, healthPaths: [], publicHosts: ['shop.example'] }
+  const pages = await Array.fromAsync(crawl(entrance, { visit, isSecret: (text) => text.includes('hunter2') }))
+  return pages.flatMap(({ url, response }) => (response?.status === 200 ? url.slice(origin.length) : []))
+}
+
+test('the crawl follows only harmless links of the app itself', async () => {
+  const own = links('x/1?a=1&amp;b=2', 'x/2?a=3&b=4', 'http://localhost:1/x/local', 'https://shop.example/x/public')
+  const others = links('//other.example/x', '/x/sign_out', '/x?do=dropAll', '/x/a.png', '/x?t=hunter2', 'mailto:x')
+  const body = `${own}${others}<form action="/x/form"></form><a href="/x/9" data-turbo-method="post">`
+  const found = await crawlSite((path) => (/^\/(x|$)/.test(path) ? { body: path === '/' ? body : '' } : undefined))
+  assert.deepEqual(found, ['/', '/x/1?a=1&b=2', '/x/local', '/x/public'])
+})
+
+test('the crawl of an endless site ends', async () => {
+  assert.ok((await crawlSite((path) => ({ body: links(`${path}a`, `${path}b`) }))).length < 50)
+})
+
+for (const refusal of [{ status: 400 }, { status: 301, location: 'https://shop.example/' }])
+  test(`the crawl sends the public name after status ${refusal.status}`, async () => {
+    assert.equal((await crawlSite((_path, host) => (host === 'shop.example' ? {} : refusal)))[0], '/')
+  })
+
+test('the crawl uses the GET operations of an OpenAPI document that need no parameter', async () => {
+  const paths = {
+    '/a': { get: {} },
+    '/b/{id}': { get: {} },
+    '/c': { post: {} },
+    '/d': { get: { parameters: [{ required: true }] } },
+  }
+  const body = JSON.stringify({ servers: [{ url: 'https://api.example/v1' }], paths })
+  const found = await crawlSite((path) => (/^\/(openapi|v1\/)/.test(path) ? { body } : undefined))
+  assert.deepEqual(found, ['/openapi.json', '/v1/a'])
+})
+
+for (const [name, pollsPerSecond, queriesOf, expected] of [
+  ['one query', 0, (count: number) => count, ['db']],
+  ['one query beside polling', 200, (count: number) => count, ['db']],
+  ['only polling', 200, () => 0, []],
+  ['a cache that expires between the rounds', 0, () => 150, []],
+  ['a query in every other request', 0, (count: number) => count / 2, []],
+] as const)
+  test(`a request with ${name} reaches ${expected.length} stores`, async () => {
+    let atMs = 0
+    let queries = 0
+    const read = async () => {
+      atMs += 100
+      const ofApp = { caller: 'app', callee: 'db', port: 1, messages: queries + (atMs * pollsPerSecond) / 1000 }
+      return { atMs, edges: [ofApp, { ...ofApp, caller: 'worker', messages: atMs ** 2 }] }
+    }
+    const meter = await createTrafficMeter(read, async (ms) => void (atMs += ms))
+    const send = async (count: number): Promise<number> => {
+      atMs += 10 * count
+      queries += queriesOf(count)
+      return count
+    }
+    assert.deepEqual(await findReachedStores(['db', 'cache'], (count) => meter(['app'], () => send(count))), expected)
+  })
+
+test('a column is chosen only if one table has every key once', () => {
+  const column = (table: string, rows: number[], embedded = false) => ({ table, query: table, rows, embedded })
+  const name = column('notes', [1, 1])
+  assert.equal(chooseColumn([column('notes', [1, 1], true), name, column('latest', [0, 1])]), name)
+  for (const columns of [
+    [name, column('audit', [1, 1], true)],
+    [column('versions', [2, 2])],
+    [column('latest', [0, 1])],
+  ])
+    assert.ok('question' in chooseColumn(columns))
+})
+
+test('an addition keeps the text of the topology', () => {
+  for (const [before, added, after] of [
+    ['workload:\n    write:\n      put: [x] # why', '\n    verify: { query: a }', '\n\n# next\ndrills:   {}\n'],
+    ['workload:\r\n  write: |\r\n    x', '\r\n  verify: { query: a }', '\r\n'],
+    ['workload:\n  write: x', '\n  verify: { query: a }', ''],
+    ['workload: {', ' verify: { query: a },', ' write: x }'],
+  ] as const)
+    assert.equal(
+      withAddition(before + after, { parent: ['workload'], yaml: 'verify: { query: a }' }),
+      before + added + after,
+    )
+})
+
+test('an installer and missing tables are recognized, but not a page or a log that mentions them', () => {
+  assert.ok(isInstaller({ ...page, location: 'http://app/admin/install.php' }))
+  assert.ok(isInstaller({ ...page, body: '<form><input id="x" name="db_host">' }))
+  assert.ok(!isInstaller({ ...page, body: '<title>Git</title><a href="/install">Easy to install</a><form>' }))
+  assert.ok(
+    ['relation "users" does not exist', "Table 'a.b' doesn't exist", 'PendingMigrationError'].every(lacksSchema),
+  )
+  assert.ok(!lacksSchema('No pending migrations to apply.'))
+})

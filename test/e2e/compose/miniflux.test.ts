@@ -1,0 +1,37 @@
+// Unmodified Miniflux, from `init` to a drill with writes, in one world. It exits until its migrations have run.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { RealApp } from '#test/rigs/real-app.ts'
+
+/** Deletes one acknowledged write of each case. */
+const loseWrite = `CREATE FUNCTION lose() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN DELETE FROM categories WHERE id = NEW.id; RETURN NULL; END';
+  CREATE TRIGGER lose AFTER INSERT ON categories FOR EACH ROW WHEN (NEW.title ~ '[0-9]-local-000003') EXECUTE FUNCTION lose()`
+
+void test('Miniflux needs only its setup, and every edit continues in the same world', async (context) => {
+  const app = new RealApp(context, 'miniflux')
+  const { setup, workload } = app.example
+  await app.firedrill(0, 'init')
+  app.set('setup', [{ in: 'miniflux', command: ['miniflux', '-migrat'] }])
+  assert.match(await app.firedrill(3, 'run'), /is kept.*setup\[0\]: the command exited with status 2.*-version/s)
+
+  app.set('setup', setup)
+  assert.match(await app.firedrill(0, 'up'), /ran setup\[1\].*found a workload/s)
+  assert.match(app.read('firedrill.yaml'), /# The main database.*get: http:..miniflux:8080\/ \} # reaches db/s)
+  const sinceMs = await app.runningSinceMs()
+
+  app.set('workload', { ...workload, headers: {}, verify: undefined })
+  assert.match(await app.firedrill(3, 'run'), /POST http:..miniflux.*Status: 401.*Body: .*unauthorized/is)
+
+  // A second API key of the same name would be refused.
+  app.set('setup', [{ in: 'db', command: ['psql', '-U', 'miniflux', '-c', loseWrite] }, ...setup])
+  app.set('workload', { ...workload, verify: undefined })
+  const trial = await app.firedrill(0, 'try-workload', '--topology', 'firedrill.yaml')
+  const [token] = await app.select('SELECT token FROM api_keys')
+  assert.match(trial, /x-auth-token: \*{3}.*response: 201/s)
+  assert.ok(!trial.includes(token!))
+  assert.equal(await app.runningSinceMs(), sinceMs)
+
+  assert.match(await app.firedrill(1, 'run', '--case', 'read-only'), /is already running/)
+  assert.equal(app.latestCase().advice?.[0]?.library, 'lib/pq')
+  await app.assertLost(1)
+})

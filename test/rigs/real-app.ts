@@ -1,0 +1,113 @@
+// Takes an application of examples/apps from `init` to a drill with writes, as its user would.
+import assert from 'node:assert/strict'
+import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { parse, parseDocument } from 'yaml'
+import { type Journal, journal } from '#schema/journal.ts'
+import { implicitRegion } from '#schema/layout.ts'
+import type { Operation } from '#schema/operation.ts'
+import { runProcess } from '#util/child-process.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { cliEntryPoint } from './firedrill.ts'
+import { openWorld } from './open-world.ts'
+import { testWorldName } from './world-name.ts'
+
+type Settings = Readonly<{ setup: readonly object[]; workload: { verify?: { query: string } } }>
+
+export class RealApp {
+  /** The example's finished topology. */
+  readonly example: Settings
+  readonly #context: TestContext
+  readonly #name: string
+  readonly #world: string
+  readonly #folder: string
+  readonly #program: string
+
+  /** @param home the folder in which the tarball is installed, if the checkout is not to be used */
+  constructor(context: TestContext, name: string, home?: string) {
+    const copy = mkdtempSync(join(tmpdir(), 'firedrill-apps-'))
+    const root = home === undefined ? checkout : join(home, 'lib/node_modules/firedrill')
+    cpSync(join(root, 'examples/apps'), copy, { recursive: true })
+    this.#context = context
+    this.#name = name
+    this.#world = testWorldName(name)
+    this.#folder = join(copy, name)
+    this.#program = home === undefined ? cliEntryPoint : join(home, 'bin/firedrill')
+    this.example = parse(this.read('topology.yaml')) as Settings
+    context.after(async () => {
+      await this.firedrill(0, 'down')
+      rmSync(copy, { recursive: true })
+    })
+  }
+
+  read(path: string): string {
+    return readFileSync(join(this.#folder, path), 'utf8')
+  }
+
+  /** Replaces a key of firedrill.yaml. */
+  set(key: string, value: unknown): void {
+    const document = parseDocument(this.read('firedrill.yaml'))
+    document.set(key, value)
+    writeFileSync(join(this.#folder, 'firedrill.yaml'), String(document))
+  }
+
+  /** Returns the output. */
+  async firedrill(expectedExitCode: number, command: string, ...options: string[]): Promise<string> {
+    if (command !== 'init') options.push('--world', this.#world)
+    if (['up', 'run'].includes(command)) options.push('--no-dashboard')
+    const { exitCode, stdout, stderr } = await runProcess([process.execPath, this.#program, command, ...options], {
+      cwd: this.#folder,
+    })
+    const output = `$ firedrill ${command} ${options.join(' ')}\n${stderr}${stdout}`
+    this.#context.diagnostic(output)
+    assert.equal(exitCode, expectedExitCode, output)
+    assert.doesNotMatch(output, /not-a-real/)
+    return output
+  }
+
+  /** The journal of the only case that the latest drill ran. */
+  latestCase(): Journal {
+    const { cases = [] } = journal.parse(JSON.parse(this.read('drills/latest/journal.json')))
+    return cases.find((own) => own.journal !== undefined)!.journal!
+  }
+
+  async runningSinceMs(): Promise<number | null> {
+    await using world = await openWorld(this.#world)
+    return await world.runningSinceMs({ site: implicitRegion, service: this.#name })
+  }
+
+  /** Uses the database's own client. */
+  async select(query: string): Promise<readonly string[]> {
+    await using world = await openWorld(this.#world)
+    const isPostgres = world.topology.managedStores![0]!.product === 'postgres'
+    const client = isPostgres
+      ? 'psql -U $POSTGRES_USER -Atc'
+      : 'mariadb -u$MYSQL_USER -p$MYSQL_PASSWORD $MYSQL_DATABASE -Ne'
+    const { exitCode, stdout, stderr } = await world.exec({ site: implicitRegion, service: 'db' }, [
+      'sh',
+      '-c',
+      `${client} "$0"`,
+      query,
+    ])
+    assert.equal(exitCode, 0, stderr)
+    return stdout.trim().split('\n')
+  }
+
+  /** Asserts that the example's column was found, and that the latest drill and the database agree on this loss. */
+  async assertLost(count: number): Promise<void> {
+    const { verify } = this.example.workload
+    assert.deepEqual((parse(this.read('firedrill.yaml')) as Settings).workload.verify, verify)
+    const [path] = globSync('**/ops.ndjson', { cwd: join(this.#folder, 'drills/latest/') })
+    const operations = this.read(`drills/latest/${path}`)
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as Operation)
+    const acked = new Set(operations.flatMap(({ key, outcome }) => (outcome === 'ok' ? key : [])))
+    const missing = acked.difference(new Set(await this.select(verify!.query)))
+    this.#context.diagnostic(`the database lacks ${missing.size} of ${acked.size} acknowledged keys`)
+    assert.ok(acked.size >= 10)
+    assert.deepEqual([missing.size, this.latestCase().rpo['database']?.lostCount], [count, count])
+  }
+}
