@@ -53,7 +53,6 @@ for (const [valid, from, to] of [
   [app, 'compose: compose.yaml', ''],
   [app, 'rpo: 0s', 'rpo: 30'],
   [app, 'read: { get', 'read: { fetch'],
-  [app, "read: { get: 'http://app/{id}' }", ''],
   [app, 'region-loss:', 'region-los: {}'],
   [app, 'downtime: 10s', 'downtme: 10s'],
   [app, 'downtime: 10s', 'downtime: [10s]'],

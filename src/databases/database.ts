@@ -126,6 +126,8 @@ export interface UrlDriver {
    * @param marker lower-case letters and digits
    */
   findColumns?(select: Select, marker: string): Promise<readonly Column[]>
+  /** Lists the server's other databases, if `findColumns` cannot see them. An app may create its own. */
+  readonly otherDatabasesQuery?: string
   /** Builds a driver with further operations from the standard ones that `open` returns. */
   extend?(url: DatabaseUrl, options: DatabaseOptions, open: OpenDatabase): Promise<ConfiguredDriver>
 }

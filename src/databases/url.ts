@@ -92,3 +92,11 @@ export function memberUrl(text: string, host: string, port?: number): string {
   const ownPort = port ?? url.hosts.find((listed) => listed.host === host)?.port ?? requireScheme(scheme).port
   return `${scheme}://${user}:${password}@${formatHost({ host, port: ownPort })}/${path}?${new URLSearchParams(url.parameters).toString()}`
 }
+
+/** The URL of another database on the same server. The text may contain variables. */
+export function withDatabase(text: string, name: string): string {
+  return text.replace(
+    /^(.*?:\/\/(?:.*@)?[^/?]*)[^?]*/,
+    (_all, server: string) => `${server}/${encodeURIComponent(name)}`,
+  )
+}

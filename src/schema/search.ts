@@ -27,6 +27,8 @@ const keyColumn = column.extend({
   /** For each written key, the number of rows that have it unchanged. */
   rows: z.array(z.int()),
   embedded: z.boolean(),
+  /** Absent if it is that of the URL. */
+  database: z.string().optional(),
 })
 export type KeyColumn = z.infer<typeof keyColumn>
 export const keySearchReply = z.object({ columns: z.array(keyColumn) })

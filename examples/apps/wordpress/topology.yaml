@@ -1,5 +1,5 @@
 compose: compose.yaml
-database: mysql://root:${MYSQL_ROOT_PASSWORD}@db/blog
+database: mysql://root:${FIREDRILL_ADMIN_PASSWORD}@db/blog
 setup:
   - in: wordpress
     command: >-

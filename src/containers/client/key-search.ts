@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Select } from '#databases/database.ts'
 import { databaseOf } from '#databases/registry.ts'
+import { withDatabase } from '#databases/url.ts'
 import type { Column, KeyColumn, KeySearchRequest } from '#schema/search.ts'
 import { pause, pollUntil } from '#util/wait.ts'
 import { loadMember, loadUrl } from './create-driver.ts'
@@ -43,21 +44,35 @@ async function countRows(select: Select, column: Column, keys: readonly string[]
   }
 }
 
-export async function searchKeys(app: Driver, { url, withinMs }: KeySearchRequest) {
-  const database = await databaseOf(loadUrl(url).scheme).loadDriver()
-  const marker = randomBytes(5).toString('hex')
-  const keys = await writeKeys(app, marker)
-  await pause(settleMs)
+async function connected<Result>(url: string, work: (select: Select) => Promise<Result>): Promise<Result> {
   const link = (await loadMember(url))()
-  const select: Select = async (query) =>
-    (await queryOn(link, query, new Attempt(finalReadTimeoutMs))).map(([text]) => text)
-  const search = async () =>
-    Array.fromAsync((await database.findColumns?.(select, marker)) ?? [], (column) => countRows(select, column, keys))
-  const isComplete = (columns: readonly KeyColumn[]): boolean => columns.some(({ rows }) => !rows.includes(0))
   try {
     await open(link)
-    return { columns: await pollUntil(search, isComplete, withinMs, settleMs) }
+    return await work(async (query) =>
+      (await queryOn(link, query, new Attempt(finalReadTimeoutMs))).map(([text]) => text),
+    )
   } finally {
     link.close()
   }
+}
+
+async function searchServer(url: string, marker: string, keys: readonly string[]): Promise<readonly KeyColumn[]> {
+  const driver = await databaseOf(loadUrl(url).scheme).loadDriver()
+  const { otherDatabasesQuery: query } = driver
+  const others = query === undefined ? [] : await connected(url, (select) => select(query))
+  const found: KeyColumn[] = []
+  for (const database of [undefined, ...others])
+    await connected(database === undefined ? url : withDatabase(url, database), async (select) => {
+      for (const column of (await driver.findColumns?.(select, marker)) ?? [])
+        found.push({ ...(await countRows(select, column, keys)), database })
+    })
+  return found
+}
+
+export async function searchKeys(app: Driver, { url, withinMs }: KeySearchRequest) {
+  const marker = randomBytes(5).toString('hex')
+  const keys = await writeKeys(app, marker)
+  await pause(settleMs)
+  const isComplete = (columns: readonly KeyColumn[]): boolean => columns.some(({ rows }) => !rows.includes(0))
+  return { columns: await pollUntil(() => searchServer(url, marker, keys), isComplete, withinMs, settleMs) }
 }

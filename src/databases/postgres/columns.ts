@@ -12,6 +12,9 @@ const textColumns = `SELECT json_build_array(class.oid::regclass::text, format(
     AND (typcategory IN ('S', 'A') OR typname IN ('json', 'jsonb', 'xml', 'hstore', 'bytea'))
   ORDER BY relname, attnum`
 
+export const otherDatabasesQuery = `SELECT datname FROM pg_database
+  WHERE datname <> current_database() AND datallowconn AND NOT datistemplate AND has_database_privilege(oid, 'CONNECT')`
+
 export async function findColumns(select: Select, marker: string): Promise<readonly Column[]> {
   const found: Column[] = []
   for (const row of await select(textColumns)) {

@@ -1,4 +1,5 @@
 // Gives a workload that only writes its `verify`.
+import { withDatabase } from '#databases/url.ts'
 import type { ReadyOptions } from '#harness/plugin.ts'
 import { type KeyColumn, keySearchReply } from '#schema/search.ts'
 import { EditNeeded, reasonOf } from '#util/errors.ts'
@@ -12,8 +13,12 @@ const visibleWithinMs = 5000
 const searchTimeoutMs = 120_000
 const maxListed = 10
 
-const formatVerify = ({ query, embedded }: KeyColumn): string =>
-  `verify: ${toFlow(escapeDollars(embedded ? { query, embedded } : { query }))}`
+/** @param statedUrl that of `database`, with its variables */
+function formatVerify({ query, embedded, database }: KeyColumn, statedUrl: string): string {
+  const url = database && withDatabase(statedUrl, database)
+  return `verify: ${toFlow({ url, query: escapeDollars(query), embedded: embedded || undefined })}`
+}
+
 const repeatsKeys = ({ rows }: KeyColumn): boolean => rows.some((count) => count > 1)
 
 function describeIncomplete({ query, rows }: KeyColumn): string {
@@ -21,15 +26,20 @@ function describeIncomplete({ query, rows }: KeyColumn): string {
   return `${query} returns ${found === 0 ? 'only shortened or altered keys' : `only ${found} of ${rows.length} keys`}`
 }
 
-function describeChoice(column: KeyColumn): string {
-  return formatVerify(column) + (repeatsKeys(column) ? ' # repeats each key: narrow it to one row' : '')
+function describeChoice(column: KeyColumn, statedUrl: string): string {
+  return formatVerify(column, statedUrl) + (repeatsKeys(column) ? ' # repeats each key: narrow it to one row' : '')
 }
 
 /** The columns of one table, such as a name and its slug, are lost together, so the best one stands for the table. */
-export function chooseColumn(columns: readonly KeyColumn[]): KeyColumn | { question: string; details: string[] } {
+export function chooseColumn(
+  columns: readonly KeyColumn[],
+  statedUrl: string,
+): KeyColumn | { question: string; details: string[] } {
   const rank = (column: KeyColumn): number => 2 * Number(repeatsKeys(column)) + Number(column.embedded)
   const complete = columns.filter(({ rows }) => !rows.includes(0)).toSorted((left, right) => rank(left) - rank(right))
-  const choices = [...Map.groupBy(complete, ({ table }) => table).values()].map(([best]) => best!)
+  const choices = [...Map.groupBy(complete, ({ database, table }) => `${database}/${table}`).values()].map(
+    ([best]) => best!,
+  )
   const [first] = choices
   if (first === undefined)
     return {
@@ -41,7 +51,7 @@ export function chooseColumn(columns: readonly KeyColumn[]): KeyColumn | { quest
   return {
     question:
       'each key is stored more than once. Which is the record that must not be lost? Add its line to the workload:',
-    details: choices.map(describeChoice),
+    details: choices.map((column) => describeChoice(column, statedUrl)),
   }
 }
 
@@ -68,10 +78,13 @@ export async function addKeyColumn(
       locate(`the search for the keys failed: ${reasonOf(error)}. Correct the write, or add "verify".`),
     )
   })
-  const choice = chooseColumn(columns)
+  const { database } = file.data as { readonly database: string | { readonly url: string } }
+  const statedUrl = typeof database === 'string' ? database : database.url
+  const choice = chooseColumn(columns, statedUrl)
   if ('question' in choice)
     throw new EditNeeded([locate(choice.question), ...choice.details.slice(0, maxListed)].join('\n'))
-  const yaml = `# firedrill found the written keys here.\n${formatVerify(choice)}`
+  const verify = formatVerify(choice, statedUrl)
+  const yaml = `# firedrill found the written keys here.\n${verify}`
   await addToTopology(file, { parent: ['workload'], yaml })
-  say?.(`found the written keys in ${service}, and added this to ${displayPath(file.path)}:\n${formatVerify(choice)}`)
+  say?.(`found the written keys in ${service}, and added this to ${displayPath(file.path)}:\n${world.redact(verify)}`)
 }

@@ -79,13 +79,15 @@ for (const [name, pollsPerSecond, queriesOf, expected] of [
 test('a column is chosen only if one table has every key once', () => {
   const column = (table: string, rows: number[], embedded = false) => ({ table, query: table, rows, embedded })
   const name = column('notes', [1, 1])
-  assert.equal(chooseColumn([column('notes', [1, 1], true), name, column('latest', [0, 1])]), name)
+  assert.equal(chooseColumn([column('notes', [1, 1], true), name, column('latest', [0, 1])], ''), name)
   for (const columns of [
     [name, column('audit', [1, 1], true)],
     [column('versions', [2, 2])],
     [column('latest', [0, 1])],
   ])
-    assert.ok('question' in chooseColumn(columns))
+    assert.ok('question' in chooseColumn(columns, ''))
+  const choice = chooseColumn([name, { ...name, database: 'shop' }], 'postgres://me:${PW}@db/postgres?ssl=false')
+  assert.match(JSON.stringify(choice), /url: 'postgres:..me:..PW.@db.shop.ssl=false'/)
 })
 
 test('an addition keeps the text of the topology', () => {

@@ -132,11 +132,12 @@ class Setup {
     if (sinceMs !== null) {
       const interrupted = Promise.withResolvers<never>()
       using _listener = addAbortListener(signal, () => interrupted.reject(toInterruptedError(signal)))
-      const result = await Promise.race([world.exec(instance, argv, this.#withinMs), interrupted.promise])
+      const execution = world.exec(instance, argv, this.#withinMs)
+      const result = await Promise.race([execution.catch(() => null), interrupted.promise])
       // If the service has crashed, it has taken the command with it.
       const hasSurvived = (await world.runningSinceMs(instance)) === sinceMs
       if (hasSurvived) this.#usedInPlace.add(instance)
-      if (result.exitCode === 0 || hasSurvived) return result
+      if (result?.exitCode === 0 || hasSurvived) return execution
     }
     return world.execInCopy(instance, argv, this.#withinMs, signal)
   }
