@@ -12,7 +12,7 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
   const { setup, workload } = app.example
   await app.firedrill(0, 'init')
   app.set('setup', [{ in: 'miniflux', command: ['miniflux', '-migrat'] }])
-  assert.match(await app.firedrill(3, 'run'), /is kept.*setup\[0\]: the command exited with status 2.*-version/s)
+  assert.match(await app.firedrill(3, 'run'), /is kept.*setup\[0\]: the command exited with status 2.*not defined/s)
 
   app.set('setup', setup)
   assert.match(await app.firedrill(0, 'up'), /ran setup\[1\].*found a workload/s)
@@ -31,7 +31,7 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
   assert.ok(!trial.includes(token!))
   assert.equal(await app.runningSinceMs(), sinceMs)
 
-  assert.match(await app.firedrill(1, 'run', '--case', 'read-only'), /is already running/)
+  assert.match(await app.firedrill(1, 'run', '--case', 'new-address'), /is already running/)
   assert.equal(app.latestCase().advice?.[0]?.library, 'lib/pq')
   await app.assertLost(1)
 })

@@ -4,7 +4,6 @@ import { addAbortListener } from 'node:events'
 import type { ReadyOptions } from '#harness/plugin.ts'
 import { placeholder } from '#schema/http-template.ts'
 import { type ContainerFacts, wanTarget } from '#schema/service.ts'
-import { lastLines } from '#util/child-process.ts'
 import { EditNeeded, messageOf } from '#util/errors.ts'
 import { redactMarked } from '#util/issued-secrets.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
@@ -37,6 +36,12 @@ export interface SetupResult {
 
 function hasCrashed(facts: ContainerFacts | undefined): boolean {
   return facts?.state === 'restarting' || (facts?.state === 'exited' && facts.exitCode !== 0)
+}
+
+/** The error precedes a usage text or a Java stack trace, and follows a log or a Python one. */
+function bothEnds(output: string): string {
+  const lines = output.split('\n').map((line) => line.slice(0, 500))
+  return (lines.length <= 20 ? lines : [...lines.slice(0, 7), '…', ...lines.slice(-12)]).join('\n')
 }
 
 class Setup {
@@ -192,7 +197,7 @@ class Setup {
 
   /** A token that was not captured is known only by its appearance. */
   #failure(index: number, message: string, output: Output): EditNeeded {
-    const ends = output.filter(Boolean).map((text) => lastLines(redactMarked(this.#world.redact(text), new Set()), 15))
+    const ends = output.filter(Boolean).map((text) => bothEnds(redactMarked(this.#world.redact(text), new Set())))
     const shown = ends.length === 0 ? 'It printed nothing.' : quoteOutput(ends.join('\n'))
     return new EditNeeded(`${this.#definition.file.describe({ path: ['setup', index], message })}\n${shown}`)
   }
