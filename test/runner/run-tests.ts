@@ -4,7 +4,7 @@ import { globSync } from 'node:fs'
 import { relative } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
-import { buildImages } from '#world/images/build-images.ts'
+import { buildImages, type BuildOptions } from '#world/images/build-images.ts'
 import { removeWorld } from '#world/down.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
 import { createInterruptSignal, hostConfig, print, printNotice } from '#cli/shared.ts'
@@ -12,6 +12,7 @@ import { type RunnerOptions, runTestGroups, type TestGroup } from './test-runner
 import {
   describeLeftOut,
   generatesCases,
+  isLong,
   planTests,
   selectShard,
   suiteNames,
@@ -72,14 +73,20 @@ async function withImages(
   const interrupted = createInterruptSignal('stopping the tests and removing their worlds')
   const unbuilt = new AbortController()
   const signal = AbortSignal.any([interrupted, unbuilt.signal])
-  const images = [...shippedImages(false), 'disks']
+  const build = (names: readonly string[], options?: BuildOptions): Promise<unknown> =>
+    connecting
+      .then((engine) => buildImages(engine, config, names, signal, options))
+      .catch((error: unknown) => unbuilt.abort(error))
+  const images = [...shippedImages(false), 'disks', 'clock']
   // A world builds the images that it lacks, but an integration test does not.
-  if (integration.length > 0) images.push('clock', 'porcupine')
-  // The object store takes minutes to compile, which a large run can do beside its unit tests.
-  if (integration.length > 0 && worlds.length > 0) images.push(...shippedImages(true))
-  const building = connecting
-    .then((engine) => buildImages(engine, config, images, signal))
-    .catch((error: unknown) => unbuilt.abort(error))
+  if (integration.length > 0) images.push('porcupine')
+  // The object store takes minutes to compile. Of the integration tests, only long ones use it.
+  const needsStore = integration.length > 0 && worlds.length > 0
+  if (needsStore && integration.some(isLong)) images.push(...shippedImages(true))
+  const buildStore = async (): Promise<void> => {
+    if (needsStore) await build(shippedImages(true), { cpushares: 2 })
+  }
+  const building = build(images)
   const removeWorlds = async (): Promise<void> => {
     // A failure to connect is reported through `unbuilt`.
     const engine = await connecting.catch(() => null)
@@ -92,7 +99,7 @@ async function withImages(
       // Integration tests mostly wait, and leave the CPU to these.
       { ...generated, inBackground: true },
       { ...plain, beside: () => building },
-      { name: 'integration', files: integration, concurrency: 3 },
+      { name: 'integration', files: integration, concurrency: 3, beside: buildStore },
       ...worlds.map((files) => ({
         name: `world ${worldOf(files[0]!)}`,
         files,

@@ -69,7 +69,7 @@ void test('no shared world is started by both levels', () => {
   assert.deepEqual([...quick!.intersection(rest!)], ['compose'])
 })
 
-void test('the quick suite has the recorded drills and four real ones, and names what it lacks', () => {
+void test('the quick suite has the recorded drills and real ones, and names what it lacks', () => {
   const drills = ['active-passive/region-loss', 'compose/worker', 'compose/database-plugin']
   for (const file of ['test/golden.test.ts', ...drills.map((drill) => `test/e2e/${drill}.test.ts`)])
     assert.ok(filesOf('quick').includes(file), file)

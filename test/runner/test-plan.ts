@@ -13,10 +13,12 @@ export interface TestPlan {
 }
 
 const drillCheck = 'test/every-drill.test.ts'
-/** The slowest integration tests start first, so that the concurrent files finish at about the same time. */
-const slowest = /\/(agent|agent-rebuild|two-drivers|watchdog|relay|bridge)\.test\.ts$/
+/** The slowest tests of a concurrent group start first, so that the concurrent files finish at about the same time. */
+const slowest =
+  /\/(agent|agent-rebuild|two-drivers|watchdog|relay|bridge|worker|redis-faults|optional-cache)\.test\.ts$/
+const slowestFirst = (left: string, right: string): number => Number(slowest.test(right)) - Number(slowest.test(left))
 
-const isLong = (file: string): boolean => file.startsWith('test/long/')
+export const isLong = (file: string): boolean => file.startsWith('test/long/')
 const kindOf = (file: string): string => /^test\/(?:long\/)?(integration|e2e)\//.exec(file)?.[1] ?? 'unit'
 
 /** The unit tests that generate many cases. They take most of the unit tests' time. */
@@ -25,8 +27,9 @@ export const generatesCases = (file: string): boolean =>
     file,
   )
 
-/** Four drills: `region-loss` on the reference stack, an app that is broken and then fixed, and a cache that loses writes. */
-const quickWorlds = /^test\/e2e\/(active-passive\/|compose\/(worker|database-plugin|smoke)\.)/
+/** The files in compose/ run three at a time, and are divided so that neither level leaves a slot idle for long. */
+const quickWorlds =
+  /^test\/e2e\/(active-passive\/|compose\/(worker|redis-faults|optional-cache|database-plugin|smoke)\.)/
 
 function isQuick(file: string): boolean {
   return kindOf(file) === 'unit' ? !isLong(file) && !generatesCases(file) : quickWorlds.test(file)
@@ -59,9 +62,9 @@ export function planTests(selectors: readonly string[], files: readonly string[]
   return {
     // The batch of test/ takes longest, and would otherwise finish alone.
     unit: unit.toSorted((left, right) => Number(right.startsWith('test/')) - Number(left.startsWith('test/'))),
-    integration: integration.toSorted((left, right) => Number(slowest.test(right)) - Number(slowest.test(left))),
+    integration: integration.toSorted(slowestFirst),
     worlds: [...worlds.values()].map((world) =>
-      world.toSorted((left, right) => (basename(left) < basename(right) ? -1 : 1)),
+      world.toSorted((left, right) => slowestFirst(left, right) || (basename(left) < basename(right) ? -1 : 1)),
     ),
     final: runsDrills ? [drillCheck] : [],
   }

@@ -76,6 +76,8 @@ export interface BuiltImages {
   readonly images: readonly { readonly name: string; readonly id: string; readonly built: boolean }[]
 }
 
+export type BuildOptions = Readonly<{ cpushares?: number }>
+
 /**
  * @param signal cancels the build; completed images are kept
  * @throws EnvironmentError with the failed step and its last output, or the abort reason
@@ -85,13 +87,14 @@ export async function buildImages(
   config: HostConfig,
   names: readonly string[],
   signal: AbortSignal = AbortSignal.any([]),
+  options: BuildOptions = {},
 ): Promise<BuiltImages> {
   const onWait = (owner: FileLockOwner): void => {
     printNotice(`waiting for process ${owner.pid} to finish building images`)
   }
   await using _lock = await waitForLock(join(machineFolder(), 'build.lock'), 'build images', onWait, signal)
   try {
-    return await new ImageBuild(engine, config, signal).run(requiredImages(names))
+    return await new ImageBuild(engine, config, signal, options).run(requiredImages(names))
   } catch (error) {
     // Report the abort rather than the errors that it caused.
     signal.throwIfAborted()
@@ -105,16 +108,18 @@ class ImageBuild {
   private readonly engine: Engine
   private readonly config: HostConfig
   private readonly signal: AbortSignal
+  private readonly options: BuildOptions
   private base: Promise<string> | null = null
   /** Null after a failed pull, because each further attempt could wait for a timeout. */
   private registry: string | null
   private readonly artifacts = new Map<string, Promise<void>>()
   private readonly results = new Map<string, Promise<Image>>()
 
-  constructor(engine: Engine, config: HostConfig, signal: AbortSignal) {
+  constructor(engine: Engine, config: HostConfig, signal: AbortSignal, options: BuildOptions) {
     this.engine = engine
     this.config = config
     this.signal = signal
+    this.options = options
     // Published images would not be based on FIREDRILL_BASE.
     this.registry = config.base === null ? config.registry : null
   }
@@ -213,6 +218,7 @@ class ImageBuild {
     const { buildargs, ...network } = this.sources()
     const stream = await docker.buildImage(packContext(checkout, artifactsFolder, context), {
       ...network,
+      ...this.options,
       t: contentReference(name, content),
       dockerfile: context.dockerfile,
       buildargs: { ...buildargs, ...parents },

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { after, before, test } from 'node:test'
 import { journal as journalShape } from '#schema/journal.ts'
 import { resultOf } from '#schema/rules.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
@@ -11,11 +11,17 @@ import { testWorldName } from '#test/rigs/world-name.ts'
 const world = testWorldName('cases')
 const stack = ['--topology', 'test/fixtures/broken-app/topology.yaml', '--set', 'topology.environment.DEFECT=crash']
 const effect = '{ within: 10s, url: "postgres://notes:${POSTGRES_PASSWORD}@db/notes", query: SELECT key FROM notes }'
-stack.push('--set', `topology.workload.effect=${effect}`)
+stack.push('--set', `topology.workload.effect=${effect}`, '--set', 'topology.workload.write.id=/id')
 const run = (...options: string[]) => firedrill('run', 'database-failover', ...stack, '--world', world, ...options)
 
-void test('each case has its own verdict, and only a damaged app is restarted', async (context) => {
-  context.after(() => firedrill('down', '--world', world))
+// A world that `up` has started is kept for the second drill.
+before(async () => {
+  const { exitCode, stderr } = await firedrill('up', ...stack, '--world', world, '--no-dashboard')
+  assert.equal(exitCode, 0, stderr)
+})
+after(() => firedrill('down', '--world', world))
+
+void test('each case has its own verdict, and only a damaged app is restarted', async () => {
   const { stdout, stderr, exitCode } = await run(
     '--case',
     'reset,read-only',
@@ -47,4 +53,14 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
   assert.match(readFileSync(join('drills', drill, 'junit.xml'), 'utf8'), /name="reset"[^>]*><failure /)
   assert.equal((await firedrill('report', drill, '--recompute')).exitCode, 0)
   assert.match((await run('--failed', '--dry-run')).stdout, /case reset\n.*case read-only: not selected/s)
+})
+
+void test('repeated effects and reused IDs fail a drill', async () => {
+  const options = [...stack, '--world', world, '--no-dashboard', '--json']
+  const { stdout, stderr, exitCode } = await firedrill('run', 'test/fixtures/broken-app/repeat.yaml', ...options)
+  assert.equal(exitCode, 1, stderr)
+  const journal = journalShape.parse(JSON.parse(stdout))
+  const describe = (rule: string): string => `${resultOf(journal, rule).status}: ${resultOf(journal, rule).reason}`
+  assert.match(describe('effect'), /^fail: .*[1-9]\d* repeated/)
+  assert.match(describe('one-id-per-write'), /^fail: \d+ IDs? acknowledged for different writes/)
 })

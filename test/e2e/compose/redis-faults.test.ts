@@ -96,6 +96,18 @@ void test('a port is cut within a region, connections are reset, and a service m
   await tryFault(world, toMoved, context, async () => assert.equal(await ping(), ''))
 })
 
+for (const [kind, options] of Object.entries({
+  'link-degrade': { target: 'a <-> b', delay: '300ms' },
+  'region-freeze': { target: 'region a' },
+  'container-pause': { target: 'redis1.a' },
+  'cpu-starvation': { target: 'redis1.a' },
+  'memory-limit': { target: 'redis1.a' },
+}))
+  void test(`${kind} takes effect, and the server responds after the heal`, async (context) => {
+    await tryFault(world, { kind, options }, context)
+    assert.equal(await shell('redis2.b', 'redis-cli -h redis1 ping'), 'PONG')
+  })
+
 void test('a server reports the skewed time until the heal', async (context) => {
   const hoursAhead = async () => (Number.parseInt(await shell('redis1.a', 'redis-cli time')) - Date.now() / 1000) / 3600
   const skew = { kind: 'clock-skew', options: { target: 'redis1.a', by: '-2h' } }

@@ -1,4 +1,4 @@
-// Injects the further examples of each fault kind. test/e2e/faults/every-fault.test.ts covers the first ones.
+// Injects the further examples of each fault kind. test/rigs/every-fault.ts covers the first ones.
 import { after, before, beforeEach, describe, test } from 'node:test'
 import { allFaults } from '#chaos/library.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
