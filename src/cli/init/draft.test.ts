@@ -84,6 +84,7 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
     /^database: mysql:.*root:hunter2@db:3306.shop/ms,
   ],
   ['Galera', pair('db', 'image: mariadb-galera, environment: [MARIADB_ROOT_PASSWORD=$PW]'), /^primary: none/m],
+  ['an empty password', pair('db', 'image: mysql, environment: [MYSQL_ALLOW_EMPTY_PASSWORD=Y]'), /root@db1,db2/],
   ['an app with Redis', `${web}, db: { image: redis }`, /^database: redis:\/\/db$/m],
   [
     'a password file',

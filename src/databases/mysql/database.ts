@@ -23,7 +23,7 @@ export const database: Database = {
     },
     defaultUser: 'root',
     defaultDatabase: 'mysql',
-    noPassword: /ALLOW_EMPTY_(ROOT_)?PASSWORD=(yes|true|1)/,
+    noPassword: /ALLOW_EMPTY_(ROOT_)?PASSWORD=(y|true|1)/i,
     port: /^(?:MYSQL_TCP_PORT|(?:MYSQL|MARIADB)_PORT_NUMBER)=(\d+)/m,
     proxyPorts: [3306, 6033, 6446, 4006],
     primary: `{ exec: [sh, -c, 'mysql -p"$MYSQL_ROOT_PASSWORD" -Ne "SELECT @@read_only" | grep -qx 0'] }`,
