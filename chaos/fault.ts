@@ -145,6 +145,10 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, N
   impossible?(world: RunningWorld<T> & Needs, spec: Spec): Promise<string | null>
   /** Runs before a drill that has the fault. @throws UserError if the fault would end that drill */
   checkPrerequisites?(world: RunningWorld<T> & Needs, spec: Spec): Promise<void>
+  /** The hostnames of the services that may have cached an address which the fault changes. */
+  findDnsCaches?(world: RunningWorld<T> & Needs, spec: Spec): Promise<readonly string[]>
+  /** After the heal, closes the services' connections to the target. Returns false if it closed none. */
+  closeConnections?(world: RunningWorld<T> & Needs, fault: { readonly target: string }): Promise<boolean>
   /** The data that the other methods need. It is written to the ledger before `inject` is called. Default: the options. */
   detail?(topology: T, spec: Spec): Record<string, unknown>
   /**

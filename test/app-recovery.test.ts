@@ -114,6 +114,25 @@ test('an app with a connection for each request passes, unless only a check bypa
   }
 })
 
+test('a check that does not need the database has no RTO, but hung connections still fail', async () => {
+  const record = await modelledFailover({ respond: () => 'ok', connections: { hung: 4 } }, withCheck)
+  const journal = checked(record)
+  assert.deepEqual([journal.verdict, journal.rto.restoredMs], ['fail', null])
+  assert.match(statusAndReason(record), /^fail 4 connections hung; the time is unknown/)
+
+  const restart = { ...record, faults: [{ ...record.faults[0]!, databaseDownUntilNs: undefined }] }
+  const warning = {
+    source: 'harness',
+    site: 'local',
+    kind: 'store-unreached',
+    reason: 'unreached',
+    atNs: ns(3000),
+  } as const
+  const rtoWith = (target: string) =>
+    checked({ ...restart, events: [{ ...warning, detail: { target } }] }).rto.restoredMs
+  assert.deepEqual([rtoWith('db.local'), rtoWith('other.local')], [null, 0])
+})
+
 test('cached reads pass only with verified writes, and reads that fail or hide an error never do', async () => {
   const record = await modelledFailover({})
   const { key } = record.operations.find(({ kind, outcome }) => kind === 'write' && outcome === 'ok')!

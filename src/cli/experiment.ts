@@ -6,7 +6,14 @@ import { importJsx } from '#harness/report/bundle.ts'
 import type { Plan, Trial } from '#tools/experiment/plan.ts'
 import { renderJunit, renderMarkdown } from '#tools/experiment/render.ts'
 import { findResult, readResult, type Result, type Run, runOf, writeResult } from '#tools/experiment/result.ts'
-import { adoptRuns, nextTrial, randomizeRun, remainingMs, remainingRuns } from '#tools/experiment/schedule.ts'
+import {
+  adoptRuns,
+  findSpeed,
+  nextTrial,
+  randomizeRun,
+  remainingMs,
+  remainingRuns,
+} from '#tools/experiment/schedule.ts'
 import { createResultsFolder, formatFileTimestamp } from '#harness/record/drill-folder.ts'
 import { sum } from '#harness/report/distribution.ts'
 import { formatCount } from '#schema/values.ts'
@@ -55,6 +62,7 @@ async function writeSummaries(result: Result, options: ExperimentOptions): Promi
 }
 
 interface Execution {
+  readonly plan: Plan
   readonly options: ExperimentOptions
   readonly world: string
   readonly seed: number
@@ -80,13 +88,13 @@ async function verifyInputs({ loaded, series }: Trial, { engine, signal }: World
 /** Appends one run to the trial's series, unless it is interrupted. */
 async function runTrial(
   trial: Trial,
-  { options, world: name, seed, folder, interrupted, save }: Execution,
+  { plan, options, world: name, seed, folder, interrupted, save }: Execution,
 ): Promise<void> {
   const { loaded, variant, series, targetChoice } = trial
   const random = randomizeRun(trial, seed)
   const command = commandOf(loaded, { ...variant, allowExec: options.allowExec }, random.seed)
   if (targetChoice !== undefined) command.push('--vary', 'target=each')
-  const drill = { ...random, loaded, targetChoice, command, drillsFolder: folder }
+  const drill = { ...random, loaded, targetChoice, command, drillsFolder: folder, speed: findSpeed(plan, trial) }
   const startedMs = performance.now()
   await withTemporaryWorld({ name, doing: 'an experiment', interrupted }, async (manager) => {
     let run: Omit<Run, 'durationMs'>
@@ -136,7 +144,7 @@ export async function runExperiment(plan: Plan, options: ExperimentOptions): Pro
   }
   // The same command gets the same name, and so removes the world that a killed attempt has left.
   const world = `${options.world.slice(0, 22)}-${hash('sha256', options.out + plan.id).slice(0, 8)}`
-  const execution = { options, world, folder, interrupted, save, seed: options.seed ?? randomInt(2 ** 31) }
+  const execution = { plan, options, world, folder, interrupted, save, seed: options.seed ?? randomInt(2 ** 31) }
   await withTemporaryWorld({ name: world, doing: 'an experiment', interrupted, isOwnName: true }, async (manager) => {
     // Finished variants are verified too, or their old runs could pass a stack that has since been broken.
     for (const trial of trials) if (trial.series.runs.length > 0) await verifyInputs(trial, manager)

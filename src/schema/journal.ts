@@ -1,5 +1,6 @@
 // The schema of a drill's journal.json. The stable keys for scripts come first. `null` means "not measured", never zero.
 import { z } from 'zod'
+import { calibration } from './calibration.ts'
 import { advice } from './client-library.ts'
 import { objectiveSource } from './objective-source.ts'
 import { failoverEvidence } from './database-failover.ts'
@@ -423,6 +424,8 @@ const dataSetJournal = z.object({
   /** When the fault began to take effect, and how long it took to take full effect. */
   t0: z.object({ ns: z.string(), widthMs: z.number() }).nullable(),
   loadNs: z.object({ from: z.string(), to: z.string() }).nullable(),
+  /** Set if the rate of the load was derived from the app's speed. */
+  calibration: calibration.optional(),
   restoredUntilNs: z.string().nullable(),
   staleReads: count,
   wanBytes: count,

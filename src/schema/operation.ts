@@ -39,6 +39,8 @@ export const loadPlan = z.strictObject({
   timeoutMs: clientTimeoutMs.default(3000),
   /** Whether to send probe writes: during outages, and in a burst after POST /load/burst. */
   probes: z.boolean().optional(),
+  /** For an app with little capacity: limit the probes to half of the rate, and back off while requests only time out. */
+  sparesApp: z.boolean().optional(),
   /** Concurrency limit. Arrivals above it are shed and count as failures. */
   maxInFlight: z.number().int().positive().default(1000),
 })
@@ -46,6 +48,9 @@ export type LoadPlan = z.infer<typeof loadPlan>
 
 /** Probe writes are numbered from here, which is beyond the arrivals of any plan. */
 export const firstProbeSeq = 1e9
+
+/** Timers can fire slightly early. */
+export const isTimeout = (latencyMs: number, timeoutMs: number): boolean => latencyMs > 0.95 * timeoutMs
 
 export const loadEnd = z.strictObject({
   /** Identifies the plan to end. */
@@ -146,5 +151,7 @@ export const operation = z.object({
   reason: z.string().nullable(),
   /** True if the client itself was at fault: it reached a limit, its driver command broke, or it withheld a write. */
   shed: z.boolean().default(false),
+  /** Marks an operation that was shed on purpose; see `sparesApp`. */
+  backedOff: z.literal(true).optional(),
 })
 export type Operation = z.infer<typeof operation>

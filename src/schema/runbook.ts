@@ -1,6 +1,7 @@
 // The runbook schema. Parsing converts durations to milliseconds. The descriptions are the source of the runbook
 // reference and of runbooks/runbook.schema.json.
 import { z } from 'zod'
+import { calibration } from './calibration.ts'
 import { anomalyKinds } from './consistency.ts'
 import { messageAnomalyKinds } from './delivery.ts'
 import { anyText, lineOfText, nonEmptyText, operatorCommands } from './names.ts'
@@ -445,6 +446,9 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   /** Set by `watch`: operations are evenly spaced, and outages are expected without a step that causes them. */
   isWatch: z.literal(true).optional(),
   objectiveSources: z.array(objectiveSource).optional(),
+  /** The settings that a drill may fit to the app, and the result of that. */
+  adjustable: z.enum(['rate', 'rate-and-latency']).optional(),
+  calibration: calibration.optional(),
   'steady-state-hypothesis': hypothesis,
   /** With cases, the steps of all of them. */
   method: stepList(step),

@@ -8,10 +8,11 @@ export function toDrillFiles(record: DrillRecord): DrillFiles {
     record: JSON.parse(recordText(record)) as RecordFile,
     finalReads: JSON.parse(finalReadsText(record)) as FinalReadsFile,
     operations: record.operations,
-    timeline: record.events.map(({ atNs, kind, epoch, clockErrorMs }) => ({
+    timeline: record.events.map(({ atNs, kind, epoch, clockErrorMs, detail }) => ({
       atNs,
       kind,
       ...(clockErrorMs === undefined ? {} : { clockErrorMs }),
+      ...(detail && { detail: { target: detail['target'] } }),
       ...(epoch === undefined ? {} : { epoch }),
     })),
   }

@@ -55,6 +55,7 @@ export type MethodStep = z.infer<typeof step>
 const fault = z.object({
   id: text,
   kind: text.optional(),
+  target: text.optional(),
   background: z.boolean(),
   /** The fault was not injected by the drill. */
   outside: z.boolean().optional(),
@@ -167,6 +168,7 @@ const eventLine = z.object({
   kind: text,
   epoch: z.number().optional(),
   clockErrorMs: z.number().optional(),
+  detail: z.object({ target: z.unknown().optional() }).optional(),
 })
 export type EventLine = z.infer<typeof eventLine>
 

@@ -251,6 +251,23 @@ export function isReadFromCache({ record, operations }: Drill['files']): boolean
   )
 }
 
+/** Whether the workload is a check that does not need the database whose fault began at `t0`. */
+function isBlind(
+  { files: { record, timeline }, operations }: Drill,
+  t0: number,
+  restored: RecoveryResult | null,
+): boolean {
+  const since = (ns: string): number => nanoseconds(ns, BigInt(record.originNs))
+  const fault = record.faults.find(({ firstNs, store }) => store === undefined && since(firstNs) === t0)
+  if (fault === undefined || record.stack?.isAvailabilityOnly !== true) return false
+  const isUnreached = timeline.some(({ kind, detail }) => kind === 'store-unreached' && detail?.target === fault.target)
+  if (isUnreached && restored?.kind === 'time' && restored.at === 0) return true
+  if (fault.databaseDownUntilNs === undefined) return false
+  const end = since(fault.databaseDownUntilNs)
+  const middle = (since(fault.lastNs!) + end) / 2
+  return operations.some(({ outcome, sent, done }) => outcome === 'ok' && sent! >= middle && done < end)
+}
+
 /** Whether the acks that ended an outage may have been lost unnoticed. */
 export function lacksFinalRead({ files, causes }: Drill): boolean {
   const { finalReads, record, shared } = files
@@ -317,7 +334,7 @@ export function computeIncidentMetrics(drill: Drill, cause: Cause): IncidentMetr
     plain: restored,
     failed: missingMeets(drill, span) ? null : failed,
   }
-  if (disturbed !== 'too much') {
+  if (disturbed !== 'too much' && !isBlind(drill, t0, restored)) {
     const sure = new Map([...areas].map(([name, each]) => [name, widened(each, by)] as const))
     return { ...common, areas: sure, restored: widened(restored, by), firstWrite, gap }
   }

@@ -1,5 +1,4 @@
 // Examples of the rules of the kind `finding`.
-import { modelledFailover } from '#test/fixtures/modelled-failovers.ts'
 import { registerStack } from '#harness/registry.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
@@ -119,11 +118,15 @@ export const findingExamples: Examples = {
   ],
   'cached-reads': [
     isSilent('reads fail without the database', emulated),
-    warns('they succeed', await modelledFailover({ respond: () => 'ok' }), 'A cache answered'),
+    warns('they succeed', emulatedFailover([['writes down', 10, 16]]), 'A cache answered'),
   ],
   'pool-untested': [
     isSilent('the workload uses the pool', emulated),
-    warns('it does not', await modelledFailover({ connections: { used: 0 } }), 'no lasting connection'),
+    warns(
+      'it does not',
+      withFault(emulated, { connections: { ...emulated.faults[0]!.connections!, used: 0 } }),
+      'no lasting connection',
+    ),
   ],
   'retries-untested': [
     isSilent('a commit was in doubt', withFault(emulated, { commitsInDoubt: 1 })),

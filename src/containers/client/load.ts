@@ -1,9 +1,10 @@
 // Open-loop load generator: sends each operation on schedule, without waiting for earlier ones, and records the outcome.
 import type { Layout } from '#schema/layout.ts'
-import { firstProbeSeq, type LoadPlan, type LoadStatus } from '#schema/operation.ts'
+import { firstProbeSeq, isTimeout, type LoadPlan, type LoadStatus, type Operation } from '#schema/operation.ts'
 import type { Area } from '#schema/sites.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { arrivals, type Arrival } from '#util/arrivals.ts'
+import { Backoff } from './backoff.ts'
 import { availabilityCheck, type Completion, type Driver, isShared } from './drivers/driver.ts'
 import { requestLimit } from './drivers/request-limit.ts'
 import type { OperationLog } from './operation-log.ts'
@@ -46,7 +47,8 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     ? { generate: () => availabilityCheck }
     : workloads[plan.workload](plan, area, layout)
   const source = arrivals(layout, plan, area)
-  const probes = new ProbeSchedule()
+  const probes = new ProbeSchedule(plan.sparesApp ? plan.rate / 2 : Infinity)
+  const backoff = new Backoff(plan.rate)
   const gate = new RequestGate()
   let probeSeq = firstProbeSeq
   let probeTimer: NodeJS.Timeout | undefined
@@ -65,7 +67,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     const probe = arrival.seq >= firstProbeSeq || undefined
     const invocation = { ...workload.generate(arrival, intendedNs), consistency: plan.consistency, probe }
     const id = invocation.type === 'contains' ? invocation.id : null
-    const record = (completion: Completion): void => {
+    const record = (completion: Completion & Pick<Operation, 'backedOff'>): void => {
       const { sentNs, cause: _, ...result } = completion
       const doneNs = monotonicNs()
       if (!probe) workload.completed?.(invocation, completion, doneNs)
@@ -93,8 +95,19 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
       return record({ outcome: 'failed', sentNs: null, reason: `shed: ${inFlight} operations in flight`, shed: true })
     if (requestLimit.isSet && toMs(startedNs - intendedNs) > maxCatchUpMs)
       return record({ outcome: 'failed', sentNs: null, reason: 'shed: the client was paused', shed: true })
+    if (!backoff.admit(invocation.kind, toMs(startedNs)))
+      return record({
+        outcome: 'failed',
+        sentNs: null,
+        reason: 'shed: requests only time out',
+        shed: true,
+        backedOff: true,
+      })
     inFlight += 1
     record(await gate.pass(() => driver.invoke(invocation, plan.timeoutMs)))
+    const doneMs = toMs(monotonicNs())
+    if (plan.sparesApp && isTimeout(doneMs - toMs(startedNs), plan.timeoutMs)) backoff.timedOut(invocation.kind, doneMs)
+    else backoff.answered(invocation.kind)
     inFlight -= 1
     if (isOver() && inFlight === 0) end()
     sendProbes()
@@ -104,8 +117,9 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     clearTimeout(probeTimer)
     const nowNs = monotonicNs()
     const dueMs = probes.nextMs(toMs(nowNs))
+    if (gate.isClosed || backoff.isActive('write')) return
     // Probes must not cause the load to be shed.
-    if (!plan.probes || dueMs === null || gate.isClosed || isOver() || inFlight >= plan.maxInFlight / 2) return
+    if (!plan.probes || dueMs === null || isOver() || inFlight >= plan.maxInFlight / 2) return
     const waitMs = Math.max(dueMs, requestLimit.spareAtMs('probe')) - toMs(nowNs)
     if (waitMs > 0) {
       probeTimer = setTimeout(sendProbes, Math.ceil(waitMs))

@@ -19,6 +19,12 @@ export class ProbeSchedule {
   /** The acknowledged write that started last. */
   #acked = { startedMs: -Infinity, latencyMs: 0 }
   #seriesProbes = 0
+  readonly #minIntervalMs: number
+
+  /** @param maxRate of the probes during an outage, per second */
+  constructor(maxRate = Infinity) {
+    this.#minIntervalMs = Math.max(series.minIntervalMs, 1000 / maxRate)
+  }
 
   /** Announces a fault. A burst waits for each ack, so it cannot overload a slow service. */
   startBurst(nowMs: number): void {
@@ -31,7 +37,7 @@ export class ProbeSchedule {
     if (this.#outageSinceMs !== null) {
       const elapsedMs = this.#lastProbeMs - this.#outageSinceMs
       if (elapsedMs > series.maxDurationMs || this.#seriesProbes >= series.maxPerPlan) return null
-      return this.#lastProbeMs + Math.max(series.minIntervalMs, series.intervalRatio * elapsedMs)
+      return this.#lastProbeMs + Math.max(this.#minIntervalMs, series.intervalRatio * elapsedMs)
     }
     if (this.#isAwaitingAck) return this.#lastProbeMs + 2 * this.#acked.latencyMs + overdueMarginMs
     return nowMs < this.#burstUntilMs ? this.#lastProbeMs + burst.intervalMs : null

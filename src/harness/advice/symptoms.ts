@@ -3,6 +3,7 @@ import { exitsDuring } from '#harness/measure/history/exits.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { edgesOf } from '#harness/measure/services/dependencies.ts'
 import { findAffectedServices } from '#harness/measure/services/services.ts'
+import { hasBacklog } from '#harness/measure/services/store-users.ts'
 import type { Symptom } from '#schema/client-library.ts'
 import type { FailoverMode, HeldState } from '#schema/database-failover.ts'
 import type { FaultRecord, Journal } from '#schema/journal.ts'
@@ -63,6 +64,7 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
   const observed = [...crashes, ...held.map(({ service }) => ({ service, symptoms: symptomsOfMode[mode!] }))]
   // No client setting explains a write that was acknowledged without being stored.
   if (observed.length > 0 || Object.values(journal.rpo).some(({ lostCount }) => lostCount)) return observed
+  if (hasBacklog(record, fault)) return []
   const symptoms = inferSymptoms(mode!, journal.rto.ongoingOutageMs === null)
   return handlers.map((service) => ({ service, symptoms }))
 }

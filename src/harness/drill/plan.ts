@@ -176,7 +176,7 @@ export function renderPlan(
     row('world', describeTopology(runbook.topology, describeStack(runbook.topology).summary)),
     row(
       'load',
-      `${load.rate}/s${load.ramp ? ` (ramping from ${load.ramp.from}/s over ${formatExactMs(load.ramp.over)})` : ''}, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}${load.consistency === undefined ? '' : ` at ${load.consistency}`}${load.from.join() === implicitRegion ? '' : `, from ${load.from.join(', ')}`}; timeout ${formatExactMs(load.timeout)}`,
+      `${runbook.adjustable ? 'up to ' : ''}${load.rate}/s${load.ramp ? ` (ramping from ${load.ramp.from}/s over ${formatExactMs(load.ramp.over)})` : ''}, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}${load.consistency === undefined ? '' : ` at ${load.consistency}`}${load.from.join() === implicitRegion ? '' : `, from ${load.from.join(', ')}`}; timeout ${formatExactMs(load.timeout)}`,
     ),
     row(
       'steady state',

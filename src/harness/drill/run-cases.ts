@@ -12,9 +12,11 @@ import type { Operation } from '#schema/operation.ts'
 import { resultOf, withholdsPass } from '#schema/rules.ts'
 import { messageOf } from '#util/errors.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { calibrate } from './calibrate.ts'
 import { LiveDrillFile } from './live-drill.ts'
 import { watchExits } from './monitors/exit-watch.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
+import { readUptimeMs } from './reset/repair-apps.ts'
 import { restartApps } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
 
@@ -27,7 +29,9 @@ export interface CasesOptions extends DrillOptions {
  * A runbook without cases runs as a single drill.
  * @throws the errors of `runDrill`, if the first case cannot start
  */
-export async function runCases(options: CasesOptions): Promise<DrillResult> {
+export async function runCases(stated: CasesOptions): Promise<DrillResult> {
+  const startup = { durationMs: await readUptimeMs(stated.world) }
+  const options = { ...stated, startup, loaded: await calibrate(stated) }
   const { loaded, progress } = options
   using exits = await watchExits(options.world)
   if (loaded.runbook.cases === undefined) return await runDrill({ ...options, exits })
@@ -54,6 +58,7 @@ class CaseRunner {
   /** The whole drill's folder, and the state of the world before the first case. */
   #whole: { readonly folder: string; readonly hadLeftoverState: boolean } | undefined
   #previous: Journal | undefined
+  #needsRestart = false
   #earlierWrites: readonly Operation[] = []
   /** Once set, no further case starts. */
   #stopReason: string | null = null
@@ -71,11 +76,12 @@ class CaseRunner {
     progress.caseBegan?.(name, position, count)
     try {
       const restarts = await this.#restoreWorld()
-      const { journal, survivors } = await runDrill({
+      const { journal, survivors, needsRestart, wasOverloaded } = await runDrill({
         ...this.#options,
         world: this.#world,
         loaded: { ...loaded, runbook, ...(loaded.locations && { locations: locationsInCase(own, loaded.locations) }) },
         case: {
+          position,
           restarts,
           earlierWrites: this.#earlierWrites,
           createPlace: (bytes) => this.#createPlace(name, position, bytes),
@@ -83,7 +89,8 @@ class CaseRunner {
       })
       this.#previous = journal
       this.#earlierWrites = survivors
-      this.#stopReason = findStopReason(journal)
+      this.#needsRestart = needsRestart
+      this.#stopReason = wasOverloaded && position === 1 ? 'the app could not carry the load' : findStopReason(journal)
       return { name, status: journal.verdict, journal }
     } catch (error) {
       if (this.#previous === undefined) throw error
@@ -96,9 +103,10 @@ class CaseRunner {
   async #restoreWorld(): Promise<Journal['restarts']> {
     const previous = this.#previous
     if (previous === undefined) return []
-    const mayBeDamaged = previous.verdict !== 'pass' && previous.restarts.every(({ when }) => when !== 'after')
     const reason = `the case ${previous.case} did not pass`
-    const restarts = mayBeDamaged ? await restartApps({ ...this.#options, world: this.#world }, 'before', reason) : []
+    const restarts = this.#needsRestart
+      ? await restartApps({ ...this.#options, world: this.#world }, 'before', reason)
+      : []
     const world = (await this.#options.resetWorld?.()) ?? this.#world
     if (world !== this.#world) this.#earlierWrites = []
     this.#world = world

@@ -8,7 +8,9 @@ import {
   recordOfDataSet,
   type SharedRecord,
   splitByDataSet,
+  wasOverloaded,
 } from '#harness/measure/record.ts'
+import type { AppSpeed } from '#schema/calibration.ts'
 import type { AppRestart, Evidence, Failure } from '#schema/evidence.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
 import type { FaultRecord, Journal, Stall } from '#schema/journal.ts'
@@ -55,9 +57,8 @@ import {
   returnLostRegions,
 } from './conduct.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
-import { repairServices } from './reset/repair-services.ts'
-import { restartAffectedServices, restartApps } from './reset/restart-apps.ts'
-import { findDamage, needsEmptyDnsCache } from './steps/app-failover.ts'
+import { emptyDnsCaches, mayBeDamaged, type Repair, repairApps } from './reset/repair-apps.ts'
+import { restartAffectedServices, type RestartContext } from './reset/restart-apps.ts'
 import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './monitors/abort-watch.ts'
 import type { DataSetLoad, LoadPart } from './collect/data-set-load.ts'
@@ -77,7 +78,7 @@ import { StallWatch } from './monitors/stall-watch.ts'
 import { hangThresholdMs } from './steps/steadiness.ts'
 import { StepRunner } from './steps/steps.ts'
 
-export interface DrillOptions {
+export interface DrillOptions extends Pick<RestartContext, 'startup'> {
   readonly world: RunningWorld
   readonly loaded: LoadedRunbook
   /** Parent folder of `<time>-<runbook>/` and `latest`, usually `drills`. */
@@ -103,8 +104,12 @@ export interface DrillOptions {
   /** Aborted, together with `signal`, when the world lock is lost. The drill then leaves faults and load untouched. */
   readonly lost?: AbortSignal | undefined
   readonly exits?: ExitWatch
+  /** An earlier measurement, which gives this drill the same rate. */
+  readonly speed?: AppSpeed | undefined
   /** Set if the drill is one case of a runbook. */
   readonly case?: {
+    /** From 1. */
+    readonly position: number
     /** These have prepared the world for it. */
     readonly restarts: readonly AppRestart[]
     /** Writes of the earlier cases, which must survive like its own marker keys. */
@@ -125,8 +130,12 @@ export interface DrillResult {
   readonly folder: string
 }
 
-/** Also has a sample of the writes that the final read found. */
-type FinishedDrill = DrillResult & { readonly survivors: readonly Operation[] }
+interface FinishedDrill extends DrillResult {
+  /** A sample of the writes that the final read found. */
+  readonly survivors: readonly Operation[]
+  readonly needsRestart: boolean
+  readonly wasOverloaded: boolean
+}
 
 /** A client's operations count as up to date if they were fully read this recently. */
 const knownWithinMs = 3000
@@ -176,7 +185,7 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   })
   await live.open()
   const services = await watchServices(world, { runbook, redact, originNs, originWallMs })
-  const run = { ...prepare({ options, drill, folder, live, parts, baselines: before.dataSets, redact }), services }
+  const run = prepare({ options, drill, folder, live, parts, baselines: before.dataSets, redact, services })
   const { collector } = run
   collector.start(originNs, runbook['abort-when'] !== undefined)
   const outcome = await performOnHosts(run).catch(async (error: unknown) => {
@@ -228,7 +237,9 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
       )
     })
   await live.close(journal.verdict, journal.interruption, allDataSetRows(journal))
-  return { journal, folder: folder.path, survivors: sampleSurvivors({ ...shared, ...dataSets[0]! }) }
+  const survivors = sampleSurvivors({ ...shared, ...dataSets[0]! })
+  const needsRestart = mayBeDamaged(journal, outcome.hasReconnected === true)
+  return { journal, folder: folder.path, survivors, needsRestart, wasOverloaded: wasOverloaded(shared) }
 }
 
 async function createPlace(
@@ -250,8 +261,7 @@ async function getReady(options: DrillOptions) {
   const baseline = await progress.step(title, (note) => runPreflight(world, loaded, note, signal))
   const restarts = [...(options.case?.restarts ?? [])]
   // Last, because a health check can take as long as a cached address lasts.
-  if (needsEmptyDnsCache(loaded.runbook))
-    restarts.push(...(await restartApps(options, 'before', 'its DNS cache must be empty')))
+  restarts.push(...(await emptyDnsCaches(options, loaded.runbook)))
   return { porcupine, restarts, ...baseline }
 }
 
@@ -261,13 +271,13 @@ function describeRemainingFaults({ steps, options: { world } }: Run): string {
   return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ./firedrill fault heal --world ${world.name}`
 }
 
-interface PrepareOptions extends Pick<Run, 'options' | 'drill' | 'live' | 'folder' | 'baselines'> {
+interface PrepareOptions extends Pick<Run, 'options' | 'drill' | 'live' | 'folder' | 'baselines' | 'services'> {
   readonly parts: readonly LoadPart[]
   readonly redact: Redact
 }
 
 /** Creates the drill's components without starting them. */
-function prepare({ options, drill, folder, live, parts, baselines, redact }: PrepareOptions): Run {
+function prepare({ options, drill, folder, live, parts, baselines, redact, services }: PrepareOptions): Run {
   const { runbook } = options.loaded
   const collector = new Collector(options.world, parts, folder.files, redact)
   const epochsBefore = baselines.map(({ epoch }) => epoch?.epoch ?? 0)
@@ -292,6 +302,7 @@ function prepare({ options, drill, folder, live, parts, baselines, redact }: Pre
     redact,
     secrets: [...(options.secrets ?? []), ...findStepSecrets(runbook)],
     hosts,
+    services,
     collector,
     epochsBefore,
     // An abort condition stops only the method. Final reads and checks still run.
@@ -305,7 +316,7 @@ function prepare({ options, drill, folder, live, parts, baselines, redact }: Pre
       return { approved, by: `${options.operator ?? userName()} ${place}` }
     },
   })
-  return { options, signal, drill, folder, baselines, collector, abortWatches, steps, live, hosts }
+  return { options, signal, drill, folder, baselines, collector, abortWatches, steps, live, hosts, services }
 }
 
 /** Adapts the runbook's load and topology to one data set. The `expect` of a hold step applies only to the first. */
@@ -356,7 +367,7 @@ function abortWatchOptions(
   }
 }
 
-interface Outcome extends ExecutionResult {
+interface Outcome extends ExecutionResult, Pick<Repair, 'hasReconnected'> {
   readonly stalls: readonly Stall[]
   /** One entry per data set. */
   readonly finalStates: readonly InspectedState[]
@@ -443,25 +454,13 @@ async function performOnHosts(run: Run): Promise<Outcome> {
 
 async function perform(run: Run): Promise<Outcome> {
   const conducted = await conductWatched(run)
-  const restarts = await restartDamagedApps(run)
+  const context = { ...run.options, signal: run.signal }
+  const { runbook } = run.options.loaded
+  const { restarts, ...repair } = await repairApps(context, runbook, run.steps.faults, run.collector.events)
   const outcome = await inspectDataSets(run, { ...conducted, evidence: { ...conducted.evidence, restarts } })
   const evidence = { ...outcome.evidence, ...(await returnLostRegions(run)) }
-  const { options, signal } = run
-  const later = await restartAffectedServices({ ...options, signal }, options.loaded.runbook, evidence)
-  return { ...outcome, evidence: { ...evidence, restarts: [...restarts, ...later] } }
-}
-
-/** Never rejects: the final checks report an app that is still down. */
-async function restartDamagedApps({ options, collector, steps, signal }: Run): Promise<readonly AppRestart[]> {
-  const failover = steps.faults.findLast(({ databaseBackNs }) => databaseBackNs !== undefined)
-  // A permanent fault is still being monitored, so a restart would count as interference.
-  if (signal.aborted || steps.faults.some(({ permanent }) => permanent)) return []
-  const repairs = await repairServices({ ...options, signal }, steps.faults).catch(() => [])
-  if (failover === undefined || repairs.length > 0) return repairs
-  const damage = await findDamage(options.world, collector.events, failover)
-  if (damage === null) return []
-  const restarts = await restartApps({ ...options, signal }, 'after', damage.reason).catch(() => [])
-  return restarts.map((restart) => ({ ...restart, ...damage }))
+  const later = await restartAffectedServices(context, runbook, evidence, repair)
+  return { ...outcome, ...repair, evidence: { ...evidence, restarts: [...restarts, ...later] } }
 }
 
 async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>): Promise<Outcome> {

@@ -206,6 +206,7 @@ export function reportDetails(metrics: Drill, reasons: Reasons) {
     faults: [...record.faults],
     steps: record.steps.map(({ action: _action, ...step }) => step),
     restarts: record.evidence.restarts ?? [],
+    ...(record.runbook.calibration && { calibration: record.runbook.calibration }),
     ...(record.runbook.case && { case: record.runbook.case.name }),
     lost: Object.fromEntries(losses.map(({ name, listed }) => [name, listed])),
     rejectedButPresent: [...(context.appliedRejections ?? [])],

@@ -133,3 +133,8 @@ export function recordOfDataSet(shared: SharedRecord, own: DataSetRecord): Drill
 export function splitByDataSet({ otherDataSets = [], ...record }: DrillRecord): readonly DrillRecord[] {
   return [record, ...otherDataSets].map((own) => recordOfDataSet(record, own))
 }
+
+/** Whether the drill stopped its load before the first fault, because requests only timed out. */
+export function wasOverloaded({ events }: Pick<DrillRecord, 'events'>): boolean {
+  return events.some(({ source, kind }) => source === 'harness' && kind === 'overloaded')
+}

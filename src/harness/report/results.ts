@@ -1,4 +1,5 @@
 // Lists a drill's results once for the full terminal report, Markdown and HTML.
+import { describeLoweredRate } from '#schema/calibration.ts'
 import type { Journal } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
@@ -93,10 +94,12 @@ function describeUnknownMetrics(journal: Journal): readonly string[] {
 
 export function metricFacts(journal: Journal): readonly Fact[] {
   const { loadNs } = journal
+  const lowered = describeLoweredRate(journal)
   const { span, zero } = clockOf(journal)
   return [
     { label: 'faults', text: describeFaults(journal) },
     { label: 'load', text: loadNs === null ? 'none' : `${span(loadNs.from, loadNs.to)}, relative to ${zero}` },
+    ...(lowered === null ? [] : [{ label: 'rate', text: lowered }]),
     ...measuredFacts(journal),
     ...describeUnknownMetrics(journal).map((text): Fact => ({ label: 'unknown', text, level: 'unknown' })),
     ...describeNotes(journal).map((text) => ({ label: 'note', text })),

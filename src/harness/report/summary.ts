@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { noLoss } from '#harness/rules/objectives/loss.ts'
 import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#schema/journal.ts'
+import { isRateLowered } from '#schema/calibration.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { plainScreen, type Screen } from '#world/host/terminal.ts'
@@ -258,6 +259,8 @@ function describeCommitsInDoubt(journal: Journal): string {
 
 function scopeRows(journals: readonly Journal[]): readonly Row[] {
   const limits = new Set(journals.flatMap(({ objectiveSources }) => describeAppliedSources(objectiveSources)))
+  for (const journal of journals.filter(isRateLowered))
+    limits.add(`load.rate ${journal.calibration!.rate}/s from the app's speed`)
   const unapplied = journals.flatMap(({ objectiveSources }) => unappliedFacts(objectiveSources))
   const cases = journals.flatMap((journal) => journal.cases ?? [])
   const unselected = cases.filter(({ status }) => status === 'not-selected').map(({ name }) => name)

@@ -5,7 +5,7 @@ import { failoverOf } from '#harness/measure/incidents/causes.ts'
 import { windowMs } from '#harness/measure/incidents/service.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
+import { type DrillRecord, wasOverloaded } from '#harness/measure/record.ts'
 import { worstOf } from '#harness/measure/timing.ts'
 import { timeoutsOf } from '#harness/measure/uncertainty/cut-off.ts'
 import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
@@ -18,7 +18,6 @@ import { formatMs } from '#schema/values.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { maxUnmonitoredMs, notRecorded, whyNotCollected } from './evidence.ts'
 import {
-  alwaysApplies,
   eventAt,
   fail,
   type Miss,
@@ -32,6 +31,10 @@ import {
   unknown,
 } from './rule.ts'
 
+function needsBearableLoad({ context: { record } }: Drill): string | null {
+  return wasOverloaded(record) ? 'the app could not carry the load' : null
+}
+
 /** An objective can raise its limit, but it applies to every drill. */
 export const unexplainedIncidents = {
   id: 'unexplained-incidents',
@@ -40,7 +43,7 @@ export const unexplainedIncidents = {
     'Every outage begins with a fault, an operator command or a heal, apart from as many as this objective allows.',
   remedy: 'Read the diagnosis of the outage, and the logs of that time.',
   excusedBy: ['cpu'],
-  notApplicable: alwaysApplies,
+  notApplicable: needsBearableLoad,
   judge({ context: { record }, incidents }) {
     const allowed = record.runbook.objectives['unexplained-incidents'] ?? 0
     const found = incidents.filter(({ cause }) => cause.kind === 'unexplained')
@@ -69,7 +72,7 @@ const steadyState: Rule = {
   summary: 'Between incidents, errors and slow operations stay within the steady-state hypothesis.',
   remedy: 'Find the source of the errors, or state the normal error rate and latency in `steady-state-hypothesis`.',
   excusedBy: ['cpu'],
-  notApplicable: alwaysApplies,
+  notApplicable: needsBearableLoad,
   judge({ context, incidents }) {
     const limit = formatMs(context.thresholds.p99Ms)
     const problems = noisyAreas(context, incidents).map(({ areas, all, failed, slow, bad, isTolerable }) =>

@@ -1,4 +1,5 @@
 // The drill happened as its runbook says, and its measurements can be trusted.
+import { isRateLowered } from '#schema/calibration.ts'
 import { describeExternalFault, formatMoment } from '#harness/measure/format.ts'
 import { maxLoadDeviationRatio } from '#harness/measure/history/collection.ts'
 import { faultsKeepingUnsyncedData } from '#harness/measure/metrics/unsynced-data.ts'
@@ -49,6 +50,9 @@ const loadRan: Rule = {
   },
 }
 
+/** At a lowered rate, 1 % may be less than one operation. The measured ranges include the delays. */
+const maxLateAtLowRate = 5
+
 const loadAsPlanned: Rule = {
   id: 'load-as-planned',
   kind: 'validity',
@@ -56,11 +60,12 @@ const loadAsPlanned: Rule = {
   remedy: 'Lower `load.rate`, or use a machine with idle CPUs.',
   excusedBy: [],
   notApplicable: alwaysApplies,
-  judge({ context: { account } }) {
+  judge({ context: { account, record } }) {
     const details: string[] = []
     let total = 0
     let isUnreliable = false
-    for (const [area, { planned, missing, outside, late, shed, reason }] of account.areas) {
+    for (const [area, { planned, missing, outside, late, shed: unsent, reason }] of account.areas) {
+      const shed = Math.max(0, unsent - record.operations.filter((own) => own.backedOff && own.area === area).length)
       total += planned
       const counts = Object.entries({
         'that were not planned': outside,
@@ -72,7 +77,8 @@ const loadAsPlanned: Rule = {
       const ratio = planned === 0 ? 0 : (missing + late + shed) / planned
       const detail = `${area}: ${counts.join(', ')} of ${planned} (${(ratio * 100).toFixed(1)} %)`
       details.push(reason === null ? detail : `${detail}: ${reason}`)
-      isUnreliable ||= ratio > maxLoadDeviationRatio || outside > 0
+      const isHiccup = isRateLowered(record.runbook) && missing + shed === 0 && late <= maxLateAtLowRate
+      isUnreliable ||= (ratio > maxLoadDeviationRatio && !isHiccup) || outside > 0
     }
     const reason = [`${total} operations planned`, ...details].join('; ')
     return isUnreliable ? unknown(reason) : pass(reason)

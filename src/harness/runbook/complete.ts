@@ -15,6 +15,7 @@ import { unsupportedInStep } from './capabilities.ts'
 import { findSkippedDisturbance, mapLeaves, type Path } from '#schema/runbook-steps.ts'
 import { applyLimits, type LimitContext, type LimitedRunbook } from './objectives.ts'
 import type { Problem } from './problems.ts'
+import { withAdjustableLoad } from './fit-load.ts'
 import { expandCases } from './store-cases.ts'
 
 const leavesOf = (steps: readonly FileStep[]): readonly FileStep[] =>
@@ -202,7 +203,7 @@ export function completeRunbook(
     const origin = block === 'method' || block === 'rollback' ? unrolled[block][Number(index)] : undefined
     return origin === undefined ? path : [...origin.path, ...rest]
   }
-  return { ...applyLimits(runbook, file, defaults.stated ?? stated, context), pathInFile }
+  return { ...applyLimits(withAdjustableLoad(runbook, context), file, defaults.stated ?? stated, context), pathInFile }
 }
 
 function withPossibleReads(load: Runbook['load'], topology: Runbook['topology']): Runbook['load'] {

@@ -1,4 +1,5 @@
 // Derives the load clients' plans from a runbook.
+import { isRateLowered } from '#schema/calibration.ts'
 import { defaultKeyCount, type LoadPlan } from '#schema/operation.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { divideRates } from '#schema/runbook-load.ts'
@@ -26,6 +27,7 @@ export function createLoadPlan(runbook: Runbook, drill: string, seed: number, st
     seed,
     ...rates,
     ...(runbook.topology.external && { isEven: true }),
+    ...(isRateLowered(runbook) && { isEven: true, sparesApp: true }),
     reads: runbook.load.reads,
     startNs: startNs.toString(),
     durationMs: longestLoadMs,

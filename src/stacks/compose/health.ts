@@ -82,14 +82,21 @@ function containerProblem(isJob: boolean, facts: ContainerFacts | undefined): st
   return health === 'healthy' ? null : 'has not passed its health check'
 }
 
-/** A healthy stack has finished its jobs, passes its health checks, and has one primary that all other members follow. */
-export async function findHealthProblems(world: ComposeWorld): Promise<readonly HealthProblem[]> {
+/**
+ * A healthy stack has finished its jobs, passes its health checks, and has one primary that all other members follow.
+ * @param provenByRequests services whose first health check is not awaited
+ */
+export async function findHealthProblems(
+  world: ComposeWorld,
+  provenByRequests: readonly Target[] = [],
+): Promise<readonly HealthProblem[]> {
   const containers = await world.containers()
   const expected = composeServices(world.topology).filter(
     (service) => !service.isDormant || findContainer(containers, service)?.state !== 'created',
   )
   const stopped = expected
     .map((target) => ({ target, facts: findContainer(containers, target) }))
+    .filter(({ target }) => !includesTarget(provenByRequests, target))
     // A container that has not started is waiting for another one, whose problem is the cause.
     .toSorted((left, right) => Number(left.facts?.state === 'created') - Number(right.facts?.state === 'created'))
     .flatMap(({ target, facts }) => {

@@ -8,7 +8,7 @@ import { composeClockSkew } from './clocks.ts'
 import { databaseFailover } from './database/failover.ts'
 import { type Definition, loadDefinition, reloadDefinition } from './definition.ts'
 import { describeInternetAccess } from './external-hosts.ts'
-import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
+import { type ComposeWorld, findContainer, findHealthProblems, readMembers } from './health.ts'
 import { checkHosts } from './hosts.ts'
 import { displayPath, reject } from './source-file.ts'
 import { verifyWorkload, waitUntilReady } from './readiness.ts'
@@ -17,11 +17,22 @@ import { dataSetName, servingRegions } from './steering.ts'
 import { composeServices, type ComposeTopology, hasHttpWorkload, membersOf } from './topology.ts'
 import { addCommands } from './try-workload.ts'
 
+/** After a restart, Docker runs a health check only after a whole interval, which is 30 s by default. */
+async function findUncheckedApps(world: ComposeWorld) {
+  if (world.topology.managedStores === undefined) return []
+  const containers = await world.containers()
+  return composeServices(world.topology).filter((service) => {
+    const { state, health } = findContainer(containers, service) ?? {}
+    return service.isEntryPoint === true && state === 'running' && health === 'starting'
+  })
+}
+
 async function findProblems(world: ComposeWorld): Promise<readonly string[]> {
   const { topology } = world
-  const problems = await findHealthProblems(world)
+  const unchecked = await findUncheckedApps(world)
+  const problems = await findHealthProblems(world, unchecked)
   // Without a built-in role probe, only a write shows that a member has rejoined.
-  const needsWrite = problems.length === 0 && topology.roleProbe !== 'client'
+  const needsWrite = problems.length === 0 && (topology.roleProbe !== 'client' || unchecked.length > 0)
   if (needsWrite && (await isStarting(world))) return ['the stack has not finished starting']
   const own = needsWrite ? await verifyWorkload(world, { withSetup: false }) : problems
   return own.length > 0 ? own.map(({ message }) => message) : steeringProblems(world, servingRegions(topology))

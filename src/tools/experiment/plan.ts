@@ -75,14 +75,19 @@ function sweep(base: Variant, vary: Definition['vary']): readonly Variant[] {
 }
 
 /** The conditions that a reader needs in order to compare two variants. */
-function conditionsOf({ topology, load, 'steady-state-hypothesis': hypothesis }: Runbook): readonly string[] {
+function conditionsOf({
+  topology,
+  load,
+  adjustable,
+  'steady-state-hypothesis': hypothesis,
+}: Runbook): readonly string[] {
   const places = load.from.map((area) => {
     if (!isRemoteArea(topology, area)) return 'inside a region'
     return `at ${formatMs(roundTripMs(topology, area, nearestRegion(topology, area)))} from a region`
   })
   const keys = load.workload === 'set' || load.keys === undefined ? '' : ` on ${load.keys} keys`
   return [
-    `Load: ${load.workload} at ${load.rate}/s${keys}, ${formatExactPercent(load.reads)} reads, timeout ${formatMs(load.timeout)}`,
+    `Load: ${load.workload} at ${adjustable ? 'up to ' : ''}${load.rate}/s${keys}, ${formatExactPercent(load.reads)} reads, timeout ${formatMs(load.timeout)}`,
     `Round trips between regions: ${formatRoundTrips(topology)}; clients: ${tally(places)}`,
     `Service is restored at ${formatExactPercent(hypothesis['success-rate'])} success and a p99 of ${formatMs(hypothesis.p99)}`,
   ]

@@ -8,6 +8,7 @@ import { busyMachineWarning } from '#harness/report/format.ts'
 import { steeringCaveats } from '#harness/report/steering.ts'
 import { advice } from '#schema/client-library.ts'
 import { type CaseResult, type Journal, verdicts } from '#schema/journal.ts'
+import { appSpeed, describeLoweredRate } from '#schema/calibration.ts'
 import { entryName } from '#schema/names.ts'
 import { firstIssue, UserError } from '#util/errors.ts'
 import { makeFolder } from '#util/files.ts'
@@ -37,6 +38,8 @@ const run = z.object({
   environment: z.string().optional(),
   /** A hash of the stack's files, variables and images. */
   inputs: z.string().optional(),
+  /** The measurement from which the rate was derived. */
+  speed: appSpeed.optional(),
   /** Messages by subject: the reasons for a verdict other than `pass`, and the findings. */
   problems: z.record(z.string(), z.string()),
   /** Omits the metrics that do not apply. */
@@ -102,11 +105,14 @@ export function runOf(journal: Journal, writePath?: WritePath): Run {
   for (const caveat of steeringCaveats(journal.topology)) problems[caveat] = caveat
   const busy = busyMachineWarning(journal)
   if (busy !== null) problems['machine'] = busy
+  const lowered = describeLoweredRate(journal)
+  if (lowered !== null) problems['rate'] = `The load was ${lowered}.`
+  const speed = journal.calibration && appSpeed.parse(journal.calibration)
   const values = Object.entries(metrics).map(([name, { measure }]) => [name, measure(journal, writePath)] as const)
   const applicable = Object.fromEntries(values.filter(([, value]) => value !== notApplicable))
   const environment = describeEnvironment(journal)
   const cases = journal.cases?.map(outcomeOf)
-  return { verdict, drill, seed, durationMs, environment, problems, metrics: applicable, cases }
+  return { verdict, drill, seed, speed, durationMs, environment, problems, metrics: applicable, cases }
 }
 
 const fileName = 'experiment.json'

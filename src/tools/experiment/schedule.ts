@@ -51,3 +51,11 @@ export function adoptRuns({ trials, result }: Plan, earlier: Result): void {
     series.planned = Math.max(series.planned, series.runs.length)
   }
 }
+
+/** The first measurement of an app sets the rate of all its runs and variants, and of both sides of a gate. */
+export function findSpeed({ trials, result }: Plan, { loaded, series }: Trial): Run['speed'] {
+  const ofSameApp = trials.filter((other) => other.loaded.runbook.topology.file === loaded.runbook.topology.file)
+  const compared = result.gate === undefined ? ofSameApp.map((trial) => trial.series) : result.series
+  return compared.flatMap(({ runbook, runs }) => (runbook === series.runbook ? runs : [])).find(({ speed }) => speed)
+    ?.speed
+}

@@ -1,4 +1,5 @@
 // Restarts the services that use the managed database. This happens only outside the load, so it never counts as a recovery.
+import { edgesOf } from '#harness/measure/services/dependencies.ts'
 import { findAffectedServices } from '#harness/measure/services/services.ts'
 import { appsOf, waitLimitMs, watchedServicesOf } from '#harness/registry.ts'
 import { verifyReply } from '#schema/driver.ts'
@@ -18,6 +19,8 @@ export interface RestartContext {
   readonly world: RunningWorld
   readonly progress: Progress
   readonly signal: AbortSignal
+  /** An upper bound of the time that the apps need to start. A restart of all of them updates it. */
+  readonly startup?: { durationMs: number }
 }
 
 /**
@@ -27,7 +30,7 @@ export interface RestartContext {
  * @throws Interrupted
  */
 export async function restartApps(
-  { world, progress, signal }: RestartContext,
+  { world, progress, signal, startup }: RestartContext,
   when: AppRestart['when'],
   reason: string,
   apps = appsOf(world.topology),
@@ -42,7 +45,9 @@ export async function restartApps(
     }
     await waitUntil(() => tryWorkload(world), waitLimitMs(world.topology, 'steady', readyWithinMs), signal, note)
   })
-  return [{ when, reason, durationMs: Math.round(performance.now() - startMs) }]
+  const durationMs = Math.round(performance.now() - startMs)
+  if (startup !== undefined && apps.length === appsOf(world.topology).length) startup.durationMs = durationMs
+  return [{ when, reason, durationMs }]
 }
 
 /** The next drill would take the symptoms of a service that is left broken for its normal behavior. Never rejects. */
@@ -50,14 +55,17 @@ export async function restartAffectedServices(
   context: RestartContext,
   runbook: Runbook,
   evidence: Evidence,
+  { hasReconnected }: { readonly hasReconnected?: true },
 ): Promise<readonly AppRestart[]> {
   if (context.signal.aborted) return []
   const names = findAffectedServices(runbook, evidence).flatMap(({ name, isStore, hasRecovered }) =>
     isStore || hasRecovered ? [] : name,
   )
   const haveAppsRestarted = (evidence.restarts ?? []).length > 0
+  // Requests have shown that the services which handle them work again. Nobody calls a worker.
+  const proven = hasReconnected ? edgesOf(evidence.traffic ?? []).map(({ callee }) => callee) : []
   const services = watchedServicesOf(context.world.topology).filter(
-    ({ service, isApp }) => names.includes(service) && !(isApp && haveAppsRestarted),
+    ({ service, isApp }) => names.includes(service) && !(isApp && haveAppsRestarted) && !proven.includes(service),
   )
   return restartApps(context, 'after', 'its symptoms remained', services).catch(() => [])
 }

@@ -3,18 +3,15 @@
 import { windowMs } from '#harness/measure/incidents/service.ts'
 import { findStore, storesIn } from '#harness/runbook/store-cases.ts'
 import type { AppConnections } from '#schema/database-failover.ts'
-import type { AppRestart, Evidence } from '#schema/evidence.ts'
+import type { Evidence } from '#schema/evidence.ts'
 import type { FaultRecord } from '#schema/journal.ts'
-import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { appRecoveryLimitMs, type Runbook } from '#schema/runbook.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
 import { formatCount } from '#schema/values.ts'
 import { waitUntil } from '#util/wait.ts'
-import type { RunningWorld } from '#world/running-world.ts'
 import type { Collector } from '../collect/collector.ts'
 import type { Note } from '../progress.ts'
-import { tryWorkload } from '../reset/restart-apps.ts'
 import type { AwaitedEvents } from './awaited-events.ts'
 import { ConnectionDeadlines } from './connection-deadlines.ts'
 import type { LiveFaults } from './live-faults.ts'
@@ -31,20 +28,15 @@ export function needsIdleStart(runbook: Runbook): boolean {
   return storesIn(runbook).some((store) => store.isOptional || store !== findStore(runbook.topology, 'primary'))
 }
 
-/** An older DNS cache could expire during the fault by chance. */
-export function needsEmptyDnsCache(runbook: Runbook): boolean {
-  return emulatedFailovers(runbook).some(({ fault, skipped }) => fault!['mode'] === 'new-address' && !skipped)
-}
-
 /** Null if the apps hold no connection from before the failover. */
-function describeHeldConnections(connections: AppConnections | undefined): string | null {
+export function describeHeldConnections(connections: AppConnections | undefined): string | null {
   if (connections === undefined) return 'the connections could not be counted'
   if (connections.isServerFull) return 'the database had no free connection'
   const count = connections.hung + connections.connecting + connections.active + connections.idle
   return count === 0 ? null : `${formatCount(count, 'broken connection')} remained`
 }
 
-function describeExit(events: readonly TimelineEvent[], { firstNs }: FaultRecord): string | null {
+export function describeExit(events: readonly TimelineEvent[], { firstNs }: FaultRecord): string | null {
   const exit = events.find(({ kind, atNs }) => kind === 'container-died' && BigInt(atNs) >= BigInt(firstNs))
   return exit === undefined ? null : `${String(exit.detail?.['container'])} exited`
 }
@@ -114,15 +106,4 @@ export class FailoverWaits {
     const options = { minMs: minWatchMs, isHopeless: () => this.#hasOverdueOutage() }
     return this.#events.waitForSample([...changesNs, backNs], signal, note, isOnlyChange ? options : {})
   }
-}
-
-/** Why the apps need a restart before they can serve the final reads or another drill; null if they do not. */
-export async function findDamage(
-  world: RunningWorld,
-  events: readonly TimelineEvent[],
-  failover: FaultRecord,
-): Promise<Pick<AppRestart, 'reason' | 'isUnexplained'> | null> {
-  const reason = describeExit(events, failover) ?? describeHeldConnections(failover.connections)
-  if (reason !== null) return { reason }
-  return (await tryWorkload(world)).length > 0 ? { reason: 'requests still failed', isUnexplained: true } : null
 }

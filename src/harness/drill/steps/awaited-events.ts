@@ -1,7 +1,7 @@
 // Evaluates the events of `wait-for` steps across all data sets.
 import { toClientOperation } from '#harness/measure/history/operations.ts'
 import { firstEffectMs } from '#harness/measure/incidents/effects.ts'
-import { stableRecoveryMs, windowMs } from '#harness/measure/incidents/service.ts'
+import { minWindowOperations, stableRecoveryMs, windowMs } from '#harness/measure/incidents/service.ts'
 import { Starvation } from '#harness/measure/uncertainty/starvation.ts'
 import {
   describeStack,
@@ -12,6 +12,7 @@ import {
   watchedServicesOf,
 } from '#harness/registry.ts'
 import { minWatchMs } from '#harness/runbook/load-sample.ts'
+import { isRateLowered } from '#schema/calibration.ts'
 import type { Evidence } from '#schema/evidence.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
@@ -198,7 +199,8 @@ export class AwaitedEvents {
     const lagMs = runbook.objectives.rpo ?? (runbook.topology.regions.length > 1 ? baseline.assumedLagMs : 0)
     const programs = watchedServicesOf(runbook.topology).filter(({ role, product }) => role !== 'replica' && !product)
     const minMs = programs.length > 1 ? baseline.backgroundMs : baseline.minMs
-    const baselineMs = Math.min(Math.max(lagMs, minMs), baseline.maxMs)
+    const windowFilledMs = isRateLowered(runbook) ? (1000 * minWindowOperations) / runbook.load.rate : 0
+    const baselineMs = Math.min(Math.max(lagMs, minMs, windowFilledMs), baseline.maxMs)
     const loadedMs = sinceMs(fromNs, (await this.#collector.clock.now()).atNs)
     return loadedMs < baselineMs ? [`${formatMs(baselineMs)} of load`] : this.missingForSteadyState(null)
   }

@@ -13,7 +13,7 @@ import {
 } from '#harness/runbook/role-targets.ts'
 import { backupWaitMs } from '#harness/runbook/duration.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
-import { dataSetsOf, readRoles, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
+import { dataSetsOf, readRoles, stackOfWorld } from '#harness/registry.ts'
 import type { FaultSpec } from '#schema/faults.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import type { ActionSpec, AwaitedEvent, SingleStep } from '#schema/runbook.ts'
@@ -21,7 +21,7 @@ import type { Overrides, TrafficCommand } from '#schema/steering/commands.ts'
 import { isRegion } from '#schema/layout.ts'
 import type { Evidence, Failure } from '#schema/evidence.ts'
 import { messageOf } from '#util/errors.ts'
-import { Interrupted, pause, throwIfInterrupted, waitUntil } from '#util/wait.ts'
+import { Interrupted, pause, throwIfInterrupted } from '#util/wait.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { healAftermathMs } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
@@ -29,6 +29,7 @@ import { canChangeState } from '#schema/external.ts'
 import { belongsTo } from '#schema/data-set.ts'
 import { FailoverWaits } from './app-failover.ts'
 import { AwaitedEvents } from './awaited-events.ts'
+import { waitForBaseline } from './baseline.ts'
 import { type Branch, joinBranches } from './branch.ts'
 import { type Changes, completionTimes, lastChangeOf } from './changes.ts'
 import {
@@ -67,7 +68,6 @@ export class StepFailed extends Error {
   override readonly name = 'StepFailed'
 }
 
-const steadyWithinMs = 30_000
 /** Events that require an earlier fault or operator command. */
 const requiresDisturbance: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
 /** Events that show that the stack has finished reacting to a disturbance. */
@@ -381,11 +381,10 @@ export class StepRunner {
 
   /** Waits for steady state before the first disturbance, so that results reflect it alone. Records the baseline. */
   async #beforeDisturbance(branch: Branch, keepsBaseline: boolean, note: Note): Promise<void> {
-    const { world, collector } = this.#context
+    const { collector } = this.#context
     if (this.#firstDisturbedNs === null && !branch.rollingBack) {
-      const withinMs = waitLimitMs(world.topology, 'steady', steadyWithinMs)
-      const missing = await waitUntil(() => this.#events.missingForBaseline(), withinMs, branch.signal, note)
-      if (missing.length > 0) throw new StepFailed(`no steady state before the first fault: ${missing.join('; ')}`)
+      const problem = await waitForBaseline(this.#context, this.#events, branch.signal, note)
+      if (problem !== null) throw new StepFailed(problem)
       note('')
       this.#firstDisturbedNs ??= (await collector.clock.now()).atNs
     }

@@ -6,6 +6,8 @@ import type { ClientOperation } from './operations.ts'
 
 type History = Readonly<{ record: DrillRecord; operations: readonly ClientOperation[] }>
 
+export const readsBypassDatabase = 'requests succeeded while the database was down; use a URL that needs it, over TCP'
+
 /** An app may apply its writes asynchronously. */
 const visibleWithinMs = 3000
 
@@ -41,4 +43,23 @@ export function countMisses({ operations, record }: History, span: Span): number
       doneMs < span.toMs &&
       intendedMs - (ackedMs.get(key) ?? Infinity) > visibleWithinMs,
   ).length
+}
+
+/**
+ * The reason why a check cannot time this fault's outage; null if it can.
+ * @param restoredMs the time that the check would give
+ */
+export function whyCheckIsBlind(history: History, fault: FaultRecord, restoredMs: number | null): string | null {
+  const { record, operations } = history
+  if (!record.stack.isAvailabilityOnly || fault.store !== undefined) return null
+  const { fromMs, toMs } = downtimeOf(history, fault)
+  // A health check may be cached briefly.
+  if (
+    operations.some(({ outcome, sentMs, doneMs }) => outcome === 'ok' && sentMs >= (fromMs + toMs) / 2 && doneMs < toMs)
+  )
+    return readsBypassDatabase
+  const warning = record.events.find(
+    ({ kind, detail }) => kind === 'store-unreached' && detail?.['target'] === fault.target,
+  )
+  return restoredMs === 0 ? (warning?.reason ?? null) : null
 }

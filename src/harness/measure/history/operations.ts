@@ -1,5 +1,5 @@
 // Client operations with times in milliseconds since the drill's origin, small enough to keep nanosecond precision.
-import type { Operation } from '#schema/operation.ts'
+import { isTimeout, type Operation } from '#schema/operation.ts'
 import type { Area } from '#schema/sites.ts'
 import type { FinalReads } from '#schema/final-reads.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -79,6 +79,10 @@ export function failuresIn(
 
 export function isBadOperation({ outcome, intendedMs, doneMs }: ClientOperation, p99Ms: number): boolean {
   return outcome !== 'ok' || doneMs - intendedMs > p99Ms
+}
+
+export function hasTimedOut({ outcome, intendedMs, doneMs }: ClientOperation, timeoutMs: number): boolean {
+  return outcome !== 'ok' && isTimeout(doneMs - intendedMs, timeoutMs)
 }
 
 export function isAcked(operation: ClientOperation): operation is AckedWrite {

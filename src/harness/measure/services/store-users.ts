@@ -1,11 +1,13 @@
 // Finds the services through which the workload reaches a store (contributing/fault-injection.md#other-stores).
 import { idleBeforeLoadMs } from '#schema/database-failover.ts'
 import type { FaultRecord } from '#schema/journal.ts'
-import { sinceMs, type Span } from '#schema/nanoseconds.ts'
-import { loadClients } from '#schema/traffic.ts'
+import { isWithin, sinceMs, type Span } from '#schema/nanoseconds.ts'
+import { appRecoveryLimitMs } from '#schema/runbook.ts'
+import { type CallerTraffic, loadClients } from '#schema/traffic.ts'
+import { type ClientOperation, toClientOperation } from '../history/operations.ts'
 import { percentile } from '../incidents/service.ts'
 import type { DrillRecord } from '../record.ts'
-import { edgesOf, intervalMs, readingsOf } from './dependencies.ts'
+import { type Edge, edgesOf, intervalMs, readingsOf, totalOf } from './dependencies.ts'
 
 export interface StoreUser {
   readonly service: string
@@ -15,6 +17,8 @@ export interface StoreUser {
 
 /** Polls and heartbeats fall unevenly into the intervals. */
 const idleVariation = 2
+/** A pod logs its counters a moment after it has read them. */
+const logJitterMs = 200
 
 /**
  * The services that got more replies from the store under load than without it. Null if that was not counted.
@@ -37,4 +41,58 @@ export function findStoreUsers(record: DrillRecord, fault: FaultRecord): readonl
     if ((percentile(countsIn(before), 0.5) ?? 0) <= idleLimit) return []
     return { service: edge.caller, hasResumed: countsIn(after).some((count) => count > idleLimit) }
   })
+}
+
+/**
+ * Whether the store sent far fewer replies than the app did. Each service counts with its quietest second under load,
+ * which leaves out most of its background work. False if the traffic was not counted.
+ */
+export function bypassesStore(
+  traffic: readonly CallerTraffic[],
+  store: string,
+  requests: readonly ClientOperation[],
+): boolean {
+  const served = requests.filter(({ outcome }) => outcome === 'ok')
+  const callers = traffic.filter(({ caller }) => caller !== loadClients && caller !== store)
+  const repliesPerRequest = callers.map((caller) => {
+    const edges = edgesOf([caller]).filter(({ callee }) => callee === store)
+    const ratios = caller.endsMs.slice(1).map((toMs, index) => {
+      const fromMs = caller.endsMs[index]!
+      const { length } = served.filter(
+        ({ sentMs, doneMs }) => sentMs > fromMs + logJitterMs && doneMs < toMs - logJitterMs,
+      )
+      return length === 0 ? Infinity : totalOf(edges, 'replies', { fromMs, toMs }) / length
+    })
+    return Math.min(...ratios)
+  })
+  return callers.length > 0 && repliesPerRequest.reduce((sum, ratio) => sum + ratio) < 0.5
+}
+
+/** Whether every service that used the store before the fault got at least half as many replies per second in the span. */
+function keepsUsingStore({ originNs, load, evidence }: DrillRecord, fault: FaultRecord, span: Span): boolean {
+  const before = { fromMs: sinceMs(originNs, load!.fromNs) + intervalMs, toMs: sinceMs(originNs, fault.firstNs) }
+  const rateOf = (edge: Edge, period: Span): number =>
+    percentile(
+      readingsOf([edge], 'replies', period).map(({ count }) => count),
+      0.5,
+    ) ?? 0
+  const used = edgesOf(evidence.traffic ?? []).filter(
+    (edge) => fault.target.startsWith(`${edge.callee}.`) && edge.caller !== loadClients && rateOf(edge, before) > 0,
+  )
+  return used.length > 0 && used.every((edge) => rateOf(edge, span) >= rateOf(edge, before) / 2)
+}
+
+/** Whether requests were too slow just before the limit, although the apps were working on new connections. */
+export function hasBacklog(record: DrillRecord, fault: FaultRecord): boolean {
+  const { originNs, runbook, operations } = record
+  const limitMs = appRecoveryLimitMs(runbook.objectives)
+  const toMs = sinceMs(originNs, fault.databaseBackNs!) + limitMs
+  const span = { fromMs: toMs - limitMs / 2, toMs }
+  const latenciesMs = operations
+    .map((line) => toClientOperation(line, originNs))
+    .filter(({ shed, intendedMs }) => !shed && isWithin(intendedMs, span))
+    .map(({ intendedMs, doneMs }) => doneMs - intendedMs)
+  // A queue delays nearly all requests, unlike a few broken connections.
+  const isQueued = (percentile(latenciesMs, 0.1) ?? 0) > runbook['steady-state-hypothesis'].p99
+  return isQueued && fault.connections?.active === 0 && keepsUsingStore(record, fault, span)
 }

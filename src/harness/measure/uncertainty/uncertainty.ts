@@ -6,6 +6,7 @@ import { expectsFinalOutage } from '#schema/runbook-steps.ts'
 import { countOrLowerBound, type MeasuredCount } from '#schema/counts.ts'
 import { type Timing, unknownTiming, widenBounds, widenLowerBound, worstOf } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
+import { whyCheckIsBlind } from '../history/downtime.ts'
 import type { History } from '../history/history.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import type { Isolation } from '../incidents/isolation.ts'
@@ -118,8 +119,12 @@ function adjustIncident(context: MeasurementContext, incident: PlainIncident): M
       ? disturbance(context, { fromMs: t0Ms, toMs: endMs }, until, latestMs)
       : { unknown: null, ms: 0 }
   const hasNewEpoch = stack.hasEpochs && firstAck !== null
-  const sure = (timing: Timing): Timing =>
-    unlessDisturbed(hasNewEpoch ? timing : unlessUnverified(context, timing), disturbed)
+  const fault = context.record.faults.find(({ firstNs }) => BigInt(firstNs) === cause.t0Ns)
+  const blindness = fault === undefined ? null : whyCheckIsBlind(context, fault, worst.ms)
+  const sure = (timing: Timing): Timing => {
+    if (blindness !== null) return unknownTiming(blindness)
+    return unlessDisturbed(hasNewEpoch ? timing : unlessUnverified(context, timing), disturbed)
+  }
   const missing = missingIn(account, { fromMs: t0Ms - thresholds.p99Ms, toMs: untilMs })
   return {
     ...incident,

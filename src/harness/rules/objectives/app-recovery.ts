@@ -1,9 +1,10 @@
 // How an app recovered from each emulated database failover.
 import { formatTiming } from '#harness/measure/format.ts'
-import { countMisses, downtimeOf } from '#harness/measure/history/downtime.ts'
+import { countMisses, downtimeOf, readsBypassDatabase } from '#harness/measure/history/downtime.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { failoverOf } from '#harness/measure/incidents/causes.ts'
 import { minFailures } from '#harness/measure/incidents/service.ts'
+import { hasBacklog } from '#harness/measure/services/store-users.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { compareWithLimit, type Timing, widenLowerBound, worstFirst } from '#harness/measure/timing.ts'
 import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
@@ -17,6 +18,7 @@ import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule
 import { atMostMs } from './objective.ts'
 import { findTrafficDoubt, judgeOptionalStore } from './other-stores.ts'
 
+const backlogHint = 'the app had reconnected, but was overloaded; try a lower load.rate'
 /** An error that arrives this soon is no timeout. */
 const promptMs = 1000
 
@@ -80,14 +82,15 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   if (details.length > 0) misses.push({ kind: 'event', fromMs: backMs, toMs: healMs })
   if (relapses.length > 0) details.unshift('went down again')
   if (comparison === 'above') {
+    if (hasBacklog(drill.context.record, fault)) details.push(backlogHint)
     const excessMs = timing.lowMs - limitMs
     misses.push({ kind: 'delay', fromMs: backMs, toMs: backMs + timing.lowMs, excessMs, isOutage: true })
   }
   // A recovery in time must not hide the reason for the failure.
-  const reason =
-    comparison === 'within' ? `${details.join('; ')}, although requests ${time}` : [time, ...details].join('; ')
+  const parts = timing.unknown === null ? [time, ...details] : [...details, `the time is ${time}`]
+  const reason = comparison === 'within' ? `${details.join('; ')}, although requests ${time}` : parts.join('; ')
   if (misses.length > 0) return fail(reason, misses)
-  if (timing.unknown !== null) return unknown(time)
+  if (timing.unknown !== null) return unknown(timing.unknown)
   if (timing.highMs === Infinity) return unknown(`${time}; hold for longer, without "until"`)
   const findUseDoubt = fault.store === undefined ? findRequestDoubt : findTrafficDoubt
   const doubt = findUseDoubt(drill, fault) ?? findRecoveryDoubt(drill, failover, timing.highMs)
@@ -161,7 +164,7 @@ function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null
   if (!record.stack.effect?.isRead && sent.some(({ outcome, doneMs }) => outcome === 'ok' && doneMs < down.toMs))
     return relevantKind === 'write'
       ? 'requests succeeded while the database was down; the app acknowledges writes that it has not stored, or does not use this database over TCP'
-      : 'requests succeeded while the database was down; use a URL that needs it, over TCP'
+      : readsBypassDatabase
   if (fault.connections === undefined) return null
   const { open, used, spare } = fault.connections
   if (spare === 0) return 'every connection was busy, so the reset of an idle one was not tested; lower load.rate'

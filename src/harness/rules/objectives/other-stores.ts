@@ -9,6 +9,7 @@ import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { fail, type Outcome, pass, tooMany, unknown } from '../rule.ts'
 
+/** At a low rate, those of two seconds suffice. */
 const minRequests = 10
 
 const latencyOf = ({ intendedMs, doneMs }: ClientOperation): number => doneMs - intendedMs
@@ -62,7 +63,8 @@ export function judgeOptionalStore(drill: Drill, fault: FaultRecord): Outcome {
   if (doubt !== null) return unknown(doubt)
   // A later request is in time even if it waits for the store's return.
   const patienceMs = Math.min(thresholds.p99Ms, record.runbook.load.timeout)
-  if (requestsIn(drill, { ...down, toMs: down.toMs - patienceMs }).length < minRequests)
+  const needed = Math.min(minRequests, 2 * record.runbook.load.rate)
+  if (requestsIn(drill, { ...down, toMs: down.toMs - patienceMs }).length < needed)
     return unknown(
       `too few requests could have waited ${formatMs(patienceMs)} for ${store}; raise downtime or load.rate`,
     )

@@ -23,7 +23,7 @@ import {
   storePod,
 } from './control.ts'
 import { type InDoubt, putCommitsInDoubt } from './in-doubt.ts'
-import { controlLoad, keepConnectionsBusy, useIdleConnections } from './pool.ts'
+import { closeConnections, controlLoad, findDnsCaches, keepConnectionsBusy, useIdleConnections } from './pool.ts'
 import {
   type AppSocket,
   countHeld,
@@ -61,11 +61,15 @@ const proofMs = 5000
 const reachable = ['writable', 'over the limit'] as const
 /** A connection that lasts this long belongs to a pool, not to one slow request. */
 const pooledAfterMs = 1000
+/** So few do not fill a server, and are not worth a probe. */
+const fewConnections = 20
 
 interface Cut {
   readonly atNs: bigint
   readonly inDoubt: InDoubt
   readonly spare: number | undefined
+  /** The most connections of the apps that have left room for another. */
+  tolerated: number
 }
 
 interface Downtime {
@@ -118,6 +122,9 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     return [{ key: 'for', expected, found: formatMs(durationMs) }]
   },
   checkPrerequisites,
+  findDnsCaches: async (world, spec) =>
+    spec.mode === 'new-address' ? findDnsCaches(world, storeOf(world.topology, spec)) : [],
+  closeConnections: (world, fault) => closeConnections(world, storeOf(world.topology, fault)),
   async survey(world, spec) {
     const store = storeOf(world.topology, spec)
     const first = await readEstablished(world, store)
@@ -147,7 +154,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
       await administer(world, store, mode === 'read-only' ? 'demote' : 'disconnect')
     })
     if (pausesLoad) await controlLoad(world, 'resume')
-    cuts.set(mark, { atNs: firstNs, inDoubt, spare })
+    cuts.set(mark, { atNs: firstNs, inDoubt, spare, tolerated: Math.max(pooled.length, fewConnections) })
     return { firstNs: beganNs, lastNs }
   },
   async prove(world, entry) {
@@ -192,7 +199,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const current = await readAppSockets(world, store)
     const held = countHeld(mode, oldSockets, current, await elapsedMs(world, backNs))
     const connections = { open: pooled.length, used, spare, ...held, discardedBy: findDiscarding(pooled, current) }
-    const isServerFull = current.length > pooled.length && (await isFull(world, store))
+    const isServerFull = await hasFilledServer(world, store, cuts.get(mark)!, current)
     return { connections: isServerFull ? { ...connections, isServerFull } : connections }
   },
   probeEnded: async (world, entry) =>
@@ -235,6 +242,15 @@ async function reopen(world: ComposeWorld, entry: LedgerEntry) {
 
 async function isFull(world: ComposeWorld, store: ManagedStore): Promise<boolean> {
   return (await probe(world, store, 'new')).state === 'over the limit'
+}
+
+/** Probes rarely, because MySQL logs each probe as an error. */
+async function hasFilledServer(world: ComposeWorld, store: ManagedStore, cut: Cut, sockets: readonly AppSocket[]) {
+  const count = sockets.filter(({ isEstablished }) => isEstablished).length
+  if (count <= cut.tolerated) return false
+  if (await isFull(world, store)) return true
+  cut.tolerated = count
+  return false
 }
 
 /** If the apps have left no connection for the administrator, they are locked out meanwhile. */

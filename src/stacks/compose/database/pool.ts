@@ -2,11 +2,15 @@
 import { areasOf } from '#schema/layout.ts'
 import { extraRequestsCall, loadStatus } from '#schema/operation.ts'
 import type { ComposeWorld } from '../health.ts'
+import type { ManagedStore } from '../topology.ts'
+import { otherPods, runInPods } from './control.ts'
 import type { AppSocket } from './sockets.ts'
 
 /** More requests would leave a slow app with a backlog. */
 const maxClients = 32
 const timeoutMs = 3000
+/** Fewer lookups could be those of a cache that has expired a few times. */
+const minLookups = 10
 
 /** A client that does not respond is reported through its missing operations. */
 export async function controlLoad(world: ComposeWorld, action: 'burst' | 'pause' | 'resume', body = {}): Promise<void> {
@@ -29,4 +33,24 @@ export async function keepConnectionsBusy(world: ComposeWorld): Promise<void> {
 /** Sends one request for each broken connection at once, which reaches the bottom of a last-in, first-out pool. */
 export function useIdleConnections(world: ComposeWorld, broken: readonly AppSocket[]): void {
   if (broken.some(({ isWaiting }) => !isWaiting)) startRequests(world, Math.min(broken.length, maxClients), 0)
+}
+
+async function appPods(world: ComposeWorld, store: ManagedStore) {
+  return (await otherPods(world, store)).filter(({ role }) => role === 'service')
+}
+
+/** A service has no cache if it has looked up the store for each of its connections, or never at all. */
+export async function findDnsCaches(world: ComposeWorld, store: ManagedStore): Promise<readonly string[]> {
+  const hostnames = (await appPods(world, store)).map(async (pod) => {
+    const [lookups = 0, connections = 0] = (await runInPods(world, [pod], 'lookups', store.service))
+      .split('\n')
+      .map(Number)
+    return lookups + connections === 0 || lookups >= Math.max(minLookups, connections) ? [] : pod.hostname
+  })
+  return (await Promise.all(hostnames)).flat()
+}
+
+/** A kernel without CONFIG_INET_DIAG_DESTROY closes none. */
+export async function closeConnections(world: ComposeWorld, store: ManagedStore): Promise<boolean> {
+  return (await runInPods(world, await appPods(world, store), 'close', store.service)) !== ''
 }

@@ -1,0 +1,120 @@
+// Readies the apps for an emulated failover, and repairs them after one. A restart is the surest way, so the others are
+// used only for apps that start slowly.
+import { faultOfWorld } from '#chaos/library.ts'
+import { appsOf } from '#harness/registry.ts'
+import { nominalTarget } from '#harness/runbook/role-targets.ts'
+import type { AppRestart } from '#schema/evidence.ts'
+import type { FaultRecord, Journal } from '#schema/journal.ts'
+import { areasOf } from '#schema/layout.ts'
+import { extraRequestsCall } from '#schema/operation.ts'
+import { resultOf, withholdsPass } from '#schema/rules.ts'
+import type { Runbook } from '#schema/runbook.ts'
+import { emulatedFailovers } from '#schema/runbook-steps.ts'
+import type { TimelineEvent } from '#schema/timeline.ts'
+import { pause, waitUntil } from '#util/wait.ts'
+import { hasContainers, type RunningWorld } from '#world/running-world.ts'
+import { describeExit, describeHeldConnections } from '../steps/app-failover.ts'
+import { repairServices } from './repair-services.ts'
+import { restartApps, type RestartContext, tryWorkload } from './restart-apps.ts'
+
+const slowStartMs = 25_000
+/** The JVM's default. An entry that is younger than `freshMs` outlasts a case's downtime and limit. */
+const dnsCache = { ttlMs: 30_000, freshMs: 8000 }
+const reconnectWithinMs = 15_000
+const trial = { clients: 4, forMs: 2000, timeoutMs: 3000 }
+
+const startsSlowly = ({ startup }: RestartContext): boolean => (startup?.durationMs ?? 0) > slowStartMs
+
+/** The longest time for which one of these apps has been running. */
+export async function readUptimeMs(world: RunningWorld, apps = appsOf(world.topology)): Promise<number> {
+  if (apps.length === 0 || !hasContainers(world)) return 0
+  const { wallMs } = await world.wan.readClocks()
+  const startsMs = await Promise.all(apps.map((app) => world.runningSinceMs(app)))
+  return Math.max(...startsMs.map((startMs) => wallMs - (startMs ?? wallMs)))
+}
+
+/** An older entry could expire just after the database has moved, and let an app pass by chance. @throws Interrupted */
+export async function emptyDnsCaches(context: RestartContext, runbook: Runbook): Promise<readonly AppRestart[]> {
+  const { world, progress, signal } = context
+  const faults = emulatedFailovers(runbook).flatMap(({ fault, skipped }) => (skipped ? [] : fault!))
+  const found = await Array.fromAsync(faults, async (fault) =>
+    faultOfWorld(world, fault.kind).findDnsCaches?.(world, nominalTarget(world.topology, fault)),
+  )
+  const apps = appsOf(world.topology).filter(({ hostname }) => found.flat().includes(hostname))
+  if ((await readUptimeMs(world, apps)) < dnsCache.freshMs) return []
+  if (!startsSlowly(context)) return restartApps(context, 'before', 'its DNS cache must be empty', apps)
+  await progress.step('Wait for DNS caches to expire', () => pause(dnsCache.ttlMs, signal))
+  return []
+}
+
+/** Closes the apps' connections, and returns whether all of many concurrent requests then succeed. */
+async function reconnect(
+  { world, progress, signal }: RestartContext,
+  { load }: Runbook,
+  failover: FaultRecord,
+): Promise<boolean> {
+  const call = extraRequestsCall({ ...trial, reads: load.reads })
+  const poll = async (): Promise<readonly string[]> => {
+    const replies = await Promise.all(
+      areasOf(world.topology).map((area) => world.gateway.control(`client.${area}`, call)),
+    )
+    return replies.some(({ failed }) => failed > 0) ? ['requests fail'] : []
+  }
+  return progress.step('Close the broken connections', async (note) => {
+    if (!hasContainers(world) || !(await faultOfWorld(world, failover.kind).closeConnections?.(world, failover)))
+      return false
+    if ((await waitUntil(poll, reconnectWithinMs, signal, note)).length > 0) return false
+    // A worker may have exited.
+    await world.start(appsOf(world.topology), 'normal')
+    return true
+  })
+}
+
+export interface Repair {
+  readonly restarts: readonly AppRestart[]
+  /** Set if damaged apps serve requests again without a restart. */
+  readonly hasReconnected?: true
+}
+
+/** Makes the apps fit for the final reads and another drill. Never rejects: the final checks report an app that is down. */
+export async function repairApps(
+  context: RestartContext,
+  runbook: Runbook,
+  faults: readonly FaultRecord[],
+  events: readonly TimelineEvent[],
+): Promise<Repair> {
+  // A permanent fault is still being monitored, so a restart would count as interference.
+  if (context.signal.aborted || faults.some(({ permanent }) => permanent)) return { restarts: [] }
+  const failover = faults.findLast(({ databaseBackNs }) => databaseBackNs !== undefined)
+  const repairs = await repairServices(context, faults).catch(() => [])
+  if (failover === undefined || repairs.length > 0) return { restarts: repairs }
+
+  const restart = (reason: string) => restartApps(context, 'after', reason).catch(() => [])
+  const exit = describeExit(events, failover)
+  if (exit !== null) return { restarts: await restart(exit) }
+  const held = describeHeldConnections(failover.connections)
+  if (held !== null) {
+    // Requests show only the state of the main database's pool, and a leak would fill the server again.
+    const mayReconnect = startsSlowly(context) && failover.store === undefined && !failover.connections?.isServerFull
+    if (mayReconnect && (await reconnect(context, runbook, failover).catch(() => false)))
+      return { restarts: [], hasReconnected: true }
+    return { restarts: await restart(held) }
+  }
+  if ((await tryWorkload(context.world)).length === 0) return { restarts: [] }
+  const restarts = await restart('requests still failed')
+  return { restarts: restarts.map((own) => ({ ...own, isUnexplained: true })) }
+}
+
+/** Whether the apps may still be damaged after this case. A failure such as a duplicate leaves no damage. */
+export function mayBeDamaged(journal: Journal, hasReconnected: boolean): boolean {
+  const { verdict, restarts, faults, staleReads, rpo } = journal
+  if (verdict === 'pass' || restarts.some(({ when }) => when === 'after')) return false
+  // Successful requests can hide these.
+  const hasLostData = Boolean(staleReads) || Object.values(rpo).some(({ lostCount }) => lostCount)
+  if (hasLostData || faults.some(({ store }) => store)) return true
+  if (['effect', 'world-recovered'].some((id) => withholdsPass(resultOf(journal, id)))) return true
+  if (hasReconnected) return false
+  return ['stable-at-end', 'error-rate', 'latency-after-recovery', 'service-recovery'].some(
+    (id) => resultOf(journal, id).status !== 'pass',
+  )
+}

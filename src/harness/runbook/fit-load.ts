@@ -1,0 +1,65 @@
+// Fits the load of a built-in runbook to the measured speed of an app. Pure.
+import { describeStack } from '#harness/registry.ts'
+import type { AppSpeed } from '#schema/calibration.ts'
+import { genericDefaults } from '#schema/generic-defaults.ts'
+import type { Runbook } from '#schema/runbook.ts'
+import type { Path } from '#schema/runbook-steps.ts'
+import { runbooksToRun } from './cases.ts'
+import { measurabilityProblems } from './measurability.ts'
+import type { LimitContext } from './objectives.ts'
+
+/** The app's capacity, as a multiple of the rate. Probes add half of the rate, and the rest clears an outage's backlog. */
+export const headroom = 4
+/** Coarse steps give most runs the same rate. */
+const rates = [1, 2, 3, 5, 10, 20, 30, 40]
+/** The latency limit, as a multiple of the mean latency. */
+const p99Factor = 5
+
+/** Marks the settings of an HTTP workload that the user has left open. */
+export function withAdjustableLoad(runbook: Runbook, context: LimitContext): Runbook {
+  const { topology, load } = runbook
+  const { isAvailabilityOnly, defaults } = describeStack(topology)
+  const isBuiltIn = (...path: Path): boolean => context.originInRunbook(path).kind === 'built-in'
+  const isOfApp = (isAvailabilityOnly || topology.writeHosts !== undefined) && topology.external === undefined
+  if (!isOfApp || load.ramp !== undefined || !isBuiltIn('load', 'rate')) return runbook
+  const hasDefaultTimeout = isBuiltIn('load', 'timeout') && load.timeout === genericDefaults.timeout
+  const hasDefaultLimit =
+    isBuiltIn('steady-state-hypothesis', 'p99') && defaults.stated?.['steady-state-hypothesis']?.p99 === undefined
+  return { ...runbook, adjustable: hasDefaultTimeout && hasDefaultLimit ? 'rate-and-latency' : 'rate' }
+}
+
+function canMeasureAt(runbook: Runbook, rate: number): boolean {
+  const load = { ...runbook.load, rate }
+  return (
+    rate >= load.from.length &&
+    runbooksToRun({ ...runbook, load }).every((own) => measurabilityProblems(own, load).length === 0)
+  )
+}
+
+/** Never chooses a rate that is too low for the runbook's objectives. */
+function chooseRate(runbook: Runbook, capacity: number): number {
+  const builtInRate = runbook.load.rate
+  const usable = [...rates.filter((rate) => rate < builtInRate && canMeasureAt(runbook, rate)), builtInRate]
+  return usable.findLast((rate) => rate <= Math.ceil(capacity / headroom)) ?? usable[0]!
+}
+
+/** At a low rate, the usual sample would take 30 s. Fifty requests still use each connection of a pool in turn. */
+function chooseSample(rate: number): number | undefined {
+  return rate > 1 && rate < 20 ? Math.max(50, 12 * rate) : undefined
+}
+
+export function fitLoad(runbook: Runbook, { latencyMs, capacity }: AppSpeed): Runbook {
+  const { load, adjustable, 'steady-state-hypothesis': hypothesis } = runbook
+  const rate = chooseRate(runbook, capacity)
+  const calibration = { latencyMs, capacity, rate, builtInRate: load.rate }
+  if (rate === load.rate) return { ...runbook, calibration }
+  const lowered = { ...load, rate, sample: load.sample ?? chooseSample(rate) }
+  const p99Ms = 500 * Math.ceil((p99Factor * latencyMs) / 500)
+  if (adjustable === 'rate' || p99Ms <= hypothesis.p99) return { ...runbook, calibration, load: lowered }
+  return {
+    ...runbook,
+    calibration: { ...calibration, p99Ms },
+    load: { ...lowered, timeout: load.timeout + p99Ms - hypothesis.p99 },
+    'steady-state-hypothesis': { ...hypothesis, p99: p99Ms },
+  }
+}

@@ -1,0 +1,93 @@
+// Fits the load of the built-in runbooks to models of apps.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { measureSpeed } from '#harness/drill/calibrate.ts'
+import { mayBeDamaged } from '#harness/drill/reset/repair-apps.ts'
+import { describeOverload } from '#harness/drill/steps/baseline.ts'
+import { toClientOperation } from '#harness/measure/history/operations.ts'
+import { bypassesStore, hasBacklog } from '#harness/measure/services/store-users.ts'
+import { fitLoad } from '#harness/runbook/fit-load.ts'
+import { loadRunbook } from '#harness/runbook/validate.ts'
+import type { CallerTraffic } from '#schema/traffic.ts'
+import { ns } from './fixtures/histories.ts'
+import { measure } from './fixtures/measure.ts'
+import { modelledFailover, recoversAfter, withCheck, withWrites } from './fixtures/modelled-failovers.ts'
+
+const builtIn = async (...set: string[]) => (await loadRunbook('database-failover', { ...withWrites, set })).runbook
+
+const apps: Record<string, readonly [latencyMs: (clients: number, round: number) => number, rate: number]> = {
+  'is fast': [() => 3, 40],
+  'is far away': [() => 150, 40],
+  'is slow until it is warm': [(clients, round) => clients * (800 / 3 ** round), 40],
+  'needs 150 ms on one of two cores': [(clients) => 150 * Math.max(1, clients / 2), 3],
+  'needs a second': [(clients) => 1000 * clients, 1],
+}
+for (const [behavior, [latencyAt, rate]] of Object.entries(apps))
+  test(`an app that ${behavior} gets ${rate}/s`, async () => {
+    let round = 0
+    const speed = await measureSpeed(async (clients) => {
+      const latencyMs = latencyAt(clients, round++)
+      assert.ok(latencyMs < 5000, 'the measurement overloads the app')
+      return { latencyMs, capacity: (1000 * clients) / latencyMs }
+    }, 160)
+    assert.equal(fitLoad(await builtIn(), speed!).load.rate, rate)
+  })
+
+test('only the settings that the user has left open are fitted, and objectives stay measurable', async () => {
+  const fitted = async (...set: string[]) => {
+    const { load, 'steady-state-hypothesis': steady } = fitLoad(await builtIn(...set), { latencyMs: 900, capacity: 2 })
+    return [load.rate, steady.p99, load.timeout]
+  }
+  assert.deepEqual(await fitted(), [1, 4500, 5000])
+  assert.deepEqual(await fitted('load.timeout=3s'), [1, 2500, 3000])
+  assert.deepEqual(await fitted('steady-state-hypothesis.p99=<= 2s', 'objectives.app-recovery=1s'), [3, 2000, 3000])
+  assert.equal((await builtIn('load.rate=40/s')).adjustable, undefined)
+  assert.equal(await measureSpeed(async () => null, 160), null)
+})
+
+test('a load is stopped if it has only timed out for a while, but not for errors', async () => {
+  const overloadAt = async (nowMs: number, result: 'hang' | 'error') => {
+    const { runbook, operations } = await modelledFailover({ respond: () => result })
+    const nowNs = BigInt(ns(nowMs))
+    const endedSince = (fromNs: bigint) =>
+      operations.filter(({ doneNs }) => BigInt(doneNs) >= fromNs && BigInt(doneNs) < nowNs)
+    return describeOverload({ runbook, nowNs, endedSince }).join()
+  }
+  assert.match(await overloadAt(11_000, 'hang'), /cannot carry 40 requests\/s.*load\.rate/)
+  assert.deepEqual([await overloadAt(8000, 'hang'), await overloadAt(11_000, 'error')], ['', ''])
+})
+
+function trafficOf(replies: readonly number[]): CallerTraffic[] {
+  const flow = { callee: 'db', protocol: 'tcp', port: 5432, connections: replies, messages: replies, replies } as const
+  return [{ caller: 'app', endsMs: replies.map((_, index) => 1000 * index), flows: [flow] }]
+}
+
+test('background queries do not hide that a check bypasses the database', async () => {
+  const { operations } = await modelledFailover({}, withCheck)
+  const requests = operations.map((line) => toClientOperation(line, 0n))
+  const results = [[0, 300, 4], [0, 40, 40], []].map((replies) => bypassesStore(trafficOf(replies), 'db', requests))
+  assert.deepEqual(results, [true, false, false])
+})
+
+test('timeouts are a backlog only if the database keeps answering the app', async () => {
+  const record = await modelledFailover({ respond: recoversAfter(Infinity, 'hang') })
+  const withReplies = (afterFault: number) => {
+    const traffic = trafficOf(Array.from({ length: 30 }, (_, second) => (second < 5 ? 100 : afterFault)))
+    return hasBacklog({ ...record, evidence: { traffic } }, record.faults[0]!)
+  }
+  assert.deepEqual([withReplies(150), withReplies(3)], [true, false])
+})
+
+test('an app that did not pass is restarted only if it may be damaged', async () => {
+  const record = await modelledFailover({ connections: { spare: 0 } })
+  const services = {
+    services: [],
+    observed: { fromMs: 0, toMs: 30_000 },
+    disturbed: { fromMs: 4000, toMs: 9000 },
+    isServing: true,
+  }
+  const unharmed = measure({ ...record, evidence: { ...record.evidence, services, unmetAtEnd: [] } })
+  assert.deepEqual([unharmed.verdict, mayBeDamaged(unharmed, false)], ['unknown', false])
+  const down = measure(await modelledFailover({ respond: recoversAfter(Infinity) }))
+  assert.deepEqual([mayBeDamaged(down, false), mayBeDamaged(down, true)], [true, false])
+})
