@@ -129,9 +129,12 @@ async function findUnmigrated(
   return undefined
 }
 
-async function refusalOf(world: ComposeWorld, definition: Definition, problem: WorkloadProblem): Promise<EditNeeded> {
+async function refusalOf(world: ComposeWorld, definition: Definition, problem: WorkloadProblem): Promise<Error> {
   const { response, remedy, isOfContainer } = problem
-  const lines = [(await explain(world, definition, problem)).message]
+  const error = await explain(world, definition, problem)
+  // The edit of any other workload needs a new world.
+  if (!hasHttpWorkload(world.topology)) return error
+  const lines = [error.message]
   if (response !== undefined) lines.push(formatResponse(response))
   const hint = remedy ?? (response && (await findSetupHint(world, response)))
   if (hint !== undefined) lines.push(hint)

@@ -22,7 +22,9 @@ async function tryWorkload(world: ComposeWorld, path: string, { print, printNoti
     reject(file, [], `world ${world.name} has other services or regions. Run firedrill up --recreate.`)
   const options = { isNew: false, signal: AbortSignal.any([]), say: printNotice }
   const setup = await finishSetup(world, stated, options)
-  const needsWait = [topology, stated.topology].every(hasHttpWorkload) && (setup.hasRun || isIncomplete(stated))
+  const isHttp = [topology, stated.topology].every(hasHttpWorkload)
+  // After a setup command, the services may still be starting.
+  const needsWait = isHttp && (setup.hasRun || stated.settings.workload === undefined)
   const definition = needsWait ? await completeWorkload(world, stated, setup, options) : stated
   const area = areasOf(topology)[0]!
   const { driver, secrets } = workloadOf(definition, area, setup)
@@ -36,6 +38,7 @@ async function tryWorkload(world: ComposeWorld, path: string, { print, printNoti
   const { exchanges, problem } = await gateway.control(`client.${area}`, call)
   for (const messages of exchanges) print(`${messages.map(toLogEntry).join('\n')}\n\n`)
   if (problem !== null) reject(file, ['workload'], problem)
+  if (isHttp && isIncomplete(definition)) await completeWorkload(world, definition, setup, options)
   print(`The workload of ${displayPath(file.path)} works${hasImplicitRegion(topology) ? '' : ` from ${area}`}.`)
 }
 

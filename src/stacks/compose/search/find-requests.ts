@@ -17,7 +17,7 @@ import { findServers, type Server } from './entrances.ts'
 import { counterReaderOf, createTrafficMeter, findReachedStores, type TrafficMeter } from './request-traffic.ts'
 
 /** Once the main database is reached, the other stores get less time. */
-const limits = { totalMs: 90_000, otherStoresMs: 20_000, pages: 150 }
+const limits = { totalMs: 90_000, otherStoresMs: 30_000, pages: 150 }
 const startPollMs = 1000
 const healthPath = /health|ready|live|status|ping/i
 
@@ -39,7 +39,7 @@ class RequestSearch {
   readonly #options: ReadyOptions
   /** The main database comes first. */
   readonly #stores: readonly string[]
-  readonly #findings: Finding[] = []
+  #findings: Finding[] = []
   /** The reason why each page was not chosen. */
   readonly #tried = new Map<Page, string>()
   #deadlineMs = Infinity
@@ -55,6 +55,10 @@ class RequestSearch {
     return this.#stores.filter((store) => this.#findings.every(({ stores }) => !stores.includes(store)))
   }
 
+  get #reachesDatabase(): boolean {
+    return !this.unreached.includes(this.#stores[0]!)
+  }
+
   get #isOver(): boolean {
     return this.unreached.length === 0 || performance.now() > this.#deadlineMs || this.#tried.size >= limits.pages
   }
@@ -66,7 +70,7 @@ class RequestSearch {
     this.#deadlineMs = performance.now() + limits.totalMs
     for (const server of servers)
       for (const entrance of server.entrances) if (!this.#isOver) await this.#searchPort(meter, server, entrance)
-    if (!this.unreached.includes(this.#stores[0]!)) return this.#findings
+    if (this.#reachesDatabase) return this.#findings
     const failed = this.#tried.keys().find(({ response }) => response !== undefined && response.status >= 500)
     if (failed !== undefined) await this.#requireSetUp(failed)
     throw this.#askForUrl(failed)
@@ -126,7 +130,7 @@ class RequestSearch {
     }
     for (const [index, page] of postponed.entries()) {
       // Slow pages must not use up the time for the health check.
-      const isDue = index === 0 && this.#findings.length === 0
+      const isDue = index === 0 && !this.#reachesDatabase
       if (isDue || !this.#isOver) await this.#measure(meter, server, page)
     }
   }
@@ -141,9 +145,13 @@ class RequestSearch {
       this.#tried.set(page, `${response ? `status ${response.status}` : problem} when repeated`)
       return 0
     }
-    const stores = await findReachedStores(this.unreached, (count) => meter(entries, () => send(count)))
-    if (stores.length > 0) this.#findings.push({ page, stores })
-    if (stores.includes(this.#stores[0]!)) this.#deadlineMs = performance.now() + limits.otherStoresMs
+    const { unreached } = this
+    const stores = await findReachedStores(this.#stores, (count) => meter(entries, () => send(count)), unreached)
+    const added = stores.filter((store) => unreached.includes(store))
+    if (added.length === 0) return
+    const stillNeeded = this.#findings.filter((earlier) => earlier.stores.some((store) => !stores.includes(store)))
+    this.#findings = [...stillNeeded, { page, stores }]
+    if (added.includes(this.#stores[0]!)) this.#deadlineMs = performance.now() + limits.otherStoresMs
   }
 
   #redact(text: string): string {
@@ -160,7 +168,7 @@ class RequestSearch {
 
   /** An installer or a health check may query the database, but its drill would say nothing about the app. */
   async #requireSetUp(page: Page): Promise<void> {
-    if (page.response === undefined || this.#findings.length > 0) return
+    if (page.response === undefined || this.#reachesDatabase) return
     const hint = await findSetupHint(this.#world, page.response)
     if (hint !== undefined) throw this.#failure('the app cannot be drilled yet.', [this.#describe(page), hint])
   }

@@ -115,17 +115,19 @@ function messagesTo(store: string, { edges }: RequestTraffic): number {
  * Returns those of the stores that every repetition of a request reaches. After a cache miss or a background job, the
  * traffic does not grow with the number of requests, and does not recur in each round.
  * @param measure sends the request up to `count` times
+ * @param wanted the measurement ends early, without a result, if the request reaches none of these
  */
 export async function findReachedStores(
   stores: readonly string[],
   measure: (count: number) => Promise<RequestTraffic>,
+  wanted = stores,
 ): Promise<readonly string[]> {
   const first = await measure(rounds.short)
   const short = first.noise > 0 ? rounds.noisy : rounds.short
   const results = first.noise > 0 ? [] : [first]
   const remaining = () => stores.filter((store) => results.every((round) => messagesTo(store, round) >= minMessages))
   for (const count of [short, rounds.long, short]) {
-    if (remaining().length === 0) return []
+    if (!remaining().some((store) => wanted.includes(store))) return []
     results.push(await measure(count))
   }
   const [before, long, after] = results.slice(-3)

@@ -34,7 +34,14 @@ void test('Gitea gets requests for its database, its sessions and its cache', as
   await app.firedrill(0, 'init')
   app.set('setup', app.example.setup)
   assert.match(await app.firedrill(0, 'run', '--case', 'reset'), /no GET request that always reaches queue;/)
-  await drillWrites(app, 1, 'read-only')
+  const { workload } = app.example
+  const issue = { post: 'http://gitea:3000/api/v1/repos/drill/demo/issues', json: { title: '{key}' } }
+  app.set('workload', { ...workload, write: issue, verify: undefined })
+  assert.match(
+    await app.firedrill(3, 'try-workload'),
+    /more than once.*name FROM issue.*content FROM action, embedded/s,
+  )
+  await drillWrites(app, 0, 'reset')
 })
 
 void test('WordPress is not drilled until it is installed', async (context) => {
