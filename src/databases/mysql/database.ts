@@ -12,6 +12,7 @@ export const database: Database = {
   service: {
     // Percona also distributes other databases.
     image: /maria|mysql|galera|percona(?!.*(mongo|valkey))/,
+    healthCheck: /\b(mysql|mariadb-)admin\b/,
     purpose: 'database',
     isPresumedMember: true,
   },
