@@ -3,7 +3,16 @@ import { z } from 'zod'
 import { regularExpression } from './log-patterns.ts'
 import { lineOfText } from './names.ts'
 
-const symptom = z.enum(['exited', 'hung', 'old-address', 'read-only', 'stays-down', 'duplicates', 'not-optional'])
+const symptom = z.enum([
+  'exited',
+  'hung',
+  'old-address',
+  'read-only',
+  'stays-down',
+  'unlimited',
+  'duplicates',
+  'not-optional',
+])
 export type Symptom = z.infer<typeof symptom>
 
 /** It becomes a link, so it may contain nothing that ends one in Markdown. */

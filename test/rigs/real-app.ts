@@ -46,11 +46,15 @@ export class RealApp {
     return readFileSync(join(this.#folder, path), 'utf8')
   }
 
+  write(path: string, text: string): void {
+    writeFileSync(join(this.#folder, path), text)
+  }
+
   /** Replaces a key of firedrill.yaml. */
   set(key: string, value: unknown): void {
     const document = parseDocument(this.read('firedrill.yaml'))
     document.set(key, value)
-    writeFileSync(join(this.#folder, 'firedrill.yaml'), String(document))
+    this.write('firedrill.yaml', String(document))
   }
 
   /** Returns the output. */
@@ -67,10 +71,10 @@ export class RealApp {
     return output
   }
 
-  /** The journal of the only case that the latest drill ran. */
-  latestCase(): Journal {
+  /** The journals of the cases that the latest drill ran. */
+  latestCases(): readonly Journal[] {
     const { cases = [] } = journal.parse(JSON.parse(this.read('drills/latest/journal.json')))
-    return cases.find((own) => own.journal !== undefined)!.journal!
+    return cases.flatMap((own) => own.journal ?? [])
   }
 
   async runningSinceMs(): Promise<number | null> {
@@ -99,15 +103,15 @@ export class RealApp {
   async assertLost(count: number): Promise<void> {
     const { verify } = this.example.workload
     assert.deepEqual((parse(this.read('firedrill.yaml')) as Settings).workload.verify, verify)
-    const [path] = globSync('**/ops.ndjson', { cwd: join(this.#folder, 'drills/latest/') })
-    const operations = this.read(`drills/latest/${path}`)
-      .trim()
-      .split('\n')
+    const paths = globSync('**/ops.ndjson', { cwd: join(this.#folder, 'drills/latest/') })
+    const operations = paths
+      .flatMap((path) => this.read(`drills/latest/${path}`).trim().split('\n'))
       .map((line) => JSON.parse(line) as Operation)
     const acked = new Set(operations.flatMap(({ key, outcome }) => (outcome === 'ok' ? key : [])))
     const missing = acked.difference(new Set(await this.select(verify!.query)))
     this.#context.diagnostic(`the database lacks ${missing.size} of ${acked.size} acknowledged keys`)
     assert.ok(acked.size >= 10)
-    assert.deepEqual([missing.size, this.latestCase().rpo['database']?.lostCount], [count, count])
+    const lost = this.latestCases().reduce((sum, { rpo }) => sum + (rpo['database']?.lostCount ?? Number.NaN), 0)
+    assert.deepEqual([missing.size, lost], [count, count])
   }
 }

@@ -62,6 +62,7 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
   }
   const held = (connections?.owners ?? []).filter(({ state }) => harmfulStates.includes(state))
   const observed = [...crashes, ...held.map(({ service }) => ({ service, symptoms: symptomsOfMode[mode!] }))]
+  if (connections?.isServerFull) for (const service of handlers) observed.push({ service, symptoms: ['unlimited'] })
   // No client setting explains a write that was acknowledged without being stored.
   if (observed.length > 0 || Object.values(journal.rpo).some(({ lostCount }) => lostCount)) return observed
   if (hasBacklog(record, fault)) return []

@@ -22,6 +22,7 @@ const generalRemedies: Record<Symptom, string> = {
   'old-address': 'Set a connect timeout, and limit DNS caching',
   'read-only': "Discard a connection after a read-only error, or limit each connection's lifetime",
   'stays-down': 'Replace a connection after an error, keep retrying, and reload lost state, such as scripts',
+  unlimited: "Limit the pool's size, or the number of workers, to less than the database's connection limit",
   duplicates: 'Retry only idempotent writes, for example those with a unique key',
   'not-optional': 'Set short timeouts, queue no commands, and treat an error as a cache miss',
 }
@@ -33,6 +34,7 @@ const cures: Record<Symptom, string> = {
   'old-address': 'gives up the old address',
   'read-only': 'drops a read-only connection',
   'stays-down': 'makes it reconnect',
+  unlimited: 'limits its connections',
   duplicates: 'makes its retries safe',
   'not-optional': 'makes a store optional',
 }

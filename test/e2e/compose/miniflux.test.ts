@@ -32,6 +32,6 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
   assert.equal(await app.runningSinceMs(), sinceMs)
 
   assert.match(await app.firedrill(1, 'run', '--case', 'new-address'), /is already running/)
-  assert.equal(app.latestCase().advice?.[0]?.library, 'lib/pq')
+  assert.equal(app.latestCases()[0]?.advice?.[0]?.library, 'lib/pq')
   await app.assertLost(1)
 })

@@ -5,7 +5,7 @@ recognize:
   packages: [pypi/psycopg2, pypi/psycopg2-binary]
 advice:
   hung: &timeouts
-    set: the connection parameters `connect_timeout=2 tcp_user_timeout=3000 keepalives_idle=1 keepalives_interval=1`
+    set: the connection parameters `connect_timeout=3 tcp_user_timeout=5000 keepalives_idle=5 keepalives_interval=1`
     docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
   old-address: *timeouts
   read-only:
