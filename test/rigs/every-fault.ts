@@ -28,8 +28,6 @@ export const kindsTestedElsewhere: readonly string[] = [
   'disk-stall',
   'disk-error',
   'disk-loss',
-  // A variation of bad-delete.
-  'bad-deploy',
 ]
 
 export function testFaultKinds(isSelected: (kind: string) => boolean): void {
