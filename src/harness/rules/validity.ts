@@ -116,7 +116,7 @@ const credentialsAccepted: Rule = {
     })
     if (first === undefined) return pass('the last response in each area accepted them')
     return unknown(
-      `the credentials were rejected (status ${first.status}) from ${formatMoment(record, first.doneNs)} until the end of the load; if a token has expired, add a login to the workload`,
+      `the ${first.status === 401 ? 'credentials' : 'requests'} were rejected (status ${first.status}) from ${formatMoment(record, first.doneNs)} until the end of the load; if a token has expired, add a login to the workload`,
     )
   },
 }

@@ -138,6 +138,8 @@ async function refusalOf(world: ComposeWorld, definition: Definition, problem: W
   if (response !== undefined) lines.push(formatResponse(response))
   const hint = remedy ?? (response && (await findSetupHint(world, response)))
   if (hint !== undefined) lines.push(hint)
+  else if (response !== undefined && response.status >= 500)
+    lines.push('See ./firedrill logs SERVICE. If the app is still starting, raise "ready-within".')
   else if (!isOfContainer) lines.push('Edit the workload, and test it with ./firedrill try-workload.')
   return new EditNeeded(lines.join('\n'))
 }

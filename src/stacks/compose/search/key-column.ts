@@ -47,11 +47,15 @@ export function chooseColumn(
         'the write succeeds, but no column of "database" keeps every key. Put {key} in a field that is stored unchanged, or add "read" or "verify".',
       details: columns.map(describeIncomplete),
     }
-  if (choices.length === 1 && !repeatsKeys(first)) return first
+  // The record itself may have a normalized key, and only an audit log the original.
+  const altered = columns.filter(
+    ({ table, rows }) => !rows.some(Boolean) && choices.every((choice) => choice.table !== table),
+  )
+  if (choices.length === 1 && altered.length === 0 && !repeatsKeys(first)) return first
   return {
     question:
       'each key is stored more than once. Which is the record that must not be lost? Add its line to the workload:',
-    details: choices.map((column) => describeChoice(column, statedUrl)),
+    details: [...choices.map((column) => describeChoice(column, statedUrl)), ...altered.map(describeIncomplete)],
   }
 }
 

@@ -82,6 +82,7 @@ test('a column is chosen only if one table has every key once', () => {
   assert.equal(chooseColumn([column('notes', [1, 1], true), name, column('latest', [0, 1])], ''), name)
   for (const columns of [
     [name, column('audit', [1, 1], true)],
+    [column('audit', [1, 1]), column('slugs', [0, 0])],
     [column('versions', [2, 2])],
     [column('latest', [0, 1])],
   ])
