@@ -108,9 +108,7 @@ export function findInapplicable(runbook: Runbook): readonly Inapplicable[] {
 export function applicabilityProblems(runbook: Runbook): readonly Problem[] {
   const found = [...findInapplicable(runbook)]
   if (describeStack(runbook.topology).isAvailabilityOnly)
-    found.push(
-      ...missingFor(writeObjectives, runbook, 'writes', 'Replace "check" in the topology with "write" and "read"'),
-    )
+    found.push(...missingFor(writeObjectives, runbook, 'writes', 'Replace "check" in the topology with "write"'))
   return found
     .filter(({ path }, index) => found.findIndex((other) => other.path.at(-1) === path.at(-1)) === index)
     .map(({ path, reason, remedy }) => ({

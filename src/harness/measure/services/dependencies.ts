@@ -52,6 +52,11 @@ function isOnlyPolled(edges: readonly Edge[], baseline: Span): boolean {
   return Math.abs(meanOf(readingsOf(edges, 'replies', baseline)) - idle) < idle / 3
 }
 
+/** The search for requests and the calibration directly precede the load, and can be as busy as a low rate. */
+function wasBusyBefore(edge: Edge, baseline: Span): boolean {
+  return idleRateOf([edge], baseline.fromMs) > meanOf(readingsOf([edge], 'replies', baseline)) / 2
+}
+
 export class DependencyMap {
   readonly edges: readonly Edge[]
   readonly #services: ReadonlyMap<string, ObservedService>
@@ -103,7 +108,9 @@ export class DependencyMap {
    */
   exercised(span: Span, operations: number, baseline: Span): readonly string[] {
     const names = [...this.#services.keys()]
-    const hasEntryPoint = this.between([loadClients], names).some(({ callee }) => !this.isStore(callee))
+    const entries = this.between([loadClients], names).filter(({ callee }) => !this.isStore(callee))
+    const hasEntryPoint = entries.length > 0
+    const lacksIdleTime = entries.some((edge) => wasBusyBefore(edge, baseline))
     const isLinked = (caller: string, callee: string): boolean => {
       // The load clients also probe the stores behind an app.
       if (hasEntryPoint && caller === loadClients && this.isStore(callee)) return false
@@ -114,7 +121,10 @@ export class DependencyMap {
       return messages > (isInCluster || caller === loadClients ? 0 : minMessagesPerOperation * operations)
     }
     const passesLoad = (caller: string, callee: string): boolean =>
-      caller === loadClients || this.isStore(caller) || !isOnlyPolled(this.between([caller], [callee]), baseline)
+      caller === loadClients ||
+      this.isStore(caller) ||
+      lacksIdleTime ||
+      !isOnlyPolled(this.between([caller], [callee]), baseline)
     return connectedTo(
       loadClients,
       names,
