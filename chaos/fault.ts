@@ -1,5 +1,6 @@
 // The interface of a fault kind. A fault stores everything needed to heal it in its ledger entry, so any process can heal it.
 import type { z } from 'zod'
+import type { Target } from '#schema/service.ts'
 import type { Topology } from '#schema/topology.ts'
 import type { FaultSettings, FaultSpec } from '#schema/faults.ts'
 import type { FaultRecord } from '#schema/journal.ts'
@@ -145,6 +146,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, N
   impossible?(world: RunningWorld<T> & Needs, spec: Spec): Promise<string | null>
   /** Runs before a drill that has the fault. @throws UserError if the fault would end that drill */
   checkPrerequisites?(world: RunningWorld<T> & Needs, spec: Spec): Promise<void>
+  /** Its default target, if the workload would not notice an outage of it. Runs without load. @throws if it cannot tell */
+  findUnreachedTarget?(world: RunningWorld<T> & Needs): Promise<Target | undefined>
   /** The hostnames of the services that may have cached an address which the fault changes. */
   findDnsCaches?(world: RunningWorld<T> & Needs, spec: Spec): Promise<readonly string[]>
   /** After the heal, closes the services' connections to the target. Returns false if it closed none. */

@@ -4,14 +4,13 @@ import { test } from 'node:test'
 import { measureSpeed } from '#harness/drill/calibrate.ts'
 import { mayBeDamaged } from '#harness/drill/reset/repair-apps.ts'
 import { describeOverload } from '#harness/drill/steps/baseline.ts'
-import { toClientOperation } from '#harness/measure/history/operations.ts'
-import { bypassesStore, hasBacklog } from '#harness/measure/services/store-users.ts'
+import { hasBacklog } from '#harness/measure/services/store-users.ts'
 import { fitLoad } from '#harness/runbook/fit-load.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 import type { CallerTraffic } from '#schema/traffic.ts'
 import { ns } from './fixtures/histories.ts'
 import { measure } from './fixtures/measure.ts'
-import { modelledFailover, recoversAfter, withCheck, withWrites } from './fixtures/modelled-failovers.ts'
+import { modelledFailover, recoversAfter, withWrites } from './fixtures/modelled-failovers.ts'
 
 const builtIn = async (...set: string[]) => (await loadRunbook('database-failover', { ...withWrites, set })).runbook
 
@@ -61,13 +60,6 @@ function trafficOf(replies: readonly number[]): CallerTraffic[] {
   const flow = { callee: 'db', protocol: 'tcp', port: 5432, connections: replies, messages: replies, replies } as const
   return [{ caller: 'app', endsMs: replies.map((_, index) => 1000 * index), flows: [flow] }]
 }
-
-test('background queries do not hide that a check bypasses the database', async () => {
-  const { operations } = await modelledFailover({}, withCheck)
-  const requests = operations.map((line) => toClientOperation(line, 0n))
-  const results = [[0, 300, 4], [0, 40, 40], []].map((replies) => bypassesStore(trafficOf(replies), 'db', requests))
-  assert.deepEqual(results, [true, false, false])
-})
 
 test('timeouts are a backlog only if the database keeps answering the app', async () => {
   const record = await modelledFailover({ respond: recoversAfter(Infinity, 'hang') })

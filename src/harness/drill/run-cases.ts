@@ -1,5 +1,6 @@
 // Runs the cases of a runbook one after another in one world. Each is recorded as a drill of its own, in `cases/NAME`.
 import { basename, resolve } from 'node:path'
+import { faultOfWorld } from '#chaos/library.ts'
 import { journalOfCases } from '#harness/journal/cases.ts'
 import { drillName, openDrillFolder, reserveDrillFolder } from '#harness/record/drill-folder.ts'
 import { caseFolder } from '#harness/record/drill-manifest.ts'
@@ -19,6 +20,7 @@ import { recordLeftoverState } from './reset/leftover-state.ts'
 import { readUptimeMs } from './reset/repair-apps.ts'
 import { restartApps } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
+import { describeUnreachedStore } from './steps/baseline.ts'
 
 export interface CasesOptions extends DrillOptions {
   /** Returns the world in its initial configuration, or a new one. Without it, a case only waits for a healthy system. */
@@ -31,7 +33,8 @@ export interface CasesOptions extends DrillOptions {
  */
 export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   const startup = { durationMs: await readUptimeMs(stated.world) }
-  const options = { ...stated, startup, loaded: await calibrate(stated) }
+  const unreachedStore = await reportUnreachedStore(stated)
+  const options = { ...stated, startup, unreachedStore, loaded: await calibrate(stated) }
   const { loaded, progress } = options
   using exits = await watchExits(options.world)
   if (loaded.runbook.cases === undefined) return await runDrill({ ...options, exits })
@@ -50,6 +53,16 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
     if (isSelected) progress.caseEnded?.(result)
   }
   return runner.finish(results)
+}
+
+/** Applies to any fault of the managed database. Without a result, a drill can still show that requests bypass it. */
+async function reportUnreachedStore({ world, progress }: CasesOptions): Promise<CasesOptions['unreachedStore']> {
+  if (world.topology.managedStores === undefined) return undefined
+  const store = await faultOfWorld(world, 'database-failover')
+    .findUnreachedTarget?.(world)
+    .catch(() => undefined)
+  if (store !== undefined) progress.announce?.(describeUnreachedStore(store))
+  return store
 }
 
 class CaseRunner {
@@ -81,7 +94,6 @@ class CaseRunner {
         world: this.#world,
         loaded: { ...loaded, runbook, ...(loaded.locations && { locations: locationsInCase(own, loaded.locations) }) },
         case: {
-          position,
           restarts,
           earlierWrites: this.#earlierWrites,
           createPlace: (bytes) => this.#createPlace(name, position, bytes),

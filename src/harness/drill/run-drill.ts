@@ -66,7 +66,7 @@ import { type HostWatch, watchHosts } from './monitors/host-watch.ts'
 import type { ExitWatch } from './monitors/exit-watch.ts'
 import { sampleSurvivors } from './final-state/earlier-writes.ts'
 import type { Operation } from '#schema/operation.ts'
-import { targetName } from '#schema/service.ts'
+import { type Target, targetName } from '#schema/service.ts'
 import type { CountedAreas } from './steps/isolation.ts'
 import { checkLinearizability } from './final-state/linearizability.ts'
 import { evaluateProbe } from './monitors/probes.ts'
@@ -104,12 +104,11 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
   /** Aborted, together with `signal`, when the world lock is lost. The drill then leaves faults and load untouched. */
   readonly lost?: AbortSignal | undefined
   readonly exits?: ExitWatch
+  readonly unreachedStore?: Target | undefined
   /** An earlier measurement, which gives this drill the same rate. */
   readonly speed?: AppSpeed | undefined
   /** Set if the drill is one case of a runbook. */
   readonly case?: {
-    /** From 1. */
-    readonly position: number
     /** These have prepared the world for it. */
     readonly restarts: readonly AppRestart[]
     /** Writes of the earlier cases, which must survive like its own marker keys. */
@@ -302,7 +301,6 @@ function prepare({ options, drill, folder, live, parts, baselines, redact, servi
     redact,
     secrets: [...(options.secrets ?? []), ...findStepSecrets(runbook)],
     hosts,
-    services,
     collector,
     epochsBefore,
     // An abort condition stops only the method. Final reads and checks still run.

@@ -9,7 +9,7 @@ import { type Service, type Target, targetName } from '#schema/service.ts'
 import type { ObservedService } from '#schema/service-recovery.ts'
 import type { Site } from '#schema/sites.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
-import { type CallerTraffic, loadClients } from '#schema/traffic.ts'
+import { loadClients } from '#schema/traffic.ts'
 import type { Redact } from '#util/secrets.ts'
 import { waitUntil } from '#util/wait.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
@@ -110,27 +110,9 @@ export class ServiceWatch {
     await waitUntil(poll, withinMs, signal, note, pollMs)
   }
 
-  /** The traffic so far, and the origin of its times. */
-  async readTraffic() {
-    const toMs = await this.#readableUntilMs()
-    await Promise.all(this.#pods.map((pod) => this.#readLog(pod, toMs)))
-    return { traffic: this.#summarizeTraffic(), originNs: this.#scope.originNs }
-  }
-
-  async #readableUntilMs(): Promise<number> {
-    return Math.round(sinceMs(this.#scope.originNs, await this.#world.wan.clockNs())) - logDelayMs
-  }
-
-  #summarizeTraffic(): readonly CallerTraffic[] {
-    const names = new Map(
-      this.#pods.flatMap((pod) => [...pod.log.addresses].map((own) => [own, callerOf(pod)] as const)),
-    )
-    return this.#pods.map((pod) => pod.log.summarize(callerOf(pod), names))
-  }
-
   async #read({ loadFromNs, disturbed, lostRegions, isServing, events }: DrillCourse): Promise<void> {
     const { originNs, redact } = this.#scope
-    const toMs = await this.#readableUntilMs()
+    const toMs = Math.round(sinceMs(originNs, await this.#world.wan.clockNs())) - logDelayMs
     await Promise.all([...this.#services, ...this.#pods].map((source) => this.#readLog(source, toMs)))
     const services = await Array.fromAsync(
       this.#services,
@@ -144,10 +126,13 @@ export class ServiceWatch {
         errors: hasGap ? null : log.summarize(redact),
       }),
     )
+    const names = new Map(
+      this.#pods.flatMap((pod) => [...pod.log.addresses].map((own) => [own, callerOf(pod)] as const)),
+    )
     const observed = { fromMs: sinceMs(originNs, loadFromNs), toMs }
     this.evidence = {
       services: { services, observed, disturbed: disturbed && spanSince(originNs, disturbed), isServing },
-      traffic: this.#summarizeTraffic(),
+      traffic: this.#pods.map((pod) => pod.log.summarize(callerOf(pod), names)),
     }
   }
 

@@ -1,9 +1,8 @@
 // The time under load before the first fault: it must reach a steady state, and shows whether the load is of any use.
 import { hasTimedOut, toClientOperation } from '#harness/measure/history/operations.ts'
 import { minWindowOperations, windowMs } from '#harness/measure/incidents/service.ts'
-import { bypassesStore } from '#harness/measure/services/store-users.ts'
-import { describeStack, loadTargetOf, waitLimitMs, watchedServicesOf } from '#harness/registry.ts'
-import { targetName } from '#schema/service.ts'
+import { loadTargetOf, waitLimitMs } from '#harness/registry.ts'
+import { type Target, targetName } from '#schema/service.ts'
 import { formatMs } from '#schema/values.ts'
 import { waitUntil } from '#util/wait.ts'
 import type { Note } from '../progress.ts'
@@ -32,19 +31,8 @@ export function describeOverload({
   ]
 }
 
-/** A write that is read back has proven that it reaches a store. A check has not. */
-async function reportUnreachedStore(context: StepsContext): Promise<void> {
-  const { runbook, services, collector, progress } = context
-  const { topology } = runbook
-  const [store] = topology.managedStores ?? []
-  if (store?.isOptional !== false || services === undefined || !describeStack(topology).isAvailabilityOnly) return
-  const { traffic, originNs } = await services.readTraffic()
-  const requests = collector.loads[0].operations.map((line) => toClientOperation(line, originNs))
-  if (!bypassesStore(traffic, store.service, requests)) return
-  const target = targetName(watchedServicesOf(topology).find(({ service }) => service === store.service)!)
-  const message = `the check does not reach ${store.service}, so it cannot time an outage; use a URL that queries it`
-  await collector.note('store-unreached', message, { target })
-  if ((context.case?.position ?? 1) === 1) progress.announce?.(message)
+export function describeUnreachedStore({ service }: Target): string {
+  return `the check does not query ${service} every time, so it may miss an outage; use another URL`
 }
 
 /** @returns why no fault may follow, or null. @throws Interrupted */
@@ -64,6 +52,8 @@ export async function waitForBaseline(
   const missing = await waitUntil(() => events.missingForBaseline(), withinMs, signal, note, undefined, isOverloaded)
   if (overload !== undefined) await context.collector.note('overloaded', overload)
   if (missing.length > 0) return overload ?? `no steady state before the first fault: ${missing.join('; ')}`
-  await reportUnreachedStore(context)
+  const { unreachedStore: store, collector } = context
+  if (store !== undefined)
+    await collector.note('store-unreached', describeUnreachedStore(store), { target: targetName(store) })
   return null
 }

@@ -1,9 +1,9 @@
 import type { Runbook } from '#schema/runbook.ts'
+import type { Target } from '#schema/service.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import type { Redact } from '#util/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { HostWatch } from '../monitors/host-watch.ts'
-import type { ServiceWatch } from '../monitors/service-watch.ts'
 import type { Collector } from '../collect/collector.ts'
 import type { Progress, StepsWatcher } from '../progress.ts'
 
@@ -20,8 +20,7 @@ export interface StepsContext {
   /** The epoch of each data set at the start of the drill, or 0 if it has none. */
   readonly epochsBefore: readonly number[]
   readonly hosts: HostWatch
-  readonly services?: ServiceWatch | undefined
-  readonly case?: { readonly position: number }
+  readonly unreachedStore?: Target | undefined
   readonly seed: number
   readonly targetChoice?: number | undefined
   readonly leadInMs?: number | undefined

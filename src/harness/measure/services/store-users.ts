@@ -3,11 +3,11 @@ import { idleBeforeLoadMs } from '#schema/database-failover.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { isWithin, sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { appRecoveryLimitMs } from '#schema/runbook.ts'
-import { type CallerTraffic, loadClients } from '#schema/traffic.ts'
-import { type ClientOperation, toClientOperation } from '../history/operations.ts'
+import { loadClients } from '#schema/traffic.ts'
+import { toClientOperation } from '../history/operations.ts'
 import { percentile } from '../incidents/service.ts'
 import type { DrillRecord } from '../record.ts'
-import { type Edge, edgesOf, intervalMs, readingsOf, totalOf } from './dependencies.ts'
+import { type Edge, edgesOf, intervalMs, readingsOf } from './dependencies.ts'
 
 export interface StoreUser {
   readonly service: string
@@ -17,8 +17,6 @@ export interface StoreUser {
 
 /** Polls and heartbeats fall unevenly into the intervals. */
 const idleVariation = 2
-/** A pod logs its counters a moment after it has read them. */
-const logJitterMs = 200
 
 /**
  * The services that got more replies from the store under load than without it. Null if that was not counted.
@@ -41,31 +39,6 @@ export function findStoreUsers(record: DrillRecord, fault: FaultRecord): readonl
     if ((percentile(countsIn(before), 0.5) ?? 0) <= idleLimit) return []
     return { service: edge.caller, hasResumed: countsIn(after).some((count) => count > idleLimit) }
   })
-}
-
-/**
- * Whether the store sent far fewer replies than the app did. Each service counts with its quietest second under load,
- * which leaves out most of its background work. False if the traffic was not counted.
- */
-export function bypassesStore(
-  traffic: readonly CallerTraffic[],
-  store: string,
-  requests: readonly ClientOperation[],
-): boolean {
-  const served = requests.filter(({ outcome }) => outcome === 'ok')
-  const callers = traffic.filter(({ caller }) => caller !== loadClients && caller !== store)
-  const repliesPerRequest = callers.map((caller) => {
-    const edges = edgesOf([caller]).filter(({ callee }) => callee === store)
-    const ratios = caller.endsMs.slice(1).map((toMs, index) => {
-      const fromMs = caller.endsMs[index]!
-      const { length } = served.filter(
-        ({ sentMs, doneMs }) => sentMs > fromMs + logJitterMs && doneMs < toMs - logJitterMs,
-      )
-      return length === 0 ? Infinity : totalOf(edges, 'replies', { fromMs, toMs }) / length
-    })
-    return Math.min(...ratios)
-  })
-  return callers.length > 0 && repliesPerRequest.reduce((sum, ratio) => sum + ratio) < 0.5
 }
 
 /** Whether every service that used the store before the fault got at least half as many replies per second in the span. */

@@ -33,6 +33,7 @@ import {
   type OwnedSocket,
   parseSockets,
 } from './sockets.ts'
+import { findUnreachedStore } from './unreached-store.ts'
 
 const options = {
   mode: z.enum(failoverModes).default('reset').describe('The fate of the connections that were open before.'),
@@ -122,6 +123,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     return [{ key: 'for', expected, found: formatMs(durationMs) }]
   },
   checkPrerequisites,
+  findUnreachedTarget: findUnreachedStore,
   findDnsCaches: async (world, spec) =>
     spec.mode === 'new-address' ? findDnsCaches(world, storeOf(world.topology, spec)) : [],
   closeConnections: (world, fault) => closeConnections(world, storeOf(world.topology, fault)),

@@ -10,12 +10,18 @@ const world = testWorldName('broken-app')
 
 afterEach(() => firedrill('down', '--world', world))
 
-async function drill(topology: string, defect: string, name: string): Promise<Journal> {
-  const stack = ['--topology', `test/fixtures/broken-app/${topology}`, '--set', `topology.environment.DEFECT=${defect}`]
-  const options = ['--case', name, '--world', world, '--yes', '--no-dashboard', '--json']
-  const { stdout, stderr } = await firedrill('run', 'database-failover', ...stack, ...options)
+async function run(topology: string, variables: readonly string[], ...options: string[]) {
+  const settings = variables.flatMap((variable) => ['--set', `topology.environment.${variable}`])
+  const stack = ['--topology', `test/fixtures/broken-app/${topology}`, ...settings]
+  const common = ['--world', world, '--yes', '--no-dashboard', '--json']
+  const { stdout, stderr } = await firedrill('run', 'database-failover', ...stack, ...common, ...options)
   assert.notEqual(stdout, '', stderr)
-  const journal = journalShape.parse(JSON.parse(stdout))
+  return { journal: journalShape.parse(JSON.parse(stdout)), stderr }
+}
+
+async function drill(topology: string, defect: string, name: string): Promise<Journal> {
+  const { journal, stderr } = await run(topology, [`DEFECT=${defect}`], '--case', name)
+  assert.equal(stderr.includes('the check does not query db'), defect === 'static', stderr)
   assert.equal(journal.interruption, null)
   assert.deepEqual(new Set(journal.incidents.map(({ cause }) => cause)), new Set(['fault']))
   return journal
@@ -42,4 +48,22 @@ void test('an app that saturates the CPUs after a failover fails, although it wa
   assert.equal(journal.verdict, 'fail')
   assert.equal(journal.machineLoad?.cpuWait?.host, 'app.local')
   assert.ok(journal.machineLoad.cpuWait.ms > 10_000)
+})
+
+void test('a slow app gets a low rate, which still finds its defect, and is not restarted', async () => {
+  const variables = ['DEFECT=hang', 'WORK_MS=150', 'START_MS=26000']
+  const { journal } = await run('topology.yaml', variables, '--case', 'silent,read-only,new-address')
+  assert.equal(journal.calibration?.rate, 2)
+  const results = journal.cases!.flatMap(({ journal: own }) => (own ? [[own.verdict, own.restarts]] : []))
+  assert.deepEqual(results, [
+    ['fail', []],
+    ['pass', []],
+    ['fail', []],
+  ])
+})
+
+void test('a stated rate that a slow app cannot carry is stopped before any fault', async () => {
+  const { journal } = await run('check.yaml', ['WORK_MS=150'], '--rate', '30')
+  assert.match(journal.interruption!, /cannot carry 30 requests\/s.*load\.rate.*did not run/)
+  assert.deepEqual([journal.verdict, journal.faults], ['unknown', []])
 })
