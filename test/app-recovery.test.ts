@@ -120,7 +120,7 @@ test('a check that does not need the database has no RTO, but hung connections s
   assert.deepEqual([journal.verdict, journal.rto.restoredMs], ['fail', null])
   assert.match(statusAndReason(record), /^fail 4 connections hung; the time is unknown/)
 
-  const restart = { ...record, faults: [{ ...record.faults[0]!, databaseDownUntilNs: undefined }] }
+  const restart = { ...record, faults: [{ ...record.faults[0]!, mode: undefined, databaseDownUntilNs: undefined }] }
   const warning = {
     source: 'harness',
     site: 'local',
@@ -129,7 +129,7 @@ test('a check that does not need the database has no RTO, but hung connections s
     atNs: ns(3000),
   } as const
   const rtoWith = (target: string) =>
-    checked({ ...restart, events: [{ ...warning, detail: { target } }] }).rto.restoredMs
+    checked({ ...restart, events: [{ ...warning, detail: { targets: [target] } }] }).rto.restoredMs
   assert.deepEqual([rtoWith('db.local'), rtoWith('other.local')], [null, 0])
 })
 

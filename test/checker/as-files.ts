@@ -12,7 +12,7 @@ export function toDrillFiles(record: DrillRecord): DrillFiles {
       atNs,
       kind,
       ...(clockErrorMs === undefined ? {} : { clockErrorMs }),
-      ...(detail && { detail: { target: detail['target'] } }),
+      ...(detail && { detail: { targets: detail['targets'] } }),
       ...(epoch === undefined ? {} : { epoch }),
     })),
   }

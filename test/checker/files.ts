@@ -168,7 +168,7 @@ const eventLine = z.object({
   kind: text,
   epoch: z.number().optional(),
   clockErrorMs: z.number().optional(),
-  detail: z.object({ target: z.unknown().optional() }).optional(),
+  detail: z.object({ targets: z.unknown().optional() }).optional(),
 })
 export type EventLine = z.infer<typeof eventLine>
 

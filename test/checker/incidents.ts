@@ -260,8 +260,10 @@ function isBlind(
   const since = (ns: string): number => nanoseconds(ns, BigInt(record.originNs))
   const fault = record.faults.find(({ firstNs, store }) => store === undefined && since(firstNs) === t0)
   if (fault === undefined || record.stack?.isAvailabilityOnly !== true) return false
-  const isUnreached = timeline.some(({ kind, detail }) => kind === 'store-unreached' && detail?.target === fault.target)
-  if (isUnreached && restored?.kind === 'time' && restored.at === 0) return true
+  const isUnreached = timeline.some(
+    ({ kind, detail }) => kind === 'store-unreached' && [detail?.targets].flat().includes(fault.target),
+  )
+  if (isUnreached && restored?.kind === 'time' && fault.mode === undefined) return true
   if (fault.databaseDownUntilNs === undefined) return false
   const end = since(fault.databaseDownUntilNs)
   const middle = (since(fault.lastNs!) + end) / 2

@@ -13,6 +13,8 @@ const warmUpGain = 1.2
 const moreClients = [4, 16, 64]
 /** At this multiple of the single latency, requests queue, and more clients would add no throughput. */
 const saturation = 1.5
+/** The traffic just before the load counts as that of an idle stack. */
+const quietMs = 2000
 
 /** Resolves with null if a request failed, because an error's latency says nothing about the capacity. */
 type Round = (clients: number) => Promise<AppSpeed | null>
@@ -60,6 +62,7 @@ export async function calibrate(options: DrillOptions): Promise<LoadedRunbook> {
   if (loaded.runbook.adjustable === undefined) return loaded
   const measure = () => measureSpeed((clients) => runRound(options, clients), headroom * loaded.runbook.load.rate)
   const speed = options.speed ?? (await progress.step("Measure the app's speed", measure))
+  if (options.speed === undefined) await options.world.sleep(quietMs)
   if (speed === null) return loaded
   const runbook = fitLoad(loaded.runbook, speed)
   const lowered = describeLoweredRate(runbook)

@@ -54,6 +54,8 @@ export async function waitForBaseline(
   if (missing.length > 0) return overload ?? `no steady state before the first fault: ${missing.join('; ')}`
   const { unreachedStore: store, collector } = context
   if (store !== undefined)
-    await collector.note('store-unreached', describeUnreachedStore(store), { target: targetName(store) })
+    await collector.note('store-unreached', describeUnreachedStore(store), {
+      targets: [targetName(store), `region ${store.site}`],
+    })
   return null
 }

@@ -7,7 +7,7 @@ import type { StepsContext } from './steps-context.ts'
 
 /** Runs until the result is disposed. */
 export function announceRecoveries(
-  { collector, progress }: StepsContext,
+  { collector, progress, unreachedStore }: StepsContext,
   faults: () => readonly FaultRecord[],
   counted: CountedAreas,
 ): Disposable {
@@ -20,7 +20,7 @@ export function announceRecoveries(
     )
     const [first] = own.slice(announced)
     const estimateNs = first && collector.clock.estimate()
-    if (!estimateNs || progress.announce === undefined) return
+    if (!estimateNs || progress.announce === undefined || unreachedStore !== undefined) return
     const disturbedNs = BigInt(first.firstNs)
     const areas = counted(load.runbook.load.from, disturbedNs)
     const unreadMs = load.readAgoMs(areas)

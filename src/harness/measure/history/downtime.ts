@@ -58,8 +58,8 @@ export function whyCheckIsBlind(history: History, fault: FaultRecord, restoredMs
     operations.some(({ outcome, sentMs, doneMs }) => outcome === 'ok' && sentMs >= (fromMs + toMs) / 2 && doneMs < toMs)
   )
     return readsBypassDatabase
-  const warning = record.events.find(
-    ({ kind, detail }) => kind === 'store-unreached' && detail?.['target'] === fault.target,
-  )
-  return restoredMs === 0 ? (warning?.reason ?? null) : null
+  // The downtime of an emulated failover is better evidence, and a check that never recovered has found an outage.
+  if (fault.mode !== undefined || restoredMs === null) return null
+  const warning = record.events.find(({ kind }) => kind === 'store-unreached')
+  return [warning?.detail?.['targets']].flat().includes(fault.target) ? warning!.reason : null
 }
