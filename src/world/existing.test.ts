@@ -85,5 +85,5 @@ test('states how many orders would be deleted', () => {
   assert.match(message(1), /^not ready after 180 s: app\.a; try /)
   assert.match(message(1), /which deletes 1 record:/)
   assert.match(message(0), /which deletes 0 records:/)
-  assert.match(message(null), /which deletes an unknown number of records:/)
+  assert.match(message(null), /which deletes its data:/)
 })

@@ -59,7 +59,7 @@ export function describeNotReady(world: ExistingWorld, reason: string): string {
 
 /** Describes what removing the world would discard, e.g. "deletes 3 records". */
 export function describeDeletion({ records, faults }: ExistingWorld): string {
-  const many = records === null ? 'an unknown number of records' : `${records} record${records === 1 ? '' : 's'}`
+  const many = records === null ? 'its data' : `${records} record${records === 1 ? '' : 's'}`
   return `deletes ${many}${faults === null || faults.length === 0 ? '' : ` and ends ${faults.join(', ')}`}`
 }
 

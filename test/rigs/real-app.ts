@@ -58,7 +58,7 @@ export class RealApp {
   }
 
   /** Returns the output. */
-  async firedrill(expectedExitCode: number, command: string, ...options: string[]): Promise<string> {
+  async firedrill(expectedExitCodes: number | number[], command: string, ...options: string[]): Promise<string> {
     if (command !== 'init') options.push('--world', this.#world)
     if (['up', 'run'].includes(command)) options.push('--no-dashboard')
     const { exitCode, stdout, stderr } = await runProcess([process.execPath, this.#program, command, ...options], {
@@ -66,7 +66,7 @@ export class RealApp {
     })
     const output = `$ firedrill ${command} ${options.join(' ')}\n${stderr}${stdout}`
     this.#context.diagnostic(output)
-    assert.equal(exitCode, expectedExitCode, output)
+    assert.ok([expectedExitCodes].flat().includes(exitCode), `exit code ${exitCode}: ${output}`)
     assert.doesNotMatch(output, /not-a-real/)
     return output
   }

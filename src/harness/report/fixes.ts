@@ -35,7 +35,7 @@ const cures: Record<Symptom, string> = {
   'read-only': 'drops a read-only connection',
   'stays-down': 'makes it reconnect',
   unlimited: 'limits its connections',
-  duplicates: 'makes its retries safe',
+  duplicates: 'prevents the duplicates',
   'not-optional': 'makes a store optional',
 }
 

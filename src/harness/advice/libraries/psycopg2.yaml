@@ -7,6 +7,7 @@ advice:
   hung: &timeouts
     set: the connection parameters `connect_timeout=3 tcp_user_timeout=5000 keepalives_idle=5 keepalives_interval=1`
     docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
+    tested: true
   old-address: *timeouts
   read-only:
     set: the pool's connection lifetime to 5 s. Without such a setting, the code must close a connection after `ReadOnlySqlTransaction`

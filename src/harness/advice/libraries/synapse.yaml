@@ -8,3 +8,4 @@ advice:
   read-only:
     set: '`database.txn_limit: 10`, or as many transactions as a connection runs in 3 s'
     docs: https://element-hq.github.io/synapse/latest/usage/configuration/config_documentation.html#database
+    tested: true

@@ -1,6 +1,7 @@
 // Drills unmodified applications with writes, applies the printed advice, and repeats the failed cases.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { withholdsPass } from '#schema/rules.ts'
 import { RealApp } from '#test/rigs/real-app.ts'
 
 const unpassedCases = (app: RealApp) => app.latestCases().flatMap((own) => (own.verdict === 'pass' ? [] : own.case))
@@ -29,11 +30,19 @@ void test('settings cure Synapse', async (context) => {
   await app.firedrill(0, 'run', '--failed')
 })
 
-void test('settings cure WordPress', async (context) => {
+void test("settings cure everything but WordPress's own retries", async (context) => {
   const app = new RealApp(context, 'wordpress')
   for (const [, setting] of (await drillDefaults(app)).matchAll(/mysqlnd in wordpress: set `(.+?)` in php\.ini/g))
     append(app, 'Dockerfile', `RUN echo '${setting}' >>/etc/php/8.4/apache2/php.ini`)
-  await app.firedrill(0, 'run', '--failed')
+  // A request commits several times, and only a retry of the tag's own row shows as a duplicate.
+  await app.firedrill([0, 1], 'run', '--failed')
+  for (const { rules, advice = [] } of app.latestCases()) {
+    assert.deepEqual(
+      rules.filter((rule) => withholdsPass(rule) && rule.id !== 'no-duplicate-rows'),
+      [],
+    )
+    for (const { remedy } of advice) assert.match(remedy?.code ?? '', /wpdb/)
+  }
 })
 
 void test("settings cure everything but Gitea's hung queries", async (context) => {
