@@ -5,6 +5,7 @@ import { contentOf, tableOf } from '#tools/experiment/content.ts'
 import { readResult, type Result } from '#tools/experiment/result.ts'
 import { escapeParagraph, markdownTable } from '#harness/report/markdown.ts'
 import { checkout } from '#world/host/checkout.ts'
+import { clientTables } from './client-tables.ts'
 
 function allTables(result: Result): readonly string[] {
   const { sections, notes } = contentOf(result)
@@ -38,7 +39,8 @@ export async function withResultTables(page: string, minRuns: number): Promise<s
       const { length } = runs.filter(({ environment = '' }) => /^firedrill [0-9a-f]{12};/.test(environment))
       assert.ok(length >= minRuns, `${name}: ${variant} needs ${minRuns} runs with a commit, but has ${length}`)
     }
-    const lines = columns.length === 0 ? allTables(result) : excerpt(result, columns)
+    const render = clientTables[request!] ?? (columns.length === 0 ? allTables : excerpt)
+    const lines = render(result, columns)
     filled = filled.replace(block, () => [opening, '', ...lines, '<!-- end -->'].join('\n'))
   }
   return filled

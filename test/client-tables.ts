@@ -1,0 +1,110 @@
+// Generates the tables of docs/clients.md from the result of the experiment `clients`, and from the libraries' advice.
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { librariesOf } from '#harness/advice/libraries.ts'
+import type { Advice, Symptom } from '#schema/client-library.ts'
+import { describeRuns } from '#tools/experiment/content.ts'
+import type { CaseOutcome, Result, Series } from '#tools/experiment/result.ts'
+import { checkout } from '#world/host/checkout.ts'
+
+const libraries = librariesOf({})
+/** The IDs of the drivers below the apps that use two libraries. */
+const drivers: Readonly<Record<string, string>> = {
+  sqlalchemy: 'psycopg',
+  'psycopg-pool': 'psycopg',
+  hikaricp: 'pgjdbc',
+}
+
+interface Fix {
+  readonly library: string
+  readonly symptom: string
+  readonly remedy: NonNullable<Advice['remedy']>
+}
+
+export interface Client {
+  readonly id: string
+  /** Relative to the checkout. */
+  readonly folder: string
+  readonly defaults: Series
+  readonly advised: Series
+  /** The advice that is marked as tested. */
+  readonly fixes: readonly Fix[]
+}
+
+export function testedFixes(id: string): readonly Fix[] {
+  const { name: library, advice } = libraries[id]!
+  return Object.entries(advice).flatMap(([symptom, remedy]) => (remedy.tested ? { library, symptom, remedy } : []))
+}
+
+export function clientsOf({ series }: Result): readonly Client[] {
+  return [...Map.groupBy(series, ({ variant }) => variant.split(',')[0]!)].map(([id, own]) => ({
+    id,
+    folder: globSync(`examples/clients/*/${id}`, { cwd: checkout })[0]!,
+    defaults: own.find(({ variant }) => variant.endsWith('=defaults'))!,
+    advised: own.find(({ variant }) => variant.endsWith('=advised'))!,
+    fixes: [drivers[id] ?? [], id].flat().flatMap(testedFixes),
+  }))
+}
+
+export function readAppFile({ folder }: Client, pattern: string): string {
+  return readFileSync(globSync(join(checkout, folder, pattern))[0]!, 'utf8')
+}
+
+export const casesOf = ({ runs }: Series): readonly CaseOutcome[] => runs.flatMap(({ cases = [] }) => cases)
+
+/** Names the advice that was printed although the advised app does not follow it. */
+export function findUnprovenAdvice({ defaults, fixes }: Client): readonly string[] {
+  return casesOf(defaults)
+    .flatMap(({ advice }) => advice)
+    .filter(({ library, symptom }) => !fixes.some((fix) => fix.library === library && fix.symptom === symptom))
+    .map(({ library, symptom }) => `${library}: ${symptom}`)
+}
+
+/** The other symptoms follow from the name of the case. */
+const labels: Partial<Record<Symptom, string>> = { exited: 'crash', duplicates: 'duplicates' }
+
+function describeCase(outcomes: readonly CaseOutcome[]): string {
+  const failed = outcomes.filter(({ status }) => status === 'fail')
+  const hasPassed = outcomes.some(({ status }) => status === 'pass')
+  if (failed.length === 0) return hasPassed ? '✅' : 'unknown'
+  const words = new Set(failed.flatMap(({ advice }) => advice.flatMap(({ symptom }) => labels[symptom] ?? [])))
+  if (hasPassed) words.add('sometimes')
+  return ['❌', ...words].join(' ')
+}
+
+function table(columns: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
+  return [...[columns, columns.map(() => '---'), ...rows].map((cells) => `|${cells.join('|')}|`), '']
+}
+
+function survivalTable(result: Result): readonly string[] {
+  const clients = clientsOf(result)
+  const names = [...new Set(casesOf(clients[0]!.defaults).map(({ name }) => name))]
+  const rows = clients.map(({ id, folder, defaults, advised }) => [
+    `[${libraries[id]!.name}](../${folder}) ${defaults.facts!['version']}`,
+    defaults.facts!['database']!,
+    ...names.map((name) => describeCase(casesOf(defaults).filter((outcome) => outcome.name === name))),
+    advised.runs.every(({ verdict }) => verdict === 'pass') ? '✅' : describeRuns(advised),
+  ])
+  const failing = clients.filter(({ defaults }) => defaults.runs.some(({ verdict }) => verdict === 'fail'))
+  return [
+    `**With their default settings, ${failing.length} of ${clients.length} database clients fail at least one kind of failover.**`,
+    '',
+    ...table(['Client', 'Database', ...names, 'With the fix'], rows),
+  ]
+}
+
+function describeFixes({ fixes }: Client): string {
+  const lines = fixes.map(({ symptom, remedy: { set, code, docs } }) => `[${symptom}](${docs}): ${code ?? set}`)
+  return lines.join('<br>')
+}
+
+function fixTable(result: Result): readonly string[] {
+  const rows = clientsOf(result).map((client) => [libraries[client.id]!.name, describeFixes(client)])
+  return table(['Client', 'Symptom and fix'], rows)
+}
+
+/** By the text of their marker. */
+export const clientTables: Readonly<Record<string, (result: Result) => readonly string[]>> = {
+  'clients survival': survivalTable,
+  'clients fixes': fixTable,
+}

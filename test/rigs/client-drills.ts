@@ -1,0 +1,35 @@
+// Repeats one case of docs/clients.md. `firedrill compare clients` repeats all of them, which takes about 90 minutes.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type Journal, journal } from '#schema/journal.ts'
+import { loadDefinition } from '#tools/experiment/definition.ts'
+import { firedrill } from './firedrill.ts'
+import { testWorldName } from './world-name.ts'
+
+async function drill(client: string, failingCase: string, settings: 'defaults' | 'advised'): Promise<Journal> {
+  const experiment = await loadDefinition('clients')
+  const { topology, set } = experiment.variants.find(({ name }) => name === client)!
+  const overrides = [...experiment.set, ...set, `environment.SETTINGS=${settings}`].map((text) => `--set=${text}`)
+  const world = testWorldName('clients')
+  const options = ['--topology', topology!, '--case', failingCase, '--world', world, '--no-dashboard', '--json']
+  try {
+    const { stdout, stderr } = await firedrill('run', 'database-failover', ...options, ...overrides)
+    assert.notEqual(stdout, '', stderr)
+    return journal.parse(JSON.parse(stdout))
+  } finally {
+    await firedrill('down', '--world', world)
+  }
+}
+
+export function testClient(client: string, expected: Readonly<{ failingCase: string; library: string }>): void {
+  const { failingCase, library } = expected
+  void test(`${client} fails ${failingCase} with its defaults, and passes with the advice for ${library}`, async () => {
+    const { verdict, advice = [] } = await drill(client, failingCase, 'defaults')
+    assert.equal(verdict, 'fail')
+    assert.deepEqual(new Set(advice.map((entry) => entry.library)), new Set([library]))
+    assert.ok(advice.every(({ remedy }) => remedy?.tested))
+    const fixed = await drill(client, failingCase, 'advised')
+    const problems = fixed.rules.filter(({ status }) => status === 'fail' || status === 'unknown')
+    assert.equal(fixed.verdict, 'pass', JSON.stringify(problems))
+  })
+}
