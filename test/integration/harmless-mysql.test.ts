@@ -1,6 +1,8 @@
 // A watch leaves replicated MariaDB servers as it found them. Neither has read_only at first, as by default.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
+import { loadUrl } from '#containers/client/create-driver.ts'
+import { connectMysql } from '#databases/mysql/driver.ts'
 import { add } from '#test/fixtures/drivers.ts'
 import { buildMariadbImage } from '#test/rigs/mysql-server.ts'
 import { eventually } from '#test/rigs/rig.ts'
@@ -51,6 +53,16 @@ async function assertReplicates(primary: number, replica: number): Promise<void>
   const state = await binlogState(primary)
   await eventually('equal binary logs', async () => (await binlogState(replica)) === state)
 }
+
+test('closing an idle connection leaves no warning in the log', async () => {
+  const url = loadUrl(await urlOf([one]))
+  const link = connectMysql(url, url.hosts[0]!)
+  await link.open!()
+  link.close()
+  const sessions = "SELECT id FROM information_schema.processlist WHERE user = 'app'"
+  await eventually('the end of the session', async () => (await sql(one, sessions)) === '')
+  assert.doesNotMatch(await group.run(`cat ${one}.log`), /Aborted connection .* user: 'app'/)
+})
 
 test('a writable replica gets no write, wherever it is in the URL and whether or not it is running', async () => {
   await assertReplicates(one, two)

@@ -142,13 +142,18 @@ export function connectMysql(
   const ssl = { ...files, rejectUnauthorized: mode.startsWith('verify'), verifyIdentity: mode === 'verify-full' }
   const login = { ...address, user: url.user || 'root', password: url.password, database: url.path }
   const socket = new Socket().setNoDelay().on('error', () => {})
-  const close = (): void => void socket.destroy(new Error('the connection was closed'))
   const idle = new ConditionVariable()
   let client: mysql.Connection
   let isBusy = false
   const variables = new Map<string, string>()
   let showsReplication = true
 
+  function close(): void {
+    const isIdle = variables.size > 0 && !isBusy && !socket.destroyed
+    // Without COM_QUIT, MariaDB logs an aborted connection, which would count as a new error of that service.
+    if (isIdle) void client.end()
+    socket.destroy(new Error('the connection was closed'))
+  }
   function release(): void {
     isBusy = false
     idle.wake()
