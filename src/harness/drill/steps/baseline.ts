@@ -55,7 +55,7 @@ export async function waitForBaseline(
   const { unreachedStore: store, collector } = context
   if (store !== undefined)
     await collector.note('store-unreached', describeUnreachedStore(store), {
-      targets: [targetName(store), `region ${store.site}`],
+      targets: [targetName(store), `region ${store.site}`, 'all regions'],
     })
   return null
 }
