@@ -4,7 +4,7 @@ import type { Select } from '#databases/database.ts'
 import { databaseOf } from '#databases/registry.ts'
 import { withDatabase } from '#databases/url.ts'
 import type { Column, KeyColumn, KeySearchRequest } from '#schema/search.ts'
-import { pause, pollUntil } from '#util/wait.ts'
+import { pause } from '#util/wait.ts'
 import { loadMember, loadUrl } from './create-driver.ts'
 import { Attempt } from './drivers/attempt.ts'
 import { queryOn } from './drivers/database.ts'
@@ -14,8 +14,6 @@ import { open } from './drivers/endpoint.ts'
 
 /** Many keys reveal a table that keeps only the latest ones. A slow app gets fewer. */
 const writes = { min: 3, max: 25, withinMs: 3000 }
-/** Lets a worker empty a table of jobs. */
-const settleMs = 1000
 
 /** The keys have the length and the characters of those of a drill, so that the app treats them alike. */
 async function writeKeys(driver: Driver, marker: string): Promise<readonly string[]> {
@@ -72,7 +70,7 @@ async function searchServer(url: string, marker: string, keys: readonly string[]
 export async function searchKeys(app: Driver, { url, withinMs }: KeySearchRequest) {
   const marker = randomBytes(5).toString('hex')
   const keys = await writeKeys(app, marker)
-  await pause(settleMs)
-  const isComplete = (columns: readonly KeyColumn[]): boolean => columns.some(({ rows }) => !rows.includes(0))
-  return { columns: await pollUntil(() => searchServer(url, marker, keys), isComplete, withinMs, settleMs) }
+  // The first table to have the keys may be only a log or a queue, from which a worker writes the real record.
+  await pause(withinMs)
+  return { columns: await searchServer(url, marker, keys) }
 }

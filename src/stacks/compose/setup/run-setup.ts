@@ -23,6 +23,8 @@ const pollIntervalMs = 500
 const healthGraceMs = 15_000
 /** A shorter value, such as an ID, would hide ordinary words and numbers. */
 const minSecretLength = 6
+/** Has the same meaning with and without quotes. */
+const shellWord = /^[\w@%+=:,./-]+$/
 
 type Output = readonly [stdout: string, stderr: string]
 
@@ -67,7 +69,7 @@ class Setup {
     const completed = JSON.parse(stdout || '{}') as Record<string, Output>
     const texts: string[] = []
     for (const [index, command] of setup.entries()) {
-      const argv = this.#argvOf(command)
+      const argv = this.#argvOf(index, command)
       const text = JSON.stringify([command.in, argv])
       texts.push(text)
       // A command that is listed twice runs twice.
@@ -86,7 +88,12 @@ class Setup {
     return this.#world.topology.instances.find(({ source }) => source === name)!
   }
 
-  #argvOf({ command }: SetupCommand): readonly string[] {
+  #argvOf(index: number, { command }: SetupCommand): readonly string[] {
+    for (const [name, value] of Object.entries(this.#result.values)) {
+      if (typeof command !== 'string' || !command.includes(`{${name}}`) || shellWord.test(value)) continue
+      const message = `a shell would interpret characters in the value of {${name}}. Write the command as a list, such as [PROGRAM, '{${name}}'].`
+      throw new EditNeeded(this.#definition.file.describe({ path: ['setup', index], message }))
+    }
     const argv = typeof command === 'string' ? ['sh', '-c', command] : command
     return argv.map((word) => word.replaceAll(placeholder, (match, name: string) => this.#result.values[name] ?? match))
   }
