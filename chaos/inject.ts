@@ -231,7 +231,7 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
   if (hasContainers(world))
     for (const { name } of world.topology.swarm?.hosts ?? []) await world.start([uplinkOf(name)]).catch(() => {})
   const result = await pollFor(attempt, withinMs, 200)
-  if (result === null) throw healError(`waited ${Math.round(withinMs / 1000)} s${lastError}`)
+  if (result === null) throw healError(`waited ${Math.round(withinMs) / 1000} s${lastError}`)
   return result
 }
 
