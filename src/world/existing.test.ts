@@ -41,7 +41,10 @@ test('removes a world with data only with consent', () => {
   ]) {
     const plan = planStartup(each, false)
     assert.equal(plan.does, 'refuse')
-    assert.match(plan.does === 'refuse' ? plan.why : '', /deletes .*records.*: \.\/firedrill up --recreate --world x$/)
+    assert.match(
+      plan.does === 'refuse' ? plan.why : '',
+      /deletes (\d+ records|its data).*: \.\/firedrill up --recreate --world x$/,
+    )
     assert.equal(planStartup(each, true).does, 'create')
   }
 })
