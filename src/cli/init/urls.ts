@@ -55,7 +55,7 @@ function passwordReference(context: Context, members: Group): string | null {
   return name === undefined ? null : `:\${${name}}`
 }
 
-/** The variable with the administrator's password, if that is not the usual one. */
+/** Undefined unless the administrator has a password variable of its own. */
 function findAdminVariable(context: Context, members: Group): string | undefined {
   if (members.every(({ source, settings }) => findLockedAdministrator(source, settings))) return adminPasswordVariable
   const stated = findVariable(context, members, draftHints(members[0]!.kind).adminPassword)

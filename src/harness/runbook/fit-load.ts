@@ -43,7 +43,7 @@ function chooseRate(runbook: Runbook, capacity: number): number {
   return usable.findLast((rate) => rate <= Math.ceil(capacity / headroom)) ?? usable[0]!
 }
 
-/** At a low rate, the usual sample would take 30 s. Fifty requests still use each connection of a pool in turn. */
+/** At a low rate, a full sample would take 30 s. Fifty requests still use each connection of a pool in turn. */
 function chooseSample(rate: number): number | undefined {
   return rate > 1 && rate < 20 ? Math.max(50, 12 * rate) : undefined
 }

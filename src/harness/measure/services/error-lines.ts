@@ -26,13 +26,13 @@ function levelOf(line: string): string {
   return matches.toSorted((left, right) => left.index - right.index)[0]?.[1] ?? ''
 }
 
-function hasErrorWords(line: string): boolean {
+function mentionsError(line: string): boolean {
   return errorTerms.test(line.replaceAll(harmlessPhrases, '')) || connectionErrors.test(line)
 }
 
 /** Job queues such as Celery and Active Job log a failure as information if they will retry it. */
 function reportsHandledError(line: string): boolean {
-  return /\b[A-Z]\w+(Error|Exception)[(:]/.test(line) || (/\bretry(ing)?\b/i.test(line) && hasErrorWords(line))
+  return /\b[A-Z]\w+(Error|Exception)[(:]/.test(line) || (/\bretry(ing)?\b/i.test(line) && mentionsError(line))
 }
 
 /** A line's level decides. A warning, or a line without a level, is judged by its words. Indented lines are stack frames. */
@@ -40,7 +40,7 @@ export function isErrorLine(line: string): boolean {
   const level = levelOf(line)
   if (/^(\t| {2})/.test(line) || lowLevels.test(level)) return false
   if (infoLevels.test(level)) return reportsHandledError(line)
-  return highLevels.test(level) || hasErrorWords(line)
+  return highLevels.test(level) || mentionsError(line)
 }
 
 /** Extracts the message of a structured line, which may be truncated, or else removes a leading process ID or timestamp. */
