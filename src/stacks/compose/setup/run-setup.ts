@@ -46,6 +46,21 @@ function bothEnds(output: string): string {
   return (lines.length <= 20 ? lines : [...lines.slice(0, 7), '…', ...lines.slice(-12)]).join('\n')
 }
 
+/** @throws EditNeeded if a shell would alter or execute a value */
+export function argvOf(
+  command: SetupCommand['command'],
+  values: SetupResult['values'],
+  locate: (message: string) => string,
+): readonly string[] {
+  for (const [name, value] of Object.entries(values)) {
+    if (typeof command !== 'string' || !command.includes(`{${name}}`) || shellWord.test(value)) continue
+    const message = `a shell would interpret characters in the value of {${name}}. Write the command as a list, such as [PROGRAM, '{${name}}'].`
+    throw new EditNeeded(locate(message))
+  }
+  const argv = typeof command === 'string' ? ['sh', '-c', command] : command
+  return argv.map((word) => word.replaceAll(placeholder, (match, name: string) => values[name] ?? match))
+}
+
 class Setup {
   readonly #world: ComposeWorld
   readonly #definition: Definition
@@ -69,7 +84,8 @@ class Setup {
     const completed = JSON.parse(stdout || '{}') as Record<string, Output>
     const texts: string[] = []
     for (const [index, command] of setup.entries()) {
-      const argv = this.#argvOf(index, command)
+      const locate = (message: string): string => this.#definition.file.describe({ path: ['setup', index], message })
+      const argv = argvOf(command.command, this.#result.values, locate)
       const text = JSON.stringify([command.in, argv])
       texts.push(text)
       // A command that is listed twice runs twice.
@@ -86,16 +102,6 @@ class Setup {
 
   #instanceOf(name: string): Instance {
     return this.#world.topology.instances.find(({ source }) => source === name)!
-  }
-
-  #argvOf(index: number, { command }: SetupCommand): readonly string[] {
-    for (const [name, value] of Object.entries(this.#result.values)) {
-      if (typeof command !== 'string' || !command.includes(`{${name}}`) || shellWord.test(value)) continue
-      const message = `a shell would interpret characters in the value of {${name}}. Write the command as a list, such as [PROGRAM, '{${name}}'].`
-      throw new EditNeeded(this.#definition.file.describe({ path: ['setup', index], message }))
-    }
-    const argv = typeof command === 'string' ? ['sh', '-c', command] : command
-    return argv.map((word) => word.replaceAll(placeholder, (match, name: string) => this.#result.values[name] ?? match))
   }
 
   async #restartCrashed(instances: readonly Instance[]): Promise<void> {
