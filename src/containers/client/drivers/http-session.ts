@@ -18,6 +18,9 @@ import {
   type Scope,
 } from './http-messages.ts'
 
+/** A request fails if it races with the server's close. Gunicorn closes after 2 s and Uvicorn after 5 s, unannounced. */
+const idleMs = 1500
+
 type SequenceName = 'login' | 'write' | 'read' | 'check' | 'effect' | 'backlog'
 
 /** One pass through a sequence of requests. */
@@ -91,7 +94,7 @@ export class HttpSession {
 
   constructor({ login = [], tls, values = {} }: HttpAccess, observer: Observer) {
     this.#values = values
-    this.#createPool = () => createConnectionPool(connectTimeoutMs, undefined, tls)
+    this.#createPool = () => createConnectionPool(connectTimeoutMs, idleMs, tls)
     this.#pool = this.#createPool()
     this.#loginSteps = login
     this.#observer = observer

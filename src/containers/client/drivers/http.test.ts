@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { createServer } from 'node:http'
+import type { Socket } from 'node:net'
 import { test, type TestContext } from 'node:test'
 import fastify from 'fastify'
 import { createLog } from '#util/log.ts'
@@ -47,7 +49,7 @@ async function start(context: TestContext, pointer = '/note/id') {
   client.addRoutes?.(control)
   context.after(() => control.close())
   const post = (path: string, payload = {}) => control.inject({ method: 'POST', url: path, payload })
-  return { app, url, post, driver: await client.prepare() }
+  return { app, server, url, post, driver: await client.prepare() }
 }
 
 void test('a write fills the template, and is failed only with a listed status', async (context) => {
@@ -121,4 +123,12 @@ test('with a standby probe, a member that passes neither probe is not a healthy 
   assert.partialDeepStrictEqual(await roles.read(), [{ role: 'standby', problem: null }])
   answered = '/liveness'
   assert.partialDeepStrictEqual(await roles.read(), [{ role: 'standby', problem: 'the standby probe returned 503' }])
+})
+
+void test('an idle connection is closed before Uvicorn would close it', async (context) => {
+  const { server, driver } = await start(context)
+  // Node.js then announces no timeout either.
+  server.keepAliveTimeout = 0
+  const [[socket]] = await Promise.all([once(server, 'connection'), add(driver, 'k')])
+  await once(socket as Socket, 'close', { signal: AbortSignal.timeout(5000) })
 })
