@@ -2,6 +2,7 @@
 import { manuallyStarted } from '#harness/rules/findings.ts'
 import type { Journal } from '#schema/journal.ts'
 import type { RuleResult } from '#schema/rules.ts'
+import { formatCount } from '#schema/values.ts'
 import { findingsOf, objectivesOf } from './rules.ts'
 
 export const untestedByFinding: Readonly<Record<string, string>> = {
@@ -45,6 +46,18 @@ function untestedRetries(journal: Journal, drill: readonly Journal[]): readonly 
   return findingsOf(journal).some(({ id }) => id === 'retries-untested') ? [`${retries} (no commit in doubt)`] : []
 }
 
+/** The default `max_connections` of Postgres. Few pools are larger. */
+const largePool = 100
+
+/** A pool that loses a connection with each error works until it has lost them all. */
+function untestedLeak(journal: Journal, drill: readonly Journal[]): readonly string[] {
+  const failover = journal.faults.find(({ kind, store }) => kind === 'database-failover' && !store?.isOptional)
+  if (failover === undefined || journal.verdict !== 'pass') return []
+  const cases = drill.filter(({ faults }) => faults.some(({ target }) => target === failover.target))
+  const errors = Math.max(...cases.map(({ requests }) => (requests.failed ?? 0) + (requests.unknown ?? 0)))
+  return errors < largePool ? [`a leak in a large pool (${formatCount(errors, 'request')} failed)`] : []
+}
+
 /** @param drill the journals of all cases, of which one suffices to test the retries of a store's writes */
 export function untestedIn(journal: Journal, drill: readonly Journal[]): readonly string[] {
   const { steps, stack, rto, rpoIsLowerBound } = journal
@@ -54,6 +67,7 @@ export function untestedIn(journal: Journal, drill: readonly Journal[]): readonl
     untested.unshift(`a reboot (no restart policy: ${manuallyStarted(journal.faults).join(', ')})`)
   if (stack.isAvailabilityOnly) untested.push(untestedByFinding['writes-untested']!)
   if (ids.includes('small-sample') && journal.errorRate?.failed === 0) untested.push('rare errors (small sample)')
+  untested.push(...untestedLeak(journal, drill))
   if (rpoIsLowerBound) untested.push('the loss of unsynced data (no real disks)')
   if (ids.includes('skipped-steps'))
     for (const { title, kind, skipped } of steps)
