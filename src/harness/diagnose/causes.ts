@@ -1,4 +1,5 @@
 // Observations that explain an outage or a loss, but have no duration.
+import { findStrayErrors } from '#harness/measure/incidents/stray-errors.ts'
 import { isErrorLine } from '#harness/measure/services/error-lines.ts'
 import type { AckedWrite } from '#harness/measure/history/operations.ts'
 import type { Diagnosis, DiagnosisTopic } from '#schema/diagnosis.ts'
@@ -249,8 +250,10 @@ function neededStore({ context, t0Ms, durationMs }: Outage, failover: FaultRecor
   return observed(`${users.join(', ')} ${reaction} ${failover.store!.service} instead of continuing without it`)
 }
 
-function failingApp({ availableMs, durationMs }: Outage): Causes {
-  return durationMs - availableMs < settleMs ? [] : observed('Requests kept failing after the database was back')
+function failingApp({ context, t0Ms, availableMs, durationMs }: Outage): Causes {
+  if (durationMs - availableMs < settleMs) return []
+  const stray = findStrayErrors(context, { fromMs: t0Ms + availableMs, toMs: context.load.toMs })
+  return stray !== null ? [] : observed('Requests kept failing after the database was back')
 }
 
 /**

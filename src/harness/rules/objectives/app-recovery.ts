@@ -4,6 +4,7 @@ import { countMisses, downtimeOf, readsBypassDatabase } from '#harness/measure/h
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { failoverOf } from '#harness/measure/incidents/causes.ts'
 import { minFailures } from '#harness/measure/incidents/service.ts'
+import { findStrayErrors } from '#harness/measure/incidents/stray-errors.ts'
 import { hasBacklog } from '#harness/measure/services/store-users.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { compareWithLimit, type Timing, widenLowerBound, worstFirst } from '#harness/measure/timing.ts'
@@ -68,20 +69,21 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   const { incident, fault, backMs, healMs } = failover
   const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
   const timing = timeAfterReturn(failover)
-  const time = describeRecovery(timing, fault.store?.service)
+  const comparison = compareWithLimit(timing, limitMs)
+  const strayErrors = comparison === 'above' ? describeStrayErrors(drill, failover) : null
+  const time = strayErrors ?? describeRecovery(timing, fault.store?.service)
 
   const defect = findDefect(drill, failover)
   if (defect !== null)
     return fail(`${defect}; ${time}`, [{ kind: 'event', fromMs: incident.cause.t0Ms, toMs: incident.untilMs }])
   if (fault.store?.isOptional) return judgeOptionalStore(drill, fault)
-  const comparison = compareWithLimit(timing, limitMs)
   const relapses = findRelapses(drill, failover)
   const details = healMs >= backMs + limitMs ? findConnectionDefects(drill, fault, backMs + limitMs) : []
   const misses = [...relapses]
   // Waiting for a CPU delays a timeout only by a moment, and makes no server refuse a request.
   if (details.length > 0) misses.push({ kind: 'event', fromMs: backMs, toMs: healMs })
   if (relapses.length > 0) details.unshift('went down again')
-  if (comparison === 'above') {
+  if (comparison === 'above' && strayErrors === null) {
     if (hasBacklog(drill.context.record, fault)) details.push(backlogHint)
     const excessMs = timing.lowMs - limitMs
     misses.push({ kind: 'delay', fromMs: backMs, toMs: backMs + timing.lowMs, excessMs, isOutage: true })
@@ -91,6 +93,7 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   const reason = comparison === 'within' ? `${details.join('; ')}, although requests ${time}` : parts.join('; ')
   if (misses.length > 0) return fail(reason, misses)
   if (timing.unknown !== null) return unknown(timing.unknown)
+  if (strayErrors !== null) return unknown(`${time}; repeat the case to rule out a broken connection`)
   if (timing.highMs === Infinity) return unknown(`${time}; hold for longer, without "until"`)
   const findUseDoubt = fault.store === undefined ? findRequestDoubt : findTrafficDoubt
   const doubt = findUseDoubt(drill, fault) ?? findRecoveryDoubt(drill, failover, timing.highMs)
@@ -102,6 +105,13 @@ function describeRecovery(timing: Timing, store = 'the database'): string {
   if (timing.ongoingOutageMs !== null) return `still down ${formatMs(timing.lowMs)} after ${store} returned`
   const isMeasured = timing.unknown === null && timing.unverified === undefined
   return isMeasured ? `recovered ${formatTiming(timing)} after ${store} returned` : formatTiming(timing)
+}
+
+/** Null unless only stray errors missed the limit. */
+function describeStrayErrors({ context }: Drill, { incident, backMs }: Failover): string | null {
+  const stray = findStrayErrors(context, { fromMs: backMs, toMs: incident.untilMs })
+  if (stray === null) return null
+  return `served again after ${formatMs(stray.recoveredInMs)}, but ${stray.bad} of ${stray.total} later requests failed or were slow`
 }
 
 function timeAfterReturn({ incident: { restored, cutOff, cause }, backMs }: Failover): Timing {
