@@ -16,6 +16,7 @@ import { writeProject } from './fixtures/compose-project.ts'
 import { ns, starvedSamples } from './fixtures/histories.ts'
 import { measure, phaseLengths } from './fixtures/measure.ts'
 import { type AppModel, modelledFailover, recoversAfter, withCheck, withWrites } from './fixtures/modelled-failovers.ts'
+import { untestedIn } from '#harness/report/caveats.ts'
 import { objectivesOf } from '#harness/report/rules.ts'
 
 /** Also compares the journal with the independent checker. */
@@ -200,6 +201,52 @@ test('a topology that hides connections from the fault, or may lead to real data
 test('a pause between scattered errors is no recovery', async () => {
   for (let seed = 1; seed <= 10; seed += 1)
     assert.equal(checked(await modelledFailover({ respond: failsRatio(0.03), seed })).verdict, 'fail', `seed ${seed}`)
+})
+
+/** Recovers after `recoveryMs`, and then fails one request at each of the times. */
+function failsAt(timesMs: number[], recoveryMs = 1000): AppModel {
+  return { respond: (afterMs) => (afterMs < recoveryMs || (afterMs > timesMs[0]! && timesMs.shift()) ? 'error' : 'ok') }
+}
+
+test('two errors long after the recovery are neither an outage nor a pass', async () => {
+  for (const atMs of [12_000, 19_000]) {
+    const journal = checked(await modelledFailover(failsAt([atMs, atMs + 300])))
+    assert.equal(journal.verdict, 'unknown')
+    assert.match(
+      describeResult(journal),
+      /^served again after .*, but 2 of \d+ later requests failed(?!.*kept failing)/,
+    )
+  }
+})
+
+for (const [behavior, model] of Object.entries({
+  recur: failsAt([14_000, 14_300, 19_000, 19_300]),
+  'exceed the success rate': failsAt(Array.from({ length: 12 }, () => 19_000)),
+  'follow a late recovery': failsAt([19_000, 19_300], 11_000),
+  'come from a read-only connection': {
+    ...failsAt([19_000, 19_000, 19_000, 19_000, 19_000, 19_000]),
+    connections: { active: 1 },
+  },
+}))
+  test(`late errors fail if they ${behavior}`, async () => {
+    assert.match(statusAndReason(await modelledFailover(model)), /^fail/)
+  })
+
+test('a pass says if too few requests failed to exhaust a leaking pool', async () => {
+  const many = measure(await modelledFailover({}))
+  const few = { ...many, requests: { ok: 100, failed: 5, unknown: 10 } }
+  assert.match(untestedIn(few, [few]).join(), /a leak in a large pool \(15 requests failed\)/)
+  assert.doesNotMatch(untestedIn(few, [few, many]).join(), /leak/)
+})
+
+test('a doubt about the verified table prevents a pass, but hides no loss', async () => {
+  for (const [until, expected] of [
+    ['error', /^unknown .*orders/],
+    ['lost', /^fail .*writes lost/],
+  ] as const) {
+    const record = await modelledFailover({ respond: recoversAfter(0, until) }, withVerify)
+    assert.match(statusAndReason({ ...record, finalReads: { ...record.finalReads, doubt: 'orders' } }), expected)
+  }
 })
 
 test('a wait that is shorter than the objective gives unknown', async () => {

@@ -10,6 +10,7 @@ export const verifySettings = z
     url: z.string().describe('A database URL.'),
     query: z.string().describe('Returns the stored keys.'),
     embedded: z.boolean().optional().describe('The query returns longer texts or JSON that contain the keys.'),
+    guessed: z.boolean().optional().describe('Each drill checks that no other table keeps the keys.'),
   })
   .describe('Reads the keys from the database at the end, so that a cache cannot hide a loss.')
 const requests = z.array(httpTemplate).min(1)
@@ -158,6 +159,8 @@ export const finalReadReply = z.object({
   isStandby: z.boolean().optional(),
   /** True if a readiness test did not find its key right after the write. */
   isDeferred: z.boolean().optional(),
+  /** Why a guessed `verify` may read the wrong table. It accompanies `listed`. */
+  doubt: z.string().optional(),
   /** The keys whose stored value differs from the written one, if the driver reads values. */
   altered: z.array(z.string()).optional(),
   /** The key of each row that is requested or starts with `prefix`, even a repeated one. Only a `verify.query` lists them. */

@@ -29,6 +29,8 @@ export interface FinalReads {
   readonly sides?: ReadonlyMap<string, ReadonlySet<string> | null> | undefined
   /** Set if keys become readable only some time after their write, although no replica can lag. */
   readonly isDeferred?: boolean | undefined
+  /** Why `primary` may not be the source of truth. */
+  readonly doubt?: string | undefined
   readonly badRows?: BadRows | undefined
   /** The number of keys that the clients of only some regions could read; absent if the regions were not compared. */
   readonly regionalKeys?: number | undefined

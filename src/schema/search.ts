@@ -15,7 +15,7 @@ export const visitReply = z.object({
 })
 export type VisitReply = z.infer<typeof visitReply>
 
-/** POST /key-search writes some keys through the app, and waits up to `withinMs` for them in the database, or returns 503. */
+/** POST /key-search writes some keys through the app, and searches the database after `withinMs`, or returns 503. */
 export const keySearchRequest = z.object({ url: z.string(), withinMs: z.number() })
 export type KeySearchRequest = z.infer<typeof keySearchRequest>
 

@@ -240,7 +240,8 @@ export function isOfNext(drill: Drill, op: Op, until: number): boolean {
   return until < drill.load.to && outcomeTime(op, drill.thresholds) >= until
 }
 
-export function isReadFromCache({ record, operations }: Drill['files']): boolean {
+export function isReadInDoubt({ record, operations, finalReads }: Drill['files']): boolean {
+  if (finalReads.doubt !== undefined) return true
   if (record.stack?.isReadIndirectly !== true) return false
   const hits = operations.filter(({ kind, outcome, stale }) => kind === 'read' && outcome === 'ok' && !stale)
   return record.faults.some(
@@ -274,7 +275,7 @@ function isBlind(
 export function lacksFinalRead({ files, causes }: Drill): boolean {
   const { finalReads, record, shared } = files
   return (
-    (shared?.isPartial ?? (finalReads.primary === null || isReadFromCache(files) || unprocessedKeys(files).size > 0)) &&
+    (shared?.isPartial ?? (finalReads.primary === null || isReadInDoubt(files) || unprocessedKeys(files).size > 0)) &&
     causes.length > 0 &&
     record.stack?.isAvailabilityOnly !== true &&
     record.runbook.topology.commit !== 'quorum'

@@ -12,7 +12,7 @@ import {
   gapWithUncertainty,
   type Drill,
   type IncidentMetrics,
-  isReadFromCache,
+  isReadInDoubt,
 } from './incidents.ts'
 import { longestGap } from './gaps.ts'
 import {
@@ -357,7 +357,7 @@ export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
   const incidents = drill.causes.map((cause) => computeIncidentMetrics(drill, cause))
   const loss = lossValues(
     drill,
-    isComplete && files.shared?.isPartial !== true && !isReadFromCache(files) && unprocessedKeys(files).size === 0,
+    isComplete && files.shared?.isPartial !== true && !isReadInDoubt(files) && unprocessedKeys(files).size === 0,
   )
   const acked = ackValues(drill, isComplete)
   const { delivered, appliedTwice } = duplicates(files.finalReads, files.record.runbook.topology)

@@ -102,7 +102,8 @@ export class RealApp {
   /** Asserts that the example's column was found, and that the latest drill and the database agree on this loss. */
   async assertLost(count: number): Promise<void> {
     const { verify } = this.example.workload
-    assert.deepEqual((parse(this.read('firedrill.yaml')) as Settings).workload.verify, verify)
+    const { workload } = parse(this.read('firedrill.yaml')) as Settings
+    assert.deepEqual({ guessed: true, ...workload.verify }, { guessed: true, ...verify })
     const paths = globSync('**/ops.ndjson', { cwd: join(this.#folder, 'drills/latest/') })
     const operations = paths
       .flatMap((path) => this.read(`drills/latest/${path}`).trim().split('\n'))

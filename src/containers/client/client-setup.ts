@@ -24,7 +24,7 @@ import { quoteOutput } from '#util/quoted-output.ts'
 import { type Driver, finalReadTimeoutMs, type Observer, ServersDiverged } from './drivers/driver.ts'
 import { createDriver, createReplicaReader, readMember } from './create-driver.ts'
 import { addFailoverRoutes } from './failover-routes.ts'
-import { searchKeys } from './key-search.ts'
+import { checkGuess, searchKeys } from './key-search.ts'
 import { summarizeResponse } from './response-summary.ts'
 import { createRoleMonitor } from './roles.ts'
 import { addTestDataRoutes } from './external-data-routes.ts'
@@ -189,6 +189,7 @@ export async function configuredClient(
             present: keys.filter((key) => written.has(key)),
             altered: altered.map(([key]) => key),
             listed,
+            doubt: listed && member === undefined ? await checkGuess(settings, listed) : undefined,
             isDeferred,
             isStandby: direct?.isStandby,
           }

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import type { Select } from '#databases/database.ts'
 import { databaseOf } from '#databases/registry.ts'
 import { withDatabase } from '#databases/url.ts'
+import type { ClientSettings } from '#schema/driver.ts'
 import type { Column, KeyColumn, KeySearchRequest } from '#schema/search.ts'
 import { pause } from '#util/wait.ts'
 import { loadMember, loadUrl } from './create-driver.ts'
@@ -35,10 +36,11 @@ async function countRows(select: Select, column: Column, keys: readonly string[]
     texts.map((text) => [text]),
     keys,
   )
+  const byKey = Map.groupBy(stored, ([key]) => key)
   return {
     ...column,
-    rows: keys.map((key) => stored.filter(([found]) => found === key).length),
-    embedded: !keys.every((key) => texts.includes(key)),
+    rows: keys.map((key) => byKey.get(key)?.length ?? 0),
+    embedded: !new Set(keys).isSubsetOf(new Set(texts)),
   }
 }
 
@@ -73,4 +75,27 @@ export async function searchKeys(app: Driver, { url, withinMs }: KeySearchReques
   // The first table to have the keys may be only a log or a queue, from which a worker writes the real record.
   await pause(withinMs)
   return { columns: await searchServer(url, marker, keys) }
+}
+
+/**
+ * No wait is long enough for every worker, so the search is repeated with the keys that `verify` found after a drill.
+ * @returns a doubt if another table has many of them, but not all
+ */
+export async function checkGuess(
+  { driver, stores }: ClientSettings,
+  listed: readonly string[],
+): Promise<string | undefined> {
+  // An external system has no `stores`, and must not be scanned.
+  if (driver.kind !== 'http' || !driver.verify?.guessed || stores === undefined) return undefined
+  const keys = [...new Set(listed)]
+  const timestamp = keys[0]?.match(/^[\dT-]+Z/)?.[0]
+  if (timestamp === undefined) return undefined
+  // The first search has already rejected any list of the latest few keys.
+  const few = Math.min(writes.max, keys.length / 3)
+  for (const { query, rows } of await searchServer(driver.verify.url, timestamp, keys)) {
+    const found = rows.filter(Boolean).length
+    if (found > few && found < keys.length)
+      return `"verify" may read only a log: ${query} has ${found} of its ${keys.length} keys; choose the right query, and remove "guessed"`
+  }
+  return undefined
 }

@@ -119,6 +119,7 @@ const dataSetReads = z.object({
   sides: mapOf(ids.transform((keys) => new Set(keys)).nullable()).optional(),
   badRows: z.object({ duplicated: ids.optional(), altered: ids, unexpected: ids.optional() }).optional(),
   isDeferred: z.boolean().optional(),
+  doubt: z.string().optional(),
   regionalKeys: natural.optional(),
   standbyLacks: z.record(z.string(), ids).optional(),
   derived: z.record(z.string(), byRegion.nullable()),

@@ -60,6 +60,7 @@ function checkWrites(record: DrillRecord, account: OperationAudit) {
   const isCached = record.faults.some((fault) => hasCachedReads({ record, operations: account.operations }, fault))
   if (isCached && record.stack.isReadIndirectly)
     result = { ...result, lossDoubt: 'a cache may have answered the final read; add "verify"' }
+  if (record.finalReads.doubt !== undefined) result = { ...result, lossDoubt: record.finalReads.doubt }
   if (record.stack.hasEpochs || result.lost === null) return { ...result, acks }
   const added = (result.vanished ?? []).map((write): AckedWrite => ({ ...write, outcome: 'ok', doneMs: write.sentMs }))
   return { ...result, acks: ackedWrites([...acks, ...added]), lost: ackedWrites([...result.lost, ...added]) }

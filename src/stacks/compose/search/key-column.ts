@@ -14,9 +14,13 @@ const searchTimeoutMs = 120_000
 const maxListed = 10
 
 /** @param statedUrl that of `database`, with its variables */
-function formatVerify({ query, embedded, database }: KeyColumn, statedUrl: string): string {
+function formatVerify(
+  { query, embedded, database }: KeyColumn,
+  statedUrl: string,
+  flags: { guessed?: true } = {},
+): string {
   const url = database && withDatabase(statedUrl, database)
-  return `verify: ${toFlow({ url, query: escapeDollars(query), embedded: embedded || undefined })}`
+  return `verify: ${toFlow({ url, query: escapeDollars(query), embedded: embedded || undefined, ...flags })}`
 }
 
 const repeatsKeys = ({ rows }: KeyColumn): boolean => rows.some((count) => count > 1)
@@ -87,7 +91,7 @@ export async function addKeyColumn(
   const choice = chooseColumn(columns, statedUrl)
   if ('question' in choice)
     throw new EditNeeded([locate(choice.question), ...choice.details.slice(0, maxListed)].join('\n'))
-  const verify = formatVerify(choice, statedUrl)
+  const verify = formatVerify(choice, statedUrl, { guessed: true })
   const yaml = `# firedrill found the written keys here.\n${verify}`
   await addToTopology(file, { parent: ['workload'], yaml })
   say?.(`found the written keys in ${service}, and added this to ${displayPath(file.path)}:\n${world.redact(verify)}`)

@@ -23,6 +23,15 @@ const pages = {
   notes: () => redis.ping(),
   health: async () => (await redis.get('migrated')) ?? 500,
   migrate: () => redis.set('migrated', 'yes'),
+  async soon(key) {
+    await redis.rpush('log', key)
+    setTimeout(() => redis.rpush('orders', key), 3000)
+  },
+  async late(key) {
+    await redis.rpush('log', key)
+    // The search's own keys arrive too late for it, and a tenth of the others never do.
+    if (!/search\\.1-marker|7$/.test(key)) await redis.rpush('orders', key)
+  },
   async add(key) {
     await redis.multi().lpush('recent', key).ltrim('recent', 0, 9).exec()
     if (!/hold-local-00001[12]$/.test(key)) await redis.rpush('notes', JSON.stringify({ key, title: key }))
@@ -55,7 +64,7 @@ database: redis://db
 setup: [{ in: app, command: [${request('migrate')}] }]
 `
 
-test('caches, polling, rate limits and pruned lists do not mislead the searches', async (context) => {
+test('caches, polling, rate limits and pruned lists or logs do not mislead the searches', async (context) => {
   const world = ['--world', testWorldName('search')]
   context.after(() => firedrill('down', ...world))
   const folder = writeProject(context, {
@@ -81,4 +90,8 @@ test('caches, polling, rate limits and pruned lists do not mislead the searches'
   assert.match(await runWith('workload: { check: { get: http://lb/ } }', 3, 'up'), /listens on port 8000, not on 80/)
   const output = await runWith("workload: { write: { post: 'http://lb:8000/add/{key}' } }", 1, 'run', '--json')
   assert.match(output, /LRANGE notes 0 -1, embedded: true.*"lostCount": 2,/s)
+  const question = await runWith("workload: { write: { post: 'http://lb:8000/soon/{key}' } }", 3, 'up')
+  assert.match(question, /stored more than once.*LRANGE orders/s)
+  const doubt = await runWith("workload: { write: { post: 'http://lb:8000/late/{key}' } }", 2, 'run', '--json')
+  assert.match(doubt, /LRANGE log 0 -1, guessed: true.*may read only a log: LRANGE orders/s)
 })
