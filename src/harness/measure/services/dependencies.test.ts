@@ -24,5 +24,5 @@ test('traffic from before the load is polling only if the clients sent no reques
     ])
     return map.exercised(span, 6, span).includes('db')
   }
-  assert.deepEqual([isExercised(0), isExercised(3)], [false, true])
+  assert.deepEqual([isExercised(0), isExercised(1), isExercised(3)], [false, true, true])
 })

@@ -41,22 +41,6 @@ function connectedTo(first: string, names: readonly string[], isLinked: (left: s
 const meanOf = (readings: readonly Reading[]): number =>
   readings.reduce((sum, { count }) => sum + count, 0) / readings.length
 
-/** The replies per interval in the quieter half of the four seconds before the load; NaN if they were not counted. */
-export function idleRateOf(edges: readonly Edge[], loadFromMs: number): number {
-  const idle = readingsOf(edges, 'replies', { fromMs: -Infinity, toMs: loadFromMs })
-  return Math.min(meanOf(idle.slice(-2)), meanOf(idle.slice(-4, -2)))
-}
-
-function isOnlyPolled(edges: readonly Edge[], baseline: Span): boolean {
-  const idle = idleRateOf(edges, baseline.fromMs)
-  return Math.abs(meanOf(readingsOf(edges, 'replies', baseline)) - idle) < idle / 3
-}
-
-/** The search for requests and the calibration directly precede the load, and can be as busy as a low rate. */
-function wasBusyBefore(edge: Edge, baseline: Span): boolean {
-  return idleRateOf([edge], baseline.fromMs) > meanOf(readingsOf([edge], 'replies', baseline)) / 2
-}
-
 export class DependencyMap {
   readonly edges: readonly Edge[]
   readonly #services: ReadonlyMap<string, ObservedService>
@@ -101,6 +85,31 @@ export class DependencyMap {
     return left.replace(/[-_]?\d+$/, '') === right.replace(/[-_]?\d+$/, '')
   }
 
+  /** The traffic from the load clients to an app. */
+  get #entries(): readonly Edge[] {
+    return this.between([loadClients], [...this.#services.keys()]).filter(({ callee }) => !this.isStore(callee))
+  }
+
+  /**
+   * The replies per interval in the quieter half of the last four idle seconds before the load; NaN if there were too
+   * few. The search for requests, the calibration or an earlier case may directly precede the load.
+   */
+  idleRateOf(edges: readonly Edge[], loadFromMs: number): number {
+    const before = { fromMs: -Infinity, toMs: loadFromMs }
+    const busy = this.#entries
+      .flatMap((entry) => readingsOf([entry], 'messages', before))
+      .filter(({ count }) => count > 0)
+    // The intervals of two pods are not aligned.
+    const isIdle = ({ endMs }: Reading): boolean => busy.every((other) => Math.abs(other.endMs - endMs) >= intervalMs)
+    const idle = readingsOf(edges, 'replies', before).filter(isIdle)
+    return Math.min(meanOf(idle.slice(-2)), meanOf(idle.slice(-4, -2)))
+  }
+
+  #isOnlyPolled(edges: readonly Edge[], baseline: Span): boolean {
+    const idle = this.idleRateOf(edges, baseline.fromMs)
+    return Math.abs(meanOf(readingsOf(edges, 'replies', baseline)) - idle) < idle / 3
+  }
+
   /**
    * The services that busy connections link to the load clients. That includes the callers of such a service, because a
    * worker opens the connection on which it receives its jobs.
@@ -108,9 +117,7 @@ export class DependencyMap {
    */
   exercised(span: Span, operations: number, baseline: Span): readonly string[] {
     const names = [...this.#services.keys()]
-    const entries = this.between([loadClients], names).filter(({ callee }) => !this.isStore(callee))
-    const hasEntryPoint = entries.length > 0
-    const lacksIdleTime = entries.some((edge) => wasBusyBefore(edge, baseline))
+    const hasEntryPoint = this.#entries.length > 0
     const isLinked = (caller: string, callee: string): boolean => {
       // The load clients also probe the stores behind an app.
       if (hasEntryPoint && caller === loadClients && this.isStore(callee)) return false
@@ -121,10 +128,7 @@ export class DependencyMap {
       return messages > (isInCluster || caller === loadClients ? 0 : minMessagesPerOperation * operations)
     }
     const passesLoad = (caller: string, callee: string): boolean =>
-      caller === loadClients ||
-      this.isStore(caller) ||
-      lacksIdleTime ||
-      !isOnlyPolled(this.between([caller], [callee]), baseline)
+      caller === loadClients || this.isStore(caller) || !this.#isOnlyPolled(this.between([caller], [callee]), baseline)
     return connectedTo(
       loadClients,
       names,

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createHash } from 'node:crypto'
+import { loadClients } from '#schema/traffic.ts'
 import { application, every, logs } from '#test/rules/services.ts'
 import { isErrorLine } from './error-lines.ts'
 import { findAffectedServices } from './services.ts'
@@ -72,3 +73,11 @@ for (const perSecond of [0.1, 0.3, 1])
     })
     assert.ok(failures.length <= 1, `seeds ${failures.join()}`)
   })
+
+test('requests just before the load do not hide that a worker has returned to its idle rate', () => {
+  const { runbook, evidence } = application({
+    [`${loadClients}>web`]: (second) => (second > 0 ? 40 : 0),
+    'worker>db': (second) => (second > 0 && second <= 10 ? 40 : 5),
+  })
+  assert.partialDeepStrictEqual(findAffectedServices(runbook, evidence), [{ name: 'worker', state: 'failed' }])
+})

@@ -2,7 +2,7 @@
 import type { Span } from '#schema/nanoseconds.ts'
 import type { ObservedService } from '#schema/service-recovery.ts'
 import { loadClients } from '#schema/traffic.ts'
-import { type Edge, idleRateOf, intervalMs, type Reading, readingsOf, totalOf } from './dependencies.ts'
+import { type Edge, intervalMs, type Reading, readingsOf, totalOf } from './dependencies.ts'
 import { gapsOf, minSilenceMs, type Observation, type Symptom } from './symptom.ts'
 
 export interface StoppedUse extends Symptom {
@@ -83,7 +83,7 @@ function assess(service: ObservedService, dependency: readonly string[], observa
   const windowMs = steady === null ? Infinity : Math.max(minSilenceMs, 2 * steady.periodMs + intervalMs)
   const recent = { fromMs: Math.max(disturbed.toMs, observed.toMs - windowMs), toMs: observed.toMs }
   const readings = readingsOf(edges, counter, recent)
-  const residual = steady === null || map.isStore(name) ? 0 : residualOf(steady, idleRateOf(edges, observed.fromMs))
+  const residual = steady === null || map.isStore(name) ? 0 : residualOf(steady, map.idleRateOf(edges, observed.fromMs))
   const uses = readings.filter(({ count }) => count > residual).length
   // A single use may be only the handshake of a consumer that then fails to subscribe.
   if (uses >= (steady === null || recent.fromMs > dueMs ? 1 : 2)) return null
