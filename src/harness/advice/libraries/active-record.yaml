@@ -5,11 +5,11 @@ recognize:
   packages: [gem/activerecord]
 advice:
   hung:
-    set: '`tcp_user_timeout=5000&keepalives_idle=5&keepalives_interval=1` in the URL'
+    set: '`tcp_user_timeout: 5000`, `keepalives_idle: 5` and `keepalives_interval: 1` in database.yml, or as URL parameters'
     docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
     tested: true
   old-address:
-    set: '`connect_timeout=3` in the URL'
+    set: '`connect_timeout: 3` in database.yml, or as a URL parameter'
     docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
     tested: true
   read-only:

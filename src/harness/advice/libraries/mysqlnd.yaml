@@ -12,11 +12,11 @@ advice:
     tested: true
   old-address:
     set: '`default_socket_timeout = 2` in php.ini, which also limits other sockets. PDO needs `PDO::ATTR_TIMEOUT` instead'
-    docs: https://www.php.net/manual/en/filesystem.configuration.php
+    docs: https://www.php.net/manual/en/filesystem.configuration.php#ini.default-socket-timeout
     tested: true
   read-only:
     set: '`mysqli.allow_persistent = Off` in php.ini, or `PDO::ATTR_PERSISTENT` to false'
-    docs: https://www.php.net/manual/en/mysqli.configuration.php
+    docs: https://www.php.net/manual/en/mysqli.configuration.php#ini.mysqli.allow-persistent
   # mysqlnd itself never retries.
   duplicates:
     code: Do not repeat a write after error 2006, as WordPress's `wpdb` does, unless it has a unique key

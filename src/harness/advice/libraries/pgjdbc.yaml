@@ -11,5 +11,5 @@ advice:
     tested: true
   old-address:
     set: '`connectTimeout=3` in the URL, and the JVM option `-Dsun.net.inetaddr.ttl=1`'
-    docs: https://docs.oracle.com/en/java/javase/21/core/java-networking.html
+    docs: https://docs.oracle.com/javase/8/docs/technotes/guides/net/properties.html
     tested: true

@@ -7,10 +7,10 @@ recognize:
 advice:
   hung:
     set: '`dialectOptions: { query_timeout: 10_000 }`, or more than your slowest query'
-    docs: https://sequelize.org/docs/v6/other-topics/dialect-specific-things/
+    docs: https://node-postgres.com/apis/client
   old-address:
     set: '`dialectOptions: { connectionTimeoutMillis: 3000 }`'
-    docs: https://sequelize.org/docs/v6/other-topics/dialect-specific-things/
+    docs: https://node-postgres.com/apis/client
   read-only:
     set: '`pool: { maxUses: 50 }`, or as many queries as a connection runs in 10 s'
-    docs: https://sequelize.org/docs/v6/other-topics/connection-pool/
+    docs: https://sequelize.org/api/v7/interfaces/_sequelize_core.index.pooloptions

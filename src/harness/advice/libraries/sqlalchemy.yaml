@@ -2,7 +2,8 @@ name: SQLAlchemy
 databases: [postgres, mysql]
 wraps: [psycopg2, psycopg, asyncpg, mysqlclient]
 recognize:
-  errors: ['sqlalchemy\.exc\.', 'sqlalche\.me/e/']
+  # Its messages start with the class of the driver's error, in parentheses.
+  errors: ['sqlalchemy\.exc\.', 'sqlalche\.me/e/', '\((psycopg2?|pymysql|MySQLdb)\.[\w.]+\) ']
   packages: [pypi/sqlalchemy]
 advice:
   read-only:

@@ -3,6 +3,7 @@ name: Synapse's pool
 databases: [postgres]
 wraps: [psycopg2]
 recognize:
+  errors: ['\bsynapse[./](storage|http|access)\b']
   packages: [pypi/matrix-synapse]
 advice:
   read-only:
