@@ -54,9 +54,14 @@ export const casesOf = ({ runs }: Series): readonly CaseOutcome[] => runs.flatMa
 
 /** Names the advice that was printed although the advised app does not follow it. */
 export function findUnprovenAdvice({ defaults, fixes }: Client): readonly string[] {
-  return casesOf(defaults)
-    .flatMap(({ advice }) => advice)
-    .filter(({ library, symptom }) => !fixes.some((fix) => fix.library === library && fix.symptom === symptom))
+  const printed = casesOf(defaults).flatMap(({ advice }) => advice)
+  const followed = printed.filter(({ library, symptom }) =>
+    fixes.some((fix) => fix.library === library && fix.symptom === symptom),
+  )
+  const isAlternative = ({ isAmbiguous, symptom }: Advice): boolean =>
+    isAmbiguous && followed.some((other) => other.symptom === symptom)
+  return printed
+    .filter((advice) => !followed.includes(advice) && !isAlternative(advice))
     .map(({ library, symptom }) => `${library}: ${symptom}`)
 }
 

@@ -7,6 +7,8 @@ import { renderTerminalReport } from '#harness/report/screen.ts'
 import { renderTerminalSummary } from '#harness/report/summary.ts'
 import { clientLibrary } from '#schema/client-library.ts'
 import type { Journal } from '#schema/journal.ts'
+import { resultOf } from '#schema/rules.ts'
+import { application, every, logs } from '#test/rules/services.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { type AppModel, modelledFailover, recoversAfter } from '#test/fixtures/modelled-failovers.ts'
 
@@ -45,8 +47,38 @@ test('advice says if the code must change, and if it is untested', async () => {
 })
 
 test('a lower library supplies the advice that its wrapper omits', async () => {
-  const journal = await drill({ ...hangs, case: 'new-address' }, 'pypi/acme', 'pypi/psycopg2')
-  assert.match(textOf(journal), /^Acme in app: .*\npsycopg2 in app: .*connect_timeout/)
+  const journal = await drill(hangs, 'pypi/sqlalchemy', 'pypi/psycopg2')
+  assert.match(textOf(journal), /^psycopg2 in app: .*tcp_user_timeout.*$/)
+})
+
+test('a wrapper that is only installed is not stated as the client', async () => {
+  const journal = await drill(
+    { ...hangs, case: 'reset', respond: recoversAfter(Infinity) },
+    'pypi/sqlalchemy',
+    'pypi/psycopg2',
+  )
+  assert.match(textOf(journal), /^SQLAlchemy in app, if used directly: .*\npsycopg2 in app, if used directly: /)
+})
+
+test('a connect timeout is not advised to a client that has found the new address', async () => {
+  const isAdvised = async (model: AppModel) =>
+    /connect timeout/.test(textOf(await drill({ ...model, case: 'new-address' })))
+  assert.equal(await isAdvised(hangs), false)
+  assert.ok(await isAdvised({ ...hangs, respond: recoversAfter(Infinity) }))
+  assert.ok(await isAdvised({ connections: { connecting: 1, owners: [{ service: 'app', state: 'connecting' }] } }))
+})
+
+test("Active Record's settings are given for database.yml", async () => {
+  assert.match(textOf(await drill(hangs, 'gem/activerecord')), /`tcp_user_timeout: 5000`.* in database\.yml/)
+})
+
+test('the client is blamed for an error that it swallows, and that only the database logs', async () => {
+  const owners = [{ service: 'web', state: 'active' }] as const
+  const record = await modelledFailover({ case: 'read-only', connections: { active: 1, owners } })
+  const { evidence } = application({}, { db: logs(...every(0.25, 10)) })
+  const journal = measure({ ...record, evidence })
+  assert.match(resultOf(journal, 'service-recovery').reason, /^web kept using a read-only connection, and db /)
+  assert.match(textOf(journal), /^Discard a connection after a read-only error.* web .*$/)
 })
 
 test('an unknown library gets the general remedy, and the same result', async () => {
@@ -57,7 +89,7 @@ test('an unknown library gets the general remedy, and the same result', async ()
 
 test('an ambiguous library is not stated as a fact', async () => {
   const journal = await drill(hangs, 'pypi/acme', 'golang/github.com/lib/pq')
-  assert.equal(textOf(journal).match(/if it is the client/g)?.length, 2)
+  assert.equal(textOf(journal).match(/if used directly/g)?.length, 2)
 })
 
 test('only the owner of a broken connection gets advice, and a sound app none', async () => {

@@ -19,9 +19,11 @@ function recognize({ runbook: { topology }, evidence, logs }: DrillRecord, clien
 
 function adviseClient(record: DrillRecord, client: FailedClient): readonly Advice[] {
   const recognized = recognize(record, client)
-  const candidates = recognized.length === 0 ? [[]] : recognized
   return client.symptoms.flatMap((symptom) => {
-    const libraries = new Set(candidates.map((layers) => layers.find(({ advice }) => symptom in advice) ?? layers[0]))
+    const advisers = recognized.map((layers) => layers.find(({ advice }) => symptom in advice) ?? layers[0])
+    // The general remedy is the same for every library.
+    const hasRemedy = advisers.some((library) => library?.advice[symptom])
+    const libraries = new Set(hasRemedy ? advisers : [advisers.at(-1)])
     return [...libraries].map((library) => ({
       services: [client.service],
       symptom,

@@ -19,10 +19,16 @@ const libraries = Object.fromEntries([
 
 const cases: readonly (readonly [title: string, installed: string, signs: Partial<Signs>, expected: string[]])[] = [
   ['a library of another database does not count', 'cache', { errors: ['cache: down'] }, []],
-  ['the outermost library comes first', 'driver pool orm', {}, ['orm pool driver']],
+  ['the outermost library comes first', 'driver pool orm', { errors: ['orm:'] }, ['orm pool driver']],
+  [
+    'a wrapper that is only installed may be unused',
+    'driver pool orm',
+    {},
+    ['orm pool driver', 'pool driver', 'driver'],
+  ],
   ['an error identifies a bundled library', '', { errors: ['driver: closed'] }, ['driver']],
   ['an attribute decides between drivers', 'driver rival', { attributes: ['name=rival'] }, ['rival']],
-  ["a driver's error keeps its pool", 'pool driver rival', { errors: ['driver: closed'] }, ['pool driver']],
+  ["a driver's error keeps its pool", 'pool driver rival', { errors: ['driver: closed'] }, ['pool driver', 'driver']],
   ['an error decides between wrappers', 'pool builder driver', { errors: ['driver:', 'pool:'] }, ['pool driver']],
   ['packages alone can be ambiguous', 'driver rival', {}, ['driver', 'rival']],
 ]

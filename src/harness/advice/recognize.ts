@@ -43,10 +43,14 @@ export function recognizeLibrary(libraries: ClientLibraries, database: string, s
       for (const lower of wraps.flatMap((id) => libraries[id] ?? [])) if (present.includes(lower)) layers.add(lower)
     return [...layers]
   }
-  const stacks = present.map(layersOf)
-  const outermost = prefer(stacks, ([top]) => stacks.every((other) => !other.includes(top!, 1)))
-  return prefer(
-    prefer(outermost, (layers) => layers.some(isUsed)),
-    ([top]) => isUsed(top!),
-  )
+  const chooseAmong = (candidates: readonly ClientLibrary[]): readonly Layers[] => {
+    const stacks = candidates.map((top) => layersOf(top).filter((library) => candidates.includes(library)))
+    const outermost = prefer(stacks, ([top]) => stacks.every((other) => !other.includes(top!, 1)))
+    const withUsedLayer = prefer(outermost, (layers) => layers.some(isUsed))
+    const likeliest = prefer(withUsedLayer, ([top]) => isUsed(top!))
+    // The app may bypass a wrapper that is only installed.
+    const unconfirmed = likeliest.filter(([top]) => !isUsed(top!))
+    return [...likeliest, ...unconfirmed.flatMap((layers) => chooseAmong(layers.slice(1)))]
+  }
+  return chooseAmong(present)
 }

@@ -2,7 +2,7 @@
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { edgesOf } from '#harness/measure/services/dependencies.ts'
-import { findAffectedServices } from '#harness/measure/services/services.ts'
+import { clientsBehindError, findAffectedServices } from '#harness/measure/services/services.ts'
 import { hasBacklog } from '#harness/measure/services/store-users.ts'
 import type { Symptom } from '#schema/client-library.ts'
 import type { FailoverMode, HeldState } from '#schema/database-failover.ts'
@@ -51,6 +51,11 @@ function inferSymptoms(mode: FailoverMode, hasRecovered: boolean): readonly Symp
   return mode === 'new-address' ? ['old-address', 'stays-down'] : ['stays-down']
 }
 
+/** A client that works again, and has no attempt pending, has given up the old address. */
+function symptomsOfHeld(mode: FailoverMode, state: HeldState, hasRecovered: boolean): readonly Symptom[] {
+  return symptomsOfMode[mode].filter((symptom) => symptom !== 'old-address' || state === 'connecting' || !hasRecovered)
+}
+
 function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
   const { mode, store, connections, target } = fault
   const exits = exitsDuring(record, fault).filter(({ container }) => container !== target)
@@ -61,23 +66,29 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
     return crashes.length > 0 ? crashes : handlers.map((service) => ({ service, symptoms }))
   }
   const held = (connections?.owners ?? []).filter(({ state }) => harmfulStates.includes(state))
-  const observed = [...crashes, ...held.map(({ service }) => ({ service, symptoms: symptomsOfMode[mode!] }))]
+  const hasRecovered = journal.rto.ongoingOutageMs === null
+  const observed = [...crashes]
+  for (const { service, state } of held)
+    observed.push({ service, symptoms: symptomsOfHeld(mode!, state, hasRecovered) })
   if (connections?.isServerFull) for (const service of handlers) observed.push({ service, symptoms: ['unlimited'] })
   // No client setting explains a write that was acknowledged without being stored.
   if (observed.length > 0 || Object.values(journal.rpo).some(({ lostCount }) => lostCount)) return observed
   if (hasBacklog(record, fault)) return []
-  const symptoms = inferSymptoms(mode!, journal.rto.ongoingOutageMs === null)
+  const symptoms = inferSymptoms(mode!, hasRecovered)
   return handlers.map((service) => ({ service, symptoms }))
 }
 
-function findFailedServices(record: DrillRecord, { mode, connections, target }: FaultRecord): readonly Finding[] {
+function findFailedServices(record: DrillRecord, fault: FaultRecord): readonly Finding[] {
+  const { mode, connections, target } = fault
   const callers = callersOf(record, serviceOf(target))
-  return findAffectedServices(record.runbook, record.evidence)
-    .filter(({ name, state }) => state === 'failed' && callers.includes(name))
-    .map(({ name: service, hasRecovered = false }) => {
-      const holdsConnection = connections?.owners?.some((owner) => owner.service === service)
-      return { service, symptoms: holdsConnection ? symptomsOfMode[mode!] : inferSymptoms(mode!, hasRecovered) }
-    })
+  const failed = findAffectedServices(record.runbook, record.evidence).filter(({ state }) => state === 'failed')
+  return failed.flatMap((affected): readonly Finding[] => {
+    const { name, hasRecovered = false } = affected
+    if (!callers.includes(name))
+      return clientsBehindError(affected, [fault]).map((service) => ({ service, symptoms: ['read-only'] }))
+    const holdsConnection = connections?.owners?.some(({ service }) => service === name)
+    return [{ service: name, symptoms: holdsConnection ? symptomsOfMode[mode!] : inferSymptoms(mode!, hasRecovered) }]
+  })
 }
 
 function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly FailedClient[] {

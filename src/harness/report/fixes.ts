@@ -45,7 +45,7 @@ function fixForClient({ services, symptom, library, isAmbiguous, remedy }: Advic
     const reason = library === null ? `the client library of ${users} was not recognized` : `${library} in ${users}`
     return { text: `${generalRemedies[symptom]} (general advice; ${reason}).` }
   }
-  const subject = `${library} in ${users}${isAmbiguous ? ', if it is the client' : ''}`
+  const subject = `${library} in ${users}${isAmbiguous ? ', if used directly' : ''}`
   const change =
     remedy.set === undefined ? `no setting ${cures[symptom]}, so change the code. ${remedy.code}` : `set ${remedy.set}`
   return { text: `${subject}: ${change.replace(/\.$/, '')}${remedy.tested ? '' : ' (untested)'}.`, link: remedy.docs }

@@ -1,6 +1,6 @@
 // Every service of a user's stack recovers, even one that no request waits for.
 import type { Drill } from '#harness/measure/measure.ts'
-import { type AffectedService, serviceRecoveryLimitMs } from '#harness/measure/services/services.ts'
+import { type AffectedService, clientsBehindError, serviceRecoveryLimitMs } from '#harness/measure/services/services.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { notRecorded, whyNotCollected } from './evidence.ts'
 import { fail, type Outcome, passUnless, type Rule, unknown } from './rule.ts'
@@ -35,7 +35,9 @@ export const serviceRecovery = {
     const limitMs = serviceRecoveryLimitMs(record.runbook)
     const span = { fromMs: disturbed!.toMs, toMs: observed.toMs }
     const problems = affectedServices.flatMap((service): Outcome | [] => {
-      const symptoms = describeSymptoms(service)
+      const clients = clientsBehindError(service, record.faults)
+      const cause = clients.length === 0 ? '' : `${clients.join(', ')} kept using a read-only connection, and `
+      const symptoms = cause + describeSymptoms(service)
       if (service.state === 'failed') {
         // A service that only waited for a CPU would have made some progress in half of the time.
         const miss = { kind: 'delay', ...span, excessMs: (span.toMs - span.fromMs) / 2 } as const

@@ -1,5 +1,6 @@
 // Determines whether each service of a compose stack has recovered (contributing/measuring.md#the-recovery-of-each-service).
 import type { Evidence } from '#schema/evidence.ts'
+import type { FaultRecord } from '#schema/journal.ts'
 import { appRecoveryLimitMs, regionReturnLimitMs, type Runbook } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import { loadClients } from '#schema/traffic.ts'
@@ -87,6 +88,17 @@ export function findAffectedServices(
   // A store also logs the errors that it returns to a broken client.
   const hasBrokenClient = affected.values().some(({ state, isStore }) => state === 'failed' && !isStore)
   return [...affected.values()].filter(({ isStore, keepsExiting }) => keepsExiting || !(isStore && hasBrokenClient))
+}
+
+/** The services that still used a read-only connection to a store that logs errors. They may log none themselves. */
+export function clientsBehindError(
+  { name, error }: AffectedService,
+  faults: readonly FaultRecord[],
+): readonly string[] {
+  if (error === undefined) return []
+  const own = faults.filter(({ target }) => target.startsWith(`${name}.`))
+  const owners = own.flatMap(({ connections }) => connections?.owners ?? [])
+  return [...new Set(owners.filter(({ state }) => state === 'active').map(({ service }) => service))]
 }
 
 /** The services that the load did not reach. Null if that is unknown, because some traffic was not counted. */
