@@ -1,6 +1,7 @@
 // Fits the load of the built-in runbooks to models of apps.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { describeLoweredRate } from '#schema/calibration.ts'
 import { measureSpeed } from '#harness/drill/calibrate.ts'
 import { mayBeDamaged } from '#harness/drill/reset/repair-apps.ts'
 import { describeOverload } from '#harness/drill/steps/baseline.ts'
@@ -82,4 +83,11 @@ test('an app that did not pass is restarted only if it may be damaged', async ()
   assert.deepEqual([unharmed.verdict, mayBeDamaged(unharmed, false)], ['unknown', false])
   const down = measure(await modelledFailover({ respond: recoversAfter(Infinity) }))
   assert.deepEqual([mayBeDamaged(down, false), mayBeDamaged(down, true)], [true, false])
+})
+
+test("a lowered rate is explained by the app's capacity", () => {
+  assert.equal(
+    describeLoweredRate({ calibration: { rate: 5, builtInRate: 40, latencyMs: 42, capacity: 23.8 } }),
+    '5/s instead of 40/s, to avoid overloading the app, whose capacity is about 24/s (setting: load.rate)',
+  )
 })

@@ -73,7 +73,10 @@ test('the only listed store can be optional, and the others are named as unteste
     casesOf(runbook).map(({ name }) => name),
     ['refused', 'silent'],
   )
-  assert.match(stackFactsOf(runbook.topology).notCovered.join(), /failover of db, job_queue needs an entry/)
+  assert.match(
+    stackFactsOf(runbook.topology).notCovered.join(),
+    /^the failover of db, job_queue \(no entry in "stores"\)/,
+  )
 })
 
 for (const [settings, expected] of [

@@ -27,7 +27,8 @@ export function isRateLowered({ calibration: own }: Calibrated): boolean {
 /** Null unless the rate was lowered. */
 export function describeLoweredRate(drill: Calibrated): string | null {
   if (!isRateLowered(drill)) return null
-  const { rate, builtInRate, latencyMs, p99Ms } = drill.calibration!
-  const limit = p99Ms === undefined ? '' : `, and a p99 of up to ${formatMs(p99Ms)}`
-  return `${rate}/s instead of ${builtInRate}/s${limit}, because a request took ${formatMs(latencyMs)} (load.rate)`
+  const { rate, builtInRate, capacity, p99Ms } = drill.calibration!
+  const limit = p99Ms === undefined ? '' : `; the p99 limit is ${formatMs(p99Ms)}`
+  const reason = `to avoid overloading the app, whose capacity is about ${Number(capacity.toPrecision(2))}/s`
+  return `${rate}/s instead of ${builtInRate}/s, ${reason} (setting: load.rate)${limit}`
 }

@@ -151,7 +151,7 @@ export const findingExamples: Examples = {
   ],
   'not-covered': [
     isSilent('the workload uses every service'),
-    warns('it bypasses one', withTopology(good, { stack: 'bypassed' }), 'bypasses db3'),
+    warns('it bypasses one', withTopology(good, { stack: 'bypassed' }), 'did not test the recovery of db3'),
   ],
   'one-standby': [
     isSilent('a series tries each', { ...onStandby, targetChoice: 0 }),

@@ -12,13 +12,13 @@ import type { Service } from '#schema/service.ts'
 import { capacityBySite } from '#schema/capacity.ts'
 import { parseOrDefault } from '#schema/fault-target.ts'
 
-/** A sentence for each part of the stack that no drill tests. */
+/** Each part of the stack that no drill tests, as an item of the list "Not tested". */
 function describeNotCovered(services: readonly Service[]): readonly string[] {
   const bypassed = services.flatMap(({ service, isBypassed }) => (isBypassed ? service : [])).join(', ')
   const outside = services.flatMap(({ service, kind, site }) => (kind === 'stack' && !site ? service : [])).join(', ')
   const messages: string[] = []
-  if (bypassed !== '') messages.push(`The workload bypasses ${bypassed}, whose recovery was not tested.`)
-  if (outside !== '') messages.push(`Traffic through ${outside}, outside the regions, bypasses the WAN and its faults.`)
+  if (bypassed !== '') messages.push(`the recovery of ${bypassed} (bypassed by the workload)`)
+  if (outside !== '') messages.push(`WAN faults on traffic through ${outside} (outside the regions)`)
   return messages
 }
 
@@ -26,7 +26,7 @@ function describeUnlistedStores(topology: Topology, services: readonly Service[]
   const listed = topology.managedStores?.map(({ service }) => service)
   const stores = services.filter(({ kind, product, isApp }) => kind === 'stack' && product !== undefined && !isApp)
   const unlisted = stores.map(({ service }) => service).filter((name) => listed?.includes(name) === false)
-  return unlisted.length === 0 ? [] : [`The failover of ${unlisted.join(', ')} needs an entry in "stores".`]
+  return unlisted.length === 0 ? [] : [`the failover of ${unlisted.join(', ')} (no entry in "stores")`]
 }
 
 export function stackFactsOf(topology: Topology): StackFacts {

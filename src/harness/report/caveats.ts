@@ -76,6 +76,5 @@ export function untestedIn(journal: Journal, drill: readonly Journal[]): readonl
   const isolated = Object.entries(rto.areas).flatMap(([area, times]) => (times.isolated ? area : []))
   if (isolated.length > 0 && objectivesOf(journal).every(({ id }) => id !== 'region-return'))
     untested.push(`the return of ${isolated.join(', ')}`)
-  const sentences = findingsOf(journal).flatMap(({ id, reason }) => (id === 'not-covered' ? reason : []))
-  return [...untested, ...sentences.map((sentence) => sentence.replace(/\.$/, ''))]
+  return [...untested, ...stack.notCovered]
 }

@@ -167,10 +167,11 @@ function lossText(journal: Journal, loss: NamedLoss): string {
   return `${label} ${formatMetric(journal, `rpo.${store}.lostCount`, lostCount, format).text}`
 }
 
+export const howToMeasureLoss = 'replace "check" in the topology with a "write" request (docs/how-to/your-app.md)'
+
 /** The loss in each store. If the source of truth lost nothing, adds the resolution: a shorter lag could go unnoticed. */
 export function formatRpo(journal: Journal): string {
-  if (journal.stack.isAvailabilityOnly)
-    return 'not measured: replace "check" in the topology with "write" and "read" (docs/reference/drivers.md)'
+  if (journal.stack.isAvailabilityOnly) return `not measured: ${howToMeasureLoss}`
   const losses = storeLosses(journal)
   const [{ lostCount, windowRange } = {}] = losses
   const resolution = lostCount === 0 && windowRange?.highMs ? `, resolution ${formatMs(windowRange.highMs)}` : ''

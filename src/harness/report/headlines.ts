@@ -2,7 +2,14 @@
 import type { Journal } from '#schema/journal.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { conflictCaveat } from './consistency.ts'
-import { formatMetric, formatRestored, formatRpo, storeLosses, unknownReason } from './format-metrics.ts'
+import {
+  formatMetric,
+  formatRestored,
+  formatRpo,
+  howToMeasureLoss,
+  storeLosses,
+  unknownReason,
+} from './format-metrics.ts'
 import { describeRequest, describeWorstIncident } from './incidents.ts'
 
 export interface Headline {
@@ -23,7 +30,7 @@ export function rtoHeadline(journal: Journal): Headline {
 
 /** Counts the lost writes of the store that lost the most. */
 export function rpoHeadline(journal: Journal): Headline {
-  if (journal.stack.isAvailabilityOnly) return { value: 'not measured', detail: formatRpo(journal) }
+  if (journal.stack.isAvailabilityOnly) return { value: 'not measured', detail: howToMeasureLoss }
   const losses = storeLosses(journal).map(({ name, lostCount }) => ({ path: `rpo.${name}.lostCount`, lostCount }))
   const most = Math.max(0, ...losses.map(({ path, lostCount }) => lostCount ?? journal.atLeast[path] ?? 0))
   const count = `${formatCount(most, 'write')} lost`

@@ -19,6 +19,7 @@ import { plainRecord } from '#test/fixtures/plain-histories.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { untestedByFinding } from './caveats.ts'
+import { formatRpo } from './format-metrics.ts'
 import { renderTerminalSummary } from './summary.ts'
 
 const recorded = (name: string): Journal =>
@@ -177,4 +178,18 @@ void test('retries are untested only if no case had a commit in doubt', async ()
     summarize(await withCases(withWrites, { reset: {}, silent: { commitsInDoubt } }))
   assert.match(await withCommits(0), /2 passed\n.*Not tested +retries \(no commit in doubt\); duplicates/s)
   assert.match(await withCommits(2), /2 commits put in doubt\n.*Not tested +duplicates \(no verify.query\)/s)
+})
+
+test('a part of the stack that no drill covers is an item of "Not tested", and no sentence', () => {
+  const covered = recorded('sentinel')
+  const journal = { ...covered, stack: { ...covered.stack, notCovered: ['the failover of cache'] } }
+  assert.match(summarize(journal), /Not tested .*; the failover of cache/)
+})
+
+test('measuring the loss takes a write, and no read', () => {
+  const journal = recorded('sentinel')
+  assert.match(
+    formatRpo({ ...journal, stack: { ...journal.stack, isAvailabilityOnly: true } }),
+    /with a "write" request/,
+  )
 })

@@ -298,7 +298,7 @@ const coverageFindings = [
     id: 'not-covered',
     summary: 'No service of the stack is beyond the reach of the faults.',
     remedy: 'Place the named services in regions.',
-    find: ({ context }) => context.stack.notCovered,
+    find: ({ context }) => context.stack.notCovered.map((part) => `The drill did not test ${part}.`),
   }),
   finding({
     id: 'one-standby',

@@ -263,10 +263,7 @@ test('reads an include with several paths', async (context) => {
 test('a finding names the services whose traffic bypasses the WAN', async (context) => {
   const folder = writeProject(context, { ...compose('  lb: {}'), ...topology(url, 'postgres://lb\noutside: [lb]') })
   const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
-  assert.match(
-    String(stackFactsOf(definition.topology).notCovered),
-    /through lb, outside the regions, bypasses the WAN/,
-  )
+  assert.match(String(stackFactsOf(definition.topology).notCovered), /WAN faults on traffic through lb/)
 })
 
 const throughApp = '{ write: { put: "http://app/{key}" }, read: { get: "http://app/{key}" } }'

@@ -181,8 +181,7 @@ class RequestSearch {
       return wrapLine(`${heading}: ${[...paths].join(' ')}`, 92, 2).map((line) => `  ${line}`)
     })
     const answering = pages.find(({ response }) => response !== undefined)
-    const origin = answering ? new URL(answering.url).origin : 'http://SERVICE:PORT'
-    const details = [`workload: { check: { get: '${origin}/PATH' } }`]
+    const details = [suggestWorkload(answering)]
     if (tried.length > 0) details.push('These were tried:', ...tried)
     else details.push('No app listens for other containers. Bind it to 0.0.0.0, or raise "ready-within".')
     if (failed !== undefined) details.push(this.#describe(failed))
@@ -193,9 +192,18 @@ class RequestSearch {
   }
 }
 
-function formatFinding({ page: { url, headers }, stores }: Finding): string {
-  const request = Object.keys(headers).length === 0 ? { get: url } : { get: url, headers }
-  return `- ${toFlow(request)} # reaches ${stores.join(', ')}`
+function formatRequest({ url, headers }: PageRequest): string {
+  return toFlow(Object.keys(headers).length === 0 ? { get: url } : { get: url, headers })
+}
+
+/** @param answered a request whose headers, such as `Host`, the app may require */
+export function suggestWorkload(answered: PageRequest | undefined): string {
+  const origin = answered ? new URL(answered.url).origin : 'http://SERVICE:PORT'
+  return `workload: { check: ${formatRequest({ url: `${origin}/PATH`, headers: answered?.headers ?? {} })} }`
+}
+
+function formatFinding({ page, stores }: Finding): string {
+  return `- ${formatRequest(page)} # reaches ${stores.join(', ')}`
 }
 
 /** @throws EditNeeded if the app is not set up, or if no request reaches the main database */

@@ -4,6 +4,7 @@ import type { ResponseSummary } from '#schema/http-template.ts'
 import { isInstaller, lacksSchema } from '../setup/symptoms.ts'
 import { crawl, type PageRequest } from './crawl.ts'
 import { withAddition } from './edit-topology.ts'
+import { suggestWorkload } from './find-requests.ts'
 import { chooseColumn } from './key-column.ts'
 import { createTrafficMeter, findReachedStores } from './request-traffic.ts'
 
@@ -112,4 +113,11 @@ test('an installer and missing tables are recognized, but not a page or a log th
     ['relation "users" does not exist', "Table 'a.b' doesn't exist", 'PendingMigrationError'].every(lacksSchema),
   )
   assert.ok(!lacksSchema('No pending migrations to apply.'))
+})
+
+test('the suggested workload keeps the headers that the search needed', () => {
+  assert.equal(
+    suggestWorkload({ url: `${origin}/`, headers: { Host: 'localhost' } }),
+    `workload: { check: { get: ${origin}/PATH, headers: { Host: localhost } } }`,
+  )
 })
