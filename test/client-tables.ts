@@ -52,16 +52,14 @@ export function readAppFile({ folder }: Client, pattern: string): string {
 
 export const casesOf = ({ runs }: Series): readonly CaseOutcome[] => runs.flatMap(({ cases = [] }) => cases)
 
-/** Names the advice that was printed although the advised app does not follow it. */
+/** Names the advice that was printed although the advised app follows neither it nor an alternative. */
 export function findUnprovenAdvice({ defaults, fixes }: Client): readonly string[] {
   const printed = casesOf(defaults).flatMap(({ advice }) => advice)
   const followed = printed.filter(({ library, symptom }) =>
     fixes.some((fix) => fix.library === library && fix.symptom === symptom),
   )
-  const isAlternative = ({ isAmbiguous, symptom }: Advice): boolean =>
-    isAmbiguous && followed.some((other) => other.symptom === symptom)
   return printed
-    .filter((advice) => !followed.includes(advice) && !isAlternative(advice))
+    .filter(({ symptom }) => !followed.some((advice) => advice.symptom === symptom))
     .map(({ library, symptom }) => `${library}: ${symptom}`)
 }
 

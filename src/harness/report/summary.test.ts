@@ -183,7 +183,7 @@ void test('retries are untested only if no case had a commit in doubt', async ()
 test('a part of the stack that no drill covers is an item of "Not tested", and no sentence', () => {
   const covered = recorded('sentinel')
   const journal = { ...covered, stack: { ...covered.stack, notCovered: ['the failover of cache'] } }
-  assert.match(summarize(journal), /Not tested .*; the failover of cache/)
+  assert.match(summarize(journal), /Not tested +the failover of cache\n/)
 })
 
 test('measuring the loss takes a write, and no read', () => {
