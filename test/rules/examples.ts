@@ -44,7 +44,7 @@ const stalls = Array.from({ length: 100 }, (_, second) => {
   return { part: 'wan', kind: 'stall', fromNs: ns(fromMs), toNs: ns(fromMs + 1), ms: 1 } as const
 })
 
-/** `add` puts the evidence of a cause into a record, and leaves its operations as they are. */
+/** `add` puts the evidence of a cause into a record, and leaves the outcomes of its operations as they are. */
 const causes: Record<Excuse, { readonly add: (record: DrillRecord) => DrillRecord; readonly evidence: string }> = {
   'outside-fault': {
     add: (record) => withOutsideFault(record, { kind: 'docker-pause' }),
@@ -54,6 +54,15 @@ const causes: Record<Excuse, { readonly add: (record: DrillRecord) => DrillRecor
   cpu: {
     add: (record) => ({ ...record, samples: starvedSamples(0, Infinity, 1000, ['neighbour.elsewhere']) }),
     evidence: 'or use a faster machine',
+  },
+  'rate-limit': {
+    add: (record) => ({
+      ...record,
+      operations: record.operations.map((operation) =>
+        operation.outcome === 'ok' ? operation : { ...operation, status: 429 },
+      ),
+    }),
+    evidence: 'but the app limited the request rate',
   },
   'host-loss': {
     add: (record) => withOutsideFault(record, { kind: 'host-loss', target: 'worker' }),

@@ -89,7 +89,7 @@ export const livenessExamples: Examples = {
   'unexplained-incidents': [
     passes('the outage follows a fault', good, 'every outage began with a fault'),
     passes('the runbook allows one', withObjectives(breakdown, { 'unexplained-incidents': 1 }), 'at most 1'),
-    fails('service goes down without a fault', breakdown, 'without a fault', 'cpu'),
+    fails('service goes down without a fault', breakdown, 'without a fault', 'cpu', 'rate-limit'),
     isUnknown(
       'its operations are incomplete',
       withoutFault(['down', 20, 22], ['uncollected', 22, 24]),
@@ -98,12 +98,24 @@ export const livenessExamples: Examples = {
   ],
   'steady-state': [
     passes('a single operation fails', withoutFault(['down', 20, 20.1]), 'within random variation'),
-    fails('single operations keep failing', withoutFault(['down', 6, 50, 25]), 'operations failed', 'cpu'),
+    fails(
+      'single operations keep failing',
+      withoutFault(['down', 6, 50, 25]),
+      'operations failed',
+      'cpu',
+      'rate-limit',
+    ),
   ],
   'outage-ended': [
     passes('the outage ends', good, 'no outage was in progress'),
-    fails('the outage lasts', drill([['down', 10, 50]]), 'not recovered when the load ended', 'cpu'),
-    fails('only reads stay down', drill([['reads down', 10, 50]], { hasReads: true }), 'not recovered', 'cpu'),
+    fails('the outage lasts', drill([['down', 10, 50]]), 'not recovered when the load ended', 'cpu', 'rate-limit'),
+    fails(
+      'only reads stay down',
+      drill([['reads down', 10, 50]], { hasReads: true }),
+      'not recovered',
+      'cpu',
+      'rate-limit',
+    ),
     fails(
       'writes fail for longer than the RTO, and are then withheld',
       withObjectives(
@@ -118,12 +130,14 @@ export const livenessExamples: Examples = {
       ),
       'no write was acked again',
       'cpu',
+      'rate-limit',
     ),
     fails(
       'the drill gives up after the heal',
       interrupted(withStep(waitingInVain, 4, { failed: 'timeout' })),
       'heal-of-kill',
       'cpu',
+      'rate-limit',
     ),
     isUnknown(
       'the load ends just after a fault',
@@ -143,8 +157,24 @@ export const livenessExamples: Examples = {
   ],
   'error-rate': [
     passes('as many fail as allowed', drill([failover, ['down', 40, 50, 50]]), 'at most 2 may fail'),
-    fails('one more fails', drill([failover, ['down', 35, 50, 50]]), '3 of 200', 'outside-fault', 'stall', 'cpu'),
-    fails('the other areas dilute the errors of one', diluted, `${us}: 5 of 200`, 'outside-fault', 'stall', 'cpu'),
+    fails(
+      'one more fails',
+      drill([failover, ['down', 35, 50, 50]]),
+      '3 of 200',
+      'outside-fault',
+      'stall',
+      'cpu',
+      'rate-limit',
+    ),
+    fails(
+      'the other areas dilute the errors of one',
+      diluted,
+      `${us}: 5 of 200`,
+      'outside-fault',
+      'stall',
+      'cpu',
+      'rate-limit',
+    ),
     doesNotApply('the drill ended early', interrupted(good), 'ended early'),
     doesNotApply('the runbook expects a final outage', finalOutage, 'expects an outage'),
     doesNotApply('service never recovers', drill([['down', 10, 50]]), 'no operations were sampled'),

@@ -88,8 +88,8 @@ const recoveryExamples: Examples = {
   ],
   rto: [
     passes('service is back in time', rto('3s'), '1.91-2.03 s'),
-    fails('service is back too late', rto('1s'), '1.91-2.03 s', 'outside-fault', 'cpu'),
-    fails('service never returns', rto('3s', neverBack), 'not recovered', 'outside-fault', 'cpu'),
+    fails('service is back too late', rto('1s'), '1.91-2.03 s', 'outside-fault', 'cpu', 'rate-limit'),
+    fails('service never returns', rto('3s', neverBack), 'not recovered', 'outside-fault', 'cpu', 'rate-limit'),
     isUnknown('the limit lies between two operations', rto('1950ms'), 'raise load.rate to at least 30/s'),
     isUnknown('only the heal ends the outage', rto('60s', endsWithHeal), 'before fault kill ended'),
     isUnknown('operations of the outage are missing', rto('9s', incomplete), 'not collected'),
@@ -129,7 +129,7 @@ const recoveryExamples: Examples = {
   ],
   'failback-failed': [
     passes('as many fail as allowed', failbackFailed(20), '20'),
-    fails('one more fails', failbackFailed(19), '20', 'outside-fault', 'stall', 'cpu'),
+    fails('one more fails', failbackFailed(19), '20', 'outside-fault', 'stall', 'cpu', 'rate-limit'),
     isUnknown('operations are missing', failbackFailed(0, failback([['uncollected', 10, 12]])), 'not collected'),
     isUnknown('the runbook has no failback', failbackFailed(0, good), 'there was no failback'),
   ],
@@ -180,7 +180,14 @@ const onlyReading = (record: DrillRecord) => withRunbook(record, { load: { ...re
 const appExamples: Examples = {
   'app-recovery': [
     passes('the app is back 1 s after the database', recovered, '0.91-1.03 s'),
-    fails('the app is back too late', emulatedFailover([['down', 10, 26]]), '10.91-11.03 s', 'outside-fault', 'cpu'),
+    fails(
+      'the app is back too late',
+      emulatedFailover([['down', 10, 26]]),
+      '10.91-11.03 s',
+      'outside-fault',
+      'cpu',
+      'rate-limit',
+    ),
     fails('the app crashes', crashed, 'app exited', 'outside-fault'),
     fails('the app loses writes', emulatedFailover([downtime, ['lost', 16, 17]]), 'writes lost', 'outside-fault'),
     fails(

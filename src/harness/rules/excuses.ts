@@ -3,9 +3,10 @@ import { describeExternalFault } from '#harness/measure/format.ts'
 import { faultSpans } from '#harness/measure/history/fault-spans.ts'
 import { isOutageCausedByStarvation } from '#harness/measure/incidents/breakdowns.ts'
 import { healAftermathMs } from '#harness/measure/incidents/causes.ts'
+import { windowMs } from '#harness/measure/incidents/service.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { reduceLoadHint } from '#harness/measure/uncertainty/starvation.ts'
-import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
 import type { Excuse, Miss } from './rule.ts'
 
@@ -14,6 +15,8 @@ interface ExcuseDefinition {
   /** Describes the evidence if this cause can explain the miss; otherwise returns null. */
   explain(miss: Miss, drill: Drill): string | null
 }
+
+const tooManyRequests = 429
 
 export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
   'outside-fault': {
@@ -59,6 +62,28 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
       const remaining = miss.operations.filter((operation) => !starvation.explains(operation))
       if (!miss.isTolerable(remaining)) return null
       return `CPU starvation can explain ${miss.operations.length - remaining.length} of them: ${reduceLoadHint}`
+    },
+  },
+
+  'rate-limit': {
+    summary: 'The requests that failed were answered with status 429.',
+    explain(miss, { context: { record, operations } }) {
+      if (miss.kind === 'event') return null
+      const rejected = record.operations.filter(({ status }) => status === tooManyRequests)
+      const rejectedMs = new Set(rejected.map(({ intendedNs }) => sinceMs(record.originNs, intendedNs)))
+      // The limit may have prolonged an outage that a fault began.
+      const overdue = {
+        ...miss,
+        fromMs: Math.max(miss.fromMs, miss.toMs - (miss.kind === 'delay' ? miss.excessMs : windowMs)),
+      }
+      const failed =
+        miss.kind === 'operations'
+          ? miss.operations
+          : operations.filter(({ outcome, intendedMs }) => outcome !== 'ok' && isWithin(intendedMs, overdue))
+      const remaining = failed.filter(({ intendedMs }) => !rejectedMs.has(intendedMs))
+      const isExplained = miss.kind === 'operations' ? miss.isTolerable(remaining) : remaining.length === 0
+      if (!isExplained || remaining.length === failed.length) return null
+      return 'the app limited the request rate (status 429); raise its limit, or lower load.rate'
     },
   },
 

@@ -42,7 +42,7 @@ export const unexplainedIncidents = {
   summary:
     'Every outage begins with a fault, an operator command or a heal, apart from as many as this objective allows.',
   remedy: 'Read the diagnosis of the outage, and the logs of that time.',
-  excusedBy: ['cpu'],
+  excusedBy: ['cpu', 'rate-limit'],
   notApplicable: needsBearableLoad,
   judge({ context: { record }, incidents }) {
     const allowed = record.runbook.objectives['unexplained-incidents'] ?? 0
@@ -71,7 +71,7 @@ const steadyState: Rule = {
   kind: 'liveness',
   summary: 'Between incidents, errors and slow operations stay within the steady-state hypothesis.',
   remedy: 'Find the source of the errors, or state the normal error rate and latency in `steady-state-hypothesis`.',
-  excusedBy: ['cpu'],
+  excusedBy: ['cpu', 'rate-limit'],
   notApplicable: needsBearableLoad,
   judge({ context, incidents }) {
     const limit = formatMs(context.thresholds.p99Ms)
@@ -92,7 +92,7 @@ const outageEnded: Rule = {
   kind: 'liveness',
   summary: 'No outage is still in progress when the load ends.',
   remedy: 'Read the diagnosis. If the system only needs more time, wait for it with a `wait-for` step.',
-  excusedBy: ['cpu'],
+  excusedBy: ['cpu', 'rate-limit'],
   notApplicable(drill) {
     const { runbook, interruption } = drill.context.record
     if (expectsFinalOutage(runbook)) return finalOutage
@@ -164,7 +164,7 @@ const errorRate: Rule = {
   kind: 'liveness',
   summary: 'After the last recovery, the error rate meets the `success-rate` of the steady-state hypothesis.',
   remedy: 'Look for connections or cached addresses that still lead to a former member.',
-  excusedBy: ['outside-fault', 'stall', 'cpu'],
+  excusedBy: ['outside-fault', 'stall', 'cpu', 'rate-limit'],
   notApplicable: whyNoSample,
   judge({ context: { thresholds, load }, sample }) {
     const limit = 1 - thresholds.successRate

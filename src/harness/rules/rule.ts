@@ -7,7 +7,7 @@ import type { Span } from '#schema/nanoseconds.ts'
 import type { RuleKind, RuleStatus } from '#schema/rules.ts'
 
 /** A cause other than the system under test. `excuses.ts` defines when each one explains a failure. */
-export type Excuse = 'outside-fault' | 'stall' | 'cpu' | 'host-loss'
+export type Excuse = 'outside-fault' | 'stall' | 'cpu' | 'rate-limit' | 'host-loss'
 
 /** One condition of a verdict. Its functions are pure; if one throws, the result is `unknown`. */
 export interface Rule<Input = Drill> {

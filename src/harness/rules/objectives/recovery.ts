@@ -18,7 +18,7 @@ export const rto = objective({
   id: 'rto',
   summary: 'After each fault or command, service is restored in every client area within the limit.',
   remedy: 'Read the diagnosis, which names the longest phase of the outage and the setting that controls it.',
-  excusedBy: ['outside-fault', 'cpu'],
+  excusedBy: ['outside-fault', 'cpu', 'rate-limit'],
   target: atMostMs,
   notApplicable: whyNothingMoved,
   judge: (drill, limitMs) =>
