@@ -129,7 +129,7 @@ const recoveryExamples: Examples = {
   ],
   'failback-failed': [
     passes('as many fail as allowed', failbackFailed(20), '20'),
-    fails('one more fails', failbackFailed(19), '20', 'outside-fault', 'stall', 'cpu', 'rate-limit'),
+    fails('one more fails', failbackFailed(19), '20', 'outside-fault', 'stall', 'cpu'),
     isUnknown('operations are missing', failbackFailed(0, failback([['uncollected', 10, 12]])), 'not collected'),
     isUnknown('the runbook has no failback', failbackFailed(0, good), 'there was no failback'),
   ],
