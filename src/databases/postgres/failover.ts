@@ -3,6 +3,7 @@ import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { CommitGate, FailoverSession } from '../database.ts'
 import { connectPostgres, type Run } from './driver.ts'
+import { addWriteGuards, removeWriteGuards } from './write-guards.ts'
 
 const setting = 'default_transaction_read_only'
 const reload = 'SELECT pg_reload_conf()'
@@ -79,9 +80,12 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
       await run(attempt, `ALTER SYSTEM SET ${setting} = on`, reload)
       // The reload is asynchronous.
       while (await canWrite(attempt)) await run(attempt, 'SELECT pg_sleep(0.01)')
+      await run(attempt, ...addWriteGuards)
     },
     promote: (attempt) => run(attempt, `SET ${setting} = off`, `ALTER ROLE ALL SET ${setting} = off`),
-    restore: (attempt) =>
-      run(attempt, `SET ${setting} = off`, `ALTER SYSTEM RESET ${setting}`, reload, `ALTER ROLE ALL RESET ${setting}`),
+    async restore(attempt) {
+      await run(attempt, `SET ${setting} = off`, `ALTER SYSTEM RESET ${setting}`, reload)
+      await run(attempt, `ALTER ROLE ALL RESET ${setting}`, ...removeWriteGuards)
+    },
   }
 }

@@ -16,7 +16,7 @@ patterns:
     when: lost-in-restart
     cause: Crash recovery did not find commits that Postgres had acknowledged
     setting: fsync or synchronous_commit
-  - match: 'cannot execute [A-Z ]+ in a read-only transaction'
+  - match: 'cannot execute [A-Z ]+ in a read-only transaction|cannot set transaction read-write mode during recovery'
     when: primary-available
     cause: Writes were sent to a read-only server although there was a primary
   - match: 'canceling (the )?wait for synchronous replication'
