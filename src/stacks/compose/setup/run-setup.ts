@@ -21,6 +21,8 @@ const maxOutputLength = 20_000
 const pollIntervalMs = 500
 /** A service that listens may pass its health check only after the command. */
 const healthGraceMs = 15_000
+/** Docker reports the end of a command before the exit of its container. */
+const exitReportMs = 2000
 /** A shorter value, such as an ID, would hide ordinary words and numbers. */
 const minSecretLength = 6
 /** Has the same meaning with and without quotes. */
@@ -153,6 +155,7 @@ class Setup {
       const execution = world.exec(instance, argv, this.#withinMs)
       const result = await Promise.race([execution.catch(() => null), interrupted.promise])
       // If the service has crashed, it has taken the command with it.
+      if (result?.exitCode !== 0) await world.sleep(exitReportMs)
       const hasSurvived = (await world.runningSinceMs(instance)) === sinceMs
       if (hasSurvived) this.#usedInPlace.add(instance)
       if (result?.exitCode === 0 || hasSurvived) return execution
