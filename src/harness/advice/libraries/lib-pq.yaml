@@ -11,9 +11,11 @@ advice:
   old-address:
     set: '`connect_timeout=2` in the URL, or the variable `PGCONNECT_TIMEOUT=2`'
     docs: https://pkg.go.dev/github.com/lib/pq
+    tested: true
   read-only:
-    set: "the pool's connection lifetime to 5 s. If the app has no setting in seconds, its code must call `db.SetConnMaxLifetime`"
+    set: "the pool's connection lifetime to 5 s, or else its idle connections to 0. If the app has neither setting, its code must call `db.SetConnMaxLifetime`"
     docs: https://pkg.go.dev/database/sql#DB.SetConnMaxLifetime
+    tested: true
   unlimited:
     set: "the pool's size, as in `db.SetMaxOpenConns(20)`"
     docs: https://pkg.go.dev/database/sql#DB.SetMaxOpenConns

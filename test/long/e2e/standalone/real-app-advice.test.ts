@@ -55,3 +55,14 @@ void test("settings cure everything but Gitea's hung queries", async (context) =
   assert.deepEqual(unpassedCases(app), ['silent', 'new-address'])
   assert.equal(app.latestCases().at(-1)!.faults[0]!.connections?.connecting, 0)
 })
+
+void test("settings cure everything but Miniflux's hung queries", async (context) => {
+  const app = new RealApp(context, 'miniflux')
+  const output = await drillDefaults(app)
+  assert.match(output, /no setting ends a hung query.*idle connections to 0.*PGCONNECT_TIMEOUT=2/s)
+  // Its connection lifetime is in minutes.
+  append(app, 'Dockerfile', 'ENV DATABASE_MIN_CONNS=0 PGCONNECT_TIMEOUT=2')
+  await app.firedrill(1, 'run', '--failed')
+  assert.deepEqual(unpassedCases(app), ['silent', 'new-address'])
+  assert.equal(app.latestCases().at(-1)!.faults[0]!.connections?.connecting, 0)
+})
