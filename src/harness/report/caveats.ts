@@ -1,6 +1,7 @@
 // Divides the findings into doubts about this drill, and things that every such drill leaves untested.
 import { manuallyStarted } from '#harness/rules/findings.ts'
 import type { Journal } from '#schema/journal.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
 import type { RuleResult } from '#schema/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { findingsOf, objectivesOf } from './rules.ts'
@@ -58,6 +59,15 @@ function untestedLeak(journal: Journal, drill: readonly Journal[]): readonly str
   return errors < largePool ? [`a leak in a large pool (${formatCount(errors, 'request')} failed)`] : []
 }
 
+/** A pool that keeps a read-only connection despite its errors may close it as surplus when requests overlap. */
+function untestedLowLoad({ faults, rto, verdict }: Journal): readonly string[] {
+  const demotion = faults.find(({ mode }) => mode === 'read-only')
+  if (demotion?.databaseBackNs === undefined || verdict !== 'pass') return []
+  const minOutageMs = (rto.restoredMs ?? 0) - (rto.resolutionMs ?? 0)
+  if (minOutageMs <= sinceMs(BigInt(demotion.firstNs), demotion.databaseBackNs)) return []
+  return ['read-only at a lower load.rate (overlapping requests may have renewed the pool)']
+}
+
 /** @param drill the journals of all cases, of which one suffices to test the retries of a store's writes */
 export function untestedIn(journal: Journal, drill: readonly Journal[]): readonly string[] {
   const { steps, stack, rto, rpoIsLowerBound } = journal
@@ -67,7 +77,7 @@ export function untestedIn(journal: Journal, drill: readonly Journal[]): readonl
     untested.unshift(`a reboot (no restart policy: ${manuallyStarted(journal.faults).join(', ')})`)
   if (stack.isAvailabilityOnly) untested.push(untestedByFinding['writes-untested']!)
   if (ids.includes('small-sample') && journal.errorRate?.failed === 0) untested.push('rare errors (small sample)')
-  untested.push(...untestedLeak(journal, drill))
+  untested.push(...untestedLeak(journal, drill), ...untestedLowLoad(journal))
   if (rpoIsLowerBound) untested.push('the loss of unsynced data (no real disks)')
   if (ids.includes('skipped-steps'))
     for (const { title, kind, skipped } of steps)

@@ -7,10 +7,10 @@ import { RealApp } from '#test/rigs/real-app.ts'
 const unpassedCases = (app: RealApp) => app.latestCases().flatMap((own) => (own.verdict === 'pass' ? [] : own.case))
 
 /** Returns the output. */
-async function drillDefaults(app: RealApp): Promise<string> {
+async function drillDefaults(app: RealApp, ...options: string[]): Promise<string> {
   app.write('firedrill.yaml', app.read('topology.yaml'))
   app.set('drills', { 'database-failover': {} })
-  const output = await app.firedrill(1, 'run')
+  const output = await app.firedrill(1, 'run', ...options)
   await app.assertLost(0)
   return output
 }
@@ -58,7 +58,8 @@ void test("settings cure everything but Gitea's hung queries", async (context) =
 
 void test("settings cure everything but Miniflux's hung queries", async (context) => {
   const app = new RealApp(context, 'miniflux')
-  const output = await drillDefaults(app)
+  // Its pool keeps one idle connection, so overlapping requests would replace the read-only one.
+  const output = await drillDefaults(app, '--set', 'load.rate=5/s')
   assert.match(output, /no setting ends a hung query.*idle connections to 0.*PGCONNECT_TIMEOUT=2/s)
   // Its connection lifetime is in minutes.
   append(app, 'Dockerfile', 'ENV DATABASE_MIN_CONNS=0 PGCONNECT_TIMEOUT=2')
