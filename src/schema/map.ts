@@ -49,6 +49,10 @@ const mapCase = z.object({
 })
 export type MapCase = z.infer<typeof mapCase>
 
+/** The part of a generated runbook that makes it a map. `cases` includes those that are not selected. */
+export const mapPlan = z.object({ discovery, cases: z.array(mapCase).readonly() })
+export type MapPlan = z.infer<typeof mapPlan>
+
 /** From the best to the worst. */
 export const behaviors = ['ok', 'slow', 'fails', 'hangs'] as const
 

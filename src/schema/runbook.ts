@@ -4,6 +4,7 @@ import { z } from 'zod'
 import { calibration } from './calibration.ts'
 import { anomalyKinds } from './consistency.ts'
 import { messageAnomalyKinds } from './delivery.ts'
+import { type MapCase, mapPlan } from './map.ts'
 import { anyText, lineOfText, nonEmptyText, operatorCommands } from './names.ts'
 import { objectiveSource } from './objective-source.ts'
 import { regionName, regionNameRule } from './sites.ts'
@@ -445,6 +446,8 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   objectives: objectives.default({}),
   /** Set by `watch`: operations are evenly spaced, and outages are expected without a step that causes them. */
   isWatch: z.literal(true).optional(),
+  /** Set by `map`. */
+  map: mapPlan.optional(),
   objectiveSources: z.array(objectiveSource).optional(),
   /** The settings that a drill may fit to the app, and the result of that. */
   adjustable: z.enum(['rate', 'rate-and-latency']).optional(),
@@ -469,6 +472,11 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys }, rollbackKinds)).default([]),
 })
 export type Runbook<T extends Topology = Topology> = Omit<z.infer<typeof runbook>, 'topology'> & { topology: T }
+
+/** Undefined unless the runbook is one case of a map. */
+export function mapCaseOf(runbook: Runbook): MapCase | undefined {
+  return runbook.map?.cases.find(({ name }) => name === runbook.case?.name)
+}
 
 /** The effective parameter values, including `--set` overrides. */
 export function parameterValues(runbook: Runbook): Record<string, ParameterValue> {
