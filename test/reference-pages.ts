@@ -175,16 +175,16 @@ function runbookKeysPage(): string {
 function rulesPage(): string {
   const sections = ruleKinds.flatMap((kind) => {
     const rules = listRules().filter((rule) => rule.kind === kind && rule.stack === null)
-    const columns = ['Rule', 'Passes if', 'Remedy']
-    if (rules.some(({ excusedBy }) => excusedBy.length > 0)) columns.push('Excused by')
-    const rows = rules.map(({ id, summary, remedy, excusedBy }) => [code(id), summary, remedy, excusedBy.join(', ')])
-    const line = (cells: readonly string[]): string => `| ${cells.slice(0, columns.length).join(' | ')} |`
-    const table = [line(columns), `|${'---|'.repeat(columns.length)}`, ...rows.map(line)].join('\n')
-    return [`## ${sentence(kind).slice(0, -1)} rules`, kindSummaries[kind], table]
+    const items = rules.map(({ id, summary, excusedBy }) => {
+      const accepted = excusedBy.length === 0 ? '' : ` (${excusedBy.join(', ')})`
+      return `- ${code(id)}${accepted}: ${summary}`
+    })
+    return [`## ${sentence(kind).slice(0, -1)} rules`, kindSummaries[kind], items.join('\n')]
   })
   return page(
     'Rules',
-    'Rules, and nothing else, decide the [verdict](../explanation/rto-and-rpo.md#the-verdict). Each has an entry in the `rules` of every `journal.json`, with a reason and the status `pass`, `fail`, `unknown`, `warning` or `not-applicable`. A rule that lacks its evidence, or that throws an error, is `unknown`. `firedrill list rules` prints this list, and the rules that the shipped stacks add.',
+    'Rules, and nothing else, decide the [verdict](../explanation/rto-and-rpo.md#the-verdict). Each has an entry in the `rules` of every `journal.json`, with a reason and the status `pass`, `fail`, `unknown`, `warning` or `not-applicable`. A rule that lacks its evidence, or that throws an error, is `unknown`.',
+    'Each entry states when the rule passes, with its [excuses](#excuses) in parentheses. `firedrill list rules ID` adds the remedy, and also knows the rules of the shipped stacks.',
     ...sections,
     '## Excuses',
     'A failure becomes `unknown` if the rule accepts one of these causes, and the cause can explain all that went wrong. An excuse never gives a pass.',

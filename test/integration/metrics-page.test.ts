@@ -36,15 +36,13 @@ function metricOf(sample: string): string {
   return metrics.get(base)?.type === 'histogram' && base !== sample ? base : sample
 }
 
-test('the pages document exactly the existing metrics, with type, labels and help text', () => {
+test('the pages list exactly the existing metrics, with their labels', () => {
   const pages = readDoc('reference/metrics.md') + readDoc('../contributing/reference-metrics.md')
-  const rows = [...pages.matchAll(/^\| `(\w+)` \| (\w+) \| (.*?) \| (.*) \|$/gm)]
-  const documented = rows.map(([, name = '', type, labels = '', help]) => {
-    return [name, { type, help, labels: [...labels.matchAll(/`(\w+)`/g)].map((label) => label[1]) }] as const
+  const expected = [...metrics].map(([name, { type, labels }]) => {
+    const selector = labels.length === 0 ? name : `${name}{${labels.join(',')}}`
+    return `- \`${selector}\`${type === 'histogram' ? ' (histogram)' : ''}`
   })
-  const byName = (left: readonly [string, unknown], right: readonly [string, unknown]): number =>
-    left[0].localeCompare(right[0])
-  assert.deepEqual(documented.toSorted(byName), [...metrics].toSorted(byName))
+  assert.deepEqual(pages.match(/^- `firedrill_.*/gm)?.toSorted(), expected.toSorted())
 })
 
 test('names follow Prometheus conventions: a prefix, base units, and _total only for counters', () => {
