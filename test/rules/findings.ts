@@ -120,6 +120,10 @@ export const findingExamples: Examples = {
     isSilent('reads fail without the database', emulated),
     warns('they succeed', emulatedFailover([['writes down', 10, 16]]), 'A cache answered'),
   ],
+  'emptied-tables': [
+    isSilent('all tables are durable', emulated),
+    warns('one is unlogged', withFault(emulated, { emptiedTables: ['tags'] }), 'emptied tags'),
+  ],
   'pool-untested': [
     isSilent('the workload uses the pool', emulated),
     warns(

@@ -223,6 +223,16 @@ const coverageFindings = [
         : null,
   }),
   finding({
+    id: 'emptied-tables',
+    summary: 'An emulated failover empties no table.',
+    remedy: 'Keep only disposable data in unlogged and MEMORY tables.',
+    notApplicable: needsEmulation,
+    find({ context: { record } }) {
+      const tables = [...new Set(record.faults.flatMap(({ emptiedTables = [] }) => emptiedTables))]
+      return tables.length === 0 ? null : `The failover emptied ${tables.join(', ')} (unlogged or MEMORY).`
+    },
+  }),
+  finding({
     id: 'pool-untested',
     summary: "The workload reaches the app's pools.",
     remedy: 'Add a `write` request, and run the case `silent`.',

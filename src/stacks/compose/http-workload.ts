@@ -208,6 +208,12 @@ export function httpDriverOf(context: Context): DriverSettings {
   const read = toTemplates(context, 'read', workload.read ?? [], [...session, 'key', 'id'])
   if (!JSON.stringify(write).includes('{key}'))
     reject(file, ['workload', 'write'], 'expected a request that contains {key}')
+  if (workload.verify?.embedded && /\{key\}(\d|\{value\})/.test(JSON.stringify(write)))
+    reject(
+      file,
+      ['workload', 'write'],
+      '{key} ends with a number, so no digit may follow it. Put a space between them.',
+    )
   if ((workload.read ?? workload.verify ?? context.databaseUrl) === undefined)
     reject(file, ['workload'], 'the written keys can be searched only in a "database". Add "read" or "verify".')
   if (read.slice(0, -1).some(({ found, value }) => (found ?? value) !== undefined))
