@@ -50,9 +50,11 @@ export interface WorldManagerOptions extends RecreateOptions {
 /** The world may have found its requests since the runbook was loaded. @throws EnvironmentError after another change */
 function withCompletedWorkload(runbook: Runbook, actual: Topology): Runbook {
   const { topology } = runbook
+  const { isAvailabilityOnly } = describeStack(topology)
+  // With a write, `load.reads` follows from the number of requests.
   const isOfSameKind =
-    describeStack(topology).isAvailabilityOnly === describeStack(actual).isAvailabilityOnly &&
-    topology.isWriteOnly === actual.isWriteOnly
+    isAvailabilityOnly === describeStack(actual).isAvailabilityOnly &&
+    (isAvailabilityOnly || topology.requests?.length === actual.requests?.length)
   if (isOfSameKind) return { ...runbook, topology: withWorkloadOf(topology, actual) }
   throw new EnvironmentError(`the workload in ${topology.file} was edited after this command began; run it again`)
 }

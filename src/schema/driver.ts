@@ -1,7 +1,7 @@
 // The settings of a load client's driver, and the client's routes that use the driver outside a load plan.
 import { z } from 'zod'
 import { effectSettings } from './effect.ts'
-import { httpAccess, httpTemplate, responseSummary } from './http-template.ts'
+import { httpAccess, type HttpTemplate, httpTemplate, responseSummary } from './http-template.ts'
 import { workloadNames } from './workload.ts'
 
 /** Final reads bypass the app and its caches. `query` returns the stored keys in its first column. */
@@ -14,6 +14,7 @@ export const verifySettings = z
   })
   .describe('Reads the keys from the database at the end, so that a cache cannot hide a loss.')
 const requests = z.array(httpTemplate).min(1)
+const namedRequests = z.record(z.string(), requests)
 
 export const driverSettings = z.discriminatedUnion('kind', [
   z.object({
@@ -36,11 +37,12 @@ export const driverSettings = z.discriminatedUnion('kind', [
     write: requests,
     /** Without a read, only `verify` finds the keys. */
     read: z.array(httpTemplate),
+    requests: namedRequests.optional(),
     verify: verifySettings.optional(),
     effect: effectSettings.optional(),
   }),
-  /** Measures availability only: every operation sends these requests, and counts as a read. There are none before the search. */
-  httpAccess.extend({ kind: z.literal('check'), check: z.array(httpTemplate) }),
+  /** Measures availability only: every operation counts as a read. There are no requests before the search. */
+  httpAccess.extend({ kind: z.literal('check'), requests: namedRequests }),
   /** A program in the client's network namespace that speaks JSON lines; see `driverCommandPort`. */
   z.object({
     kind: z.literal('command'),
@@ -49,6 +51,14 @@ export const driverSettings = z.discriminatedUnion('kind', [
   }),
 ])
 export type DriverSettings = z.infer<typeof driverSettings>
+
+/** The HTTP requests of the load, by name. */
+export function requestsOf(driver: DriverSettings): Readonly<Record<string, readonly HttpTemplate[]>> {
+  if (driver.kind === 'check') return driver.requests
+  if (driver.kind !== 'http') return {}
+  const { write, read } = driver
+  return read.length === 0 ? { write, ...driver.requests } : { write, read, ...driver.requests }
+}
 
 export function databaseUrlOf(driver: DriverSettings): string | undefined {
   if (driver.kind === 'url') return driver.url

@@ -68,8 +68,20 @@ export const httpTemplate = z.object({
   ...requestShape,
   ...writeShape,
   ...readShape,
+  /** In ms. */
+  'max-latency': z.number().optional(),
 })
 export type HttpTemplate = z.infer<typeof httpTemplate>
+
+/** A request of an HTTP workload. */
+export interface RequestFacts {
+  readonly name: string
+  /** The limit during the faults of a map. */
+  readonly maxLatencyMs?: number | undefined
+}
+
+/** Whether a request measures availability only, as `check` and those under `requests` do. */
+export const isNamedRequest = (name: string | undefined): boolean => ![undefined, 'write', 'read'].includes(name)
 
 export const httpAccess = z.object({
   /** The placeholders that the topology's `setup` has captured. */

@@ -70,6 +70,8 @@ export const extraRequests = z.strictObject({
   clients: z.int().min(1).max(100),
   forMs: z.number().max(10_000),
   reads: fraction,
+  /** Send only the HTTP request of this name. */
+  request: z.string().optional(),
   timeoutMs: clientTimeoutMs,
 })
 export type ExtraRequests = z.infer<typeof extraRequests>
@@ -115,6 +117,8 @@ export const operation = z.object({
   probe: z.literal(true).optional(),
   /** In `set`, a planned read becomes a write if the area has no acknowledged write to read yet. */
   kind: z.enum(['write', 'read']),
+  /** The name of its HTTP request. Every request but `write` is of the kind `read`, whatever its method. */
+  request: z.string().optional(),
   /** Absent in `set`. */
   type: z.enum([...writeTypes, ...Object.values(readTypes)]).optional(),
   /** In `set`, each write has a unique key, and a read has the server's ID instead if the driver reads by ID. */

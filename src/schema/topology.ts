@@ -4,6 +4,7 @@ import { type ClientLibraries, clientLibrary } from './client-library.ts'
 import type { EffectFacts } from './effect.ts'
 import { type ExternalSystem, externalSystem } from './external.ts'
 import { type hostSettings, type SwarmPlacement, swarmPlacement } from './hosts.ts'
+import type { RequestFacts } from './http-template.ts'
 import { type Layout, layoutSchema } from './layout.ts'
 import { type DiagnosisSettings, diagnosisSettings } from './log-patterns.ts'
 import { type IgnoreSettings, ignoreSettings } from './service-recovery.ts'
@@ -30,8 +31,8 @@ export type Topology = Layout &
     managedStores?: readonly Readonly<{ service: string; isOptional: boolean; product?: string }>[] | undefined
     /** The services that receive the writes of an HTTP workload. */
     writeHosts?: readonly string[] | undefined
-    /** Set if an HTTP workload has no read, so that every operation is a write. */
-    isWriteOnly?: boolean | undefined
+    /** The requests of a compose stack's HTTP workload, including `write` and `read`. */
+    requests?: readonly RequestFacts[] | undefined
     /** Set if each write causes background work, which the load clients can look up. */
     effect?: EffectFacts | undefined
     /** For a stack with a topology file of its own: its absolute path. */

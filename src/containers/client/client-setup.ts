@@ -124,6 +124,7 @@ export async function configuredClient(
     port: ports.control,
     prepare: async () => ({
       invoke: redacting(driver.invoke.bind(driver)),
+      requests: driver.requests,
       isAvailabilityOnly: driver.isAvailabilityOnly,
       // With another driver, the shared workloads' data is not in firedrill's own tables.
       ...(settings.driver.kind === 'url' && settings.replicas.length > 0 && { replicas }),

@@ -4,15 +4,19 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ExtraReplies, ExtraRequests } from '#schema/operation.ts'
 import type { Area } from '#schema/sites.ts'
 import { monotonicNs } from '#util/clock.ts'
-import { availabilityCheck, type Driver } from './drivers/driver.ts'
+import type { Driver } from './drivers/driver.ts'
+import { createMix, workloadFor } from './workloads/mix.ts'
 import { createSetWorkload } from './workloads/set.ts'
 
 /** Keeps a fast app from receiving thousands of requests. */
 const minIntervalMs = 20
 
 export async function sendExtraRequests(driver: Driver, area: Area, request: ExtraRequests): Promise<ExtraReplies> {
-  const { clients, forMs, reads, timeoutMs } = request
-  const workload = createSetWorkload({ drill: `extra-${randomUUID().slice(0, 13)}` }, area)
+  const { clients, forMs, reads, timeoutMs, request: only } = request
+  const drill = `extra-${randomUUID().slice(0, 13)}`
+  const keyed = createSetWorkload({ drill }, area)
+  const workload =
+    only === undefined ? workloadFor(driver, keyed, { drill, reads }, area) : createMix(keyed, [only], drill)
   const endMs = performance.now() + forMs
   const replies: ExtraReplies = { latenciesMs: [], failed: 0 }
   let seq = 0
@@ -20,9 +24,7 @@ export async function sendExtraRequests(driver: Driver, area: Area, request: Ext
   async function sendOne(): Promise<boolean> {
     seq += 1
     const kind = Math.floor(seq * reads) > Math.floor((seq - 1) * reads) ? 'read' : 'write'
-    const invocation = driver.isAvailabilityOnly
-      ? availabilityCheck
-      : workload.generate({ seq, kind, pick: Math.random(), offsetNs: 0n }, monotonicNs())
+    const invocation = workload.generate({ seq, kind, pick: Math.random(), offsetNs: 0n }, monotonicNs())
     const startMs = performance.now()
     const completion = await driver.invoke(invocation, timeoutMs)
     replies.latenciesMs.push(performance.now() - startMs)

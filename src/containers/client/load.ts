@@ -5,10 +5,10 @@ import type { Area } from '#schema/sites.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { arrivals, type Arrival } from '#util/arrivals.ts'
 import { Backoff } from './backoff.ts'
-import { availabilityCheck, type Completion, type Driver, isShared } from './drivers/driver.ts'
+import { type Completion, type Driver, isShared } from './drivers/driver.ts'
 import { requestLimit } from './drivers/request-limit.ts'
 import type { OperationLog } from './operation-log.ts'
-import type { Workload } from './workloads/workload.ts'
+import { workloadFor } from './workloads/mix.ts'
 import { workloads } from './workloads/workloads.ts'
 import { ProbeSchedule } from './probe-schedule.ts'
 import { RequestGate } from './request-gate.ts'
@@ -43,9 +43,8 @@ const toMs = (ns: bigint): number => Number(ns) / 1e6
 
 export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Load {
   const startNs = BigInt(plan.startNs)
-  const workload: Workload = driver.isAvailabilityOnly
-    ? { generate: () => availabilityCheck }
-    : workloads[plan.workload](plan, area, layout)
+  const keyed = workloads[plan.workload](plan, area, layout)
+  const workload = workloadFor(driver, keyed, plan, area)
   const source = arrivals(layout, plan, area)
   const probes = new ProbeSchedule(plan.sparesApp ? plan.rate / 2 : Infinity)
   const backoff = new Backoff(plan.rate)
@@ -65,7 +64,9 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
 
   const perform = async (arrival: Arrival, intendedNs: bigint, startedNs: bigint): Promise<void> => {
     const probe = arrival.seq >= firstProbeSeq || undefined
-    const invocation = { ...workload.generate(arrival, intendedNs), consistency: plan.consistency, probe }
+    const generator = probe ? keyed : workload
+    const invocation = { ...generator.generate(arrival, intendedNs), consistency: plan.consistency, probe }
+    const request = invocation.type === 'request' ? invocation.name : invocation.kind
     const id = invocation.type === 'contains' ? invocation.id : null
     const record = (completion: Completion & Pick<Operation, 'backedOff'>): void => {
       const { sentNs, cause: _, ...result } = completion
@@ -78,6 +79,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
         seq: arrival.seq,
         probe,
         kind: invocation.kind,
+        request: driver.requests && request,
         key: (driver.readsById && id) || invocation.key,
         intendedNs: `${intendedNs}`,
         startedNs: `${startedNs}`,
@@ -95,7 +97,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
       return record({ outcome: 'failed', sentNs: null, reason: `shed: ${inFlight} operations in flight`, shed: true })
     if (requestLimit.isSet && toMs(startedNs - intendedNs) > maxCatchUpMs)
       return record({ outcome: 'failed', sentNs: null, reason: 'shed: the client was paused', shed: true })
-    if (!backoff.admit(invocation.kind, toMs(startedNs)))
+    if (!backoff.admit(request, toMs(startedNs)))
       return record({
         outcome: 'failed',
         sentNs: null,
@@ -106,8 +108,8 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     inFlight += 1
     record(await gate.pass(() => driver.invoke(invocation, plan.timeoutMs)))
     const doneMs = toMs(monotonicNs())
-    if (plan.sparesApp && isTimeout(doneMs - toMs(startedNs), plan.timeoutMs)) backoff.timedOut(invocation.kind, doneMs)
-    else backoff.answered(invocation.kind)
+    if (plan.sparesApp && isTimeout(doneMs - toMs(startedNs), plan.timeoutMs)) backoff.timedOut(request, doneMs)
+    else backoff.answered(request)
     inFlight -= 1
     if (isOver() && inFlight === 0) end()
     sendProbes()

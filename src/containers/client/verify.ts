@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { VerifyProblem, VerifyRequest, WrittenKey } from '#schema/driver.ts'
 import { effectHint } from '#schema/effect.ts'
+import { isNamedRequest } from '#schema/http-template.ts'
 import { isSharedWorkload, readTypes, type SharedWorkloadName } from '#schema/workload.ts'
 import { pollFor } from '#util/wait.ts'
 import { Attempt } from './drivers/attempt.ts'
@@ -14,6 +15,7 @@ import {
   type EffectReader,
   type Invocation,
   isShared,
+  namedRequest,
   problemOf,
   progressRead,
 } from './drivers/driver.ts'
@@ -60,6 +62,11 @@ async function verifyQueue(
   if (position === undefined) throw new Error('no consumer has processed a test message')
   if (Number((await invoke(progressRead)).value) <= position)
     throw new DriverError('`progress` must return the number of keys that `delivered` returns', { cause: 'contract' })
+}
+
+function describeTest(invocation: Invocation): string {
+  if (invocation.type === 'request' && invocation.name !== 'check') return `the request "${invocation.name}"`
+  return `a test ${isShared(invocation) ? invocation.type : invocation.kind}`
 }
 
 /** A worker without a health check may start this much later than the app. */
@@ -111,15 +118,15 @@ export function createVerifier(
     const invoke = async (invocation: Invocation): Promise<Completion> => {
       const result = await driver.invoke(invocation, deadline.remainingMs)
       if (result.outcome === 'ok') return result
-      throw new DriverError(
-        `a test ${invocation[isShared(invocation) ? 'type' : 'kind']} failed: ${result.reason}`,
-        result,
-      )
+      throw new DriverError(`${describeTest(invocation)} failed: ${result.reason}`, result)
     }
     if (withSetup) await driver.setup?.(deadline.remainingMs)
     // The setup of an external system includes an inspection, which has its own time limits.
     if (driver.testData !== undefined) deadline = new Attempt(timeLimitMs)
-    if (driver.isAvailabilityOnly) return void (await invoke(availabilityCheck))
+    for (const name of driver.requests?.filter(isNamedRequest) ?? [])
+      await invoke(namedRequest(name, `verify-${randomUUID()}`))
+    if (driver.isAvailabilityOnly && driver.requests === undefined) await invoke(availabilityCheck)
+    if (driver.isAvailabilityOnly) return
     // Once the workload has passed, a missing key indicates replication lag or a failover.
     const missing = { cause: hasPassed ? 'unavailable' : 'contract' } as const
     const [fresh, unwritten] = [`verify-${randomUUID()}`, `verify-${randomUUID()}`]

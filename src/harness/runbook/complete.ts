@@ -1,4 +1,5 @@
 // Turns a runbook file into a complete runbook: fills in defaults, unrolls repeats and marks unsupported optional steps.
+import { isNamedRequest } from '#schema/http-template.ts'
 import { describeStack } from '#harness/registry.ts'
 import { maxFaultIdLength } from '#schema/names.ts'
 import {
@@ -208,5 +209,8 @@ export function completeRunbook(
 
 function withPossibleReads(load: Runbook['load'], topology: Runbook['topology']): Runbook['load'] {
   if (describeStack(topology).isAvailabilityOnly) return { ...load, reads: 1 }
-  return topology.isWriteOnly ? { ...load, reads: 0 } : load
+  const names = topology.requests?.map(({ name }) => name) ?? []
+  // The requests are sent in turn, and one of them writes.
+  if (names.some(isNamedRequest) && load.reads < 1) return { ...load, reads: 1 - 1 / names.length }
+  return names.length === 1 ? { ...load, reads: 0 } : load
 }

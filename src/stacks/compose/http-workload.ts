@@ -40,7 +40,14 @@ const request = z
     (stated) => ['json', 'form', 'body'].filter((key) => key in stated).length <= 1,
     'expected at most one of json, form, body',
   )
-type Request = z.infer<typeof request> & Pick<HttpTemplate, 'id'>
+type Request = z.infer<typeof request> & Pick<HttpTemplate, 'id' | 'max-latency'>
+
+const loadRequest = request.safeExtend({
+  'max-latency': durationWithin(drillMs.positive())
+    .optional()
+    .describe('The limit during the faults of `firedrill map`.'),
+})
+const requestName = /^(?!(write|read|check|effect)$)[a-z][\w-]{0,29}$/i
 
 const requestList = <Value>(schema: z.ZodType<Value>) => z.array(schema).min(1, 'expected at least one request')
 
@@ -77,7 +84,13 @@ const effect = z
 /** Returns the schema of a key that holds a request, or a list of them. */
 type OneOrMore = <Value>(name: string, schema: z.ZodType<Value>) => z.ZodType<Value | Value[]>
 
-function workloadForms(oneOrMore: OneOrMore) {
+type NamedRequests = z.ZodType<Record<string, Request | Request[]>>
+
+function workloadForms(oneOrMore: OneOrMore, named: NamedRequests) {
+  const requests = named
+    .refine((stated) => Object.keys(stated).length > 0, 'expected at least one request')
+    .optional()
+    .describe('Requests by name, which are sent in turn. They measure availability only.')
   const common = z.strictObject({
     login: oneOrMore('login', request).optional().describe('The requests with which each client logs in.'),
     headers: texts.optional().describe('Headers for every request except the login.'),
@@ -88,13 +101,14 @@ function workloadForms(oneOrMore: OneOrMore) {
   })
   return {
     check: common.extend({
-      check: oneOrMore('check', request).describe(
-        'A request that queries the database. It measures availability only.',
-      ),
+      check: oneOrMore('check', loadRequest)
+        .optional()
+        .describe('A request that queries the database. It measures availability only.'),
+      requests,
     }),
     writeAndRead: common.extend({
-      write: oneOrMore('write', request.safeExtend(writeShape)).describe('The requests that store `{key}`.'),
-      read: oneOrMore('read', request.safeExtend(readShape))
+      write: oneOrMore('write', loadRequest.safeExtend(writeShape)).describe('The requests that store `{key}`.'),
+      read: oneOrMore('read', loadRequest.safeExtend(readShape))
         .optional()
         .describe(
           'The requests that return `{key}`. Without them and `verify`, firedrill finds the column of the keys.',
@@ -104,26 +118,32 @@ function workloadForms(oneOrMore: OneOrMore) {
         .optional()
         .describe(verifySettings.description!),
       effect: effect.optional(),
+      requests,
     }),
   }
 }
 
+const inFormOf = <Value>(stated: unknown, schema: z.ZodType<Value>) =>
+  Array.isArray(stated) ? requestList(schema) : schema
+
 /** The forms are chosen beforehand, because a union would report errors for the wrong form. */
 export function httpWorkloadSchema(stated: Readonly<Record<string, unknown>>) {
-  const forms = workloadForms((name, schema) => (Array.isArray(stated[name]) ? requestList(schema) : schema))
-  return 'check' in stated && !('write' in stated) ? forms.check : forms.writeAndRead
+  const entries = Object.entries(stated['requests'] ?? {})
+  const shape = Object.fromEntries(entries.map(([name, value]) => [name, inFormOf(value, loadRequest)]))
+  const named = z.object(shape, { error: 'expected requests by name, such as "home: { get: URL }"' })
+  const forms = workloadForms((name, schema) => inFormOf(stated[name], schema), named)
+  const isCheck = 'check' in stated || 'requests' in stated
+  return isCheck && !('write' in stated) ? forms.check : forms.writeAndRead
+}
+
+const inAnyForm: OneOrMore = (name, schema) => {
+  const named = schema.meta({ id: `${name}-request` })
+  return z.union([named, requestList(named)])
 }
 
 /** Every form, for the JSON Schema. */
 export const anyHttpWorkload = z
-  .union(
-    Object.values(
-      workloadForms((name, schema) => {
-        const named = schema.meta({ id: `${name}-request` })
-        return z.union([named, requestList(named)])
-      }),
-    ),
-  )
+  .union(Object.values(workloadForms(inAnyForm, z.record(z.string(), inAnyForm('named', loadRequest)))))
   .meta({ id: 'http-workload' })
 
 interface Context {
@@ -146,6 +166,8 @@ function toTemplates(context: Context, name: string, stated: Request | Request[]
     const key = methodKeys.find((method) => method in step) ?? 'get'
     const { get, post, put, patch, ...rest } = step
     const url = get ?? post ?? put ?? patch ?? ''
+    if ('max-latency' in step && step !== [stated].flat().at(-1))
+      reject(file, [...path, 'max-latency'], 'the limit applies to the whole list. Move it to the last request.')
     const [origin] = splitUrl(url)
     if (!URL.canParse(origin)) reject(file, [...path, key], 'expected a URL such as http://app:8080/notes')
     requireHost(origin.replaceAll(/^.*[/@]|:\d*$/g, ''), [...path, key])
@@ -170,6 +192,19 @@ function toTemplates(context: Context, name: string, stated: Request | Request[]
     if (step.id !== undefined) known.add('id')
     return { ...rest, method: methods[key], url, headers }
   })
+}
+
+function namedRequestsOf(context: Context, session: string[]): Record<string, HttpTemplate[]> {
+  const entries = Object.entries(context.workload.requests ?? {}).map(([name, stated]) => {
+    if (!requestName.test(name))
+      reject(
+        context.file,
+        ['workload', 'requests', name],
+        'use a name such as product-page, of at most 30 characters, other than write, read, check and effect.',
+      )
+    return [name, toTemplates(context, `requests.${name}`, stated, [...session, 'key'])] as const
+  })
+  return Object.fromEntries(entries)
 }
 
 function effectOf(context: Context, stated: z.infer<typeof effect>, session: string[]): EffectSettings {
@@ -201,8 +236,11 @@ export function httpDriverOf(context: Context): DriverSettings {
     key: pem('key') ?? pem('cert'),
     rejectUnauthorized: !workload.insecure,
   }
-  if ('check' in workload)
-    return { kind: 'check', login, tls, check: toTemplates(context, 'check', workload.check, session) }
+  const requests = namedRequestsOf(context, session)
+  if (!('write' in workload)) {
+    if (workload.check !== undefined) requests['check'] = toTemplates(context, 'check', workload.check, session)
+    return { kind: 'check', login, tls, requests }
+  }
 
   const write = toTemplates(context, 'write', workload.write, [...session, 'key', 'value'])
   const read = toTemplates(context, 'read', workload.read ?? [], [...session, 'key', 'id'])
@@ -240,6 +278,7 @@ export function httpDriverOf(context: Context): DriverSettings {
     tls,
     write,
     read,
+    requests,
     verify: verifyOf(context, workload.verify),
     effect: workload.effect && effectOf(context, workload.effect, session),
   }

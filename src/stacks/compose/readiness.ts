@@ -2,6 +2,7 @@
 import { proveWanPath, type ReadyOptions } from '#harness/plugin.ts'
 import {
   finalReadReply,
+  requestsOf,
   verifyReply,
   type VerifyRequest,
   workloadFile,
@@ -86,7 +87,7 @@ export async function findUnsharedKeys(world: ComposeWorld, keys: ReadonlyMap<Ar
 async function findWrongPort(world: ComposeWorld, { clients, outline }: Definition): Promise<string | undefined> {
   const { driver } = Object.values(clients)[0]!
   if (driver.kind !== 'http' && driver.kind !== 'check') return undefined
-  const requests = driver.kind === 'http' ? [...driver.write, ...driver.read] : driver.check
+  const requests = Object.values(requestsOf(driver)).flat()
   for (const origin of new Set([...(driver.login ?? []), ...requests].map(({ url }) => splitUrl(url)[0]))) {
     const { hostname, port, protocol } = new URL(origin)
     const [instance] = findInstances(outline, world.topology.instances, hostname)

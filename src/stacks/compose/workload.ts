@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { databaseOf, findScheme, listDatabases, listWithFailover, nameOf, requireScheme } from '#databases/registry.ts'
 import { canEmulateFailover, memberUrl, parseDatabaseUrl } from '#databases/url.ts'
-import { databaseUrlOf, type DriverSettings } from '#schema/driver.ts'
+import { databaseUrlOf, type DriverSettings, requestsOf } from '#schema/driver.ts'
 import type { DatabaseHost } from '#schema/database-url.ts'
 import { splitUrl } from '#schema/http-template.ts'
 import { areasOf, type Layout, mapSites, nearestRegion } from '#schema/layout.ts'
@@ -87,7 +87,7 @@ function driverFor(context: Context, region: Region): DriverSettings {
   const workload = localWorkload(context, region)
   const { database, setup } = context.settings
   if (workload === undefined) {
-    if (database !== undefined) return { kind: 'check', check: [] }
+    if (database !== undefined) return { kind: 'check', requests: {} }
     reject(
       file,
       ['workload'],
@@ -283,7 +283,9 @@ function findEntryPoints(context: Context, regions: readonly Region[]): Pick<Com
   for (const region of regions) {
     const driver = driverFor(context, region)
     if (driver.kind !== 'http') return {}
-    const urls = [...driver.write, ...driver.read, ...(driver.login ?? [])].map(({ url }) => new URL(splitUrl(url)[0]))
+    const urls = [...Object.values(requestsOf(driver)).flat(), ...(driver.login ?? [])].map(
+      ({ url }) => new URL(splitUrl(url)[0]),
+    )
     const { origin, protocol, hostname, port } = urls[0]!
     if (protocol !== 'http:' || urls.some((url) => url.origin !== origin)) return {}
     const local = findInstances(context.outline, context.instances, hostname).find(({ site }) => site === region)
@@ -305,6 +307,14 @@ function describeEffect(driver: DriverSettings | undefined): Pick<ComposeTopolog
   const { withinMs, source } = driver.effect
   const isListed = !Array.isArray(source) && (source !== undefined || hasVerify(driver))
   return { effect: { withinMs, isRead: source === undefined, isListed } }
+}
+
+function describeRequests(driver: DriverSettings): Pick<ComposeTopology, 'requests'> {
+  const requests = Object.entries(requestsOf(driver)).map(([name, steps]) => {
+    const maxLatencyMs = steps.at(-1)!['max-latency']
+    return maxLatencyMs === undefined ? { name } : { name, maxLatencyMs }
+  })
+  return requests.length === 0 ? {} : { requests }
 }
 
 function findWriteHosts(drivers: readonly DriverSettings[]): Pick<ComposeTopology, 'writeHosts'> {
@@ -373,7 +383,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     ...findWriteHosts(drivers),
     ...describeEffect(first),
     ...(drivers.some(hasVerify) && { hasVerify: true }),
-    ...(drivers.some(isWriteOnly) && { isWriteOnly: true }),
+    ...describeRequests(first!),
     bypassed: findBypassed(context, members),
     roleProbe,
     ...(managed && { managedStores: stores.map(({ store }) => store) }),

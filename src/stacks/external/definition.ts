@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { databaseOf, requireExternal } from '#databases/registry.ts'
 import { parseDatabaseUrl } from '#databases/url.ts'
 import { type DatabaseUrl, formatHost } from '#schema/database-url.ts'
-import { databaseUrlOf, type DriverSettings } from '#schema/driver.ts'
+import { databaseUrlOf, type DriverSettings, requestsOf } from '#schema/driver.ts'
 import { canChangeState, defaultMaxRate, type ExternalSystem, localArea } from '#schema/external.ts'
 import { type HttpTemplate, splitUrl } from '#schema/http-template.ts'
 import { genericDefaults, mergeRunbookDefaults } from '#schema/generic-defaults.ts'
@@ -58,13 +58,16 @@ function withPassword(url: string): string {
 function driverOf(url: string, isReadOnly: boolean | undefined): DriverSettings {
   if (!/^https?:/.test(url)) return { kind: 'url', url: withPassword(url), isReadOnly }
   if (!URL.canParse(url)) throw new RangeError('the URL is invalid; write it like https://app.example/health')
-  return { kind: 'check', tls: { rejectUnauthorized: true }, check: [{ method: 'GET', url, headers: {} }] }
+  return {
+    kind: 'check',
+    tls: { rejectUnauthorized: true },
+    requests: { check: [{ method: 'GET', url, headers: {} }] },
+  }
 }
 
 /** The HTTP requests, by their key in a topology file. */
 export function sequencesOf(driver: DriverSettings): Readonly<Record<string, readonly HttpTemplate[]>> {
-  if (driver.kind === 'check') return { login: driver.login ?? [], check: driver.check }
-  return driver.kind === 'http' ? { login: driver.login ?? [], write: driver.write, read: driver.read } : {}
+  return driver.kind === 'http' || driver.kind === 'check' ? { login: driver.login ?? [], ...requestsOf(driver) } : {}
 }
 
 export const hostOf = ({ url }: HttpTemplate): string => new URL(splitUrl(url)[0]).host

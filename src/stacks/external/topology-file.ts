@@ -18,6 +18,8 @@ export async function loadExternal(path: string, overrides: readonly string[]): 
   if (isMapping && 'command' in form)
     reject(file, ['external'], 'a driver command needs a compose stack. Use a URL or HTTP templates.')
   if (isMapping && 'effect' in form) reject(file, ['external', 'effect'], 'an effect needs a compose stack. Remove it.')
+  if (isMapping && 'requests' in form)
+    reject(file, ['external', 'requests'], 'named requests need a compose stack. Use "check".')
   if (isMapping && 'write' in form && !('read' in form))
     reject(file, ['external'], 'a write to an external system needs a read. Add "read".')
   const target = isMapping ? httpWorkloadSchema({ ...form }) : z.string('expected a URL or HTTP templates')

@@ -20,6 +20,7 @@ export const progressRead = { kind: 'read', type: 'progress', key: 'progress' } 
 type SetInvocation = Readonly<
   | { kind: 'write'; type: 'add'; key: string; value: number; seq: number }
   | { kind: 'read'; type: 'contains'; key: string; id: string | null; expected?: number }
+  | { kind: 'read'; type: 'request'; key: string; name: string }
   | typeof progressRead
 >
 
@@ -31,11 +32,13 @@ export type Invocation = (SetInvocation | SharedInvocation) & {
   readonly probe?: true | undefined
 }
 
-/** The only operation of a driver that measures availability only. */
+/** The only operation of a database driver that measures availability only. */
 export const availabilityCheck: Invocation = { kind: 'read', type: 'contains', key: 'check', id: null }
 
+export const namedRequest = (name: string, key: string): Invocation => ({ kind: 'read', type: 'request', name, key })
+
 export function isShared(invocation: Invocation): invocation is Extract<Invocation, SharedInvocation> {
-  return !['add', 'contains', 'progress'].includes(invocation.type)
+  return !['add', 'contains', 'request', 'progress'].includes(invocation.type)
 }
 
 /** `failed` guarantees that the operation had no effect. Reads have no effect, so they are never `unknown`. */
@@ -59,8 +62,10 @@ export interface Driver {
   invoke(invocation: Invocation, timeoutMs: number, transport?: Transport): Promise<Completion>
   /** Whether the history names a read by the server's ID instead of the key. */
   readonly readsById?: boolean
-  /** True if the driver cannot write, and answers every read with the same request. */
+  /** True if the driver cannot write. */
   readonly isAvailabilityOnly?: boolean | undefined
+  /** The names of an HTTP driver's requests, including `write` and `read`. */
+  readonly requests?: readonly string[] | undefined
   /** For final reads: by replica name, an `invoke` that reads that replica directly. Includes unreachable replicas. */
   replicas?(): Promise<ReadonlyMap<string, Driver['invoke']>>
 }

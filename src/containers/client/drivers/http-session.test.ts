@@ -165,7 +165,7 @@ test('a check trusts a private CA only for the names in the certificate', async 
   )
   const problemWith = async (host: string, ca?: string, rejectUnauthorized = true) => {
     const check = [{ method: 'GET' as const, url: `https://127.0.0.1:${port}`, headers: { host } }]
-    const driver = { kind: 'check' as const, check, tls: { ca, cert: pem, key: pem, rejectUnauthorized } }
+    const driver = { kind: 'check' as const, requests: { check }, tls: { ca, cert: pem, key: pem, rejectUnauthorized } }
     return (await runTrial({ driver, secrets: [] }, 1, {})).problem
   }
   assert.equal(await problemWith('shop.example', pem), null)

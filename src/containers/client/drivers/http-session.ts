@@ -21,7 +21,7 @@ import {
 /** A request fails if it races with the server's close. Gunicorn closes after 2 s and Uvicorn after 5 s, unannounced. */
 const idleMs = 1500
 
-type SequenceName = 'login' | 'write' | 'read' | 'check' | 'effect' | 'backlog'
+type SequenceName = 'login' | 'write' | 'read' | 'check' | 'effect' | 'backlog' | `requests.${string}`
 
 /** One pass through a sequence of requests. */
 interface Pass {

@@ -1,5 +1,5 @@
 // The driver for HTTP templates, and the HTTP role probe.
-import type { DriverSettings } from '#schema/driver.ts'
+import { type DriverSettings, requestsOf } from '#schema/driver.ts'
 import type { HttpTemplate } from '#schema/http-template.ts'
 import { createConnectionPool } from '#util/attempt.ts'
 import { parseJson } from '#util/parse-json.ts'
@@ -39,6 +39,15 @@ export function readerOf(
   }
 }
 
+function senderOf(session: HttpSession, settings: DriverSettings): Handlers['request'] {
+  const requests = requestsOf(settings)
+  return async ({ name, key }, attempt) => {
+    const place = name === 'check' ? name : (`requests.${name}` as const)
+    const { response } = await session.run(place, requests[name]!, { key }, attempt)
+    return { outcome: 'ok', status: response.status }
+  }
+}
+
 export function createHttpDriver(settings: DriverSettings & { kind: 'http' }, observer: Observer = {}): HttpDriver {
   const session = new HttpSession(settings, observer)
   const hasRead = settings.read.length > 0
@@ -55,11 +64,13 @@ export function createHttpDriver(settings: DriverSettings & { kind: 'http' }, ob
       return login === undefined || result.id === null ? result : { ...result, login }
     },
     contains: hasRead ? readerOf(session, 'read', settings.read) : undefined,
+    request: senderOf(session, settings),
   })
   const readAll = readEach(invoke)
   return {
     invoke,
     session,
+    requests: Object.keys(requestsOf(settings)),
     writeOnly: hasRead ? undefined : writeOnly,
     lastExchange: () => session.lastExchange,
     finalRead(writes, timeoutMs) {
@@ -76,12 +87,8 @@ export function createCheckDriver(settings: DriverSettings & { kind: 'check' }, 
   return {
     isAvailabilityOnly: true,
     lastExchange: () => session.lastExchange,
-    invoke: invokeWith({
-      async contains(_invocation, attempt) {
-        const { response } = await session.run('check', settings.check, {}, attempt)
-        return { outcome: 'ok', status: response.status }
-      },
-    }),
+    requests: Object.keys(settings.requests),
+    invoke: invokeWith({ request: senderOf(session, settings) }),
     finalRead: () => Promise.reject(new Error('the workload has no read request')),
     close: () => session.close(),
   }

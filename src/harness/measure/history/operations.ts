@@ -8,7 +8,18 @@ import { sinceMs } from '#schema/nanoseconds.ts'
 export interface ClientOperation extends Readonly<
   Pick<
     Operation,
-    'id' | 'login' | 'node' | 'epoch' | 'type' | 'value' | 'replaced' | 'stale' | 'region' | 'population' | 'group'
+    | 'request'
+    | 'id'
+    | 'login'
+    | 'node'
+    | 'epoch'
+    | 'type'
+    | 'value'
+    | 'replaced'
+    | 'stale'
+    | 'region'
+    | 'population'
+    | 'group'
   >
 > {
   readonly area: Area
@@ -36,6 +47,7 @@ export function toClientOperation(operation: Operation, originNs: bigint): Clien
   return {
     area: operation.area,
     kind: operation.kind,
+    request: operation.request,
     key: operation.key,
     intendedMs,
     startedMs,
