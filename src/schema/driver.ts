@@ -124,7 +124,7 @@ export const rolesReply = z.object({
   ),
 })
 
-const writtenKey = z.object({ key: z.string(), id: z.string().nullable() })
+export const writtenKey = z.object({ key: z.string(), id: z.string().nullable() })
 export type WrittenKey = z.infer<typeof writtenKey>
 
 /** Health checks omit the setup, because its DDL can abort concurrent writes, for example in Galera. */

@@ -20,6 +20,7 @@ const use = dependency.extend({
   /** Set if the traffic could not be distinguished from that of the idle stack, or only some requests cause it. */
   isUncertain: z.boolean().optional(),
 })
+export type Use = z.infer<typeof use>
 
 const discoveredRequest = z.object({
   name: entryName,

@@ -1,5 +1,6 @@
 // The load client's HTTP API (on ports.control, with the bearer token `control`) and the record of one operation.
 import { z } from 'zod'
+import { writtenKey } from './driver.ts'
 import { drillName } from './names.ts'
 import { nanoseconds, signedNanoseconds } from './nanoseconds.ts'
 import { areaName, regionName } from './sites.ts'
@@ -70,12 +71,16 @@ export const extraRequests = z.strictObject({
   clients: z.int().min(1).max(100),
   forMs: z.number().max(10_000),
   reads: fraction,
+  /** The most requests of all clients together. */
+  count: z.int().optional(),
+  /** A key from an earlier reply, without which the first read would be a write. */
+  written: writtenKey.optional(),
   /** Send only the HTTP request of this name. */
   request: z.string().optional(),
   timeoutMs: clientTimeoutMs,
 })
 export type ExtraRequests = z.infer<typeof extraRequests>
-const extraReplies = z.object({ latenciesMs: z.array(z.number()), failed: z.int() })
+const extraReplies = z.object({ latenciesMs: z.array(z.number()), failed: z.int(), written: writtenKey.optional() })
 export type ExtraReplies = z.infer<typeof extraReplies>
 
 export function extraRequestsCall(body: ExtraRequests) {

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { responseSummary, texts } from './http-template.ts'
 
 /** POST /visit sends a GET request as a check would, up to `count` times in a row. It stops at the first failure. */
-export const visitRequest = z.object({ url: z.string(), headers: texts, count: z.int().min(1).max(200) })
+export const visitRequest = z.object({ url: z.string(), headers: texts, count: z.int().min(1).max(1000) })
 export type VisitRequest = z.infer<typeof visitRequest>
 
 export const visitReply = z.object({

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ExtraReplies, ExtraRequests } from '#schema/operation.ts'
 import type { Area } from '#schema/sites.ts'
 import { monotonicNs } from '#util/clock.ts'
-import type { Driver } from './drivers/driver.ts'
+import type { Driver, Invocation } from './drivers/driver.ts'
 import { createMix, workloadFor } from './workloads/mix.ts'
 import { createSetWorkload } from './workloads/set.ts'
 
@@ -12,7 +12,7 @@ import { createSetWorkload } from './workloads/set.ts'
 const minIntervalMs = 20
 
 export async function sendExtraRequests(driver: Driver, area: Area, request: ExtraRequests): Promise<ExtraReplies> {
-  const { clients, forMs, reads, timeoutMs, request: only } = request
+  const { clients, forMs, reads, timeoutMs, request: only, count = Infinity, written } = request
   const drill = `extra-${randomUUID().slice(0, 13)}`
   const keyed = createSetWorkload({ drill }, area)
   const workload =
@@ -24,20 +24,24 @@ export async function sendExtraRequests(driver: Driver, area: Area, request: Ext
   async function sendOne(): Promise<boolean> {
     seq += 1
     const kind = Math.floor(seq * reads) > Math.floor((seq - 1) * reads) ? 'read' : 'write'
-    const invocation = workload.generate({ seq, kind, pick: Math.random(), offsetNs: 0n }, monotonicNs())
+    const invocation: Invocation =
+      only === 'read' && written !== undefined
+        ? { kind: 'read', type: 'contains', ...written }
+        : workload.generate({ seq, kind, pick: Math.random(), offsetNs: 0n }, monotonicNs())
     const startMs = performance.now()
     const completion = await driver.invoke(invocation, timeoutMs)
     replies.latenciesMs.push(performance.now() - startMs)
     // The key may be read at once, because a stale read does not matter here.
     workload.completed?.(invocation, completion, 0n)
     if (completion.outcome !== 'ok') replies.failed += 1
+    else if (invocation.type === 'add') replies.written = { key: invocation.key, id: completion.id ?? null }
     return completion.outcome === 'ok'
   }
 
   async function runClient(): Promise<void> {
     for (;;) {
       const [isOk] = await Promise.all([sendOne(), sleep(minIntervalMs)])
-      if (!isOk || performance.now() >= endMs) return
+      if (!isOk || seq >= count || performance.now() >= endMs) return
     }
   }
 

@@ -126,8 +126,8 @@ export async function loadDefinition(
       .map((instance) => withProduct(withResources(instance, outline), outline))
       .map((instance) => withLifecycle(instance, outline)),
     defaults: mergeRunbookDefaults(genericDefaults, settings),
-    ...(resolved.managedStores && {
-      apps: findApps(outline, resolved.instances, resolved.managedStores, settings.workload),
+    ...((resolved.managedStores !== undefined || members.length === 0) && {
+      apps: findApps(outline, resolved.instances, resolved.managedStores ?? [], settings.workload),
     }),
     ...(settings.clocks.length > 0 && { clocks: resolveClocks(file, settings.clocks, resolved.instances) }),
     allow: settings.allow,

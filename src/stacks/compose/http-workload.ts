@@ -47,7 +47,8 @@ const loadRequest = request.safeExtend({
     .optional()
     .describe('The limit during the faults of `firedrill map`.'),
 })
-const requestName = /^(?!(write|read|check|effect)$)[a-z][\w-]{0,29}$/i
+export const reservedRequestNames = ['write', 'read', 'check', 'effect']
+const requestName = /^[a-z][\w-]{0,29}$/i
 
 const requestList = <Value>(schema: z.ZodType<Value>) => z.array(schema).min(1, 'expected at least one request')
 
@@ -196,7 +197,7 @@ function toTemplates(context: Context, name: string, stated: Request | Request[]
 
 function namedRequestsOf(context: Context, session: string[]): Record<string, HttpTemplate[]> {
   const entries = Object.entries(context.workload.requests ?? {}).map(([name, stated]) => {
-    if (!requestName.test(name))
+    if (!requestName.test(name) || reservedRequestNames.includes(name))
       reject(
         context.file,
         ['workload', 'requests', name],

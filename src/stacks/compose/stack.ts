@@ -10,6 +10,7 @@ import { type Definition, loadDefinition, reloadDefinition } from './definition.
 import { describeInternetAccess } from './external-hosts.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, readMembers } from './health.ts'
 import { checkHosts } from './hosts.ts'
+import { discover } from './search/discover.ts'
 import { displayPath, reject } from './source-file.ts'
 import { verifyWorkload, waitUntilReady } from './readiness.ts'
 import { isStarting } from './startup.ts'
@@ -40,13 +41,14 @@ async function findProblems(world: ComposeWorld): Promise<readonly string[]> {
 
 function summarize(topology: ComposeTopology): string {
   const members = membersOf(topology).map(({ service }) => service)
+  const listed = members.length === 0 ? '' : `, members ${members.join(', ')}`
   const steering = topology.steering ? `; steering ${modeOf(topology.steering)}` : ''
   const hosts = formatSettingValue(topology.hosts ?? {})
   const placement = hosts && `; hosts ${hosts}${topology.encrypted ? '; encrypted' : ''}`
   const allowed = Object.entries(topology.allow ?? {}).map(
     ([service, own]) => `; ${service} is allowed ${own.join(', ')}`,
   )
-  return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${placement}${allowed.join('')}`
+  return `${topology.label}, ${topology.driver} driver${listed}${steering}${placement}${allowed.join('')}`
 }
 
 async function definitionOf(topology: ComposeTopology): Promise<Definition> {
@@ -96,6 +98,7 @@ export const composeStack: Stack<ComposeTopology> = {
   }),
   dataSets: (topology) => singleDataSet(dataSetName, topology),
   faults: [databaseFailover, composeClockSkew],
+  discover,
   commands: addCommands,
   problems: findProblems,
   roles: async (world) => ({ members: await readMembers(world) }),

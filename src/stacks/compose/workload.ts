@@ -82,17 +82,17 @@ function checkDatabaseUrl(context: Context, url: string, path: Path): string {
   }
 }
 
+function describesCluster({ regions = {}, members, primary }: TopologySettings): boolean {
+  return Object.keys(regions).length > 1 || members !== undefined || primary !== undefined
+}
+
 function driverFor(context: Context, region: Region): DriverSettings {
   const { file, outline } = context
   const workload = localWorkload(context, region)
   const { database, setup } = context.settings
   if (workload === undefined) {
-    if (database !== undefined) return { kind: 'check', requests: {} }
-    reject(
-      file,
-      ['workload'],
-      'a topology without "database" needs this key. Add a database URL, HTTP templates or a command.',
-    )
+    if (database !== undefined || !describesCluster(context.settings)) return { kind: 'check', requests: {} }
+    reject(file, ['workload'], 'a cluster needs this key. Add a database URL, HTTP templates or a command.')
   }
   if (typeof workload === 'string') return { kind: 'url', url: checkDatabaseUrl(context, workload, ['workload']) }
   if ('verify' in workload && workload.verify?.url !== undefined)
@@ -331,24 +331,39 @@ function refuseUnknownPrimary(file: SourceFile): never {
   )
 }
 
+interface Cluster {
+  readonly members: readonly Member[]
+  readonly primary?: TopologySettings['primary']
+  readonly isSharded?: boolean
+}
+
+/** An app whose topology names no database has no members. */
+function findCluster(context: Context, drivers: readonly DriverSettings[]): Cluster {
+  const { file, settings, outline, instances } = context
+  const urls = drivers.flatMap((driver) => databaseUrlOf(driver) ?? [])
+  const lacksProbe = settings.primary === undefined && urls.length === 0
+  if (lacksProbe && drivers[0]!.kind !== 'command' && !describesCluster(settings))
+    return { members: [], primary: 'none' }
+  const shards = instances.filter(({ source }) => isShard(source, outline.services.get(source)!))
+  if (lacksProbe && shards.length === 0) refuseUnknownPrimary(file)
+  const members = findMembers(context, urls)
+  const isSharded = members.some(({ instance }) => shards.includes(instance))
+  if (lacksProbe && !isSharded) refuseUnknownPrimary(file)
+  return { members, isSharded, primary: settings.primary ?? (isSharded ? 'none' : undefined) }
+}
+
 /** @throws RunbookInvalid */
 export function resolveWorkload({ layout, ...context }: Context & { readonly layout: Layout }) {
-  const { file, settings, outline } = context
+  const { file } = context
   const drivers = layout.regions.map((region) => driverFor(context, region))
   const urls = drivers.flatMap((driver) => databaseUrlOf(driver) ?? [])
   const stores = findManagedStores(context)
   const [managed] = stores
   // The workload may keep its keys in another store than the managed database.
   const url = urls.find((text) => managed === undefined || parseDatabaseUrl(text).scheme === managed.store.product)
-  const shards = context.instances.filter(({ source }) => isShard(source, outline.services.get(source)!))
-  const lacksProbe = settings.primary === undefined && url === undefined && managed === undefined
-  if (lacksProbe && shards.length === 0) refuseUnknownPrimary(file)
-  const members = managed === undefined ? findMembers(context, urls) : [managed]
-  if (members.every(({ instance }) => instance.isDormant))
+  const { members, primary, isSharded }: Cluster = managed ? { members: [managed] } : findCluster(context, drivers)
+  if (members.length > 0 && members.every(({ instance }) => instance.isDormant))
     reject(file, ['dormant'], 'every database member is dormant, so the workload cannot start. Remove the primary.')
-  const isSharded = managed === undefined && members.some(({ instance }) => shards.includes(instance))
-  if (lacksProbe && !isSharded) refuseUnknownPrimary(file)
-  const primary = settings.primary ?? (isSharded ? 'none' : undefined)
   const roleProbe: ComposeTopology['roleProbe'] =
     primary === 'none' ? 'none' : primary !== undefined && 'exec' in primary ? 'exec' : 'client'
   const probeOf = ({ instance: { networkOwner: host }, port }: Member) =>

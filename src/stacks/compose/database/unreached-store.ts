@@ -1,29 +1,21 @@
-// Tests a user's own check as the search tests a page. A write that is read back needs no such test.
-import { extraRequestsCall } from '#schema/operation.ts'
+// Tests a user's own requests as the search tests a page. A write that is read back needs no such test.
 import type { Target } from '#schema/service.ts'
 import type { ComposeWorld } from '../health.ts'
-import { counterReaderOf, createTrafficMeter, findReachedStores } from '../search/request-traffic.ts'
+import { counterReaderOf, nodeOf } from '../search/counters.ts'
+import { RequestSender } from '../search/discover.ts'
+import { calleesOf, TrafficMeter } from '../search/request-traffic.ts'
 
-const msPerRequest = 20
-const maxRoundMs = 1000
-
-/** Returns the main database if the workload does not query it every time. @throws if a request or a counter fails */
+/** Returns the main database if no request queries it every time. @throws if a request or a counter fails */
 export async function findUnreachedStore(world: ComposeWorld): Promise<Target | undefined> {
-  const { driver, managedStores: [store] = [], instances } = world.topology
+  const { driver, managedStores: [store] = [], instances, requests = [] } = world.topology
   if (driver !== 'check' || store === undefined || store.isOptional) return undefined
-  const meter = await createTrafficMeter(await counterReaderOf(world), (ms) => world.sleep(ms))
-  const services = instances.map(({ networkOwner }) => networkOwner)
-  const send = async (count: number): Promise<number> => {
-    const call = extraRequestsCall({
-      clients: 1,
-      forMs: Math.min(maxRoundMs, count * msPerRequest),
-      reads: 1,
-      timeoutMs: 10_000,
-    })
-    const { latenciesMs, failed } = await world.gateway.control(`client.${store.site}`, call)
-    if (failed > 0) throw new Error('the check failed')
-    return latenciesMs.length
+  const meter = new TrafficMeter(await counterReaderOf(world), (ms) => world.sleep(ms))
+  const sender = new RequestSender(world)
+  const entries = instances.map(({ source }) => source)
+  for (const { name } of requests) {
+    const send = async (count: number): Promise<number> => (await sender.send(name, count)).length
+    const uses = await meter.measure({ entries, send, rounds: [3, 20, 3] })
+    if (calleesOf(uses!).includes(nodeOf(world.topology, store))) return undefined
   }
-  const reached = await findReachedStores([store.networkOwner], (count) => meter(services, () => send(count)))
-  return reached.length === 0 ? store : undefined
+  return store
 }

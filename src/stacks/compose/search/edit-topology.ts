@@ -6,8 +6,8 @@ import type { SourceFile } from '#harness/plugin.ts'
 import { EditNeeded, messageOf } from '#util/errors.ts'
 import { displayPath } from '../source-file.ts'
 
-export const checkComment = `# A check measures availability only. To find lost writes and read-only connections too, replace it
-# with a "write" request: see docs/how-to/your-app.md.`
+export const checkComment = `# This measures availability only. To find lost writes and read-only connections too,
+# add a "write" request: see docs/how-to/your-app.md.`
 
 export const toFlow = (value: unknown): string =>
   stringify(value, { collectionStyle: 'flow', singleQuote: true, lineWidth: 0 }).trim()

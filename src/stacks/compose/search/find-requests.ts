@@ -1,5 +1,6 @@
-// Gives a topology without a workload a check: a few GET requests that together reach each store.
+// Gives a topology without a workload a few GET requests that differ in their dependencies, and reach each store.
 import type { ReadyOptions } from '#harness/plugin.ts'
+import type { Use } from '#schema/map.ts'
 import { type VisitReply, visitReply } from '#schema/search.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { redactMarked } from '#util/issued-secrets.ts'
@@ -8,22 +9,28 @@ import { wrapLine } from '#util/text-table.ts'
 import { pause, throwIfInterrupted, waitUntil } from '#util/wait.ts'
 import type { Definition } from '../definition.ts'
 import type { ComposeWorld } from '../health.ts'
+import { reservedRequestNames } from '../http-workload.ts'
 import { findSetupHint, formatResponse } from '../setup/symptoms.ts'
 import { displayPath } from '../source-file.ts'
 import { refuseExited } from '../startup.ts'
 import { crawl, type Entrance, type Page, type PageRequest } from './crawl.ts'
 import { addToTopology, checkComment, toFlow } from './edit-topology.ts'
 import { findServers, type Server } from './entrances.ts'
-import { counterReaderOf, createTrafficMeter, findReachedStores, type TrafficMeter } from './request-traffic.ts'
+import { counterReaderOf, nodeOf } from './counters.ts'
+import { calleesOf, TrafficMeter } from './request-traffic.ts'
 
-/** Once the main database is reached, the other stores get less time. */
-const limits = { totalMs: 90_000, otherStoresMs: 30_000, pages: 150 }
+/** The other stores get less time than the main database, and further combinations of dependencies still less. */
+const limits = { totalMs: 90_000, otherStoresMs: 30_000, varietyMs: 5000, pages: 150 }
+/** Beyond this number, a request must reach a new service. Each one lowers the rate of the others. */
+const enoughRequests = 4
+/** The long round also reveals a rate limit. */
+const rounds = [3, 120, 3] as const
 const startPollMs = 1000
 const healthPath = /health|ready|live|status|ping/i
 
 interface Finding {
   readonly page: Page
-  readonly stores: readonly string[]
+  readonly callees: readonly string[]
 }
 
 /** A health check may have a connection of its own, or answer 200 without the database. */
@@ -39,7 +46,7 @@ class RequestSearch {
   readonly #options: ReadyOptions
   /** The main database comes first. */
   readonly #stores: readonly string[]
-  #findings: Finding[] = []
+  readonly #findings: Finding[] = []
   /** The reason why each page was not chosen. */
   readonly #tried = new Map<Page, string>()
   #deadlineMs = Infinity
@@ -48,29 +55,56 @@ class RequestSearch {
     this.#world = world
     this.#definition = definition
     this.#options = options
-    this.#stores = world.topology.managedStores!.map(({ networkOwner }) => networkOwner)
+    const { topology } = world
+    this.#stores = (topology.managedStores ?? []).map((store) => nodeOf(topology, store))
   }
 
   get unreached(): readonly string[] {
-    return this.#stores.filter((store) => this.#findings.every(({ stores }) => !stores.includes(store)))
+    return this.#stores.filter((store) => !this.#reaches(store))
   }
 
-  get #reachesDatabase(): boolean {
-    return !this.unreached.includes(this.#stores[0]!)
+  #reaches(service: string): boolean {
+    return this.#findings.some(({ callees }) => callees.includes(service))
+  }
+
+  /** In a stack without a database, any request is enough. */
+  get #isSufficient(): boolean {
+    const [database] = this.#stores
+    return database === undefined ? this.#findings.length > 0 : this.#reaches(database)
   }
 
   get #isOver(): boolean {
-    return this.unreached.length === 0 || performance.now() > this.#deadlineMs || this.#tried.size >= limits.pages
+    return performance.now() > this.#deadlineMs || this.#tried.size >= limits.pages
+  }
+
+  /** Whether a request with these dependencies would show something that the others do not. */
+  #addsVariety(callees: readonly string[]): boolean {
+    if (callees.some((callee) => !this.#reaches(callee))) return true
+    return (
+      this.#findings.length < enoughRequests && this.#findings.every((found) => found.callees.join() !== callees.join())
+    )
+  }
+
+  #isPromising(uses: readonly Use[]): boolean {
+    return (
+      this.#addsVariety(calleesOf(uses)) ||
+      uses.some(({ callee, isBackground }) => !isBackground && !this.#reaches(callee))
+    )
   }
 
   /** @throws EditNeeded if no request reaches the main database */
   async run(): Promise<readonly Finding[]> {
     const servers = await this.#waitForServers()
-    const meter = await createTrafficMeter(await counterReaderOf(this.#world), (ms) => pause(ms, this.#options.signal))
+    const meter = new TrafficMeter(await counterReaderOf(this.#world), (ms) => pause(ms, this.#options.signal))
     this.#deadlineMs = performance.now() + limits.totalMs
     for (const server of servers)
-      for (const entrance of server.entrances) if (!this.#isOver) await this.#searchPort(meter, server, entrance)
-    if (this.#reachesDatabase) return this.#findings
+      for (const entrance of server.entrances) {
+        // Users do not call a service behind another one directly, or its further ports.
+        const isInternal = this.#reaches(server.instance.source) || entrance !== server.entrances[0]
+        const isComplete = this.#isSufficient && this.unreached.length === 0
+        if (!this.#isOver && !(isComplete && isInternal)) await this.#searchPort(meter, server, entrance)
+      }
+    if (this.#isSufficient) return this.#findings
     const failed = this.#tried.keys().find(({ response }) => response !== undefined && response.status >= 500)
     if (failed !== undefined) await this.#requireSetUp(failed)
     throw this.#askForUrl(failed)
@@ -85,7 +119,8 @@ class RequestSearch {
       reply: visitReply,
       timeoutMs: 30_000,
     } as const
-    return this.#world.gateway.control(`client.${this.#world.topology.managedStores![0]!.site}`, call)
+    const { managedStores, home } = this.#world.topology
+    return this.#world.gateway.control(`client.${managedStores?.[0]?.site ?? home}`, call)
   }
 
   /** An app without a health check may still be starting. After the time limit, the search uses what is there. */
@@ -130,14 +165,13 @@ class RequestSearch {
     }
     for (const [index, page] of postponed.entries()) {
       // Slow pages must not use up the time for the health check.
-      const isDue = index === 0 && !this.#reachesDatabase
-      if (isDue || !this.#isOver) await this.#measure(meter, server, page)
+      const isDue = index === 0 && !this.#isSufficient
+      const isUseful = !page.response?.hasRateLimit || this.unreached.length > 0
+      if (isDue || (isUseful && !this.#isOver)) await this.#measure(meter, server, page)
     }
   }
 
   async #measure(meter: TrafficMeter, { instance }: Server, page: Page): Promise<void> {
-    const replicas = this.#world.topology.instances.filter(({ source }) => source === instance.source)
-    const entries = replicas.map(({ networkOwner }) => networkOwner)
     this.#tried.set(page, `does not query ${this.#stores[0]} every time`)
     const send = async (count: number): Promise<number> => {
       const { succeeded, problem, response } = await this.#visit(page, count)
@@ -145,13 +179,16 @@ class RequestSearch {
       this.#tried.set(page, `${response ? `status ${response.status}` : problem} when repeated`)
       return 0
     }
-    const { unreached } = this
-    const stores = await findReachedStores(this.#stores, (count) => meter(entries, () => send(count)), unreached)
-    const added = stores.filter((store) => unreached.includes(store))
-    if (added.length === 0) return
-    const stillNeeded = this.#findings.filter((earlier) => earlier.stores.some((store) => !stores.includes(store)))
-    this.#findings = [...stillNeeded, { page, stores }]
-    if (added.includes(this.#stores[0]!)) this.#deadlineMs = performance.now() + limits.otherStoresMs
+    const entries = [nodeOf(this.#world.topology, instance)]
+    const uses = await meter.measure({ entries, send, rounds, isPromising: (early) => this.#isPromising(early) })
+    if (uses === null || !this.#addsVariety(calleesOf(uses))) return
+    this.#findings.push({ page, callees: calleesOf(uses) })
+    if (!this.#isSufficient) return
+    const hasAllStores = this.#stores.length > 0 && this.unreached.length === 0
+    this.#deadlineMs = Math.min(
+      this.#deadlineMs,
+      performance.now() + (hasAllStores ? limits.varietyMs : limits.otherStoresMs),
+    )
   }
 
   #redact(text: string): string {
@@ -168,7 +205,7 @@ class RequestSearch {
 
   /** An installer or a health check may query the database, but its drill would say nothing about the app. */
   async #requireSetUp(page: Page): Promise<void> {
-    if (page.response === undefined || this.#reachesDatabase) return
+    if (page.response === undefined || this.#isSufficient) return
     const hint = await findSetupHint(this.#world, page.response)
     if (hint !== undefined) throw this.#failure('the app cannot be drilled yet.', [this.#describe(page), hint])
   }
@@ -185,10 +222,9 @@ class RequestSearch {
     if (tried.length > 0) details.push('These were tried:', ...tried)
     else details.push('No app listens for other containers. Bind it to 0.0.0.0, or raise "ready-within".')
     if (failed !== undefined) details.push(this.#describe(failed))
-    return this.#failure(
-      `found no request that queries ${this.#stores[0]}. Which URL of your app does? Add it:`,
-      details,
-    )
+    const [database] = this.#stores
+    const demand = database === undefined ? 'succeeds' : `queries ${database}`
+    return this.#failure(`found no request that ${demand}. Which URL of your app does? Add it:`, details)
   }
 }
 
@@ -202,18 +238,38 @@ export function suggestWorkload(answered: PageRequest | undefined): string {
   return `workload: { check: ${formatRequest({ url: `${origin}/PATH`, headers: answered?.headers ?? {} })} }`
 }
 
-function formatFinding({ page, stores }: Finding): string {
-  return `- ${formatRequest(page)} # reaches ${stores.join(', ')}`
+/** Derives a short name from the end of each URL's path. */
+export function nameRequests(urls: readonly string[]): readonly string[] {
+  const taken = new Set<string>(reservedRequestNames)
+  return urls.map((url) => {
+    const words = new URL(url).pathname
+      .toLowerCase()
+      .replace(/\.\w+$/, '')
+      .match(/[a-z][a-z\d]*/g) ?? ['home']
+    const stem = words.slice(-2).join('-').slice(0, 20)
+    let name = stem
+    for (let number = 2; taken.has(name); number += 1) name = `${stem}-${number}`
+    taken.add(name)
+    return name
+  })
+}
+
+function formatFindings(findings: readonly Finding[]): readonly string[] {
+  const names = nameRequests(findings.map(({ page }) => page.url))
+  return findings.map(
+    ({ page, callees }, index) =>
+      `${names[index]}: ${formatRequest(page)} # reaches ${callees.join(', ') || 'nothing'}`,
+  )
 }
 
 /** @throws EditNeeded if the app is not set up, or if no request reaches the main database */
 export async function addRequests(world: ComposeWorld, definition: Definition, options: ReadyOptions): Promise<void> {
   const search = new RequestSearch(world, definition, options)
   const findings = await search.run()
-  const requests = findings.map(formatFinding)
+  const requests = formatFindings(findings)
   const lines = ['', '# firedrill found these requests. Delete "workload" to search again.', checkComment, 'workload:']
   if (findings.some(({ page }) => page.url.startsWith('https:'))) lines.push('  insecure: true')
-  lines.push('  check:', ...requests.map((request) => `    ${request}`))
+  lines.push('  requests:', ...requests.map((request) => `    ${request}`))
   await addToTopology(definition.file, { parent: [], yaml: lines.join('\n') })
   options.say?.([`found a workload, and added it to ${displayPath(definition.file.path)}:`, ...requests].join('\n'))
   if (search.unreached.length > 0)

@@ -1,137 +1,236 @@
-// Measures which services a request makes talk to each other, with the counters of src/containers/pod/firedrill-traffic.
-import { EnvironmentError } from '#util/errors.ts'
-import type { ComposeWorld } from '../health.ts'
-import { podOf } from '../topology.ts'
+// Measures which dependencies a request uses, by comparing the traffic of its repetitions with that of the idle stack.
+import type { Dependency, Use } from '#schema/map.ts'
+import type { TrafficCounter } from '#schema/traffic.ts'
+import type { EdgeTotals, ReadCounters } from './counters.ts'
 
-/** A service is named by the owner of its network namespace. */
-interface Edge {
-  readonly caller: string
-  readonly callee: string
-  readonly port: number
-}
+type Quantity = 'messages' | 'roundTrips'
+type Counts = Dependency & Record<Quantity, number>
+type Reading = Awaited<ReturnType<ReadCounters>>
 
-interface EdgeCount extends Edge {
-  readonly messages: number
-}
-
-/** The messages that each pod has sent since its start. */
-type ReadCounters = () => Promise<Readonly<{ atMs: number; edges: readonly EdgeCount[] }>>
-
-export interface RequestTraffic {
+/** The traffic between two readings. */
+interface Period {
+  readonly durationMs: number
   readonly requests: number
-  /** The messages of one request, without those of an idle stack. A caller that the request does not reach is omitted. */
-  readonly edges: readonly EdgeCount[]
-  /** The messages on those edges that were attributed to the idle stack, in total. The error is of this order. */
-  readonly noise: number
+  /** By `idOf`. */
+  readonly counts: ReadonlyMap<string, Counts>
 }
 
-/**
- * Nothing else may send requests during the measurement.
- * @param entries the replicas that receive the request
- * @param send sends the request several times, and returns how often
- */
-export type TrafficMeter = (entries: readonly string[], send: () => Promise<number>) => Promise<RequestTraffic>
+export interface MeasuredRequest {
+  /** The services that receive it. */
+  readonly entries: readonly string[]
+  /** Sends it up to `count` times in a row, and returns how often. 0 ends the measurement without a result. */
+  readonly send: (count: number) => Promise<number>
+  /** The repetitions in each of three rounds, the second of which is the longest. */
+  readonly rounds: readonly [number, number, number]
+  /** Ends the measurement without a result, if it returns false for the uses that the rounds so far suggest. */
+  readonly isPromising?: (uses: readonly Use[]) => boolean
+}
 
-const idleWindowMs = 700
-const idOf = ({ caller, callee, port }: Edge): string => `${caller} ${callee} ${port}`
+/** Longer than the usual polling intervals of 1 s and 2 s. */
+const idleMs = 2100
+/** For each request. Less than 1, because the idle traffic is an estimate. */
+const minMessages = { always: 0.75, sometimes: 0.2 }
+/** The idle traffic may deviate from its mean by this fraction, and by a burst of this length. */
+const noise = { fraction: 0.2, burstMs: 2000, maxBurst: 30 }
+const aftermath = { pollMs: 300, limitMs: 4000 }
+const repetitionsInDoubt = 3
 
-export async function counterReaderOf(world: ComposeWorld): Promise<ReadCounters> {
-  const { instances, managedStores = [] } = world.topology
-  const owners = instances.filter(({ site, service, networkOwner }) => site !== null && service === networkOwner)
-  const names = new Map<string, string>()
-  for (const { site, service } of owners)
-    for (const address of await world.addressesOf({ site, service: podOf(service) })) names.set(address, service)
-  const callers = owners.filter(({ service }) => managedStores.every((store) => store.networkOwner !== service))
-  const argv = ['nft', '--numeric', 'list', 'set', 'ip', 'traffic', 'messages']
-  return async () => {
-    const readings = callers.map(async ({ site, service: caller }) => {
-      const { exitCode, stdout } = await world.exec({ site, service: podOf(caller) }, argv)
-      if (exitCode !== 0)
-        throw new EnvironmentError(
-          `this Docker's kernel cannot count the traffic of ${caller}; state "workload" yourself`,
-        )
-      const counters = [...stdout.matchAll(/([\d.]+) \. \w+ \. (\d+) counter packets (\d+)/g)]
-      return counters.map(([, address = '', port, total]) => ({
-        caller,
-        callee: names.get(address) ?? address,
-        port: Number(port),
-        messages: Number(total),
-      }))
-    })
-    const edges = (await Promise.all(readings)).flat()
-    return { atMs: performance.now(), edges }
+const idOf = ({ caller, callee }: Dependency): string => `${caller} ${callee}`
+
+export function median(values: readonly number[]): number {
+  return values.toSorted((left, right) => left - right)[Math.floor((values.length - 1) / 2)]!
+}
+
+const portOf = (edge: EdgeTotals): string => `${idOf(edge)} ${edge.protocol} ${edge.port}`
+
+/** Over all replicas of the caller and the callee. */
+function totalOf({ edges }: Reading, edge: EdgeTotals, counter: TrafficCounter): number {
+  return edges.filter((own) => portOf(own) === portOf(edge)).reduce((sum, own) => sum + own[counter], 0)
+}
+
+function periodBetween(before: Reading, after: Reading, requests = 0): Period {
+  const counts = new Map<string, Counts>()
+  for (const edge of new Map(after.edges.map((own) => [portOf(own), own])).values()) {
+    const growthOf = (counter: TrafficCounter): number => totalOf(after, edge, counter) - totalOf(before, edge, counter)
+    const sum = counts.get(idOf(edge)) ?? { caller: edge.caller, callee: edge.callee, messages: 0, roundTrips: 0 }
+    sum.messages += growthOf('messages')
+    // A question or an answer may take several segments, and a handshake is a round trip too.
+    sum.roundTrips += Math.min(growthOf('messages'), growthOf('replies')) + growthOf('connections')
+    counts.set(idOf(edge), sum)
+  }
+  return { durationMs: after.atMs - before.atMs, requests, counts }
+}
+
+/** Compares the traffic of one dependency with that of the idle stack. */
+class Comparison {
+  readonly #id: string
+  readonly #idle: Period
+
+  constructor(id: string, idle: Period) {
+    this.#id = id
+    this.#idle = idle
+  }
+
+  count(period: Period, quantity: Quantity = 'messages'): number {
+    return period.counts.get(this.#id)?.[quantity] ?? 0
+  }
+
+  #expected(durationMs: number, quantity?: Quantity): number {
+    return (this.count(this.#idle, quantity) * durationMs) / this.#idle.durationMs
+  }
+
+  excess(period: Period, quantity?: Quantity): number {
+    return this.count(period, quantity) - this.#expected(period.durationMs, quantity)
+  }
+
+  perRequest(period: Period, quantity?: Quantity): number {
+    return this.excess(period, quantity) / period.requests
+  }
+
+  /** The possible error of `excess`. */
+  error({ durationMs }: Period): number {
+    return noise.fraction * this.#expected(durationMs) + Math.min(noise.maxBurst, this.#expected(noise.burstMs))
+  }
+
+  exceedsNoise(period: Period, perRequest = 0): boolean {
+    return this.excess(period) > this.error(period) + perRequest * period.requests
   }
 }
 
-async function countDuring<Result>(read: ReadCounters, work: () => Promise<Result>) {
-  const before = await read()
-  const result = await work()
-  const after = await read()
-  const totals = new Map(before.edges.map((edge) => [idOf(edge), edge.messages]))
-  const edges = after.edges.map((edge) => ({ ...edge, messages: edge.messages - (totals.get(idOf(edge)) ?? 0) }))
-  return { result, edges, durationMs: after.atMs - before.atMs }
+interface Observation {
+  readonly idle: Period
+  readonly rounds: readonly Period[]
+  /** The rounds, and the work that followed them. */
+  readonly whole: Period
 }
 
-/** First observes the idle stack for a few seconds. */
-export async function createTrafficMeter(
-  read: ReadCounters,
-  sleep: (ms: number) => Promise<void>,
-): Promise<TrafficMeter> {
-  const idle = await Array.fromAsync({ length: 3 }, () => countDuring(read, () => sleep(idleWindowMs)))
-  /** Per ms. The median ignores the work of an app that has just started. */
-  const idleRateOf = (edge: Edge): number => {
-    const rates = idle.map(
-      ({ edges, durationMs }) => (edges.find((own) => idOf(own) === idOf(edge))?.messages ?? 0) / durationMs,
+type Frequency = 'always' | 'uncertain' | 'never'
+
+/** After a cache miss or a periodic job, the traffic does not grow with the requests, or does not recur in each round. */
+function frequencyInRounds(traffic: Comparison, { rounds, whole }: Observation): Frequency {
+  const [first = 0, long = first, last = first] = rounds.map((round) => traffic.perRequest(round))
+  const isInEveryRound = rounds.every((round) => traffic.count(round) >= minMessages.always * round.requests)
+  if (isInEveryRound && traffic.excess(whole) + traffic.error(whole) >= minMessages.always * whole.requests) {
+    const grows = long >= minMessages.always && 2 * long >= Math.min(first, last)
+    return grows && traffic.exceedsNoise(whole) ? 'always' : 'uncertain'
+  }
+  const recurs = median([first, long, last]) >= minMessages.sometimes
+  return recurs && traffic.exceedsNoise(whole) ? 'uncertain' : 'never'
+}
+
+/** A worker may lag behind the rounds, or handle several jobs in one message. */
+function frequencyInBackground(traffic: Comparison, observation: Observation): Frequency {
+  if (frequencyInRounds(traffic, observation) === 'always') return 'always'
+  return traffic.exceedsNoise(observation.whole, minMessages.sometimes) ? 'uncertain' : 'never'
+}
+
+function toUse({ caller, callee }: Dependency, roundTrips: number, frequency: Frequency): Use {
+  const use: Use = { caller, callee, roundTrips: Math.max(0, Number(roundTrips.toFixed(roundTrips < 0.75 ? 1 : 0))) }
+  if (frequency === 'uncertain') use.isUncertain = true
+  return use
+}
+
+/** Follows the calls from the entries. */
+function findDirectUses(entries: readonly string[], observation: Observation): Use[] {
+  const { idle, rounds, whole } = observation
+  const uses: Use[] = []
+  const reached = new Set(entries)
+  for (const service of reached)
+    for (const [id, counts] of whole.counts) {
+      const traffic = new Comparison(id, idle)
+      const frequency = counts.caller === service ? frequencyInRounds(traffic, observation) : 'never'
+      if (frequency === 'never') continue
+      const use = toUse(counts, median(rounds.map((round) => traffic.perRequest(round, 'roundTrips'))), frequency)
+      // Nothing waits for a message that is never answered.
+      if (counts.roundTrips === 0) use.isBackground = true
+      uses.push(use)
+      reached.add(counts.callee)
+    }
+  return uses
+}
+
+/** A worker is called by nobody. It takes its jobs from a service that the request reaches. */
+function findBackgroundUses(entries: readonly string[], direct: readonly Use[], observation: Observation): Use[] {
+  const { idle, whole } = observation
+  const reached = new Set([...entries, ...direct.map(({ callee }) => callee)])
+  const candidates = [...whole.counts].flatMap(([id, counts]) => {
+    const traffic = new Comparison(id, idle)
+    const frequency = reached.has(counts.caller) ? 'never' : frequencyInBackground(traffic, observation)
+    return frequency === 'never' ? [] : toUse(counts, traffic.perRequest(whole, 'roundTrips'), frequency)
+  })
+  for (const service of reached)
+    for (const { caller, callee } of candidates)
+      if (caller === service || callee === service) reached.add(caller).add(callee)
+  return candidates.filter(({ caller }) => reached.has(caller)).map((use) => ({ ...use, isBackground: true }))
+}
+
+/** The services that every repetition of a request calls and waits for. */
+export function calleesOf(uses: readonly Use[]): readonly string[] {
+  const certain = uses.filter(({ isUncertain, isBackground }) => !isUncertain && !isBackground)
+  return [...new Set(certain.map(({ callee }) => callee))].toSorted()
+}
+
+/** Nothing else may send requests while it measures. */
+export class TrafficMeter {
+  readonly #read: () => Promise<Reading>
+  readonly #sleep: (ms: number) => Promise<void>
+  #idle: Period | undefined
+
+  constructor(read: () => Promise<Reading>, sleep: (ms: number) => Promise<void>) {
+    this.#read = read
+    this.#sleep = sleep
+  }
+
+  async measure(request: MeasuredRequest): Promise<readonly Use[] | null> {
+    const uses = await this.#findUses(request, request.rounds)
+    if (!uses?.some(({ isUncertain }) => isUncertain)) return uses
+    // The stack may still have been starting, or have run a periodic job.
+    this.#idle = undefined
+    return this.#findUses(
+      request,
+      request.rounds.map((count) => repetitionsInDoubt * count),
     )
-    return rates.toSorted((left, right) => left - right)[1]!
   }
-  return async (entries, send) => {
-    const { result: requests, edges: counted, durationMs } = await countDuring(read, send)
-    const edges: EdgeCount[] = []
-    let noise = 0
-    const reached = new Set(requests === 0 ? [] : entries)
-    for (const service of reached)
-      for (const edge of counted.filter(({ caller }) => caller === service)) {
-        const background = idleRateOf(edge) * durationMs
-        noise += background
-        if (edge.messages <= background) continue
-        edges.push({ ...edge, messages: (edge.messages - background) / requests })
-        reached.add(edge.callee)
+
+  async #observeIdle(): Promise<Period> {
+    const before = await this.#read()
+    await this.#sleep(idleMs)
+    return periodBetween(before, await this.#read())
+  }
+
+  async #findUses({ entries, send, isPromising }: MeasuredRequest, counts: readonly number[]): Promise<Use[] | null> {
+    const idle = (this.#idle ??= await this.#observeIdle())
+    const rounds: Period[] = []
+    const start = await this.#read()
+    let latest = start
+    let total = 0
+    for (const count of counts) {
+      const requests = await send(count)
+      if (requests === 0) return null
+      const previous = latest
+      latest = await this.#read()
+      total += requests
+      rounds.push(periodBetween(previous, latest, requests))
+      const whole = periodBetween(start, latest, total)
+      if (isPromising?.(findDirectUses(entries, { idle, rounds, whole })) === false) return null
+    }
+    const observation = { idle, rounds, whole: periodBetween(start, await this.#waitUntilIdle(idle, latest), total) }
+    const direct = findDirectUses(entries, observation)
+    return [...direct, ...findBackgroundUses(entries, direct, observation)]
+  }
+
+  /** Unfinished background work would be attributed to the next request. */
+  async #waitUntilIdle(idle: Period, start: Reading): Promise<Reading> {
+    for (let previous = start; ;) {
+      await this.#sleep(aftermath.pollMs)
+      const latest = await this.#read()
+      const period = periodBetween(previous, latest)
+      if (!period.counts.keys().some((id) => new Comparison(id, idle).exceedsNoise(period))) return latest
+      if (latest.atMs - start.atMs > aftermath.limitMs) {
+        this.#idle = undefined
+        return latest
       }
-    return { requests, edges, noise }
+      previous = latest
+    }
   }
-}
-
-/** Less than 1, because the idle traffic is an estimate. */
-const minMessages = 0.75
-/** The long round also reveals a rate limit. */
-const rounds = { short: 3, noisy: 20, long: 120 }
-
-function messagesTo(store: string, { edges }: RequestTraffic): number {
-  return edges.reduce((sum, { callee, messages }) => sum + (callee === store ? messages : 0), 0)
-}
-
-/**
- * Returns those of the stores that every repetition of a request reaches. After a cache miss or a background job, the
- * traffic does not grow with the number of requests, and does not recur in each round.
- * @param measure sends the request up to `count` times
- * @param wanted the measurement ends early, without a result, if the request reaches none of these
- */
-export async function findReachedStores(
-  stores: readonly string[],
-  measure: (count: number) => Promise<RequestTraffic>,
-  wanted = stores,
-): Promise<readonly string[]> {
-  const first = await measure(rounds.short)
-  const short = first.noise > 0 ? rounds.noisy : rounds.short
-  const results = first.noise > 0 ? [] : [first]
-  const remaining = () => stores.filter((store) => results.every((round) => messagesTo(store, round) >= minMessages))
-  for (const count of [short, rounds.long, short]) {
-    if (!remaining().some((store) => wanted.includes(store))) return []
-    results.push(await measure(count))
-  }
-  const [before, long, after] = results.slice(-3)
-  return remaining().filter(
-    (store) => 2 * messagesTo(store, long!) >= Math.min(messagesTo(store, before!), messagesTo(store, after!)),
-  )
 }

@@ -11,8 +11,9 @@ import { throwIfInterrupted, toInterruptedError, waitUntil } from '#util/wait.ts
 import type { Definition } from '../definition.ts'
 import { type ComposeWorld, findContainer, readMembers } from '../health.ts'
 import { readListeningPorts } from '../ports.ts'
+import { withoutNewEdges } from '../search/counters.ts'
 import type { SetupCommand } from '../topology-schema.ts'
-import type { Instance } from '../topology.ts'
+import { type Instance, membersOf } from '../topology.ts'
 import { startWaitingServices } from './start-order.ts'
 
 /** In the WAN's volume: the output of each completed command, so that an edited `capture` needs no second run. */
@@ -130,7 +131,8 @@ class Setup {
   async #waitForService(instance: Instance): Promise<void> {
     const world = this.#world
     const hasPrimary = async () => (await readMembers(world)).some(({ role }) => role === 'primary')
-    if (instance.role !== 'replica') await this.#waitAWhile('setup waits for the database', hasPrimary)
+    if (instance.role !== 'replica' && membersOf(world.topology).length > 0)
+      await this.#waitAWhile('setup waits for the database', hasPrimary)
     // It may have lacked only the database, or the previous command.
     await this.#restartCrashed([instance])
     let listensSinceMs: number | undefined
@@ -172,7 +174,8 @@ class Setup {
       await this.#waitForService(previous)
     await this.#waitForService(instance)
     note?.(`running setup[${index}] in ${name}`)
-    const { exitCode, stdout, stderr } = await this.#runIn(instance, argv).catch((error: unknown) => {
+    const execution = withoutNewEdges(this.#world, instance, () => this.#runIn(instance, argv))
+    const { exitCode, stdout, stderr } = await execution.catch((error: unknown) => {
       throwIfInterrupted(signal)
       return { exitCode: null, stdout: '', stderr: messageOf(error) }
     })

@@ -1,0 +1,111 @@
+// Reads the totals of src/containers/pod/firedrill-traffic on demand.
+import type { TrafficCounter } from '#schema/traffic.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import type { ComposeWorld } from '../health.ts'
+import { type ComposeTopology, type Instance, podOf } from '../topology.ts'
+
+interface Destination {
+  readonly address: string
+  readonly protocol: 'tcp' | 'udp'
+  readonly port: number
+}
+type Totals = Destination & Record<TrafficCounter, number>
+
+/** The traffic of one replica to one port of another since its pod started. Both ends are named as in `nodeOf`. */
+export type EdgeTotals = Readonly<Totals & { caller: string; callee: string }>
+
+/** @param callers by default, all services */
+export type ReadCounters = (
+  callers?: ReadonlySet<string>,
+) => Promise<Readonly<{ atMs: number; edges: readonly EdgeTotals[] }>>
+
+const tcpProtocol = '6'
+/** Linux's default. */
+const firstEphemeralPort = 32_768
+
+/** The compose service that owns the instance's network namespace. A sidecar's traffic cannot be distinguished from its own. */
+export function nodeOf({ instances }: ComposeTopology, { networkOwner }: Pick<Instance, 'networkOwner'>): string {
+  return instances.find(({ service }) => service === networkOwner)!.source
+}
+
+export function listNetworkOwners({ instances }: ComposeTopology): readonly Instance[] {
+  return instances.filter(
+    ({ role, service, networkOwner, isDormant }) => role !== 'job' && service === networkOwner && !isDormant,
+  )
+}
+
+/** @param table the output of `nft --numeric list table` */
+export function parseTotals(table: string): readonly Totals[] {
+  const byDestination = new Map<string, Totals>()
+  for (const [, counter, elements = ''] of table.matchAll(/set (connections|messages|replies) \{([^}]*)/g))
+    for (const [, address = '', number, port, total] of elements.matchAll(
+      /([\d.]+) \. (\d+) \. (\d+) counter packets (\d+)/g,
+    )) {
+      const id = [address, number, port].join()
+      const protocol = number === tcpProtocol ? 'tcp' : 'udp'
+      const totals = byDestination.get(id) ?? {
+        address,
+        protocol,
+        port: Number(port),
+        connections: 0,
+        messages: 0,
+        replies: 0,
+      }
+      totals[counter as TrafficCounter] = Number(total)
+      byDestination.set(id, totals)
+    }
+  return [...byDestination.values()].filter(isCall)
+}
+
+/** A probe sends no message. If the kernel has forgotten a connection, the server's next reply looks like a call. */
+function isCall({ messages, connections, port }: Totals): boolean {
+  return messages > 0 && (connections > 0 || port < firstEphemeralPort)
+}
+
+const podTarget = ({ site, networkOwner }: Instance) => ({ site, service: podOf(networkOwner) })
+
+async function readTotals(world: ComposeWorld, instance: Instance): Promise<readonly Totals[]> {
+  const { exitCode, stdout } = await world.exec(podTarget(instance), ['nft', '--numeric', 'list table ip traffic'])
+  if (exitCode === 0) return parseTotals(stdout)
+  throw new EnvironmentError(
+    `this Docker's kernel cannot count the traffic of ${instance.service}. A map needs another kernel; for a drill, state "workload" yourself.`,
+  )
+}
+
+/** Omits the traffic between the replicas of one service, and to any host that is not a service of the stack. */
+export async function counterReaderOf(world: ComposeWorld): Promise<ReadCounters> {
+  const owners = listNetworkOwners(world.topology)
+  const names = new Map<string, string>()
+  for (const owner of owners)
+    for (const address of await world.addressesOf(owner.site === null ? owner : podTarget(owner)))
+      names.set(address, owner.source)
+  const edgesOf = async (instance: Instance): Promise<readonly EdgeTotals[]> =>
+    (await readTotals(world, instance)).flatMap((totals) => {
+      const callee = names.get(totals.address)
+      return callee === undefined || callee === instance.source ? [] : { ...totals, caller: instance.source, callee }
+    })
+  return async (callers) => {
+    const selected = owners.filter(({ site, source }) => site !== null && callers?.has(source) !== false)
+    const edges = (await Promise.all(selected.map(edgesOf))).flat()
+    return { atMs: performance.now(), edges }
+  }
+}
+
+/** Forgets the destinations that are first called during `work`, until the service itself calls them. */
+export async function withoutNewEdges<Result>(
+  world: ComposeWorld,
+  instance: Instance,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const readElements = async (): Promise<ReadonlySet<string>> => {
+    // The service may have no pod, or a kernel that cannot count.
+    const totals = await readTotals(world, instance).catch(() => [])
+    return new Set(totals.map(({ address, protocol, port }) => `${address} . ${protocol} . ${port}`))
+  }
+  const before = await readElements()
+  const result = await work()
+  const added = [...(await readElements()).difference(before)]
+  if (added.length > 0)
+    await world.exec(podTarget(instance), ['nft', `delete element ip traffic messages { ${added.join()} }`])
+  return result
+}
