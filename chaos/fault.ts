@@ -120,6 +120,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, N
   claims?(topology: T, target: string): readonly Claim[]
   /** Set if the fault ends no process, and so does not explain a container's exit. A fault in the WAN never does. */
   readonly sparesProcesses?: true
+  /** Containers beyond its claims that the fault stops and starts, and that may exit until it is healed. */
+  restarts?(topology: T, entry: LedgerEntry): readonly Target[]
   /** Set if the fault may change the stack in a way that neither its heal nor a reset undoes. */
   readonly outlastsHeal?: true
   /** Set if the fault deletes data until it is healed. Meanwhile, a read that finds nothing counts as failed. */

@@ -6,8 +6,9 @@ import { DockerTimeoutError } from '#world/docker/docker-client.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { uplinkOf } from '#schema/service.ts'
 import { requireReachable } from '#world/swarm/host-client.ts'
+import { repeat } from '#util/repeat.ts'
 import { messageOf } from '#util/errors.ts'
-import { faultDurationMs, leaseMs } from '#schema/fault-lease.ts'
+import { faultDurationMs, leaseMs, renewIntervalMs } from '#schema/fault-lease.ts'
 import { readStackClaims } from '#world/registry.ts'
 import { type FaultEffect, FaultImpossible, type FaultStep, InjectionFailed, NothingToBreak } from './fault.ts'
 import { FaultMayBeActive } from './faults/command-ledger.ts'
@@ -107,6 +108,10 @@ export async function injectFault(
     await forget(world, id)
     throw error
   }
+  // A graceful stop can take longer than the lease.
+  using _renewal = entry.leased
+    ? repeat({ everyMs: renewIntervalMs, unref: true }, () => renewFault(world, entry))
+    : null
   try {
     return { entry, effect: await handler.inject(world, entry, step && { ...step, spec }) }
   } catch (error) {

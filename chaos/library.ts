@@ -5,6 +5,8 @@ import type { FaultSpec } from '#schema/faults.ts'
 import { anyOf, serviceNamePattern, servicesPattern } from '#schema/fault-target.ts'
 import { targetName } from '#schema/service.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
+import { withCallerRestart } from './faults/caller-restart.ts'
+import { connectionRefused } from './faults/connection-refused.ts'
 import { containerKill } from './faults/container-kill.ts'
 import { containerPause, regionFreeze } from './faults/container-pause.ts'
 import { cpuStarvation } from './faults/cpu-starvation.ts'
@@ -17,6 +19,7 @@ import { partition } from './faults/partition.ts'
 import { powerLoss } from './faults/power-loss.ts'
 import { processCrash } from './faults/process-crash.ts'
 import { withReboot } from './faults/reboot.ts'
+import { rollingRestart } from './faults/rolling-restart.ts'
 import { withServiceTraffic } from './faults/service-traffic.ts'
 import { dnsFail, healthCheckBlind } from './faults/steering-faults.ts'
 import type { Fault } from './fault.ts'
@@ -37,15 +40,17 @@ const genericFaults: readonly Fault[] = [
   diskError,
   diskLoss,
 ]
+/** Only the services of a compose stack have pods. */
+const podFaults: readonly Fault[] = [withCallerRestart(connectionRefused), rollingRestart]
 const steeringFaults: readonly Fault[] = [dnsFail, healthCheckBlind]
 
 const faultsByStack = new Map<string, readonly Fault[]>()
-let registered: readonly Fault[] = [...genericFaults, ...steeringFaults]
+let registered: readonly Fault[] = [...genericFaults, ...podFaults, ...steeringFaults]
 
 /** A stack's fault replaces the behavior of a known kind in that stack. The first one registered defines the syntax. */
 export function registerFaults(stackName: string, faults: readonly Fault[]): void {
   faultsByStack.set(stackName, faults)
-  const all = [genericFaults, steeringFaults, ...faultsByStack.values()].flat()
+  const all = [genericFaults, podFaults, steeringFaults, ...faultsByStack.values()].flat()
   registered = [...new Set(all)].filter((fault) => findFault(fault.kind, all) === fault)
 }
 
@@ -67,6 +72,7 @@ export function supportsFault(
   kind: string,
 ): boolean {
   if (external !== undefined) return kind === 'command'
+  if (findFault(kind, podFaults) !== undefined) return stack === 'compose'
   if (findFault(kind, steeringFaults) !== undefined) return steering !== undefined
   return findFault(kind, [...genericFaults, ...(faultsByStack.get(stack) ?? [])]) !== undefined
 }

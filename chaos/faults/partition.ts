@@ -11,6 +11,7 @@ import {
 } from '#schema/fault-target.ts'
 import { isRemoteArea, otherRegions, remoteAreasOf } from '#schema/layout.ts'
 import { targetName } from '#schema/service.ts'
+import { untilHealedMs } from '#schema/wan.ts'
 import { formatExactMs } from '#schema/values.ts'
 import { classOption, flapOption, maxTargetLength, portOption } from '#schema/faults.ts'
 import { faultDurationMs } from '#schema/fault-lease.ts'
@@ -18,6 +19,7 @@ import { linkFaultStatus } from '#schema/fault-status.ts'
 import type { Fault, FaultOptionError, SpecWith } from '../fault.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
 import { containersOf, expandLinks, type Link, linkName, parseCutTarget, regionsOfLinks } from '../proof/targets.ts'
+import { selectsTraffic } from './service-traffic.ts'
 
 function cuts(topology: Topology, { target, clients = 'cut' }: SpecWith<typeof options>): readonly Link[] {
   return parseOrDefault(() => expandLinks(parseCutTarget(topology, target, clients).cut), [])
@@ -59,6 +61,8 @@ function validate(topology: Topology, fault: SpecWith<typeof options>): readonly
       expected: read.form === 'one-way' ? 'expected a link between two sites' : 'expected each site in one group',
       found: `${twice} twice in ${found}`,
     })
+  if (fault.buffer === true && (flap !== undefined || !selectsTraffic(fault)))
+    flaws.push({ key: 'buffer', expected: 'expected services, such as "app|cache", and no flap', found })
   if (flap !== undefined && (fault.for ?? Infinity) <= flap.down)
     flaws.push({
       key: 'for',
@@ -94,6 +98,10 @@ const options = {
   class: classOption,
   port: portOption,
   flap: flapOption,
+  buffer: z.boolean().optional().meta({
+    description:
+      'Deliver the packets at the heal, so that the recovery does not wait for TCP to retransmit. Only between services.',
+  }),
 }
 
 export const partition: Fault<Topology, typeof options> = {
@@ -110,7 +118,8 @@ export const partition: Fault<Topology, typeof options> = {
     const when =
       spec.flap === undefined ? '' : `, alternating between ${spec.flap.down} ms down and ${spec.flap.up} ms up`
     const stay = spec.clients === 'stay' && remoteAreasOf(topology).length > 0 ? ' Client areas still reach it.' : ''
-    return `${packets}${port} are dropped silently${when}: open connections hang, nothing is refused.${stay}`
+    const fate = spec.buffer === true ? 'withheld until the heal' : 'dropped silently'
+    return `${packets}${port} are ${fate}${when}: open connections hang, nothing is refused.${stay}`
   },
 
   touches: (topology, spec) => cuts(topology, spec).map(linkName),
@@ -121,6 +130,7 @@ export const partition: Fault<Topology, typeof options> = {
 
   detail: (topology, spec) => ({
     ...parseCutTarget(topology, spec.target, spec.clients ?? 'cut'),
+    ...(spec.buffer && { set: { delayMs: untilHealedMs } }),
     ...(spec.class && { class: spec.class }),
     ...(spec.flap && { turns: { onMs: spec.flap.down, offMs: spec.flap.up } }),
     expiresInMs: faultDurationMs(spec),

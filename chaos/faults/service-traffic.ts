@@ -17,6 +17,7 @@ import { listServices } from '#world/registry.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, type FaultHandler, type FaultOptionError, FaultUnproven, NothingToBreak } from '../fault.ts'
 import { handshakeTimes, runningContainerNames } from '../proof/network-probes.ts'
+import { findPodRestart, runInPod } from '../proof/pod-rules.ts'
 import { endpointSetsOf, namespaceOwner } from '../proof/targets.ts'
 
 /** From a pod to one address of a peer. `wan` is the WAN's address on that network. */
@@ -116,11 +117,7 @@ async function fromRunningPods(world: ContainerWorld, paths: readonly Path[]): P
 /** Runs one script in each running pod, and returns all lines of output. */
 async function runInPods(world: ContainerWorld, paths: readonly Path[], scriptOf: (own: readonly Path[]) => string) {
   const byPod = Map.groupBy(await fromRunningPods(world, paths), ({ pod }) => targetName(pod))
-  const outputs = [...byPod].map(async ([name, own]) => {
-    const { exitCode, stdout, stderr } = await world.exec(own[0]!.pod, ['sh', '-ec', scriptOf(own)])
-    if (exitCode !== 0) throw new FaultUnproven(`a network command failed in ${name}: ${stderr.trim()}`)
-    return stdout.split('\n').filter((line) => line !== '')
-  })
+  const outputs = [...byPod.values()].map((own) => runInPod(world, own[0]!.pod, scriptOf(own)))
   return (await Promise.all(outputs)).flat()
 }
 
@@ -178,10 +175,8 @@ const traffic: FaultHandler = {
   observe: async (world, entry) => ({ matchedPackets: (await world.wan.filterCounters(entry.id)).traffic }),
   endedIn(_, entry, snapshot) {
     const { changes, detours } = trafficDetail.parse(entry.detail)
-    const pods = detours.map(({ pod }) => targetName(pod))
-    const restart = snapshot.events.find(({ name, action }) => action === 'start' && pods.includes(name))
-    if (restart === undefined) return linkFaultStatus(entry, changes.length, snapshot)
-    return { atNs: restart.atNs, why: `${restart.name} restarted without the fault's routes`, expired: false }
+    const pods = detours.map(({ pod }) => pod)
+    return findPodRestart(pods, snapshot) ?? linkFaultStatus(entry, changes.length, snapshot)
   },
   async heal(world, entry) {
     const { detours, metric } = trafficDetail.parse(entry.detail)

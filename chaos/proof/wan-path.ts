@@ -1,5 +1,6 @@
 // Verifies that traffic between sites crosses the WAN. A pod without its routes would reach its peers directly,
 // without delay and through every partition.
+import { sitesOf } from '#schema/layout.ts'
 import { packetClass } from '#schema/sites.ts'
 import { UserError } from '#util/errors.ts'
 import { pollFor } from '#util/wait.ts'
@@ -26,6 +27,7 @@ export function hasPods({ topology }: ContainerWorld): boolean {
  */
 export async function proveWanPath(world: ContainerWorld): Promise<string> {
   if (!hasPods(world)) return 'the sites share no network'
+  if (sitesOf(world.topology).length === 1) return 'no route crosses the WAN'
   const [running, links, before] = await Promise.all([
     runningContainerNames(world),
     world.wan.readLinksState(),

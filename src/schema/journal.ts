@@ -8,6 +8,7 @@ import { diagnosis, logSource, roleChange } from './diagnosis.ts'
 import { appRestart } from './evidence.ts'
 import { entryName, operatorCommands } from './names.ts'
 import { consistency, resultTable } from './consistency.ts'
+import { restartEvidence } from './restart.ts'
 import { ruleResult } from './rules.ts'
 import { areaName, regionName } from './sites.ts'
 import { trafficKinds } from './steering/commands.ts'
@@ -141,6 +142,7 @@ export const faultRecord = z.object({
   /** For any other `power-loss`, the services that only an operator would start. */
   withoutRestartPolicy: z.array(z.string()).optional(),
   ...failoverEvidence.shape,
+  ...restartEvidence.shape,
 })
 export type FaultRecord = z.infer<typeof faultRecord>
 

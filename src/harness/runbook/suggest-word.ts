@@ -18,6 +18,8 @@ const synonyms: Readonly<Record<string, string>> = {
   'disk-error': 'io-error eio',
   'clock-skew': 'clock time clock-drift time-skew time-travel',
   'dns-fail': 'dns dns-error dns-outage',
+  'connection-refused': 'refuse refused reject econnrefused',
+  'rolling-restart': 'rollout deploy rolling-update sigterm',
   'database-failover': 'failover db-failover',
   // The keys of a step.
   hold: 'sleep wait pause delay duration',

@@ -16,7 +16,9 @@ void test('every fault kind has a form with a summary and valid initial values',
   const all = new Map(faultForms(withDns).map((form) => [form.kind, form]))
   assert.deepEqual(
     [...all.keys()],
-    faultKinds().filter((kind) => kind !== 'database-failover' && kind !== 'command'),
+    faultKinds().filter(
+      (kind) => !['database-failover', 'command', 'connection-refused', 'rolling-restart'].includes(kind),
+    ),
   )
   // Required fields that have no default.
   const needed: Readonly<Record<string, Record<string, string>>> = {

@@ -2,6 +2,7 @@
 import { remoteAreasOf } from '#schema/layout.ts'
 import { unsupportedBySteering } from '#harness/runbook/capabilities.ts'
 import { faultDurationParameter, readFault } from '#harness/runbook/manual-fault.ts'
+import { targetName } from '#schema/service.ts'
 import type { Topology } from '#schema/topology.ts'
 import { listServices } from '#world/registry.ts'
 import { describeFaults, type FaultParameter } from '#chaos/fault-schema.ts'
@@ -13,6 +14,10 @@ function targetsIn(topology: Topology): readonly string[] {
   const [one = '', other = '', ...rest] = topology.regions
   const others = [other, ...rest].join(',')
   const services = listServices(topology).filter(({ kind, site }) => kind === 'stack' && site !== null)
+  const [caller, ...callees] = services
+    .filter(({ isWatched }) => isWatched)
+    .toSorted((left, right) => Number(right.isEntryPoint) - Number(left.isEntryPoint))
+    .map(targetName)
   return [
     ...topology.regions.flatMap((region) => [`region ${region}`, `bridge ${region}`]),
     `${one} -> ${other}`,
@@ -20,6 +25,7 @@ function targetsIn(topology: Topology): readonly string[] {
     `${one} -> ${others}`,
     `${[one, ...remoteAreasOf(topology).slice(0, 1)].join(',')}|${others}`,
     'all',
+    ...callees.map((callee) => `${caller} -> ${callee}`),
     ...services.flatMap(({ service, site }) => [`${service}.${site}`, `${service}.*`]),
   ]
 }

@@ -1,0 +1,112 @@
+// Makes a service look dead to one caller. The rules are in the callee's pod, so it keeps its data and its other callers.
+import { z } from 'zod'
+import { anyOf, parseFaultTarget, parseOrDefault, targetPatterns } from '#schema/fault-target.ts'
+import { maxTargetLength } from '#schema/faults.ts'
+import { includesTarget, type Service, targetName } from '#schema/service.ts'
+import type { Topology } from '#schema/topology.ts'
+import { filterProbePort, type LedgerEntry } from '#schema/wan.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
+import { type Fault, FaultUnproven } from '../fault.ts'
+import { containersInState } from '../proof/containers.ts'
+import { handshakeTimes } from '../proof/network-probes.ts'
+import { findPodRestart, packetsIn, podsOf, removeTable, runInEach, tableOf } from '../proof/pod-rules.ts'
+import { namespaceOwner, regionsOfServices, servicesOf } from '../proof/targets.ts'
+
+const handshakeLimitS = 10
+const resetCounts = new WeakMap<LedgerEntry, number>()
+
+/** @throws RangeError unless the target has services on both sides */
+export function endsOf(topology: Topology, target: string): Record<'callers' | 'callees', readonly Service[]> {
+  const parsed = parseFaultTarget(target)
+  if (parsed.form !== 'one-way') throw new RangeError(`expected "app -> cache", found ${JSON.stringify(target)}`)
+  return { callers: servicesOf(topology, parsed.from.join()), callees: servicesOf(topology, parsed.to.join()) }
+}
+
+const calleePods = (topology: Topology, { target }: LedgerEntry) => podsOf(endsOf(topology, target).callees)
+
+/** Prints the connections that it closes. Those that the callee has opened to the caller are not affected. */
+function refusalScript(entry: LedgerEntry, addresses: readonly string[]): string {
+  const rules = `table ${tableOf(entry)} {
+    counter probes {}
+    counter refused {}
+    chain refuse {
+      tcp dport ${filterProbePort} counter name probes reject with tcp reset
+      meta l4proto tcp counter name refused reject with tcp reset
+      meta l4proto udp counter name refused reject
+    }
+    chain input {
+      type filter hook input priority -1
+      ip saddr { ${addresses.join(', ')} } ct direction original jump refuse
+    }
+  }`
+  const callers = addresses.map((address) => `dst ${address}`).join(' or ')
+  return `echo '${rules}' | nft -f -
+    for port in $(ss -HOltn | sed 's/.*:\\([0-9][0-9]*\\) .*/\\1/' | sort -u); do
+      ss -HOtn --kill state established "( ${callers} ) and sport = :$port"
+    done`
+}
+
+export async function countRejected(world: ContainerWorld, entry: LedgerEntry, counter: 'probes' | 'refused') {
+  const lines = await runInEach(world, calleePods(world.topology, entry), `nft list table ${tableOf(entry)}`)
+  return packetsIn(lines, counter)
+}
+
+export const connectionRefused: Fault = {
+  kind: 'connection-refused',
+  summary: 'make a service refuse and reset the connections of one caller, as if it were down',
+  target: z
+    .string()
+    .max(maxTargetLength, `expected a target of at most ${maxTargetLength} characters`)
+    .regex(anyOf(targetPatterns['one-way']), 'expected a caller and its dependency, such as "app -> cache"')
+    .describe('The caller and its dependency, such as `app -> cache` or `app-1,app-2 -> db`.'),
+  examples: [{ target: 'app -> cache' }],
+  sparesProcesses: true,
+  affectedRegions: (topology, target) => regionsOfServices(topology, target.replace(' -> ', ',')),
+
+  validate(topology, { target }) {
+    const ends = parseOrDefault(() => endsOf(topology, target), null)
+    if (ends !== null && !podsOf(ends.callers).some((pod) => includesTarget(podsOf(ends.callees), pod))) return []
+    const expected = 'expected services on each side that do not share a network namespace'
+    return [{ key: 'target', expected, found: JSON.stringify(target) }]
+  },
+
+  async inject(world, entry) {
+    const callers = endsOf(world.topology, entry.target).callers.map(targetName)
+    const { hosts } = await world.wan.readSharedNetwork()
+    const addresses = hosts.flatMap((host) => (callers.includes(host.name) ? host.addresses : []))
+    return world.wan.time(async () => {
+      const closed = await runInEach(world, calleePods(world.topology, entry), refusalScript(entry, addresses))
+      resetCounts.set(entry, closed.length)
+    })
+  },
+
+  async prove(world, entry) {
+    const { callers, callees } = endsOf(world.topology, entry.target)
+    const source = namespaceOwner(callers[0]!)
+    const ends = { source, host: callees[0]!.hostname, port: filterProbePort, class: 'app' } as const
+    const answered = await handshakeTimes(world, ends, { count: 1, pauseMs: 0, limitS: handshakeLimitS })
+    if (answered.length === 0 || (await countRejected(world, entry, 'probes')) === 0)
+      throw new FaultUnproven(`the fault refused no handshake across ${entry.target}. Check that they share a network`)
+    return `a handshake across ${entry.target} was refused`
+  },
+
+  async observe(world, entry, stage) {
+    // Another process may have removed the counters.
+    if (stage === 'ended') return {}
+    return { matchedPackets: (resetCounts.get(entry) ?? 0) + (await countRejected(world, entry, 'refused')) }
+  },
+
+  endedIn: (topology, entry, snapshot) =>
+    findPodRestart(calleePods(topology, entry), snapshot) ?? (snapshot.containers === null ? 'unseen' : 'in-force'),
+
+  async heal(world, entry) {
+    await removeTable(world, entry, calleePods(world.topology, entry))
+    return world.wan.clockNs()
+  },
+
+  async isHealed(world, entry) {
+    const pods = await containersInState(world, calleePods(world.topology, entry), 'running')
+    const tables = await runInEach(world, pods, 'nft list tables')
+    return tables.includes(`table ${tableOf(entry)}`) ? null : `no rule of ${entry.target} is left`
+  },
+}
