@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { regularExpression } from './log-patterns.ts'
 import { lineOfText } from './names.ts'
 
-const symptom = z.enum([
+export const symptom = z.enum([
   'exited',
   'hung',
   'old-address',

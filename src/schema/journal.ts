@@ -6,6 +6,7 @@ import { objectiveSource } from './objective-source.ts'
 import { failoverEvidence } from './database-failover.ts'
 import { diagnosis, logSource, roleChange } from './diagnosis.ts'
 import { appRestart } from './evidence.ts'
+import { discovery, mapRow, resilienceMap } from './map.ts'
 import { entryName, operatorCommands } from './names.ts'
 import { consistency, resultTable } from './consistency.ts'
 import { restartEvidence } from './restart.ts'
@@ -398,8 +399,11 @@ const dataSetJournal = z.object({
   roles: z.array(roleChange).readonly(),
   /** The services to or from which the workload caused no traffic. Absent if the traffic was not counted. */
   unexercised: z.array(z.string()).readonly().optional(),
-  /** Present if a client failed an emulated failover. */
+  /** Present if a client failed an emulated failover, or misbehaved in a map. */
   advice: z.array(advice).readonly().optional(),
+  /** Both are present in a case of a map. `rate` is in requests per second. */
+  mapRow: mapRow.optional(),
+  mapBasis: z.object({ discovery, rate: z.number() }).optional(),
   logSources: z.array(logSource).readonly(),
   /** Absent if no client was steered. */
   steering: steeringResults.optional(),
@@ -470,6 +474,7 @@ export type CaseResult = z.infer<typeof caseResult>
 export const journal = caseJournal.extend({
   /** In the runbook's order; absent if it has no cases. */
   cases: z.array(caseResult).optional(),
+  map: resilienceMap.optional(),
 })
 export type Journal = z.infer<typeof journal>
 

@@ -1,5 +1,6 @@
 // The resilience map: the dependencies of a stack, and what each request does when one of them fails.
 import { z } from 'zod'
+import { symptom } from './client-library.ts'
 import { entryName } from './names.ts'
 
 export const mapFaults = ['refused', 'silent', 'slow', 'startup', 'rolling-restart'] as const
@@ -50,22 +51,52 @@ const mapCase = z.object({
 })
 export type MapCase = z.infer<typeof mapCase>
 
-/** The part of a generated runbook that makes it a map. `cases` includes those that are not selected. */
-export const mapPlan = z.object({ discovery, cases: z.array(mapCase).readonly() })
-export type MapPlan = z.infer<typeof mapPlan>
-
 /** From the best to the worst. */
-export const behaviors = ['ok', 'slow', 'fails', 'hangs'] as const
+const behaviors = ['ok', 'slow', 'fails', 'hangs'] as const
+export type Behavior = (typeof behaviors)[number]
+
+/** The column for the background work of the write. */
+export const effectColumn = 'effect'
+export const neededToStart = 'needed to start'
+
+const savedCell = z
+  .string()
+  .refine(
+    (text) => text.split(' or ').every((word) => behaviors.some((behavior) => behavior === word)),
+    'expected ok, slow, fails or hangs, or alternatives such as "ok or slow"',
+  )
+
+/** The file `firedrill-map.yaml`. */
+export const savedMap = z.strictObject({
+  /** Requests per second. A higher rate can make a cell worse. */
+  rate: z.number().positive(),
+  dependencies: z.array(z.string().regex(/^\S+ -> \S+$/, 'expected CALLER -> CALLEE, such as app -> db')),
+  cases: z.record(entryName, z.union([z.literal(neededToStart), z.record(entryName, savedCell)])),
+})
+export type SavedMap = z.infer<typeof savedMap>
+
+/** The part of a generated runbook that makes it a map. `cases` includes those that are not selected. */
+export const mapPlan = z.object({
+  discovery,
+  cases: z.array(mapCase).readonly(),
+  saved: savedMap.optional(),
+  /** The case that judges what concerns the whole map. Set when the runbook is split into cases. */
+  firstCase: entryName.optional(),
+})
+export type MapPlan = z.infer<typeof mapPlan>
 
 const cell = z.object({
   request: entryName,
-  behavior: z.enum([...behaviors, 'unknown']),
+  /** `untested`: the case cannot show it, however often it is repeated. */
+  behavior: z.enum([...behaviors, 'unknown', 'untested']),
+  /** The best and the worst behavior that another run could show. Absent if it is unknown or untested. */
+  range: z.tuple([z.enum(behaviors), z.enum(behaviors)]).optional(),
   /** The evidence, or the reason why there is too little. */
   reason: z.string(),
   /** The most frequent status of the failed requests. */
   status: z.int().nullable(),
   latencyMs: z.number().nullable(),
-  /** From the heal; null if the request did not recover. */
+  /** From the heal; null if no recovery was observed. */
   recoveryMs: z.number().nullable(),
   flags: z.array(z.enum(['collateral', 'misleading-status', 'optional-until-silent', 'not-recovered'])).readonly(),
 })
@@ -75,8 +106,21 @@ export const mapRow = mapCase.extend({
   cells: z.array(cell).readonly(),
   /** Only for the fault `startup`. */
   isNeededToStart: z.boolean().optional(),
+  /** The services that exited on their own during the fault. */
+  exited: z.array(z.string()).readonly().optional(),
+  /** Set if a cell is clearly better than in the saved map. */
+  hasImproved: z.literal(true).optional(),
 })
 export type MapRow = z.infer<typeof mapRow>
+
+const weakness = z.object({
+  cases: z.array(entryName).readonly(),
+  summary: z.string(),
+  fix: z.string(),
+  /** Selects the `advice` of its cases that applies to it. */
+  symptom: symptom.optional(),
+})
+export type Weakness = z.infer<typeof weakness>
 
 export const resilienceMap = z.object({
   discovery,
@@ -87,6 +131,36 @@ export const resilienceMap = z.object({
     )
     .readonly(),
   /** The worst first. */
-  weaknesses: z.array(z.object({ cases: z.array(entryName).readonly(), summary: z.string() })).readonly(),
+  weaknesses: z.array(weakness).readonly(),
 })
 export type ResilienceMap = z.infer<typeof resilienceMap>
+
+type Ends = Pick<MapCase, 'caller' | 'callee'>
+
+export const formatDependency = ({ caller, callee }: Dependency): string => `${caller} -> ${callee}`
+export const isSameDependency = (left: Ends, right: Ends): boolean =>
+  left.caller === right.caller && left.callee === right.callee
+
+export const isFailure = (behavior: MapCell['behavior']): boolean => behavior === 'fails' || behavior === 'hangs'
+export const isWorse = (left: Behavior, right: Behavior): boolean => behaviors.indexOf(left) > behaviors.indexOf(right)
+
+/** @param saved a cell of the saved map, such as `ok or slow` */
+export const worstAllowed = (saved: string): Behavior => behaviors.findLast((behavior) => saved.includes(behavior))!
+
+/** The uses of one dependency by all requests. */
+export function usesOf({ requests }: Discovery, ends: Ends) {
+  return requests.flatMap(({ name, uses }) =>
+    uses.filter((own) => isSameDependency(own, ends)).map((own) => ({ ...own, request: name })),
+  )
+}
+
+/** Traffic without replies, such as metrics over UDP, is also in the background. */
+export const isOfWorker = ({ isBackground, roundTrips }: z.infer<typeof use>) => isBackground === true && roundTrips > 0
+
+/** Names the service that does the write's background work, preferring the one that the fault affected. */
+export function workersOf({ requests }: Discovery, { caller, callee }: Ends): string {
+  const uses = requests.find(({ name }) => name === 'write')?.uses ?? []
+  const workers = new Set(uses.filter(isOfWorker).map((own) => own.caller))
+  const affected = caller ?? callee
+  return workers.size === 0 || workers.has(affected) ? affected : [...workers].join(' or ')
+}

@@ -1,20 +1,19 @@
 // Adds the changes that would cure each failed client to a finished journal, and so cannot change its verdict.
-import { databaseOf, nameOf } from '#databases/registry.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
-import { findStore } from '#harness/runbook/store-cases.ts'
 import type { Advice } from '#schema/client-library.ts'
 import type { Journal } from '#schema/journal.ts'
 import { librariesOf } from './libraries.ts'
 import { type Layers, recognizeLibrary } from './recognize.ts'
-import { type FailedClient, findFailedClients } from './symptoms.ts'
+import { type FailedClient, findFailedClients, productOf } from './symptoms.ts'
 
-function recognize({ runbook: { topology }, evidence, logs }: DrillRecord, client: FailedClient): readonly Layers[] {
-  const product = findStore(topology, client.store)?.product
+function recognize(record: DrillRecord, client: FailedClient): readonly Layers[] {
+  const { runbook, evidence, logs } = record
+  const product = productOf(record, client.store)
   if (product === undefined) return []
   const facts = evidence.clients?.find(({ service, store }) => service === client.service && store === client.store)
   const errors = logs.filter(({ service }) => service === client.service).map(({ text }) => text)
   const signs = { attributes: [], packages: [], ...facts, errors }
-  return recognizeLibrary(librariesOf(topology), nameOf(databaseOf(product)), signs)
+  return recognizeLibrary(librariesOf(runbook.topology), product, signs)
 }
 
 function adviseClient(record: DrillRecord, client: FailedClient): readonly Advice[] {

@@ -1,4 +1,5 @@
-// Finds the services whose clients are to blame for a failed emulated failover, and how each misbehaved.
+// Finds the services whose clients are to blame for a failed emulated failover or a bad row of a map, and how each misbehaved.
+import { databaseOf, nameOf } from '#databases/registry.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { edgesOf } from '#harness/measure/services/dependencies.ts'
@@ -7,6 +8,7 @@ import { hasBacklog } from '#harness/measure/services/store-users.ts'
 import type { Symptom } from '#schema/client-library.ts'
 import type { FailoverMode, HeldState } from '#schema/database-failover.ts'
 import type { FaultRecord, Journal } from '#schema/journal.ts'
+import { effectColumn, type MapRow } from '#schema/map.ts'
 import { resultOf } from '#schema/rules.ts'
 import { loadClients } from '#schema/traffic.ts'
 
@@ -108,6 +110,26 @@ function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecor
   }))
 }
 
+/** The name of a store's database, such as `redis`. A map also reaches stores that the topology does not list. */
+export function productOf({ runbook, evidence }: DrillRecord, store: string): string | undefined {
+  const product = runbook.topology.managedStores?.find(({ service }) => service === store)?.product
+  if (product !== undefined) return nameOf(databaseOf(product))
+  return evidence.services?.services.find(({ name }) => name === store)?.product
+}
+
+/** Only the clients of a known store have advice. One replica stands for all. */
+function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly FailedClient[] {
+  const replicas = record.runbook.map!.discovery.services.find(({ name }) => name === row.caller)?.replicas ?? []
+  if (productOf(record, row.callee) === undefined || replicas.length === 0) return []
+  const symptoms: Symptom[] = []
+  if (row.exited?.some((service) => replicas.includes(service))) symptoms.push('exited')
+  else if (hasFailed(journal, 'map-recovery') || hasFailed(journal, 'service-recovery')) symptoms.push('stays-down')
+  const hangs = row.cells.some(({ request, behavior }) => behavior === 'hangs' && request !== effectColumn)
+  if (hangs && row.fault === 'silent') symptoms.push('hung')
+  return symptoms.length === 0 ? [] : [{ service: replicas[0]!, store: row.callee, symptoms }]
+}
+
 export function findFailedClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {
+  if (journal.mapRow) return findInMap(record, journal, journal.mapRow)
   return record.faults.flatMap((fault) => (fault.mode === undefined ? [] : findInFailover(record, journal, fault)))
 }

@@ -3,6 +3,7 @@ import { verdictOf } from '#harness/rules/apply.ts'
 import { type CaseResult, exitCodes, type Journal } from '#schema/journal.ts'
 import type { ObjectiveSource } from '#schema/objective-source.ts'
 import { resultOf, type RuleResult, worstStatus } from '#schema/rules.ts'
+import { mapOf } from './map.ts'
 
 function combine(id: string, journals: readonly Journal[]): RuleResult {
   const results = journals.map((journal) => ({ ...resultOf(journal, id), subject: journal.case! }))
@@ -59,7 +60,7 @@ export function journalOfCases(drill: string, cases: readonly CaseResult[]): Jou
   })
   const verdict = verdictOf(rules)
   const objectiveSources = combineSources(journals)
-  return {
+  const whole = {
     ...worst,
     drill,
     verdict,
@@ -69,4 +70,6 @@ export function journalOfCases(drill: string, cases: readonly CaseResult[]): Jou
     interruption,
     cases: [...cases],
   }
+  const map = mapOf(journals)
+  return map === undefined ? whole : { ...whole, map }
 }

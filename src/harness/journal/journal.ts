@@ -43,7 +43,7 @@ function journalOf(drill: Drill, stack: StackJudgment): Journal {
   const rules = applyRules(drill, stack.rules ?? [])
   const verdict = verdictOf(rules)
   const reasons = new Reasons()
-  return {
+  const journal: Journal = {
     schemaVersion: 1,
     verdict,
     exitCode: exitCodes[verdict],
@@ -66,4 +66,7 @@ function journalOf(drill: Drill, stack: StackJudgment): Journal {
     atLeast: reasons.atLeast,
     ...reportDetails(drill, reasons),
   }
+  if (drill.map === undefined) return journal
+  const { map, load } = record.runbook
+  return { ...journal, mapRow: drill.map.row, mapBasis: { discovery: map!.discovery, rate: load.rate } }
 }

@@ -3,6 +3,7 @@
 import type { Analysis, AnalysisInput } from './analysis.ts'
 import type { History } from './history/history.ts'
 import { findIncidents } from './incidents/incidents.ts'
+import { type MeasuredRow, measureRow } from './map/row.ts'
 import { computeMetrics } from './metrics/metrics.ts'
 import { type AffectedService, findAffectedServices } from './services/services.ts'
 import { addUncertainty, type DrillMetrics } from './uncertainty/uncertainty.ts'
@@ -13,6 +14,7 @@ export interface Drill extends DrillMetrics {
   readonly analysisInput: AnalysisInput
   readonly analysis: Analysis
   readonly affectedServices: readonly AffectedService[]
+  readonly map: MeasuredRow | undefined
 }
 
 function analysisInputOf({ context, incidents, stores }: DrillMetrics): AnalysisInput {
@@ -39,5 +41,5 @@ export function measureHistory(history: History, analyze: (input: AnalysisInput)
   const metrics = addUncertainty(computeMetrics(findIncidents(history)))
   const analysisInput = analysisInputOf(metrics)
   const affectedServices = findAffectedServices(history.record.runbook, history.record.evidence)
-  return { ...metrics, affectedServices, analysisInput, analysis: analyze(analysisInput) }
+  return { ...metrics, affectedServices, map: measureRow(metrics), analysisInput, analysis: analyze(analysisInput) }
 }

@@ -71,7 +71,7 @@ export function diffJournals(stored: unknown, recomputed: unknown): readonly str
 
 /** Paths of the journal's free-text fields, including those of each data set. */
 const prosePath =
-  /\.(rules\..*\.(reason|target)|incidents\.\d+\.(title|diagnosis\..+)|advice\.\d+\.remedy\..+|collection\.[^.]+\.reason|tables\.\d+\.(title|note)|(consistency|steering)\..*\.(reason|summary|text|title)|(unknown|unverified)\..+)$/
+  /\.(rules\..*\.(reason|target)|incidents\.\d+\.(title|diagnosis\..+)|cells\.\d+\.reason|weaknesses\.\d+\.(summary|fix)|advice\.\d+\.remedy\..+|collection\.[^.]+\.reason|tables\.\d+\.(title|note)|(consistency|steering)\..*\.(reason|summary|text|title)|(unknown|unverified)\..+)$/
 
 /** Replaces free text in `stored` with the text at the same position in `recomputed`. */
 function adoptWording(stored: unknown, recomputed: unknown, path: string): unknown {

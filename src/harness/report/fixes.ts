@@ -10,7 +10,7 @@ import { diagnosesOf } from './diagnosis.ts'
 import { storeLosses } from './format-metrics.ts'
 import { rootProblemsOf } from './statements.ts'
 
-interface Fix {
+export interface Fix {
   readonly text: string
   /** The URL of the library's documentation. */
   readonly link?: string
@@ -39,7 +39,7 @@ const cures: Record<Symptom, string> = {
   'not-optional': 'makes a store optional',
 }
 
-function fixForClient({ services, symptom, library, isAmbiguous, remedy }: Advice): Fix {
+export function fixForClient({ services, symptom, library, isAmbiguous, remedy }: Advice): Fix {
   const users = services.join(', ')
   if (remedy === null) {
     const reason = library === null ? `the client library of ${users} was not recognized` : `${library} in ${users}`

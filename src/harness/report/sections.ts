@@ -12,6 +12,7 @@ import { lostIds } from './format-metrics.ts'
 import { describeOwnership } from './format.ts'
 import { objectiveSourceFacts } from './objective-sources.ts'
 import { areasTable, incidentsTable } from './incidents.ts'
+import { mapSections } from './map-sections.ts'
 import { collectionTable, warningsOf } from './measurement-warnings.ts'
 import { faultsTable, metricFacts } from './results.ts'
 import { partsTable, passedChecksFacts, resultFacts, rulesTable } from './rules.ts'
@@ -49,7 +50,7 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     tableSection('operations', collectionTable(journal)),
     { id: 'environment', title: 'Environment', facts: environmentFacts(journal) },
   ]
-  return [
+  const sections: readonly Section[] = [
     {
       id: 'results',
       title: 'Objectives and findings',
@@ -84,4 +85,9 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     ...appendices.map((section) => ({ ...section, isAppendix: true })),
     { id: 'drill', title: 'About this drill', facts: drillFacts(journal) },
   ]
+  if (journal.map === undefined) return sections
+  // The other sections describe only one case.
+  const general = sections.filter(({ id }) => ['topology', 'rules', 'environment', 'drill'].includes(id))
+  const changes = changed.map((text): Fact => ({ level: 'error', label: 'changed', text }))
+  return [{ id: 'results', title: 'Modified files', facts: changes }, ...mapSections(journal), ...general]
 }

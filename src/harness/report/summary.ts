@@ -13,6 +13,7 @@ import { diagnosesOf, type DiagnosisSummary, totalMs } from './diagnosis.ts'
 import { formatRestored } from './format-metrics.ts'
 import { fixesOf } from './fixes.ts'
 import { busyMachineWarning, truncate } from './format.ts'
+import { mapCaseRow, renderMapSummary } from './map-summary.ts'
 import { describeContainerExits } from './measurement-warnings.ts'
 import { describeAppliedSources, unappliedFacts } from './objective-sources.ts'
 import { type Level, renderRows, renderVerdict, type Row } from './rows.ts'
@@ -239,6 +240,7 @@ function recoveryMsOf({ journal }: CaseResult): number {
 
 /** The line that appears as soon as a case, a runbook or a run has ended. */
 export function renderResultLine(result: NamedResult, screen: Screen): string {
+  if (result.journal?.mapRow) return renderRows([mapCaseRow(result.journal)], screen, 24).join('\n')
   return renderRows(namedRows(result).slice(0, 1), screen, 13).join('\n')
 }
 
@@ -282,13 +284,13 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
   return [...unique(unapplied), ...rows.filter(({ text }) => text !== '')]
 }
 
-function retryRows({ verdict, cases = [] }: Journal, rerun: string | undefined): readonly Row[] {
+function retryRows({ verdict, map, cases = [] }: Journal, rerun: string | undefined): readonly Row[] {
   if (verdict === 'pass' || rerun === undefined) return []
   const [first, second] = cases.filter(({ status }) => status === 'fail' || status === 'unknown')
   if (first === undefined) return [{ label: 'Retry', text: rerun, style: 'cyan' }]
   const suspect = suspectOf(first, cases)
   const text = `${rerun} --case ${suspect === undefined ? '' : `${suspect},`}${first.name}`
-  const retry: Row = { label: 'Retry', text, style: 'cyan', aside: second && '# or --failed' }
+  const retry: Row = { label: 'Retry', text, style: 'cyan', aside: second && !map ? '# or --failed' : undefined }
   if (suspect === undefined) return [retry]
   const doubt = `${first.name} may have gone wrong only because ${suspect} ran before it.`
   return [{ level: 'warning', label: suspect, text: doubt }, retry]
@@ -304,16 +306,21 @@ export function renderTerminalSummary(journal: Journal, context: SummaryContext)
     busyMachineWarning(journal) === null ? '' : 'the machine was busy',
   ]
   const more = changed.length > 1 ? ` (and ${changed.length - 1} more)` : ''
+  const changes = changed.slice(0, 1).map((text): Row => ({ level: 'error', label: 'changed', text: text + more }))
+  const commands: readonly Row[] = [
+    ...retryRows(journal, rerun),
+    { label: 'Report', text: report, style: 'cyan', aside: '# or --verbose' },
+  ]
+  if (journal.map) return renderMapSummary(journal, [...changes, ...commands], screen)
   const render = (
     results: readonly Row[],
     style: Pick<Row, 'isOneLine'> = {},
     scope = scopeRows([journal]),
   ): readonly string[] => {
     const rows: readonly Row[] = [
-      ...changed.slice(0, 1).map((text): Row => ({ level: 'error', label: 'changed', text: text + more })),
+      ...changes,
       ...[...results, ...scope].map((row) => ({ ...row, ...style })),
-      ...retryRows(journal, rerun),
-      { label: 'Report', text: report, style: 'cyan', aside: '# or --verbose' },
+      ...commands,
     ]
     return [...renderVerdict(verdict, title, asides.filter(Boolean).join(' · '), screen), ...renderRows(rows, screen)]
   }

@@ -6,6 +6,7 @@ import type { Objectives } from '#schema/runbook.ts'
 import { applyRule } from './apply.ts'
 import { findingRules } from './findings.ts'
 import { livenessRules, unexplainedIncidents } from './liveness.ts'
+import { appliesInMap, mapRules } from './map.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
 import { anomalies, convergence, deliveryDelay, drainTime, linearizable } from './objectives/consistency.ts'
 import { effect } from './objectives/effect.ts'
@@ -47,13 +48,16 @@ export const coreRules: readonly Rule[] = [
   ...livenessRules,
   ...validityRules,
   ...watchRules,
+  ...mapRules,
   ...findingRules,
 ]
 
 /** Returns one result for each core rule, and then one for each of `stackRules`. */
 export function applyRules(drill: Drill, stackRules: readonly Rule<AnalysisInput>[]): RuleResult[] {
+  const scoped = (rule: Rule): Rule =>
+    drill.map === undefined || appliesInMap(rule) ? rule : { ...rule, notApplicable: () => 'the drill is a map' }
   return [
-    ...coreRules.map((rule) => applyRule(rule, drill, drill)),
+    ...coreRules.map((rule) => applyRule(scoped(rule), drill, drill)),
     ...stackRules.map((rule) => applyRule(rule, drill.analysisInput, drill)),
   ]
 }

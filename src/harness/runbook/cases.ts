@@ -22,6 +22,7 @@ const faultIdsIn = (leaves: readonly LeafStep[]): readonly string[] =>
 
 /** Empty if the runbook has no cases. */
 export function casesOf({ cases = [], ...whole }: Runbook): readonly RunbookCase[] {
+  if (whole.map) whole.map = { ...whole.map, firstCase: cases.find(willRun)?.name }
   return cases.map(({ name, firstStep, stepCount, isSelected, skipped }) => {
     const own: Runbook = { ...whole, method: whole.method.slice(firstStep, firstStep + stepCount) }
     const others: Runbook = { ...whole, method: whole.method.toSpliced(firstStep, stepCount) }
@@ -49,7 +50,8 @@ function withExercisedObjectives(runbook: Runbook): Runbook {
   return { ...runbook, objectives: blocksOf(exercised).objectives ?? {}, objectiveSources }
 }
 
-export const willRun = ({ isSelected, skipped }: RunbookCase): boolean => isSelected && skipped === undefined
+export const willRun = ({ isSelected, skipped }: { isSelected: boolean; skipped?: string | undefined }): boolean =>
+  isSelected && skipped === undefined
 
 /** The runbook itself if it has no cases. */
 export function runbooksToRun(runbook: Runbook): readonly Runbook[] {

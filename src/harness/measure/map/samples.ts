@@ -1,0 +1,105 @@
+// The requests of one case of a map, by name and phase (contributing/resilience-map.md).
+import type { EffectEvidence } from '#schema/effect.ts'
+import type { FaultRecord } from '#schema/journal.ts'
+import { sinceMs, type Span } from '#schema/nanoseconds.ts'
+import { isTimeout, type Operation } from '#schema/operation.ts'
+import { mapCaseOf, type Runbook } from '#schema/runbook.ts'
+import { type ClientOperation, toClientOperation } from '../history/operations.ts'
+import { percentile } from '../incidents/service.ts'
+import { serviceRecoveryLimitMs } from '#harness/measure/services/services.ts'
+
+/** The part of a record that a running case already has. */
+export interface CaseObservations {
+  readonly runbook: Runbook
+  readonly operations: readonly Operation[]
+  readonly fault?: FaultRecord | undefined
+  readonly effects?: Pick<EffectEvidence, 'byKey' | 'unreadable'> | undefined
+}
+
+/** One request, from its start to its end. */
+export interface Sample extends Span {
+  readonly result: 'ok' | 'failed' | 'timeout' | 'limited'
+  readonly status: number | null
+  readonly operation: ClientOperation
+}
+
+/** The samples of one named request, in the order in which they were sent. */
+export interface Column {
+  readonly name: string
+  /** The median latency before the fault. */
+  readonly normalMs: number
+  readonly before: readonly Sample[]
+  /** They began and ended under the fault. */
+  readonly during: readonly Sample[]
+  /** They began under the fault, and the heal may have ended them. */
+  readonly cutShort: readonly Sample[]
+  readonly after: readonly Sample[]
+}
+
+const tooManyRequests = 429
+
+export const latencyOf = ({ fromMs, toMs }: Span): number => toMs - fromMs
+export const hasFailed = ({ result }: Sample): boolean => result === 'failed' || result === 'timeout'
+export const hasTimedOut = ({ result }: Sample): boolean => result === 'timeout'
+
+const isRollingRestart = (runbook: Runbook): boolean => mapCaseOf(runbook)?.fault === 'rolling-restart'
+
+export function couldNotStart(fault: FaultRecord | undefined): boolean {
+  return fault?.startup === 'exited' || fault?.startup === 'waited'
+}
+
+/** The period in which the fault had its full effect. A time that has not come yet is infinite. */
+export function faultSpanOf({ runbook, fault }: CaseObservations, originNs: bigint): Span {
+  const at = (ns: string | null | undefined): number => (ns ? sinceMs(originNs, ns) : Infinity)
+  if (isRollingRestart(runbook)) return { fromMs: at(fault?.firstNs), toMs: at(fault?.lastNs) }
+  return { fromMs: at(fault?.lastNs), toMs: Math.min(at(fault?.healBeganNs), at(fault?.endedNs)) }
+}
+
+/** A read that misses an acknowledged write has failed, unless writes become visible only later. */
+function mayReadsLag({ runbook, operations, fault }: CaseObservations): boolean {
+  const isBeforeFault = ({ doneNs }: Operation) => fault === undefined || BigInt(doneNs) < BigInt(fault.firstNs)
+  const showsLag = (operation: Operation) =>
+    (operation.kind === 'write' && operation.status === 202) || (operation.stale && isBeforeFault(operation))
+  return runbook.topology.effect?.isRead === true || operations.some(showsLag)
+}
+
+function samplesOf(observed: CaseObservations, originNs: bigint): readonly Sample[] {
+  const mayLag = mayReadsLag(observed)
+  const resultOf = ({ outcome, status, stale }: Operation, waitedMs: number): Sample['result'] => {
+    if (outcome === 'ok') return stale && !mayLag ? 'failed' : 'ok'
+    if (status === tooManyRequests) return 'limited'
+    return isTimeout(waitedMs, observed.runbook.load.timeout) ? 'timeout' : 'failed'
+  }
+  return observed.operations
+    .filter(({ probe, shed }) => !probe && !shed)
+    .map((recorded): Sample => {
+      const operation = toClientOperation(recorded, originNs)
+      const { intendedMs, startedMs: fromMs = intendedMs, doneMs: toMs } = operation
+      return { fromMs, toMs, result: resultOf(recorded, toMs - intendedMs), status: recorded.status, operation }
+    })
+    .toSorted((left, right) => left.fromMs - right.fromMs)
+}
+
+export function columnsOf(observed: CaseObservations, originNs: bigint): readonly Column[] {
+  const { runbook, fault } = observed
+  const span = faultSpanOf(observed, originNs)
+  const firstMs = fault === undefined ? Infinity : sinceMs(originNs, fault.firstNs)
+  const phaseOf = ({ fromMs, toMs }: Sample) => {
+    if (toMs < firstMs) return 'before'
+    if (fromMs >= span.toMs) return 'after'
+    if (isRollingRestart(runbook)) return 'during'
+    if (fromMs < span.fromMs) return 'injecting'
+    return toMs <= span.toMs ? 'during' : 'cutShort'
+  }
+  const byName = Map.groupBy(samplesOf(observed, originNs), ({ operation }) => operation.request ?? operation.kind)
+  return runbook.map!.discovery.requests.map(({ name, latencyMs }) => {
+    const { before = [], during = [], cutShort = [], after = [] } = Object.groupBy(byName.get(name) ?? [], phaseOf)
+    const normalMs = percentile(before.filter(({ result }) => result === 'ok').map(latencyOf), 0.5) ?? latencyMs
+    return { name, normalMs, before, during, cutShort, after }
+  })
+}
+
+/** The limit begins when the heal is complete, which may include the start of the caller. */
+export function recoveryDueMs({ runbook, fault }: CaseObservations, originNs: bigint): number {
+  return fault?.healedNs ? sinceMs(originNs, fault.healedNs) + serviceRecoveryLimitMs(runbook) : Infinity
+}

@@ -1,0 +1,164 @@
+// The content of a map's reports.
+import { coreRules } from '#harness/rules/table.ts'
+import type { Journal } from '#schema/journal.ts'
+import {
+  formatDependency,
+  isOfWorker,
+  type MapCell,
+  type ResilienceMap,
+  slowRoundTripMs,
+  usesOf,
+  type Weakness,
+} from '#schema/map.ts'
+import { withholdsPass } from '#schema/rules.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import { caseJournals } from './cases.ts'
+import type { Fact, ReportTable, Section } from './content.ts'
+import { type Fix, fixForClient } from './fixes.ts'
+import { flagLabels, formatCell, formatRecovery, whyUnmeasured } from './map-text.ts'
+
+const flagMarks = [
+  ['collateral', '*'],
+  ['misleading-status', '!'],
+] as const
+const maxNamedCases = 3
+
+export function markedCell(cell: MapCell): string {
+  if (cell.behavior === 'untested') return '-'
+  return formatCell(cell) + flagMarks.flatMap(([flag, mark]) => (cell.flags.includes(flag) ? mark : [])).join('')
+}
+
+/** Explains the marks that occur. */
+export function legendOf({ rows }: ResilienceMap): string {
+  const cells = rows.flatMap((row) => (whyUnmeasured(row) === undefined ? row.cells : []))
+  const used = flagMarks.filter(([flag]) => cells.some(({ flags }) => flags.includes(flag)))
+  const entries = used.map(([flag, mark]) => `${mark} ${flagLabels[flag]}`)
+  if (cells.some(({ behavior }) => behavior === 'untested')) entries.push('- could not be tested')
+  return entries.join(' · ')
+}
+
+/** The general fix, and the settings of the caller's client library if they are known. */
+export function fixesOfWeakness(whole: Journal, { cases, fix, symptom }: Weakness): readonly Fix[] {
+  const advice = caseJournals(whole).flatMap((own) => (cases.includes(own.case!) ? (own.advice ?? []) : []))
+  const settings = advice.filter((entry) => entry.symptom === symptom && entry.remedy !== null).map(fixForClient)
+  return [{ text: fix }, ...new Map(settings.map((setting) => [setting.text, setting])).values()]
+}
+
+function nameCases(names: readonly string[]): string {
+  return names.length > maxNamedCases ? `${names[0]} and ${names.length - 1} more cases` : names.join(', ')
+}
+
+/** The results that keep a case from passing, without those that follow from another. */
+export function problemsOfCase({ rules, verdict, interruption }: Journal) {
+  const problems = rules.filter((result) => withholdsPass(result) && result.status === verdict)
+  if (verdict === 'unknown' && interruption !== null) return problems.filter(({ id }) => id === 'drill-complete')
+  return [...new Map(problems.map((result) => [result.reason, result])).values()]
+}
+
+/** The reasons for a verdict other than PASS, failures first. */
+export function verdictFacts(whole: Journal): readonly Fact[] {
+  const problems = (whole.cases ?? []).flatMap(({ name, status, reason, journal }) => {
+    if (journal !== undefined) return problemsOfCase(journal).map((result) => ({ ...result, name }))
+    return status === 'unknown' ? { id: 'not run', kind: 'validity' as const, status, reason: reason!, name } : []
+  })
+  problems.sort((left, right) => left.status.localeCompare(right.status))
+  const groups = Map.groupBy(problems, ({ id, reason }) => `${id} ${reason}`)
+  const facts = [...groups.values()].map((same): Fact => {
+    const { id, status, reason } = same[0]!
+    const where = id === 'same-dependencies' ? '' : ` (${nameCases(same.map(({ name }) => name))})`
+    return { level: status, label: id, text: reason + where }
+  })
+  const remedies = problems.flatMap(({ id, status }) =>
+    status === 'fail' || id === 'same-dependencies' ? (coreRules.find((rule) => rule.id === id)?.remedy ?? []) : [],
+  )
+  const further = new Set(remedies).difference(new Set(whole.map!.weaknesses.map(({ fix }) => fix)))
+  return [...facts, ...[...further].map((text) => ({ label: 'Fix', text }))]
+}
+
+function untestedOf({ map, cases = [], stack }: Journal): readonly string[] {
+  const { discovery, dependencies } = map!
+  const reached = discovery.requests.flatMap(({ entry, uses }) => [
+    entry,
+    ...uses.flatMap(({ caller, callee }) => [caller, callee]),
+  ])
+  const unreached = [
+    ...discovery.services.map(({ name }) => name).filter((name) => !reached.includes(name)),
+    ...dependencies.filter(({ need }) => need === 'unreached').map(formatDependency),
+  ]
+  const unobserved = discovery.requests.filter(({ name }) => name !== 'write' || stack.effect === undefined)
+  const workers = new Set(unobserved.flatMap(({ uses }) => uses.filter(isOfWorker).map(({ caller }) => caller)))
+  const unselected = cases.filter(({ status }) => status === 'not-selected')
+  const parts: string[] = []
+  if (unreached.length > 0) parts.push(`${unreached.join(', ')} (reached by no request)`)
+  if (workers.size > 0) parts.push(`the background work of ${[...workers].join(', ')} (add an effect to the workload)`)
+  if (stack.isAvailabilityOnly) parts.push('data loss (add a write to the workload)')
+  if (unselected.length > 0) parts.push(`${formatCount(unselected.length, 'case')} (not selected)`)
+  const skipped = Map.groupBy(
+    cases.filter(({ status }) => status === 'skipped'),
+    ({ reason }) => reason,
+  )
+  for (const [reason, same] of skipped) parts.push(`${nameCases(same.map(({ name }) => name))} (${reason})`)
+  return parts
+}
+
+export function noteFacts(whole: Journal): readonly Fact[] {
+  const withNeed = (wanted: string) =>
+    whole
+      .map!.dependencies.filter(({ need }) => need === wanted)
+      .map(formatDependency)
+      .join(', ')
+  const improved = whole.map!.rows.filter(({ hasImproved }) => hasImproved).map(({ name }) => name)
+  return [
+    { label: 'Required', text: withNeed('required') },
+    { label: 'Looks optional', text: withNeed('optional-until-silent') },
+    { label: 'Optional', text: withNeed('optional') },
+    { label: 'Improved', text: improved.length === 0 ? '' : `${nameCases(improved)}; keep that with --save` },
+    { label: 'Not tested', text: untestedOf(whole).join('; ') },
+  ].filter(({ text }) => text !== '')
+}
+
+function cellsTable(map: ResilienceMap): ReportTable {
+  const rows = map.rows.map((row) => {
+    const reason = whyUnmeasured(row)
+    return [reason ? { text: row.name, detail: reason } : row.name, ...row.cells.map(markedCell), formatRecovery(row)]
+  })
+  const columns = ['case', ...map.rows[0]!.cells.map(({ request }) => request), 'recovery']
+  return { title: 'Requests during each fault', note: legendOf(map), columns, rows }
+}
+
+function roundTripsTable({ discovery, dependencies }: ResilienceMap): ReportTable {
+  const rows = dependencies.map((dependency) => {
+    const uses = usesOf(discovery, dependency)
+    const cells = discovery.requests.map(({ name, latencyMs }) => {
+      const use = uses.find(({ request }) => request === name)
+      if (use === undefined) return ''
+      const text = `${Number(use.roundTrips.toFixed(1))}`
+      if (use.isUncertain) return `${text} (uncertain)`
+      return `${text} (${use.isBackground ? 'background' : `about ${formatMs(latencyMs + use.roundTrips * slowRoundTripMs)}`})`
+    })
+    return [formatDependency(dependency), ...cells]
+  })
+  return {
+    title: 'Round trips for each request',
+    note: `Each time is an estimate for sequential calls to a region that is ${slowRoundTripMs} ms away.`,
+    columns: ['dependency', ...discovery.requests.map(({ name }) => name)],
+    rows,
+  }
+}
+
+/** Empty unless the journal is that of a map. */
+export function mapSections(whole: Journal): readonly Section[] {
+  const { map } = whole
+  if (map === undefined) return []
+  const weaknesses = map.weaknesses.flatMap((weakness): Fact[] => [
+    { level: 'warning', label: weakness.cases[0]!, text: weakness.summary },
+    ...fixesOfWeakness(whole, weakness).map((fix) => ({ ...fix, label: 'fix' })),
+  ])
+  return [
+    { id: 'map-verdict', title: 'Verdict', facts: verdictFacts(whole) },
+    { id: 'map-weaknesses', title: 'Weaknesses, the worst first', facts: weaknesses },
+    { id: 'map-cells', title: 'Map', tables: [cellsTable(map)] },
+    { id: 'map-notes', title: 'Dependencies', facts: noteFacts(whole) },
+    { id: 'map-round-trips', title: 'Round trips', tables: [roundTripsTable(map)] },
+  ]
+}

@@ -1,0 +1,36 @@
+// The words for a map's rows and cells, which all reports share.
+import { effectColumn, type MapCase, type MapCell, type MapRow } from '#schema/map.ts'
+import { formatMs } from '#schema/values.ts'
+
+export const flagLabels: Readonly<Record<MapCell['flags'][number], string>> = {
+  collateral: 'never uses this dependency',
+  'misleading-status': 'misleading status',
+  'optional-until-silent': 'works if the dependency is down, but not if it is silent',
+  'not-recovered': 'did not recover',
+}
+
+export function formatCase({ caller, callee, fault }: MapCase): string {
+  return caller === null ? `${callee} rolling restart` : `${caller} → ${callee} ${fault}`
+}
+
+export function formatCell({ request, behavior, status, latencyMs }: MapCell): string {
+  if (behavior === 'hangs' && request === effectColumn) return 'stuck'
+  if (behavior === 'slow' && latencyMs !== null) return `slow ${(latencyMs / 1000).toFixed(1)} s`
+  return status === null ? behavior : `${behavior} ${status}`
+}
+
+/** The recovery of the slowest request. An effect counts only if the fault delayed it, because it always takes time. */
+export function formatRecovery({ cells }: MapRow): string {
+  if (cells.some(({ flags }) => flags.includes('not-recovered'))) return 'never'
+  if (cells.some(({ recoveryMs }) => recoveryMs === null)) return 'unknown'
+  const counted = cells.filter(({ request, behavior }) => request !== effectColumn || behavior !== 'ok')
+  const longestMs = Math.max(0, ...counted.map(({ recoveryMs }) => recoveryMs!))
+  return longestMs === 0 ? 'at once' : formatMs(longestMs)
+}
+
+/** The one reason why no cell of the row has a behavior; undefined if any has. */
+export function whyUnmeasured({ cells }: MapRow): string | undefined {
+  const reason = cells[0]?.reason
+  const isAlike = (cell: MapCell) => ['unknown', 'untested'].includes(cell.behavior) && cell.reason === reason
+  return cells.every(isAlike) ? reason : undefined
+}
