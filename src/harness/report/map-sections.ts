@@ -52,7 +52,8 @@ function nameCases(names: readonly string[]): string {
 export function problemsOfCase({ rules, verdict, interruption }: Journal) {
   const problems = rules.filter((result) => withholdsPass(result) && result.status === verdict)
   if (verdict === 'unknown' && interruption !== null) return problems.filter(({ id }) => id === 'drill-complete')
-  return [...new Map(problems.map((result) => [result.reason, result])).values()]
+  const isUnmeasured = problems.some(({ id }) => id === 'cells-measured')
+  return problems.filter(({ id }) => !isUnmeasured || !['no-worse-cell', 'optional-store'].includes(id))
 }
 
 /** The reasons for a verdict other than PASS, failures first. */

@@ -2,6 +2,7 @@
 import { testExamples } from '#test/rules/examples.ts'
 import { findingExamples } from '#test/rules/findings.ts'
 import { livenessExamples } from '#test/rules/liveness.ts'
+import { mapExamples } from '#test/rules/map.ts'
 import { objectiveExamples } from '#test/rules/objectives.ts'
 import { safetyExamples } from '#test/rules/safety.ts'
 import { serviceExamples } from '#test/rules/services.ts'
@@ -15,4 +16,5 @@ testExamples(coreRules, {
   ...serviceExamples,
   ...validityExamples,
   ...findingExamples,
+  ...mapExamples,
 })

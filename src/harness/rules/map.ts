@@ -1,7 +1,14 @@
 // The rules of a resilience map. A bad cell is a fact; it fails only against a saved map or a stated limit.
 import { wasHealthy } from '#harness/measure/map/classify.ts'
 import type { MeasuredRow } from '#harness/measure/map/row.ts'
-import { hasFailed, hasTimedOut, latencyOf, type Sample } from '#harness/measure/map/samples.ts'
+import {
+  hasFailed,
+  hasTimedOut,
+  latencyOf,
+  rateLimited,
+  type Sample,
+  wasLimited,
+} from '#harness/measure/map/samples.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import {
   effectColumn,
@@ -32,6 +39,8 @@ function mapRule({ notApplicable, judge, ...texts }: MapRule): Rule {
 
 const planOf = ({ context }: Drill) => context.record.runbook.map!
 const namesOf = (cells: readonly MapCell[]): string => cells.map(({ request }) => request).join(', ')
+/** These also make a cell unknown. */
+const cellExcuses = ['outside-fault', 'cpu', 'rate-limit'] as const
 const noSavedMap = 'no map is saved'
 
 /** A system that only waited for a CPU would have made progress in half of the time. */
@@ -71,18 +80,19 @@ const mapRecovery = mapRule({
   kind: 'liveness',
   summary: 'In a map, every request and effect works again after the heal. The limit is that of `service-recovery`.',
   remedy: 'Replace a connection after an error, keep retrying, and restart a service that exits.',
-  excusedBy: ['outside-fault', 'cpu'],
+  excusedBy: cellExcuses,
   notApplicable: ({ dueMs }) => (dueMs === Infinity ? 'no fault was healed' : null),
   judge({ row, columns, span, dueMs }, drill) {
     const period = { fromMs: span.toMs, toMs: dueMs }
-    const broken = columns.flatMap((column) => (wasHealthy(column) ? [] : column.name))
     const problems = judgeCells(row.cells, ({ request, flags, recoveryMs }) => {
       const subject =
         request === effectColumn
           ? `${workersOf(planOf(drill).discovery, row)} did no more jobs`
           : `still not working ${formatMs(latencyOf(period))}`
       if (flags.includes('not-recovered')) return fail(`${subject} after the heal`, [noProgressIn(period)])
-      return recoveryMs === null && !broken.includes(request) ? unknown('no lasting recovery was observed') : null
+      const column = columns.find(({ name }) => name === request)
+      if (recoveryMs !== null || (column && !wasHealthy(column))) return null
+      return unknown(column?.after.some(wasLimited) ? `healed, but ${rateLimited}` : 'no lasting recovery was observed')
     })
     return passUnless(
       problems,
@@ -117,17 +127,18 @@ const optionalStore = mapRule({
   kind: 'liveness',
   summary: 'In a map, no request fails or hangs while a store that is declared optional refuses or is silent.',
   remedy: "Set short timeouts in the store's client, and treat an error as a cache miss.",
-  excusedBy: [],
+  excusedBy: cellExcuses,
   notApplicable({ row }, { context }) {
     const isWithoutStore = row.fault === 'refused' || row.fault === 'silent'
     const store = context.record.runbook.topology.managedStores?.find(({ service }) => service === row.callee)
     return isWithoutStore && store?.isOptional ? null : 'no optional store was down'
   },
   judge({ row }) {
-    const problems = judgeCells(row.cells, ({ behavior, range }) => {
+    const problems = judgeCells(row.cells, ({ behavior, range, reason }) => {
+      if (behavior === 'unknown') return unknown(`must work without ${row.callee}, but ${reason}`)
       if (!isFailure(behavior)) return null
-      const reason = `${behavior}, although ${row.callee} is declared optional`
-      return isFailure(range![0]) ? fail(reason) : unknown(`${reason}; repeat the case to confirm it`)
+      const problem = `${behavior}, although ${row.callee} is declared optional`
+      return isFailure(range![0]) ? fail(problem) : unknown(`${problem}, but not clearly: ${reason}`)
     })
     return passUnless(problems, `no request failed without ${row.callee}`)
   },
@@ -139,7 +150,7 @@ const gracefulRestart = mapRule({
   summary: "In a map's rolling restart, each replica stops in its grace period and returns, and no request fails.",
   remedy:
     'On the stop signal, stop accepting connections, finish the open requests and exit. Let the proxy retry another replica.',
-  excusedBy: ['outside-fault', 'cpu'],
+  excusedBy: cellExcuses,
   notApplicable: ({ fault }) => (fault?.restarts === undefined ? 'no replica was restarted' : null),
   judge({ fault, columns, span }) {
     const problems: Outcome[] = []
@@ -154,6 +165,7 @@ const gracefulRestart = mapRule({
     const failures = samples.filter(hasFailed)
     const reason = `${failures.length} of ${formatCount(samples.length, 'request')} failed`
     if (failures.length > 0) problems.push(fail(reason, [missOf(failures, span)]))
+    if (samples.some(wasLimited)) problems.push(unknown(`${reason}, but ${rateLimited}`))
     return passUnless(problems, reason)
   },
 })
@@ -196,11 +208,11 @@ const maxLatency = mapRule({
 
 function compareCell({ behavior, range, reason }: MapCell, saved: string | undefined): Outcome | null {
   if (saved === undefined) return behavior === 'ok' || behavior === 'untested' ? null : unknown('not in the saved map')
-  if (behavior === 'unknown' || behavior === 'untested') return unknown(reason)
+  if (behavior === 'unknown' || behavior === 'untested') return unknown(`was ${saved}, but ${reason}`)
   const allowed = worstAllowed(saved)
   if (!isWorse(behavior, allowed)) return null
   const change = `was ${saved}, now ${behavior}`
-  return isWorse(range![0], allowed) ? fail(change) : unknown(`${change}, but not clearly; repeat the case`)
+  return isWorse(range![0], allowed) ? fail(change) : unknown(`${change}, but not clearly: ${reason}`)
 }
 
 const noWorseCell = mapRule({
@@ -208,7 +220,7 @@ const noWorseCell = mapRule({
   kind: 'liveness',
   summary: 'No cell is worse than in the saved map.',
   remedy: 'Undo the change, or accept it with `firedrill map --save`.',
-  excusedBy: [],
+  excusedBy: cellExcuses,
   notApplicable: (_measured, drill) => (planOf(drill).saved ? null : noSavedMap),
   judge({ row }, drill) {
     const saved = planOf(drill).saved!.cases[row.name]

@@ -12,6 +12,7 @@ import {
   hasFailed,
   hasTimedOut,
   recoveryDueMs,
+  wasLimited,
 } from './samples.ts'
 
 export interface LiveCase extends CaseObservations {
@@ -81,7 +82,8 @@ export function unmetAfterHeal(live: LiveCase): readonly string[] {
   if (-recoveryDueMs(live, nowNs) > sampleSize.wanted * periodMsOf(live)) return []
   return columnsOf(live, nowNs).flatMap((column) => {
     const after = column.after.filter((sample) => sample.fromMs <= settledMs || hasFailed(sample))
-    const isDecided = !wasHealthy(column) || findRecoveryMs({ ...column, after }, healMs) !== null
+    const isDecided =
+      !wasHealthy(column) || after.some(wasLimited) || findRecoveryMs({ ...column, after }, healMs) !== null
     return isDecided ? [] : `${column.name} has not recovered`
   })
 }

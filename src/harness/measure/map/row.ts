@@ -16,7 +16,9 @@ import {
 import type { Span } from '#schema/nanoseconds.ts'
 import { mapCaseOf } from '#schema/runbook.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import { describeExternalFault } from '../format.ts'
 import { exitsDuring } from '../history/exits.ts'
+import { reduceLoadHint } from '../uncertainty/starvation.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import {
   bestCaseOf,
@@ -40,7 +42,9 @@ import {
   hasFailed,
   hasTimedOut,
   latencyOf,
+  rateLimited,
   recoveryDueMs,
+  wasLimited,
   type Sample,
 } from './samples.ts'
 
@@ -65,7 +69,7 @@ type Finding = Pick<MapCell, 'behavior' | 'range' | 'reason'>
 
 /** Below 500, only these statuses admit that the fault is not the client's. */
 const honestClientErrors = new Set([408, 424])
-const noCpu = 'the machine was too busy; stop other work, and repeat the case'
+const noCpu = `the machine was too busy: ${reduceLoadHint}`
 
 const unknown = (reason: string): Finding => ({ behavior: 'unknown', reason })
 
@@ -75,7 +79,8 @@ function findObstacle({ fault, span, mapCase, runbook, drill }: Scene): Finding 
   if (fault === undefined || isUnproven(fault) || span.toMs === Infinity || record.interruption !== null)
     return unknown('the case did not run to its end')
   if (missing !== null) return unknown(missing)
-  if (record.faults.some(({ outside }) => outside)) return unknown('another fault interfered')
+  const other = record.faults.find(({ outside }) => outside)
+  if (other !== undefined) return unknown(`with external interference: ${describeExternalFault(record, other)}`)
   if (couldNotStart(fault))
     return { behavior: 'untested', reason: `${mapCase.caller} needs ${mapCase.callee} to start` }
   if (fault.matchedPackets === undefined) return unknown('the traffic that the fault met could not be counted')
@@ -86,7 +91,8 @@ function findObstacle({ fault, span, mapCase, runbook, drill }: Scene): Finding 
 
 /** Whether a stall or other programs can account for a failure, or for half of a delay. */
 function isDueToMachine(sample: Sample, { context, starvation }: DrillMetrics): boolean {
-  if (context.stalled.some(({ fromMs, toMs }) => fromMs < sample.toMs && toMs > sample.fromMs)) return true
+  const stalls = context.stalled.filter(({ fromMs, toMs }) => fromMs < sample.toMs && toMs > sample.fromMs)
+  if (stalls.some((stall) => latencyOf(stall) > latencyOf(sample) / 2)) return true
   if (sample.result === 'failed') return starvation.explains(sample.operation)
   return starvation.excuse(sample, latencyOf(sample) / 2) !== null
 }
@@ -101,8 +107,7 @@ function describeSamples({ during, normalMs }: Column, behavior: Behavior, timeo
 
 /** The reason why samples without a failure do not show that the request works. */
 function findDoubt({ during, cutShort }: Column, { mapCase }: Scene): string | undefined {
-  if (during.some(({ result }) => result === 'limited'))
-    return 'the app limited the request rate (status 429); raise its limit, or lower load.rate'
+  if (during.some(wasLimited)) return rateLimited
   const settled = during.filter(({ fromMs }) => fromMs < (cutShort[0]?.fromMs ?? Infinity))
   const needed = mapCase.fault === 'rolling-restart' ? 1 : sampleSize.min
   return settled.length < needed ? `only ${formatCount(settled.length, 'request')} ended during the fault` : undefined
@@ -130,9 +135,12 @@ function judgeRequest(column: Column, scene: Scene): Finding {
   const unexcused = { ...column, during }
   // A request that keeps failing without its own dependency needs no other explanation.
   const isExpected = mapCase.fault !== 'slow' && isUser(column, scene) && column.during.every(hasFailed)
-  if (behavior !== 'ok' && classify(unexcused) !== behavior && !isExpected) return unknown(noCpu)
+  const isExcused = behavior !== 'ok' && classify(unexcused) !== behavior
+  if (isExcused && !isExpected) return unknown(noCpu)
   const best = behavior === 'ok' || hangsLate(column, scene) ? 'ok' : bestCaseOf(unexcused)
-  return { behavior, range: [best, worstCaseOf(column, timeout)], reason: describeSamples(column, behavior, timeout) }
+  const evidence = describeSamples(column, behavior, timeout)
+  const reason = isExcused ? `${evidence}, and ${noCpu}` : evidence
+  return { behavior, range: [best, worstCaseOf(column, timeout)], reason }
 }
 
 function isUser({ name }: Column, { runbook, mapCase }: Scene): boolean {

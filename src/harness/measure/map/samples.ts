@@ -41,6 +41,8 @@ const tooManyRequests = 429
 export const latencyOf = ({ fromMs, toMs }: Span): number => toMs - fromMs
 export const hasFailed = ({ result }: Sample): boolean => result === 'failed' || result === 'timeout'
 export const hasTimedOut = ({ result }: Sample): boolean => result === 'timeout'
+export const wasLimited = ({ result }: Sample): boolean => result === 'limited'
+export const rateLimited = 'the app limited the request rate (status 429); raise its limit, or lower load.rate'
 
 const isRollingRestart = (runbook: Runbook): boolean => mapCaseOf(runbook)?.fault === 'rolling-restart'
 

@@ -1,0 +1,134 @@
+// The cells of a map, its saved form and its text. The examples of its rules are in test/rules/map.ts.
+import assert from 'node:assert/strict'
+import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { journalOfCases } from '#harness/journal/cases.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
+import { readSavedMap, saveMap } from '#harness/record/saved-map.ts'
+import { diffJournalResults } from '#harness/report/differences.ts'
+import { markedCell } from '#harness/report/map-sections.ts'
+import { renderMarkdown } from '#harness/report/markdown.ts'
+import { renderTerminalSummary } from '#harness/report/summary.ts'
+import type { Journal } from '#schema/journal.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { starvedSamples } from './fixtures/histories.ts'
+import { measure } from './fixtures/measure.ts'
+import { type App, healthy, type MapModel, modelledCase, product } from './fixtures/modelled-map.ts'
+import { interrupted } from './rules/records.ts'
+
+const hang = product({ ms: Infinity })
+const stuck: MapModel = { callee: 'broker', job: ({ phase }) => (phase === 'during' ? 'until the heal' : 0) }
+const allFail: App = ({ phase }) => (phase === 'during' ? { status: 502 } : {})
+const cellsOf = (journal: Journal): string => journal.mapRow!.cells.map(markedCell).join(', ')
+
+function mapOf(...records: readonly DrillRecord[]): Journal {
+  const results = records.map(measure).map((journal) => ({ name: journal.case!, status: journal.verdict, journal }))
+  return journalOfCases('map', results)
+}
+
+const examples: readonly (readonly [title: string, app: App, model: MapModel, cells: string, maxHoldS: number])[] = [
+  ['a healthy app', healthy, {}, 'ok, ok, ok', 3.5],
+  ['a timeout of 500 ms', product({ ms: 510 }), {}, 'ok, ok, ok', 4],
+  ['a timeout of 2 s', product({ ms: 2000 }), {}, 'ok, slow 2.0 s, ok', 5.5],
+  ['one slow request in three', product({ ms: 1000 }, 3), {}, 'ok, slow 1.0 s, ok', 4.5],
+  ['a prompt error', product({ status: 503 }), {}, 'ok, fails 503, ok', 3.5],
+  ['one error in three', product({ status: 500 }, 3), {}, 'ok, fails 500, ok', 3.5],
+  ['a misleading status', product({ status: 401 }), {}, 'ok, fails 401!, ok', 3.5],
+  ['a page without its data', product({ stale: true }), {}, 'ok, fails 200!, ok', 3.5],
+  ['errors in all requests', allFail, {}, 'fails 502*, fails 502, fails 502*', 3.5],
+  ['a hang with many workers', hang, {}, 'ok, hangs, ok', 7],
+  ['one hang in three', product({ ms: Infinity }, 3), {}, 'ok, hangs, ok', 12.5],
+  ['a hang with 4 workers', hang, { workers: 4 }, 'hangs*, hangs, hangs*', 5.5],
+  ['a hang with 16 workers', hang, { workers: 16 }, 'hangs*, hangs, hangs*', 9],
+  ['a stuck worker', healthy, stuck, 'ok, ok, ok, stuck', 3.5],
+  ['a worker that always takes time', healthy, { job: () => 1900 }, 'ok, ok, ok, ok', 4],
+  ['jobs that were never accepted', allFail, stuck, 'fails 502*, fails 502*, fails 502, -', 3.5],
+  ['a caller that exits at startup', allFail, { fault: 'startup', evidence: { startup: 'exited' } }, '-, -, -', 0.2],
+  ['a dependency without traffic', healthy, { callee: 'vault', evidence: { matchedPackets: 0 } }, '-, -, -', 3.5],
+]
+
+for (const [title, app, model, cells, maxHoldS] of examples)
+  void test(`${title} gives "${cells}", and passes without a saved map`, () => {
+    const journal = measure(modelledCase(app, model))
+    assert.equal(cellsOf(journal), cells)
+    assert.equal(journal.verdict, 'pass')
+    const { lastNs, healBeganNs } = journal.faults[0]!
+    const holdS = sinceMs(BigInt(lastNs), healBeganNs!) / 1000
+    assert.ok(holdS <= maxHoldS, `held for ${holdS} s`)
+  })
+
+void test('an overloaded machine makes bad cells unknown, but brief waits for a CPU do not', () => {
+  const starved = (record: DrillRecord, waitMs: number) =>
+    cellsOf(measure({ ...record, samples: starvedSamples(0, Infinity, waitMs) }))
+  assert.equal(starved(modelledCase(product({ ms: 1200 })), 900), 'ok, unknown, ok')
+  assert.equal(starved(modelledCase(hang, { workers: 4 }), 900), 'unknown, hangs, unknown')
+  assert.equal(starved(modelledCase(hang, { workers: 4 }), 200), 'hangs*, hangs, hangs*')
+  assert.equal(starved(modelledCase(healthy, stuck), 900), 'ok, ok, ok, unknown')
+})
+
+void test('a dependency is optional only if it was both refused and silent, and its work was observed', () => {
+  const needs = (...records: DrillRecord[]) => mapOf(...records).map!.dependencies.map(({ need }) => need)
+  const refused = modelledCase(healthy, { fault: 'refused' })
+  assert.deepEqual(needs(refused), ['unknown', 'unknown', 'unreached'])
+  assert.equal(needs(refused, modelledCase(healthy))[0], 'optional')
+  assert.equal(needs(refused, modelledCase(hang))[0], 'optional-until-silent')
+  assert.equal(needs(modelledCase(allFail, { fault: 'refused' }))[0], 'required')
+  const withoutEffect = (['refused', 'silent'] as const).map((fault) =>
+    modelledCase(healthy, { fault, callee: 'broker' }),
+  )
+  assert.equal(needs(...withoutEffect)[1], 'unknown')
+})
+
+void test('the summaries state the worst weakness first, and fit the screen', () => {
+  const job = () => 0
+  const journal = mapOf(
+    modelledCase(product({ ms: 1000 }), { fault: 'slow', job }),
+    modelledCase(healthy, stuck),
+    modelledCase(healthy, { fault: 'refused', job }),
+    modelledCase(hang, { workers: 4, job }),
+  )
+  const [worst, second, third] = journal.map!.weaknesses.map(({ summary }) => summary)
+  assert.match(
+    worst!,
+    /cache is silent, every request hangs, although ping and write never use it.*only looks optional/,
+  )
+  assert.match(second!, /worker is stuck/)
+  assert.match(third!, /product takes up to 1.00 s; product makes 12 round trips/)
+  const text = renderTerminalSummary(journal, { report: 'report', screen: { columns: 60, hasColor: false } })
+  assert.deepEqual(
+    text.split('\n').filter((line) => line.length > 60),
+    [],
+  )
+  assert.match(text, /app -> vault/)
+  assert.match(
+    renderMarkdown(journal),
+    /only looks optional.*\| app-cache-silent \| hangs.*estimate.*12 \(about 970 ms\)/s,
+  )
+})
+
+void test('a recomputed map must have the same cells', () => {
+  const text = JSON.stringify(mapOf(modelledCase(hang)))
+  assert.deepEqual(diffJournalResults(text.replaceAll('had no response', 'hung'), text), [])
+  assert.match(diffJournalResults(text.replaceAll('"hangs"', '"ok"'), text).join(), /map\.rows\[app-cache-silent\]/)
+})
+
+void test('saving is stable, and only a complete map removes entries', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'saved-map-'))
+  const file = join(folder.path, 'firedrill-map.yaml')
+  const save = (journal: Journal) => saveMap(file, journal).then(() => readFile(file, 'utf8'))
+  const slow = (ms: number) => modelledCase(product({ ms }), { fault: 'slow' })
+  assert.equal(await readSavedMap(file), undefined)
+  const first = await save(mapOf(slow(700), modelledCase(hang)))
+  assert.match(first, /^ {2}app-cache-slow: \{ ping: ok, product: ok or slow, write: ok \}$/m)
+  assert.equal(await save(mapOf(modelledCase(hang), slow(800))), first)
+  assert.equal(await save(mapOf(interrupted(modelledCase(healthy)))), first)
+  const fixed = mapOf(modelledCase(healthy))
+  const narrowed: Journal = { ...fixed, cases: [...fixed.cases!, { name: 'app-cache-slow', status: 'not-selected' }] }
+  assert.equal(await save(narrowed), first.replace('product: hangs', 'product: ok'))
+  assert.doesNotMatch(await save(fixed), /app-cache-slow/)
+
+  await writeFile(file, first.replace('product: hangs', 'product: hung'))
+  await assert.rejects(readSavedMap(file), /firedrill-map.yaml:\d+.*expected ok, slow, fails or hangs/)
+})

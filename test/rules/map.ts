@@ -1,0 +1,155 @@
+import type { DrillRecord } from '#harness/measure/record.ts'
+import type { SavedMap } from '#schema/map.ts'
+import { type App, healthy, type MapModel, modelledCase, product } from '#test/fixtures/modelled-map.ts'
+import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
+import { drill, interrupted, withReads } from './records.ts'
+
+const hang = product({ ms: Infinity })
+const error = { status: 500 }
+const allOk = { ping: 'ok', product: 'ok', write: 'ok' }
+
+const gated = (app: App, cells: SavedMap['cases'][string] = allOk, model: MapModel = {}): DrillRecord =>
+  modelledCase(app, { ...model, saved: { cases: { [`app-cache-${model.fault ?? 'silent'}`]: cells } } })
+const cannotStart: MapModel = { fault: 'startup', evidence: { startup: 'exited' } }
+const optional: MapModel = { topology: { managedStores: [{ service: 'cache', isOptional: true }] } }
+const limited: MapModel = { minBaselineMs: 5000, topology: { requests: [{ name: 'product', maxLatencyMs: 200 }] } }
+
+function restart(app: App, changes: object = {}): DrillRecord {
+  const restarts = [{ service: 'app-1', stopMs: 100, exitCode: 0, wasKilled: false, isReady: true, ...changes }]
+  return modelledCase(app, { minBaselineMs: 5000, fault: 'rolling-restart', evidence: { restarts } })
+}
+
+const excuses = ['outside-fault', 'cpu'] as const
+const failsOnce: App = ({ name, index }) => (name === 'product' && index === 20 ? error : {})
+
+export const mapExamples: Examples = {
+  'cells-measured': [
+    passes('a hang', modelledCase(hang), 'no cell is unknown'),
+    passes(
+      'no traffic on an unused dependency',
+      modelledCase(healthy, { callee: 'vault', evidence: { matchedPackets: 0 } }),
+      '',
+    ),
+    isUnknown('no traffic on a used one', modelledCase(healthy, { evidence: { matchedPackets: 0 } }), 'met no traffic'),
+    isUnknown('a rate limit', modelledCase(product({ status: 429 }, 3)), 'product: the app limited'),
+    isUnknown(
+      'a request that always fails',
+      modelledCase(({ name }) => (name === 'ping' ? error : {})),
+      'ping: it did not work before the fault (status 500)',
+    ),
+    isUnknown(
+      'a request that always fails at times',
+      modelledCase(({ index }) => (index % 3 === 0 ? error : {})),
+      'before the fault',
+    ),
+    isUnknown('an interruption', interrupted(modelledCase(healthy)), 'did not run to its end'),
+    doesNotApply('an ordinary drill', drill([]), 'not a map'),
+  ],
+  'map-recovery': [
+    passes(
+      'errors for 6 s more',
+      modelledCase(({ phase, sinceHealMs }) => (phase !== 'before' && sinceHealMs < 6000 ? error : {})),
+      'recovered in 6.20 s',
+    ),
+    fails(
+      'lasting errors',
+      modelledCase(({ phase }) => (phase === 'before' ? {} : error)),
+      'still not working',
+      ...excuses,
+      'rate-limit',
+    ),
+    fails(
+      'lasting slowness',
+      modelledCase(({ phase }) => (phase === 'before' ? {} : { ms: 2000 })),
+      'still not working',
+      ...excuses,
+    ),
+    fails(
+      'one broken connection of four',
+      modelledCase(({ phase, index }) => (phase !== 'before' && index % 4 === 0 ? error : {})),
+      'still not working',
+      ...excuses,
+      'rate-limit',
+    ),
+    fails(
+      'a worker that stays stuck',
+      modelledCase(healthy, { callee: 'broker', job: ({ phase }) => (phase === 'before' ? 0 : Infinity) }),
+      'worker did no more jobs',
+      ...excuses,
+    ),
+  ],
+  'map-loss': [
+    passes(
+      'late jobs',
+      modelledCase(healthy, { job: ({ phase }) => (phase === 'during' ? 'until the heal' : 0) }),
+      'no acknowledged',
+    ),
+    fails(
+      'dropped jobs',
+      modelledCase(healthy, { job: ({ phase }) => (phase === 'during' ? Infinity : 0) }),
+      'had no effect',
+    ),
+    fails('lost writes', withReads(modelledCase(healthy), { primary: { keys: new Set() } }), 'writes lost'),
+    isUnknown('no final read', withReads(modelledCase(healthy), { primary: null }), 'could not be counted'),
+  ],
+  'optional-store': [
+    passes('a short timeout', modelledCase(product({ ms: 100 }), optional), 'no request failed'),
+    fails(
+      'a hang',
+      modelledCase(hang, optional),
+      'product: hangs, although cache is declared optional',
+      ...excuses,
+      'rate-limit',
+    ),
+    doesNotApply('a store that is not declared optional', modelledCase(hang), 'no optional store'),
+  ],
+  'graceful-restart': [
+    passes('a server that drains', restart(healthy), '0 of'),
+    fails('one lost request', restart(failsOnce), '1 of', ...excuses, 'rate-limit'),
+    fails('an ignored signal', restart(healthy, { wasKilled: true }), 'had to be killed', ...excuses),
+    fails('a replica that does not return', restart(healthy, { isReady: false }), 'ready again', ...excuses),
+  ],
+  'max-latency': [
+    passes('a prompt error', modelledCase(product(error), limited), 'product: 0 of'),
+    fails('every third request', modelledCase(product({ ms: 300 }, 3), limited), 'longer than 200 ms', ...excuses),
+    fails('a hang', modelledCase(hang, limited), 'longer than 200 ms', ...excuses),
+    doesNotApply('a caller that cannot start', modelledCase(hang, { ...limited, ...cannotStart }), 'to start'),
+  ],
+  'no-worse-cell': [
+    passes('a known hang', gated(hang, { ...allOk, product: 'hangs' }), 'no cell is worse'),
+    passes(
+      'an allowed alternative',
+      gated(product({ ms: 1000 }), { ...allOk, product: 'ok or slow' }),
+      'no cell is worse',
+    ),
+    passes('a known need', gated(hang, 'needed to start', cannotStart), 'already needed'),
+    fails(
+      'a hang in place of an error',
+      gated(hang, { ...allOk, product: 'fails' }),
+      'product: was fails, now hangs',
+      ...excuses,
+      'rate-limit',
+    ),
+    fails('a longer timeout', gated(product({ ms: 1010 })), 'was ok, now slow', ...excuses),
+    fails('every third request', gated(product(error, 3)), 'was ok, now fails', ...excuses, 'rate-limit'),
+    fails('a new need', gated(hang, allOk, cannotStart), 'now needs cache to start'),
+    isUnknown('a latency near the threshold', gated(product({ ms: 800 })), 'not clearly'),
+    isUnknown('a single error', gated(failsOnce, allOk, { minBaselineMs: 5000 }), 'not clearly'),
+    isUnknown('a bad cell that was never saved', gated(hang, {}), 'product: not in the saved map'),
+    doesNotApply('no saved map', modelledCase(hang), 'no map is saved'),
+  ],
+  'same-dependencies': [
+    passes('an unchanged stack', gated(healthy), 'no dependency is new'),
+    fails(
+      'a new one outside the case',
+      modelledCase(healthy, { saved: { dependencies: ['app -> cache'] } }),
+      'app -> vault is a new',
+    ),
+    isUnknown('a request that is gone', gated(healthy, { ...allOk, search: 'ok' }), 'has search'),
+    isUnknown(
+      'a case that is gone',
+      modelledCase(healthy, { saved: { cases: { 'app-db-slow': allOk } } }),
+      'has app-db-slow',
+    ),
+  ],
+}
