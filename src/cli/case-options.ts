@@ -1,14 +1,13 @@
 // The options that choose among the cases of runbooks.
 import { existsSync } from 'node:fs'
-import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
+import { listDrillFolders } from '#harness/record/drill-folder.ts'
 import { readJournal } from '#harness/report/past-drill.ts'
 import { caseNamesOf, requireKnownCases, selectCases } from '#harness/runbook/cases.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { suspectOf } from '#harness/report/cases.ts'
 import type { CaseResult, Journal } from '#schema/journal.ts'
-import { slugOf } from '#schema/names.ts'
 import { EnvironmentError } from '#util/errors.ts'
 
 export interface CaseOptions {
@@ -17,10 +16,19 @@ export interface CaseOptions {
   readonly out: string
 }
 
-export function addCaseOptions(command: Command): Command {
+/** Takes names that are separated by commas, and can be repeated. */
+export function listOption(flags: string, description: string): Option {
   const append = (text: string, names: readonly string[] = []) => [...names, ...text.split(',')]
+  return new Option(flags, description).argParser(append)
+}
+
+export function caseOption(): Option {
+  return listOption('-c, --case <names>', 'run only these cases, separated by commas; can be repeated')
+}
+
+export function addCaseOptions(command: Command): Command {
   return command
-    .option('-c, --case <names>', 'run only these cases, separated by commas; can be repeated', append)
+    .addOption(caseOption())
     .addOption(new Option('--failed', 'run only the cases that did not pass when they last ran').conflicts('case'))
 }
 
@@ -83,13 +91,10 @@ export function findFailedCases(journals: readonly Journal[], names: readonly st
 
 /** The latest finished drills of the runbook on the same topology file, back to when each case last ran. */
 async function readLatestJournals(drillsFolder: string, { name, runbook }: LoadedRunbook): Promise<readonly Journal[]> {
-  const folders = existsSync(drillsFolder) ? await readdir(drillsFolder) : []
-  const candidates = folders.filter(
-    (folder) => folder.includes(`Z-${slugOf(name)}`) && existsSync(join(drillsFolder, folder, 'journal.json')),
-  )
   const journals: Journal[] = []
-  for (const folder of candidates.toSorted().toReversed()) {
-    const journal = await readJournal(join(drillsFolder, folder))
+  for (const folder of await listDrillFolders(drillsFolder, name)) {
+    if (!existsSync(join(folder, 'journal.json'))) continue
+    const journal = await readJournal(folder)
     if (journal.runbook !== name || journal.topology.file !== runbook.topology.file) continue
     journals.push(journal)
     if (caseNamesOf(runbook).every((own) => journals.some((found) => resultIn(found, own)))) break

@@ -8,6 +8,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
     'run gamedays/lose-a-region.yaml --dry-run',
     'run --all --skip-manual --junit junit.xml',
   ],
+  map: ['map', 'map --service cache --fault refused,silent', 'map --save'],
   watch: [
     'watch "$DATABASE_URL" --dry-run',
     'watch "$DATABASE_URL" --rto 30s',

@@ -10,6 +10,7 @@ type Register = (program: Command) => void
 const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promise<Register>>>>> = {
   'Drills:': {
     run: async () => (await import('./commands/run.ts')).registerRun,
+    map: async () => (await import('./commands/map.ts')).registerMap,
     watch: async () => (await import('./commands/watch.ts')).registerWatch,
     cleanup: async () => (await import('./commands/cleanup.ts')).registerCleanup,
     list: async () => (await import('./commands/list.ts')).registerList,

@@ -1,10 +1,12 @@
 // The options that change a runbook, and the command line that reproduces a drill.
 import { dirname, join } from 'node:path'
+import { Option } from 'commander'
 import { setsTopology } from '#harness/runbook/topology-overrides.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { deploymentOf } from '#world/registry.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { rateParser } from './shared.ts'
 import { steeringSettings } from './topology-options.ts'
 
 export interface RunSettings {
@@ -14,6 +16,11 @@ export interface RunSettings {
   readonly rate?: number
   readonly case?: readonly string[] | undefined
   readonly allowExec?: true | undefined
+}
+
+export function rateOption(): Option {
+  const description = 'operations per second; short for --set load.rate=<number>/s'
+  return new Option('--rate <number>', description).argParser(rateParser(1))
 }
 
 export const setsSites = ({ set }: RunSettings): boolean =>

@@ -9,12 +9,14 @@ import type { Topology } from '#schema/topology.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import { fingerprintLabel } from '#world/docker/testbed.ts'
 import { EditNeeded, EnvironmentError } from '#util/errors.ts'
 import { topologyDifferences, withWorkloadOf } from '#schema/topology-difference.ts'
 import { recreateCommand } from '#world/topology-environment.ts'
 import { bringUp } from '#world/up.ts'
 import type { LockOwner } from '#schema/locks.ts'
-import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
+import type { CasesOptions } from '#harness/drill/run-cases.ts'
+import type { DrillResult } from '#harness/drill/run-drill.ts'
 import { ensureDashboard } from '#tools/dashboard/address.ts'
 import { canPrompt, promptYesNo } from './prompt.ts'
 import { drillProgress } from './drill-progress.ts'
@@ -129,7 +131,7 @@ export class WorldManager implements AsyncDisposable {
   }
 
   /** Prepares the world and runs one drill in it. */
-  async drill(options: Omit<DrillOptions, 'world' | 'progress' | 'signal' | 'lost'>): Promise<DrillResult> {
+  async drill(options: Omit<CasesOptions, 'world' | 'progress' | 'signal' | 'lost'>): Promise<DrillResult> {
     const { runbook } = options.loaded
     const world = await this.ready(runbook.topology, runbook)
     // Dry runs and invalid runbooks do not need the database clients.
@@ -140,10 +142,17 @@ export class WorldManager implements AsyncDisposable {
       loaded: { ...options.loaded, runbook: withCompletedWorkload(runbook, world.topology) },
       world,
       resetWorld,
+      recreateWorld: (why) => this.recreate(why, runbook.topology),
       progress: drillProgress,
       signal: this.signal,
       lost: this.lock.lost,
     })
+  }
+
+  /** The hash of the files, variables and images from which the started world was created. */
+  async readFingerprint(): Promise<string | undefined> {
+    const wan = (await this.#world!.containers()).find(({ service }) => service === 'wan')!
+    return (await this.engine.docker.getContainer(wan.id).inspect()).Config.Labels[fingerprintLabel]
   }
 
   /** False if the world does not exist or is unreachable. */

@@ -214,7 +214,9 @@ function parallelKey<Single extends z.ZodType>(single: Single) {
 
 /** `skipped` is the reason why an optional step does not run. */
 const loadedKeys = { 'wait-for': awaited.optional(), skipped: z.string().optional() }
-const singleStep = stepOf({ ...singleKeys, ...loadedKeys }, singleKinds)
+/** The hold of a map lasts until every request is `measured`. */
+const until = z.enum(['recovered', 'measured']).optional()
+const singleStep = stepOf({ ...singleKeys, ...loadedKeys, until }, singleKinds)
 /** Any step other than `parallel`. */
 export type SingleStep = z.infer<typeof singleStep>
 const step = stepOf({ ...singleStep.shape, parallel: parallelKey(singleStep) }, stepKinds)
@@ -248,7 +250,7 @@ function methodSchema(faultSchema: z.ZodType<FaultSpec>) {
 }
 export type FileStep = z.infer<ReturnType<typeof methodSchema>>[number]
 
-const maxCases = 200
+const maxCases = 1000
 export const maxCaseNameLength = 60
 const caseName = z
   .string()

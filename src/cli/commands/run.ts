@@ -32,8 +32,7 @@ import { checkIntendedStack } from '../intended-stack.ts'
 import { canPrompt, promptYesNo } from '../prompt.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import { drillExternal, type ExternalOptions } from '../external-run.ts'
-import { writeJunitError } from '../output-file.ts'
-import { outOption, requireWritableOut } from '../out-option.ts'
+import { addOutputOptions, prepareOutput } from '../output-options.ts'
 import {
   createInterruptSignal,
   formatWorldFlag,
@@ -41,8 +40,6 @@ import {
   print,
   printNotice,
   printRendered,
-  quoteLogsOption,
-  rateParser,
   stillRunningHint,
   worldOption,
 } from '../shared.ts'
@@ -55,7 +52,7 @@ import {
   isExperiment,
   planFromRunOptions,
 } from '../experiment-options.ts'
-import { commandOf, setsSites, settingsOf } from '../run-settings.ts'
+import { commandOf, rateOption, setsSites, settingsOf } from '../run-settings.ts'
 import { matchRunbooks, type TopologySelection } from '../match-runbooks.ts'
 
 interface RunOptions extends ExperimentOptions, RecreateOptions, CaseOptions {
@@ -79,7 +76,7 @@ export function registerRun(program: Command): void {
     .option('--all', "run the project's and the built-in runbooks that fit the topology")
     .addOption(runbookSettingOption())
     .addOption(steeringModeOption())
-    .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
+    .addOption(rateOption())
     .option('--seed <number>', 'random seed for the load (default: generated)', parseSeed)
     .option('--dry-run', 'print the steps, their targets and the duration; needs no Docker daemon')
     .option('--yes', 'confirm requests to an external system, --recreate, or an experiment of more than an hour')
@@ -88,16 +85,7 @@ export function registerRun(program: Command): void {
     .option('--approve-in-dashboard', 'confirm manual steps in the dashboard, even without a terminal')
     .option('--operator <name>', 'name in the test record (default: your login name)')
     .option('--job <name>', 'mark the command faults, so that "fault heal --job" heals only these')
-    .option('--junit <file>', 'write one JUnit file, with a suite for each runbook')
-    .addOption(quoteLogsOption())
-    .option('-v, --verbose', 'print every step, and all results instead of the summary')
-    .addOption(outOption())
-    .option('--json', 'print the journal as JSON (an array for several runbooks)')
-    .option('--no-dashboard', 'do not start the dashboard')
-    .addHelpText(
-      'after',
-      '\nExit codes: 0 pass, 1 fail, 2 unknown, 3 usage or environment error.\nWith several runbooks, 3 takes precedence over 1, and 1 over 2.',
-    )
+  addOutputOptions(command).addHelpText('after', 'With several runbooks, 3 takes precedence over 1, and 1 over 2, and --json prints an array.')
   addObjectiveHints(command)
   addRecreateOption(addTopologyFile(addCaseOptions(command)))
   addGateOptions(addExperimentOptions(command.optionsGroup('Experiments:'))).action(run)
@@ -136,11 +124,9 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
   if (options.dryRun === true && options.json === true)
     throw new EnvironmentError('--dry-run cannot be combined with --json, because a dry run produces no journal')
   if (options.dryRun === true) return print((await Promise.all(runbooks.map(planOf))).join('\n\n\n'))
-  // This remains if the process is killed, and detects an unwritable file before an hour of drills.
-  if (options.junit !== undefined) await writeJunitError(options.junit, 'firedrill did not finish')
+  await prepareOutput(options)
   const interrupted = createInterruptSignal('rolling back and healing the injected faults')
   const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
-  requireWritableOut(options)
   const isExternal = runbooks.some(({ runbook }) => runbook.topology.external)
   const opening = { ...options, interrupted, doing: `run ${doing}`, purpose: 'drill' } as const
   await using manager = isExternal ? null : await WorldManager.open(opening)

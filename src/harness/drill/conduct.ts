@@ -62,6 +62,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
     faults: () => steps.faults,
     signal: run.signal,
   })
+  if (steps.mapWaits !== undefined) steps.mapWaits.effects = effects
   try {
     await steps.liveFaults.start()
     await beginLoad(run, effects)

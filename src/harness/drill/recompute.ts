@@ -92,7 +92,7 @@ function otherVersion(recorded: Version | undefined, here: Version): readonly st
   return [`recorded by firedrill ${name(recorded)}, recomputed by ${name(here)}: versions may measure differently`]
 }
 
-async function readRecord(folder: string): Promise<DrillRecord> {
+export async function readRecord(folder: string): Promise<DrillRecord> {
   const lines = { ...(await readObservations(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
   const recordJson = await readFile(join(folder, 'record.json'), 'utf8')
   const finalReadsJson = await readFile(join(folder, 'final-reads.json'), 'utf8')

@@ -1,16 +1,20 @@
 // Runs the cases of a runbook one after another in one world. Each is recorded as a drill of its own, in `cases/NAME`.
+import { cp } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { faultOfWorld } from '#chaos/library.ts'
 import { journalOfCases } from '#harness/journal/cases.ts'
 import { drillName, openDrillFolder, reserveDrillFolder } from '#harness/record/drill-folder.ts'
 import { caseFolder } from '#harness/record/drill-manifest.ts'
+import { watchedServicesOf } from '#harness/registry.ts'
 import { caseResultRows } from '#harness/report/cases.ts'
 import { saveCombinedResults } from '#harness/report/past-drill.ts'
 import { casesOf, locationsInCase, type RunbookCase, willRun } from '#harness/runbook/cases.ts'
+import { describeMapCases } from '#harness/runbook/map-runbook.ts'
 import { describeStoreCases } from '#harness/runbook/store-cases.ts'
 import type { CaseResult, Journal } from '#schema/journal.ts'
 import type { Operation } from '#schema/operation.ts'
 import { resultOf, withholdsPass } from '#schema/rules.ts'
+import { formatCount } from '#schema/values.ts'
 import { messageOf } from '#util/errors.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { calibrate } from './calibrate.ts'
@@ -18,13 +22,17 @@ import { LiveDrillFile } from './live-drill.ts'
 import { watchExits } from './monitors/exit-watch.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
 import { readUptimeMs } from './reset/repair-apps.ts'
-import { restartApps } from './reset/restart-apps.ts'
+import { restartApps, tryWorkload } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
 import { describeUnreachedStore } from './steps/baseline.ts'
 
 export interface CasesOptions extends DrillOptions {
   /** Returns the world in its initial configuration, or a new one. Without it, a case only waits for a healthy system. */
   readonly resetWorld?: () => Promise<RunningWorld>
+  /** Replaces a world that a case of a map has broken for good. @throws if it may have a user's data */
+  readonly recreateWorld?: (why: string) => Promise<RunningWorld>
+  /** The results of an earlier run, by case. They are copied, and these cases do not run again. */
+  readonly finished?: ReadonlyMap<string, DrillResult> | undefined
 }
 
 /**
@@ -39,15 +47,21 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   using exits = await watchExits(options.world)
   if (loaded.runbook.cases === undefined) return await runDrill({ ...options, exits })
   const cases = casesOf(loaded.runbook)
-  const running = cases.filter(willRun)
-  const plan = describeStoreCases(running.map(({ runbook }) => runbook))
+  const kept = cases.filter(willRun).flatMap(({ name }) => options.finished?.get(name) ?? [])
+  const running = cases.filter((own) => willRun(own) && !options.finished?.has(own.name))
+  const runbooks = running.map(({ runbook }) => runbook)
+  const plan = describeMapCases(runbooks) ?? describeStoreCases(runbooks)
+  if (kept.length > 0) progress.announce?.(`keeping ${formatCount(kept.length, 'finished case')}`)
   if (plan !== null) progress.casesPlanned?.(plan)
   const runner = new CaseRunner({ ...options, exits })
+  await runner.keep(kept)
   const results: CaseResult[] = []
   for (const own of cases) {
     const { name, isSelected, skipped } = own
+    const journal = kept.find((earlier) => earlier.journal.case === name)?.journal
     let result: CaseResult = { name, status: 'not-selected' }
-    if (willRun(own)) result = await runner.run(own, running.indexOf(own) + 1, running.length)
+    if (journal !== undefined) result = { name, status: journal.verdict, journal }
+    else if (willRun(own)) result = await runner.run(own, running.indexOf(own) + 1, running.length)
     else if (isSelected) result = { name, status: 'skipped', reason: skipped }
     results.push(result)
     if (isSelected) progress.caseEnded?.(result)
@@ -56,8 +70,8 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
 }
 
 /** Applies to any fault of the managed database. Without a result, a drill can still show that requests bypass it. */
-async function reportUnreachedStore({ world, progress }: CasesOptions): Promise<CasesOptions['unreachedStore']> {
-  if (world.topology.managedStores === undefined) return undefined
+async function reportUnreachedStore({ world, progress, loaded }: CasesOptions): Promise<CasesOptions['unreachedStore']> {
+  if (world.topology.managedStores === undefined || loaded.runbook.map !== undefined) return undefined
   const store = await faultOfWorld(world, 'database-failover')
     .findUnreachedTarget?.(world)
     .catch(() => undefined)
@@ -79,6 +93,11 @@ class CaseRunner {
   constructor(options: CasesOptions) {
     this.#options = options
     this.#world = options.world
+  }
+
+  async keep(finished: readonly DrillResult[]): Promise<void> {
+    for (const { folder, journal } of finished)
+      await cp(folder, caseFolder((await this.#openWhole(0)).folder, journal.case!), { recursive: true })
   }
 
   async run(own: RunbookCase, position: number, count: number): Promise<CaseResult> {
@@ -116,26 +135,41 @@ class CaseRunner {
     const previous = this.#previous
     if (previous === undefined) return []
     const reason = `the case ${previous.case} did not pass`
-    const restarts = this.#needsRestart
-      ? await restartApps({ ...this.#options, world: this.#world }, 'before', reason)
-      : []
-    const world = (await this.#options.resetWorld?.()) ?? this.#world
-    if (world !== this.#world) this.#earlierWrites = []
+    const { map, topology } = this.#options.loaded.runbook
+    // A map can also break a proxy, or a service that uses no managed store.
+    const apps = map && watchedServicesOf(topology).filter(({ isAppOrProxy, isDormant }) => isAppOrProxy && !isDormant)
+    const context = { ...this.#options, world: this.#world }
+    const restarts = this.#needsRestart ? await restartApps(context, 'before', reason, apps) : []
+    const world = (await this.#replaceIfBroken(previous)) ?? (await this.#options.resetWorld?.()) ?? this.#world
+    if (world !== this.#world) {
+      this.#earlierWrites = []
+      await recordLeftoverState(world, this.#options.loaded.runbook)
+    }
     this.#world = world
     // The previous verdict accounts for the crashes until now.
     if (previous.verdict !== 'pass') this.#options.exits?.take()
     return restarts
   }
 
-  async #createPlace(name: string, position: number, neededBytes: number): Promise<DrillPlace> {
+  /** The containers can be healthy although the requests still fail after a restart. */
+  async #replaceIfBroken(previous: Journal): Promise<RunningWorld | undefined> {
+    const { loaded, recreateWorld } = this.#options
+    if (loaded.runbook.map === undefined || previous.verdict === 'pass') return undefined
+    if ((await tryWorkload(this.#world)).length === 0) return undefined
+    return recreateWorld?.(`requests still fail after the case ${previous.case}`)
+  }
+
+  async #openWhole(neededBytes: number) {
     const { drillsFolder, loaded } = this.#options
     this.#whole ??= {
       folder: await reserveDrillFolder(drillsFolder, drillName(loaded.name, new Date()), neededBytes),
       hadLeftoverState: await recordLeftoverState(this.#world, loaded.runbook),
     }
-    // The world may have been recreated.
-    if (position > 1) await recordLeftoverState(this.#world, loaded.runbook)
-    const { folder, hadLeftoverState } = this.#whole
+    return this.#whole
+  }
+
+  async #createPlace(name: string, position: number, neededBytes: number): Promise<DrillPlace> {
+    const { folder, hadLeftoverState } = await this.#openWhole(neededBytes)
     const drill = `${basename(folder)}.${position}`
     return { folder: await openDrillFolder(caseFolder(folder, name)), drill, hadLeftoverState }
   }

@@ -186,7 +186,7 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const services = await watchServices(world, { runbook, redact, originNs, originWallMs })
   const run = prepare({ options, drill, folder, live, parts, baselines: before.dataSets, redact, services })
   const { collector } = run
-  collector.start(originNs, runbook['abort-when'] !== undefined)
+  collector.start(originNs, (runbook['abort-when'] ?? runbook.map) !== undefined)
   const outcome = await performOnHosts(run).catch(async (error: unknown) => {
     await live.close(null, describeInterruption(error))
     throw error

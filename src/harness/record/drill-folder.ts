@@ -1,7 +1,7 @@
 // Writes a drill's result folder. NDJSON files are appended to during the drill, and the other files are written at the end.
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { createWriteStream } from 'node:fs'
+import { createWriteStream, existsSync } from 'node:fs'
 import { mkdir, readdir, rename, rm, statfs, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { finished } from 'node:stream/promises'
@@ -44,6 +44,13 @@ export interface DrillFolder {
  */
 export function drillName(runbookName: string, now: Date): string {
   return `${formatFileTimestamp(now)}-${slugOf(runbookName)}`
+}
+
+/** The paths of the drills whose runbook may have this name, the latest first. */
+export async function listDrillFolders(drillsFolder: string, runbookName: string): Promise<readonly string[]> {
+  const names = existsSync(drillsFolder) ? await readdir(drillsFolder) : []
+  const own = names.filter((name) => name.includes(`Z-${slugOf(runbookName)}`))
+  return own.toSorted().toReversed().map((name) => join(drillsFolder, name))
 }
 
 /** Formats a sortable timestamp that is valid in file names, such as `2026-12-25T22-20-54Z`. */

@@ -34,7 +34,7 @@ const manifestFile = z.object({ schemaVersion: z.literal(1), files: z.record(fil
 export const caseFolder = (folder: string, name: string): string => join(folder, 'cases', name)
 
 /** The cases of a drill that were recorded completely. */
-async function listCases(folder: string): Promise<readonly string[]> {
+export async function listCases(folder: string): Promise<readonly string[]> {
   const names = existsSync(join(folder, 'cases')) ? await readdir(join(folder, 'cases')) : []
   return names.filter((name) => existsSync(join(caseFolder(folder, name), 'manifest.json')))
 }

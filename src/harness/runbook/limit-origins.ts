@@ -14,7 +14,8 @@ import { parseOverride } from './topology-overrides.ts'
 interface RunbookOrigin {
   readonly file: string
   readonly isShipped: boolean
-  readonly generatedBy: string | undefined
+  readonly generatedBy?: string
+  readonly exemption?: string
 }
 
 const byOption: Origin = { kind: 'option', source: '--set' }
@@ -102,7 +103,7 @@ export class LimitOrigins {
       originInRunbook: (path) => originOfParameter(path) ?? this.#originInRunbook(path),
       originInTopology: (path) => originInTopology(this.#topology, path),
       replaced: this.#replaced,
-      isGenerated: this.#runbook.generatedBy !== undefined,
+      exemption: this.#runbook.exemption,
     }
   }
 }

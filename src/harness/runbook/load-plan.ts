@@ -26,8 +26,9 @@ export function createLoadPlan(runbook: Runbook, drill: string, seed: number, st
     consistency: runbook.load.consistency ?? describeStack(runbook.topology).consistencyLevels?.[0],
     seed,
     ...rates,
-    ...(runbook.topology.external && { isEven: true }),
-    ...(isRateLowered(runbook) && { isEven: true, sparesApp: true }),
+    ...((runbook.topology.external ?? runbook.map) && { isEven: true }),
+    // A map must find out what happens once hung requests have used up the app's workers.
+    ...(isRateLowered(runbook) && !runbook.map && { isEven: true, sparesApp: true }),
     reads: runbook.load.reads,
     startNs: startNs.toString(),
     durationMs: longestLoadMs,

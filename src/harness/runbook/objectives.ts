@@ -26,8 +26,8 @@ export interface LimitContext {
   readonly originInTopology: (path: Path) => Origin
   /** The limits that `--set` replaced or removed in a file. */
   readonly replaced: readonly ObjectiveSource[]
-  /** Random faults can exceed what any system tolerates, so only the runbook's own objectives apply. */
-  readonly isGenerated: boolean
+  /** If set, only the runbook's own objectives apply, for this reason. */
+  readonly exemption: string | undefined
 }
 
 function runbookStatements(file: RunbookFile, { topology }: Runbook, context: LimitContext): readonly Statement[] {
@@ -61,7 +61,7 @@ function exemptionsOf(
       return skippedFailback
     if (own.includes(statement) || !isObjective(statement)) return undefined
     const isOwnToo = own.some((other) => formatPath(other.path) === formatPath(path))
-    if (context.isGenerated && !isOwnToo) return 'random faults can exceed what any system tolerates'
+    if (context.exemption !== undefined && !isOwnToo) return context.exemption
     return found && `it ${found.reason}`
   }
 }

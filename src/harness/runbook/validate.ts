@@ -75,6 +75,8 @@ export interface ValidateOptions {
   readonly cases?: readonly string[] | undefined
   /** The command that generated the runbook. */
   readonly generatedBy?: string
+  /** The reason why the topology's objectives apply only if the runbook has them too. */
+  readonly exemption?: string
 }
 
 /** Limits the cost of resolving a path, which is quadratic in its length. */
@@ -147,6 +149,13 @@ async function locate(nameOrPath: string, topologyFile: string | undefined): Pro
  */
 export async function loadRunbook(nameOrPath: string, options: ValidateOptions): Promise<LoadedRunbook> {
   return parseSource(await readSource(nameOrPath, fileOfTopology(options.topology)), options)
+}
+
+/** Loads a built-in runbook that has no file. @throws RunbookInvalid */
+export async function loadBuiltInContent(name: string, content: object, options: ValidateOptions): Promise<LoadedRunbook> {
+  const topologySource = await readTopologyFile(fileOfTopology(options.topology))
+  const source = { file: name, shown: name, text: JSON.stringify(content), isShipped: true, topologySource }
+  return { name, file: name, runbook: (await parseSource(source, options)).runbook }
 }
 
 interface Source extends LocatedRunbook {
@@ -268,7 +277,7 @@ function parseWithLocations(
   const stack = overridden ?? topology['stack'] ?? document.getIn(['topology', 'stack'])
   const stackProblems = selectStack(document, selectedStack({ stack }), isShipped)
   refuseOtherStacks(set, selectedStack({ stack }))
-  const origins = new LimitOrigins(document, { file, isShipped, generatedBy: options.generatedBy }, whole)
+  const origins = new LimitOrigins(document, { ...options, file, isShipped }, whole)
   if (isWholeTopology(original)) origins.noteTopologyBefore(original)
   const settings = whole === null ? withoutRunbookDefaults(topology) : {}
   if (drill !== undefined) applyDrill(document, drill, origins)

@@ -102,7 +102,11 @@ export class EffectWatch implements Disposable {
     let doubt = unmet.length === 0 || (await hasStalled()) ? null : 'the backlog was still draining'
     await this.#lookUp([...new Set([...this.#pending(), ...unconfirmed])])
     if (this.#problem !== null) doubt = `the effects could not be read: ${this.#problem}`
-    return { byKey: Object.fromEntries(this.#byKey), unreadable: this.#unreadable, backlog, doubt }
+    return { ...this.lookups, backlog, doubt }
+  }
+
+  get lookups(): Pick<EffectEvidence, 'byKey' | 'unreadable'> {
+    return { byKey: Object.fromEntries(this.#byKey), unreadable: this.#unreadable }
   }
 
   [Symbol.dispose](): void {

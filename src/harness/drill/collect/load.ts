@@ -54,6 +54,7 @@ export async function startBurst(
   loads: readonly { readonly dataSet: DataSet; readonly runbook: Runbook }[],
   followsFault: boolean,
 ): Promise<void> {
+  if (loads.every(({ runbook }) => runbook.load['probe-writes'] === false)) return
   const call = { method: 'POST', path: '/load/burst', body: {}, reply: loadStatus, timeoutMs: statusTimeoutMs } as const
   const requests = loads.flatMap(({ runbook, dataSet }) =>
     runbook.load.from.map(async (area) =>

@@ -86,7 +86,7 @@ export async function repairApps(
   // A permanent fault is still being monitored, so a restart would count as interference.
   if (context.signal.aborted || faults.some(({ permanent }) => permanent)) return { restarts: [] }
   const failover = faults.findLast(({ databaseBackNs }) => databaseBackNs !== undefined)
-  const repairs = await repairServices(context, faults).catch(() => [])
+  const repairs = await repairServices(context, runbook, faults).catch(() => [])
   if (failover === undefined || repairs.length > 0) return { restarts: repairs }
 
   const restart = (reason: string) => restartApps(context, 'after', reason).catch(() => [])
@@ -109,6 +109,8 @@ export async function repairApps(
 export function mayBeDamaged(journal: Journal, hasReconnected: boolean): boolean {
   const { verdict, restarts, faults, staleReads, rpo } = journal
   if (verdict === 'pass' || restarts.some(({ when }) => when === 'after')) return false
+  if (journal.mapRow !== undefined)
+    return ['drill-complete', 'map-recovery', 'service-recovery', 'world-recovered'].some((id) => withholdsPass(resultOf(journal, id)))
   // Successful requests can hide these.
   const hasLostData = Boolean(staleReads) || Object.values(rpo).some(({ lostCount }) => lostCount)
   if (hasLostData || faults.some(({ store }) => store)) return true

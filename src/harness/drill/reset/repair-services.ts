@@ -1,6 +1,8 @@
-// Does what an operator would do after a reboot or a change of address. The load has ended, so this is no recovery.
+// Does what an operator would do after a reboot, a change of address or a case of a map. The load has ended, so this is
+// no recovery.
 import type { AppRestart } from '#schema/evidence.ts'
 import type { FaultRecord } from '#schema/journal.ts'
+import type { Runbook } from '#schema/runbook.ts'
 import { includesTarget } from '#schema/service.ts'
 import { waitUntil } from '#util/wait.ts'
 import { dormantTargets, listServices } from '#world/registry.ts'
@@ -11,20 +13,23 @@ const startWithinMs = 30_000
 const pollMs = 1000
 
 /**
- * Starts the services that a reboot left stopped. If requests still fail, restarts the apps and proxies.
+ * Starts the services that a reboot left stopped, or that exited in a map. If requests still fail, restarts the apps and proxies.
  * @throws Interrupted
  */
 export async function repairServices(
   context: RestartContext,
+  { map }: Runbook,
   faults: readonly FaultRecord[],
 ): Promise<readonly AppRestart[]> {
   const { world, progress, signal } = context
-  if (!hasContainers(world) || !faults.some(({ notRestarted, moved }) => notRestarted ?? moved)) return []
+  const mayNeedRepair = map !== undefined || faults.some(({ notRestarted, moved }) => notRestarted ?? moved)
+  if (!hasContainers(world) || !mayNeedRepair) return []
   const dormant = await dormantTargets(world)
   const services = listServices(world.topology).filter((service) => !includesTarget(dormant, service))
-  const names = [...new Set(faults.flatMap(({ notRestarted = [] }) => notRestarted))]
+  const names = faults.flatMap(({ notRestarted = [] }) => notRestarted)
+  const exited = map === undefined ? [] : (await world.containers()).filter(({ state }) => state === 'exited')
   const apps = services.filter(({ isAppOrProxy }) => isAppOrProxy)
-  const stopped = services.filter(({ service }) => names.includes(service))
+  const stopped = services.filter((own) => names.includes(own.service) || includesTarget(exited, own))
   const tryAndStart = async (): Promise<readonly string[]> => {
     const problems = await tryWorkload(world)
     // An app may exit until its database is ready.
@@ -32,7 +37,7 @@ export async function repairServices(
     return problems
   }
   if (stopped.length > 0)
-    await progress.step(`Start ${names.join(', ')}, as an operator would`, (note) =>
+    await progress.step(`Start ${stopped.map(({ service }) => service).join(', ')}, as an operator would`, (note) =>
       waitUntil(tryAndStart, startWithinMs, signal, note, pollMs),
     )
   return (await tryWorkload(world)).length === 0 ? [] : restartApps(context, 'after', 'requests still failed', apps)

@@ -41,6 +41,7 @@ export async function waitForBaseline(
   events: AwaitedEvents,
   signal: AbortSignal,
   note: Note,
+  waits: Pick<AwaitedEvents, 'missingForBaseline'> = events,
 ): Promise<string | null> {
   const { topology } = context.world
   let overload: string | undefined
@@ -49,7 +50,7 @@ export async function waitForBaseline(
     return overload !== undefined
   }
   const withinMs = waitLimitMs(topology, 'steady', steadyWithinMs)
-  const missing = await waitUntil(() => events.missingForBaseline(), withinMs, signal, note, undefined, isOverloaded)
+  const missing = await waitUntil(() => waits.missingForBaseline(), withinMs, signal, note, undefined, isOverloaded)
   if (overload !== undefined) await context.collector.note('overloaded', overload)
   if (missing.length > 0) return overload ?? `no steady state before the first fault: ${missing.join('; ')}`
   const { unreachedStore: store, collector } = context

@@ -20,7 +20,7 @@ export function announceRecoveries(
     )
     const [first] = own.slice(announced)
     const estimateNs = first && collector.clock.estimate()
-    if (!estimateNs || progress.announce === undefined || unreachedStore !== undefined) return
+    if (!estimateNs || progress.announce === undefined || (unreachedStore ?? load.runbook.map) !== undefined) return
     const disturbedNs = BigInt(first.firstNs)
     const areas = counted(load.runbook.load.from, disturbedNs)
     const unreadMs = load.readAgoMs(areas)

@@ -44,6 +44,7 @@ import {
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
 import { confirmManualStep } from './manual-step.ts'
+import { MapWaits } from './map-waits.ts'
 import { moveTraffic } from './move-traffic.ts'
 import type { Note } from '../progress.ts'
 import { announceRecoveries } from './provisional-rto.ts'
@@ -77,6 +78,7 @@ export class StepRunner {
   readonly countedAreas: CountedAreas
   readonly liveFaults: LiveFaults
   readonly survivors: SurvivorReader
+  readonly mapWaits: MapWaits | undefined
   readonly scopeOf: ReturnType<typeof createTargetScopes>
   readonly #context: StepsContext
   readonly #events: AwaitedEvents
@@ -103,6 +105,7 @@ export class StepRunner {
     this.countedAreas = trackIsolation(context.runbook, collector.loads[0], () => this.liveFaults.isolating)
     this.#events = new AwaitedEvents(world, collector, this.countedAreas)
     this.#failoverWaits = new FailoverWaits(collector, this.#events, this.liveFaults)
+    this.mapWaits = context.runbook.map && new MapWaits(collector, () => this.faults)
     const before = { epochs: context.epochsBefore, primaries: [], atNs: 0n }
     this.#last = { before, disturbedNs: 0n, isUnsettled: false }
   }
@@ -289,6 +292,7 @@ export class StepRunner {
 
   /** Keeps the load running for the error-rate sample, unless nothing was disturbed. @throws Interrupted */
   async waitForSample(note: Note): Promise<Evidence> {
+    if (this.mapWaits !== undefined) return this.mapWaits.waitForRecovery(this.#context.signal, note)
     const timesNs = completionTimes(this.changes)
     const lastChange = () => lastChangeOf(this.changes)
     return timesNs.length === 0 ? {} : this.#waits.waitForSample(timesNs, this.#context.signal, note, { lastChange })
@@ -296,7 +300,7 @@ export class StepRunner {
 
   /** Whether requests have succeeded lately in every client area that counts. */
   async isServing(): Promise<boolean> {
-    return (await this.#events.missingForSteadyState(null)).length === 0
+    return this.mapWaits?.isServing ?? (await this.#events.missingForSteadyState(null)).length === 0
   }
 
   get changes(): Changes {
@@ -350,6 +354,7 @@ export class StepRunner {
     await this.survivors.beforeStep(leaf, this.#context)
     if (step.hold !== undefined) {
       if (step.until === undefined) await pause(step.hold, branch.signal)
+      else if (step.until === 'measured') await this.mapWaits!.holdUntilMeasured(step.hold, branch.signal, note)
       else await this.#waits.holdUntilRecovered(step.hold, branch.signal, note, branch)
     }
     if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
@@ -383,7 +388,7 @@ export class StepRunner {
   async #beforeDisturbance(branch: Branch, keepsBaseline: boolean, note: Note): Promise<void> {
     const { collector } = this.#context
     if (this.#firstDisturbedNs === null && !branch.rollingBack) {
-      const problem = await waitForBaseline(this.#context, this.#events, branch.signal, note)
+      const problem = await waitForBaseline(this.#context, this.#events, branch.signal, note, this.mapWaits)
       if (problem !== null) throw new StepFailed(problem)
       note('')
       this.#firstDisturbedNs ??= (await collector.clock.now()).atNs

@@ -60,7 +60,7 @@ export class SurvivorReader {
   /** Never rejects: before a failover, the survivors often cannot be read. The result has the keys that were read. */
   async readNow(withinMs = readMs): Promise<void> {
     const deadlineMs = performance.now() + withinMs
-    const loads = this.#collector.loads.filter(({ runbook }) => runbook.load.workload === 'set')
+    const loads = this.#collector.loads.filter(({ runbook }) => runbook.load.workload === 'set' && !runbook.map)
     await Promise.allSettled(loads.map((load) => withTimeout(this.#read(load, deadlineMs), withinMs, 'no reply')))
   }
 

@@ -1,0 +1,149 @@
+import { hash } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { type Command, Option } from 'commander'
+import { redactCommand } from '#harness/drill/redaction.ts'
+import { type EarlierMap, findEarlierMap, requireSameInputs } from '#harness/drill/resume-map.ts'
+import { readSavedMap, saveMap } from '#harness/record/saved-map.ts'
+import { stackOf } from '#harness/registry.ts'
+import { runbooksToRun } from '#harness/runbook/cases.ts'
+import { listMapCases, type MapSelection, requireKnown, selectMapCases } from '#harness/runbook/map-cases.ts'
+import { describeMapCases, loadMapRunbook, loadProvisionalMap } from '#harness/runbook/map-runbook.ts'
+import { topologyName } from '#harness/runbook/project.ts'
+import { isWholeTopology, loadTopology } from '#harness/runbook/topology-file.ts'
+import { type Discovery, mapFaults, type MapPlan } from '#schema/map.ts'
+import type { Runbook } from '#schema/runbook.ts'
+import type { Topology } from '#schema/topology.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { renderTable } from '#util/text-table.ts'
+import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { listSteps, showStep } from '#world/host/progress.ts'
+import { caseOption, listOption } from '../case-options.ts'
+import { addOutputOptions, type OutputOptions, prepareOutput } from '../output-options.ts'
+import { withoutCaseSelection } from '../print-drill.ts'
+import { rateOption, type RunSettings, settingsOf } from '../run-settings.ts'
+import { createInterruptSignal, print, printNotice, stillRunningHint, worldOption } from '../shared.ts'
+import { addTopologyFile, runbookSettingOption } from '../topology-options.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
+import { printResult } from './run.ts'
+
+interface MapOptions extends MapSelection, RunSettings, OutputOptions, RecreateOptions {
+  readonly world: string
+  readonly save?: true
+  readonly resume?: true
+  readonly dryRun?: true
+}
+
+const savedMapName = 'firedrill-map.yaml'
+
+export function registerMap(program: Command): void {
+  const dryRun = new Option('--dry-run', 'start the world, and print its dependencies, the cases and the duration')
+  const command = program
+    .command('map')
+    .description('break each dependency of your app, and show what each request does')
+    .addOption(listOption('--service <names>', 'run only the cases with one of these services as caller or callee'))
+    .addOption(listOption('--fault <names>', `run only some of these faults: ${mapFaults.join(', ')}`))
+    .addOption(caseOption())
+    .option('--save', `accept the result, and write it to ${savedMapName}; later maps fail if they are worse`)
+    .option('--resume', 'keep the finished cases of the latest map, and run the others')
+    .addOption(dryRun.conflicts(['json', 'junit', 'save', 'resume']))
+    .addOption(worldOption())
+    .addOption(runbookSettingOption())
+    .addOption(rateOption())
+  addRecreateOption(addTopologyFile(addOutputOptions(command))).action(map)
+}
+
+async function map(options: MapOptions, command: Command): Promise<void> {
+  using _steps = options.verbose && listSteps()
+  requireKnown('fault', options.fault ?? [], mapFaults)
+  const settings = { topology: await loadMappableTopology(options.topology), set: settingsOf(options) }
+  const provisional = await loadProvisionalMap(settings)
+  const savedFile = join(dirname(options.topology!), savedMapName)
+  const saved = await readSavedMap(savedFile)
+  const earlier = options.resume && (await findEarlierMap(options.out, settings.topology))
+  await prepareOutput(options)
+
+  const interrupted = createInterruptSignal('healing the fault, and keeping the finished cases')
+  await using manager = await WorldManager.open({ ...options, interrupted, doing: 'map', purpose: 'drill' })
+  const world = await manager.ready(provisional.topology, provisional)
+  const basis = { inputs: await hashInputs(manager, world, settings.set), saved: options.save ? undefined : saved }
+  const loaded = await planMap(world, basis, earlier, manager.signal)
+    .then((plan) => loadMapRunbook(plan, selectMapCases(plan.discovery, options), world.topology, settings))
+    .catch((error: unknown) => {
+      printNotice(stillRunningHint(options.world))
+      throw error
+    })
+  if (options.dryRun) {
+    print(renderMapPlan(loaded.runbook))
+    return printNotice(stillRunningHint(options.world))
+  }
+
+  const result = await manager.drill({
+    loaded,
+    // The requests are sent in turn and evenly spaced.
+    seed: 1,
+    command: ['./firedrill', 'map', '--topology', options.topology!, ...settings.set.flatMap((own) => ['--set', own])],
+    drillsFolder: options.out,
+    approve: null,
+    speed: earlier?.speed,
+    finished: earlier?.finished,
+  })
+  const typed = ['./firedrill', ...command.parent!.args.filter((word) => word !== '--resume')]
+  const format = (argv: readonly string[]): string => redactCommand(argv, (text) => world.redact(text))
+  await printResult(result, options, format(withoutCaseSelection(typed).filter((word) => word !== '--save')))
+  if (options.save) printNotice(manager.signal.aborted ? 'nothing was saved' : await saveMap(savedFile, result.journal))
+  if (result.journal.interruption !== null) printNotice(`to finish the map, run ${format([...typed, '--resume'])}`)
+}
+
+/** @throws EnvironmentError, RunbookInvalid */
+async function loadMappableTopology(file: string | undefined): Promise<Topology> {
+  if (file === undefined)
+    throw new EnvironmentError(
+      `found no ${topologyName} in this folder or above; run ./firedrill init beside your compose file, or use --topology`,
+    )
+  const topology = await loadTopology(file)
+  if (!isWholeTopology(topology) || stackOf(topology).discover === undefined)
+    throw new EnvironmentError(`only a compose stack can be mapped, and ${file} is none; choose another --topology`)
+  if (topology.requests === undefined)
+    throw new EnvironmentError(`a map needs HTTP requests, but the workload in ${file} has none; list them in workload.requests`)
+  return topology
+}
+
+/** Short, because the inputs include passwords, which a full hash could confirm. */
+async function hashInputs(manager: WorldManager, world: DockerWorld, set: readonly string[]): Promise<string> {
+  const inputs = [await manager.readFingerprint(), await readFile(world.topology.file!, 'utf8'), set]
+  return hash('sha256', JSON.stringify(inputs)).slice(0, 4)
+}
+
+async function planMap(
+  world: DockerWorld,
+  basis: Pick<MapPlan, 'inputs' | 'saved'>,
+  earlier: EarlierMap | undefined,
+  signal: AbortSignal,
+): Promise<MapPlan> {
+  if (earlier !== undefined) {
+    requireSameInputs(earlier, basis)
+    return earlier.plan
+  }
+  const stack = stackOf(world.topology)
+  const discovery = await showStep('Find the dependencies', (note) => stack.discover!(world, { note, signal })).finally(
+    () => signal.throwIfAborted(),
+  )
+  return { ...basis, discovery, cases: listMapCases(discovery) }
+}
+
+function renderDependencies({ edges, requests }: Discovery): string {
+  const labelOf = ({ caller, callee }: { caller: string; callee: string }): string => `${caller} -> ${callee}`
+  const rows = [...Map.groupBy(edges, labelOf)].map(([label, own]) => {
+    const users = requests.filter(({ uses }) => uses.some((use) => labelOf(use) === label)).map(({ name }) => name)
+    return [label, own.map(({ port, protocol }) => `${port}/${protocol}`).join(', '), users.join(', ') || 'no request']
+  })
+  return renderTable([['dependency', 'ports', 'used by'], ...rows], Infinity)
+}
+
+function renderMapPlan(runbook: Runbook): string {
+  const cases = runbook
+    .cases!.filter(({ isSelected }) => isSelected)
+    .map(({ name, skipped }) => (skipped === undefined ? `  ${name}` : `  ${name} (skipped: ${skipped})`))
+  return [renderDependencies(runbook.map!.discovery), '', describeMapCases(runbooksToRun(runbook)), ...cases].join('\n')
+}
