@@ -60,10 +60,11 @@ async function initProject(folder: string, paths: readonly string[], url: string
   const outline = await readOutline(paths, environment)
   const draft = draftTopology(outline, { compose, environment, url })
   const template = (name: string): string => readFileSync(join(checkout, 'src/cli/init/templates', name), 'utf8')
+  const next = draft.drill === undefined ? 'map' : 'run'
   const files = [
     { name: topologyName, text: `# yaml-language-server: $schema=./${schemaName}\n${draft.text}` },
     { name: schemaName, text: await topologyFileSchema() },
-    { name: '.github/workflows/firedrill.yml', text: template('workflow.yml') },
+    { name: '.github/workflows/firedrill.yml', text: template('workflow.yml').replace('firedrill run', `firedrill ${next}`) },
   ]
   if (draft.needsDriver)
     for (const name of ['driver/driver.py', 'driver/Dockerfile']) files.push({ name, text: template(name) })
@@ -74,10 +75,10 @@ async function initProject(folder: string, paths: readonly string[], url: string
   const option = findUpwards('.', [topologyName]) === resolve(topology) ? '' : ` --topology ${shellQuote(topology)}`
   try {
     await loadDefinition(topology)
-    print(`next: ./firedrill run${option}`)
+    print(`next: ./firedrill ${next}${option}`)
   } catch (error) {
     if (!(error instanceof RunbookInvalid)) throw error
-    print(`\n${error.message}\n\nnext: edit ${topology}, then ./firedrill run${option}`)
+    print(`\n${error.message}\n\nnext: edit ${topology}, then ./firedrill ${next}${option}`)
   }
 }
 

@@ -288,9 +288,15 @@ test('the suggested answers are valid, and name the driver that init wrote', asy
   assert.equal((await loadDefinition(topology, {})).topology.driver, 'command')
 })
 
+for (const services of [`${web}, db: { image: mongo }`, 'lb: { image: nginx }, app: { image: shop, deploy: { replicas: 2 } }'])
+  test(`init prepares a map if nothing can fail over: ${services}`, async (context) => {
+    const { stdout } = await init(context, services)
+    assert.match(stdout, /next: \S+ map/)
+  })
+
 for (const [services, options, expected] of [
   ['web: { image: postgrest/postgrest }', [], /found no database.*Add a Postgres/],
-  [`${web}, db: { image: mongo }`, [], /only for Postgres, MySQL and Redis/],
+  ['db: { image: mongo }', [], /only for Postgres, MySQL and Redis/],
   ['redis: {}', ['--url', 'http://app/?token=hunter2'], /contains a secret/],
 ] as const)
   test(`init writes nothing and reports ${expected.source}`, async (context) => {

@@ -29,7 +29,8 @@ const drills = {
 }
 
 interface Plan {
-  readonly drill: keyof typeof drills
+  /** Absent if nothing can fail over, so that the stack can only be mapped. */
+  readonly drill?: keyof typeof drills
   /** Parts of the file, of which some may be empty. */
   readonly sections: readonly string[]
   readonly warnings: readonly string[]
@@ -339,7 +340,9 @@ function choosePlan(context: Context, file: string, url: string | undefined): Pl
       group.length > 1 && (similar(group).length > 0 || replication.test(namesOf(group).join() + textOf(group))),
   )
   const unknown = ofKind(all, undefined)
-  const [unknownCluster] = similar(unknown)
+  // The copies of one service behind a proxy are an app.
+  const isProxied = stores.length === 0 && ofKind(all, 'balancer').length > 0
+  const unknownCluster = similar(unknown).find((group) => !isProxied || group[0]!.source !== group[1]!.source)
   // A coordinator may only serve a system that we do not know.
   if (unknownCluster !== undefined && stores.every(({ kind }) => isCoordinator(kind)))
     return planCluster(context, unknownCluster, url)
@@ -347,14 +350,27 @@ function choosePlan(context: Context, file: string, url: string | undefined): Pl
   if (stores.some(canFailOver)) return planApp(context, stores, url)
   const possible = unknown.filter(({ service }) => /(?<![a-z])(db|database|cache)$/.test(service))
   if (possible.length > 0) return planApp(context, possible, url)
-  throw new EnvironmentError(
+  const reason =
     stores.length === 0
       ? `found no database among the services of ${file} (${namesOf(all).join(', ')}). ${adviseOnMissingDatabase(file)}`
-      : `the stack has no replica of ${stores[0]!.service}, and a failover can be emulated only for ${describeManaged('conjunction')}. Add a replica, then run ./firedrill init again.`,
-  )
+      : `the stack has no replica of ${stores[0]!.service}, and a failover can be emulated only for ${describeManaged('conjunction')}.`
+  if (all.length === 1 || all.length === stores.length) throw new EnvironmentError(reason)
+  return {
+    sections: [setupExample, url === undefined ? '' : checkWorkload({ value: url })],
+    warnings: [`the stack can be mapped, but has no failover drill: ${reason}`],
+  }
 }
 
-/** @throws EnvironmentError if the stack has nothing that could fail over, or `url` contains a secret */
+function drillsEntry({ drill }: Plan): string {
+  if (drill === undefined) return ''
+  return [
+    '# "firedrill run" runs these built-in runbooks. "firedrill list" shows the others.',
+    `drills:\n  ${drill}:`,
+    ...drills[drill].map((setting) => `    ${setting}`),
+  ].join('\n')
+}
+
+/** @throws EnvironmentError if the stack has nothing to fail over or to map, or `url` contains a secret */
 export function draftTopology(
   outline: Outline,
   { compose, environment, url }: DraftOptions,
@@ -385,11 +401,7 @@ export function draftTopology(
     ...warnings.map((warning) => `# Warning: ${warning}`),
     ...plan.sections,
     listEntry('jobs', ofKind(all, 'job'), 'Judging by their names, commands or dependents, these run once and exit.'),
-    [
-      '# "firedrill run" runs these built-in runbooks. "firedrill list" shows the others.',
-      `drills:\n  ${plan.drill}:`,
-      ...drills[plan.drill].map((setting) => `    ${setting}`),
-    ].join('\n'),
+    drillsEntry(plan),
   ]
   return { ...plan, warnings, text: `${sections.filter(Boolean).join('\n\n')}\n` }
 }
