@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { copyMappedApp, describeRows, expectExit } from '#test/rigs/mapped-app.ts'
+import { runAndInterrupt } from '#test/rigs/run-and-interrupt.ts'
+
+void test('a map is interrupted, resumed and saved, and then fails a worse app', async (context) => {
+  const { stack, map, out, inApp, readLatest } = copyMappedApp(context)
+  await expectExit(0, 'up', ...stack)
+
+  const { exitCode, stderr } = await runAndInterrupt([...map, '--save'], { at: /• Fault: partition/, by: 'SIGINT' })
+  assert.equal(exitCode, 2, stderr)
+  assert.match(stderr, /4 cases: about 1 min.*Fault:.*nothing was saved.*--save --resume/s)
+  const [refused, silent] = readLatest().cases!
+  assert.ok(silent!.journal!.faults[0]!.healedNs)
+
+  await expectExit(0, ...map, '--save', '--resume')
+  const whole = readLatest()
+  assert.deepEqual(whole.cases![0], refused)
+  assert.deepEqual(whole.map!.discovery.edges, [{ caller: 'app', callee: 'prices', protocol: 'tcp', port: 8080 }])
+  assert.deepEqual(describeRows(whole), [
+    'refused: pass, ok ok',
+    'silent: pass, ok hangs',
+    'slow: pass, ok ok',
+    'startup: pass, ok ok',
+  ])
+  await expectExit(0, 'report', '--out', out, '--recompute')
+
+  await inApp('touch /tmp/fails')
+  await expectExit(1, ...map, '--fault', 'refused')
+  assert.deepEqual(describeRows(readLatest()), ['refused: fail, ok fails'])
+})
