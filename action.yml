@@ -1,8 +1,11 @@
 name: firedrill
 description: Run failover drills and post their results to the job summary. Fails unless every drill passes.
 inputs:
+  command:
+    description: run or map.
+    default: run
   arguments:
-    description: Arguments of `firedrill run`, one per line and without quotes. By default, it runs the drills of firedrill.yaml and gamedays/.
+    description: Arguments of the command, one per line and without quotes. By default, `run` runs the drills of firedrill.yaml and gamedays/.
     default: ''
   working-directory:
     description: The folder that contains firedrill.yaml.
@@ -25,6 +28,7 @@ runs:
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
+        COMMAND: ${{ inputs.command }}
         ARGUMENTS: ${{ inputs.arguments }}
       # Without exec, the signals of a cancelled job would reach only the runner's shell.
       run: exec "$GITHUB_ACTION_PATH/src/packaging/action.sh"

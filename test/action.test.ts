@@ -23,11 +23,18 @@ const runnerIn = (cwd: string) => ({
   GITHUB_STEP_SUMMARY: 'summary',
 })
 
-async function runAction(status: number, reports: string, stated = '') {
+async function runAction(status: number, reports: string, stated = '', command = 'run') {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-action-'))
   const cwd = folder.path
   writeFileSync(join(cwd, 'firedrill'), standIn, { mode: 0o755 })
-  const environment = { ...process.env, ...runnerIn(cwd), ARGUMENTS: stated, STATUS: String(status), REPORTS: reports }
+  const environment = {
+    ...process.env,
+    ...runnerIn(cwd),
+    COMMAND: command,
+    ARGUMENTS: stated,
+    STATUS: String(status),
+    REPORTS: reports,
+  }
   const { exitCode } = await runProcess([join(checkout, 'src/packaging/action.sh')], { cwd, environment })
   const read = (file: string): string => readFileSync(join(cwd, file), 'utf8')
   const verdict = /^verdict=(.*)$/m.exec(read('output'))?.[1]
@@ -42,6 +49,11 @@ void test('the action fails unless the drills pass, and posts each report once',
     assert.deepEqual(summary.match(/report of .*/g), ['report of one', 'report of two'])
     assert.equal(summary.includes('ERROR'), expected === 'error')
   }
+})
+
+void test('the action can run a map', async () => {
+  const { argv } = await runAction(0, 'one', '', 'map')
+  assert.deepEqual([argv[0], argv.includes('--job')], ['map', false])
 })
 
 void test('the action fails if no drill ran', async () => {

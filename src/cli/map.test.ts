@@ -47,7 +47,10 @@ test("of the topology's objectives, only service-recovery applies", async (conte
 
 test('an impossible case is skipped, and a map of only such cases is refused', async (context) => {
   const { cases } = await plan(context, { service: ['s0x'], fault: ['slow'] }, 'outside: [s1x]')
-  assert.deepEqual(cases!.flatMap(({ name, skipped }) => (skipped ? name : [])), ['s0x-s1x-slow'])
+  assert.deepEqual(
+    cases!.flatMap(({ name, skipped }) => (skipped ? name : [])),
+    ['s0x-s1x-slow'],
+  )
   await assert.rejects(plan(context, { service: ['s1x'] }, 'outside: [s1x]'), /s0x-s1x-refused cannot run/)
 })
 

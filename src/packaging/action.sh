@@ -7,15 +7,19 @@ results=$(mktemp -d "$RUNNER_TEMP/firedrill-XXXXXXXX")
 world=$(basename "$results" | tr '[:upper:]' '[:lower:]')
 printf 'results=%s\nworld=%s\n' "$results" "$world" >>"$GITHUB_OUTPUT"
 
-argv=()
+argv=("${COMMAND:-run}")
 while read -r line; do
   [ -z "$line" ] || argv+=("$line")
 done <<<"$ARGUMENTS"
 
+# A map has no command faults to mark.
+job=(--job "$world")
+[ "${argv[0]}" != map ] || job=()
+
 # The runner cancels a job by signalling only this process. A background process may ignore SIGINT.
 trap 'signalled=true; kill -TERM $! 2>/dev/null || true' INT TERM HUP
-"$GITHUB_ACTION_PATH/firedrill" run "${argv[@]}" --yes --no-dashboard \
-  --world "$world" --job "$world" --out "$results" --junit "$results/junit.xml" </dev/null &
+"$GITHUB_ACTION_PATH/firedrill" "${argv[@]}" --yes --no-dashboard \
+  --world "$world" "${job[@]}" --out "$results" --junit "$results/junit.xml" </dev/null &
 # A signal also ends the wait.
 signalled=true
 while $signalled; do

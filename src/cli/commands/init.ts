@@ -61,10 +61,11 @@ async function initProject(folder: string, paths: readonly string[], url: string
   const draft = draftTopology(outline, { compose, environment, url })
   const template = (name: string): string => readFileSync(join(checkout, 'src/cli/init/templates', name), 'utf8')
   const next = draft.drill === undefined ? 'map' : 'run'
+  const actionInputs = next === 'map' ? '        with: { command: map }\n' : ''
   const files = [
     { name: topologyName, text: `# yaml-language-server: $schema=./${schemaName}\n${draft.text}` },
     { name: schemaName, text: await topologyFileSchema() },
-    { name: '.github/workflows/firedrill.yml', text: template('workflow.yml').replace('firedrill run', `firedrill ${next}`) },
+    { name: '.github/workflows/firedrill.yml', text: template('workflow.yml') + actionInputs },
   ]
   if (draft.needsDriver)
     for (const name of ['driver/driver.py', 'driver/Dockerfile']) files.push({ name, text: template(name) })

@@ -105,7 +105,9 @@ async function loadMappableTopology(file: string | undefined): Promise<Topology>
   if (!isWholeTopology(topology) || stackOf(topology).discover === undefined)
     throw new EnvironmentError(`only a compose stack can be mapped, and ${file} is none; choose another --topology`)
   if (topology.requests === undefined)
-    throw new EnvironmentError(`a map needs HTTP requests, but the workload in ${file} has none; list them in workload.requests`)
+    throw new EnvironmentError(
+      `a map needs HTTP requests, but the workload in ${file} has none; list them in workload.requests`,
+    )
   return topology
 }
 

@@ -85,7 +85,10 @@ export function registerRun(program: Command): void {
     .option('--approve-in-dashboard', 'confirm manual steps in the dashboard, even without a terminal')
     .option('--operator <name>', 'name in the test record (default: your login name)')
     .option('--job <name>', 'mark the command faults, so that "fault heal --job" heals only these')
-  addOutputOptions(command).addHelpText('after', 'With several runbooks, 3 takes precedence over 1, and 1 over 2, and --json prints an array.')
+  addOutputOptions(command).addHelpText(
+    'after',
+    'With several runbooks, 3 takes precedence over 1, and 1 over 2, and --json prints an array.',
+  )
   addObjectiveHints(command)
   addRecreateOption(addTopologyFile(addCaseOptions(command)))
   addGateOptions(addExperimentOptions(command.optionsGroup('Experiments:'))).action(run)

@@ -288,7 +288,10 @@ test('the suggested answers are valid, and name the driver that init wrote', asy
   assert.equal((await loadDefinition(topology, {})).topology.driver, 'command')
 })
 
-for (const services of [`${web}, db: { image: mongo }`, 'lb: { image: nginx }, app: { image: shop, deploy: { replicas: 2 } }'])
+for (const services of [
+  `${web}, db: { image: mongo }`,
+  'lb: { image: nginx }, app: { image: shop, deploy: { replicas: 2 } }',
+])
   test(`init prepares a map if nothing can fail over: ${services}`, async (context) => {
     const { stdout } = await init(context, services)
     assert.match(stdout, /next: \S+ map/)

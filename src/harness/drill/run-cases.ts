@@ -70,7 +70,11 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
 }
 
 /** Applies to any fault of the managed database. Without a result, a drill can still show that requests bypass it. */
-async function reportUnreachedStore({ world, progress, loaded }: CasesOptions): Promise<CasesOptions['unreachedStore']> {
+async function reportUnreachedStore({
+  world,
+  progress,
+  loaded,
+}: CasesOptions): Promise<CasesOptions['unreachedStore']> {
   if (world.topology.managedStores === undefined || loaded.runbook.map !== undefined) return undefined
   const store = await faultOfWorld(world, 'database-failover')
     .findUnreachedTarget?.(world)

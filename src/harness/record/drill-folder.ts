@@ -50,7 +50,10 @@ export function drillName(runbookName: string, now: Date): string {
 export async function listDrillFolders(drillsFolder: string, runbookName: string): Promise<readonly string[]> {
   const names = existsSync(drillsFolder) ? await readdir(drillsFolder) : []
   const own = names.filter((name) => name.includes(`Z-${slugOf(runbookName)}`))
-  return own.toSorted().toReversed().map((name) => join(drillsFolder, name))
+  return own
+    .toSorted()
+    .toReversed()
+    .map((name) => join(drillsFolder, name))
 }
 
 /** Formats a sortable timestamp that is valid in file names, such as `2026-12-25T22-20-54Z`. */

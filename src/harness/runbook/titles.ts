@@ -17,7 +17,8 @@ const shorten = (command: string): string =>
   )
 
 export function titleOf(step: SingleStep): string {
-  if (step.hold !== undefined) return `Hold ${step.until ? `until ${step.until}, at most` : 'for'} ${formatMs(step.hold)}`
+  if (step.hold !== undefined)
+    return `Hold ${step.until ? `until ${step.until}, at most` : 'for'} ${formatMs(step.hold)}`
   if (step.fault?.kind === 'database-failover') return `Fault: database-failover (${String(step.fault['mode'])})`
   if (step.fault?.kind === 'command') return `Fault ${step.fault.id}: ${shorten(String(step.fault['inject']))}`
   if (step.fault !== undefined) return `Fault: ${step.fault.kind} of ${step.fault.target}`

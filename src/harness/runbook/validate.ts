@@ -152,7 +152,11 @@ export async function loadRunbook(nameOrPath: string, options: ValidateOptions):
 }
 
 /** Loads a built-in runbook that has no file. @throws RunbookInvalid */
-export async function loadBuiltInContent(name: string, content: object, options: ValidateOptions): Promise<LoadedRunbook> {
+export async function loadBuiltInContent(
+  name: string,
+  content: object,
+  options: ValidateOptions,
+): Promise<LoadedRunbook> {
   const topologySource = await readTopologyFile(fileOfTopology(options.topology))
   const source = { file: name, shown: name, text: JSON.stringify(content), isShipped: true, topologySource }
   return { name, file: name, runbook: (await parseSource(source, options)).runbook }

@@ -132,7 +132,13 @@ export function renderRunbook(file: string, input: { readonly topology: Topology
   const block = whole === undefined ? withoutRunbookDefaults(input.topology) : undefined
   const text = stringify({ ...input, topology: block }, { lineWidth: 120, aliasDuplicateObjects: false })
   const defaults = Object.fromEntries(Object.entries(input.topology).filter(([key]) => key in runbookDefaultsShape))
-  const options = { set: [], canApprove: false, topology: whole ?? defaults, generatedBy: 'fuzz', exemption: 'random faults can exceed what any system tolerates' }
+  const options = {
+    set: [],
+    canApprove: false,
+    topology: whole ?? defaults,
+    generatedBy: 'fuzz',
+    exemption: 'random faults can exceed what any system tolerates',
+  }
   return { text, runbook: parseRunbook(file, text, options) }
 }
 

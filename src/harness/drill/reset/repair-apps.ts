@@ -110,7 +110,9 @@ export function mayBeDamaged(journal: Journal, hasReconnected: boolean): boolean
   const { verdict, restarts, faults, staleReads, rpo } = journal
   if (verdict === 'pass' || restarts.some(({ when }) => when === 'after')) return false
   if (journal.mapRow !== undefined)
-    return ['drill-complete', 'map-recovery', 'service-recovery', 'world-recovered'].some((id) => withholdsPass(resultOf(journal, id)))
+    return ['drill-complete', 'map-recovery', 'service-recovery', 'world-recovered'].some((id) =>
+      withholdsPass(resultOf(journal, id)),
+    )
   // Successful requests can hide these.
   const hasLostData = Boolean(staleReads) || Object.values(rpo).some(({ lostCount }) => lostCount)
   if (hasLostData || faults.some(({ store }) => store)) return true
