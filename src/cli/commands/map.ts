@@ -45,7 +45,7 @@ export function registerMap(program: Command): void {
     .addOption(listOption('--fault <names>', `run only some of these faults: ${mapFaults.join(', ')}`))
     .addOption(caseOption())
     .option('--save', `accept the result, and write it to ${savedMapName}; later maps fail if they are worse`)
-    .option('--resume', 'keep the finished cases of the latest map, and run the others')
+    .option('--resume', 'keep the finished cases of the latest map, which must have the same options')
     .addOption(dryRun.conflicts(['json', 'junit', 'save', 'resume']))
     .addOption(worldOption())
     .addOption(runbookSettingOption())
@@ -66,7 +66,7 @@ async function map(options: MapOptions, command: Command): Promise<void> {
   const interrupted = createInterruptSignal('healing the fault, and keeping the finished cases')
   await using manager = await WorldManager.open({ ...options, interrupted, doing: 'map', purpose: 'drill' })
   const world = await manager.ready(provisional.topology, provisional)
-  const basis = { inputs: await hashInputs(manager, world, settings.set), saved: options.save ? undefined : saved }
+  const basis = { inputs: await hashInputs(manager, world, options), saved: options.save ? undefined : saved }
   const loaded = await planMap(world, basis, earlier, manager.signal)
     .then((plan) => loadMapRunbook(plan, selectMapCases(plan.discovery, options), world.topology, settings))
     .catch((error: unknown) => {
@@ -112,8 +112,9 @@ async function loadMappableTopology(file: string | undefined): Promise<Topology>
 }
 
 /** Short, because the inputs include passwords, which a full hash could confirm. */
-async function hashInputs(manager: WorldManager, world: DockerWorld, set: readonly string[]): Promise<string> {
-  const inputs = [await manager.readFingerprint(), await readFile(world.topology.file!, 'utf8'), set]
+async function hashInputs(manager: WorldManager, world: DockerWorld, options: MapOptions): Promise<string> {
+  const stated = [settingsOf(options), options.service, options.fault, options.case]
+  const inputs = [await manager.readFingerprint(), await readFile(world.topology.file!, 'utf8'), stated]
   return hash('sha256', JSON.stringify(inputs)).slice(0, 4)
 }
 

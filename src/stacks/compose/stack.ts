@@ -20,7 +20,7 @@ import { addCommands } from './try-workload.ts'
 
 /** After a restart, Docker runs a health check only after a whole interval, which is 30 s by default. */
 async function findUncheckedApps(world: ComposeWorld) {
-  if (world.topology.managedStores === undefined) return []
+  if (world.topology.apps === undefined) return []
   const containers = await world.containers()
   return composeServices(world.topology).filter((service) => {
     const { state, health } = findContainer(containers, service) ?? {}
