@@ -76,7 +76,7 @@ for (const [options, files, expected] of [
   [['--resume'], {}, /no map of this topology/],
   [['--topology', 'standard'], {}, /only a compose stack/],
   [[], { 'firedrill-map.yaml': '[' }, /firedrill-map.yaml/],
-  [[], withWorkload('redis://s1x'), /needs HTTP requests/],
+  [[], withWorkload('redis://s1x\nmembers: [s1x]'), /needs HTTP requests/],
   [[], withWorkload("{ requests: { home: { get: 'https://example.com/' } } }"), /example.com/],
 ] as const)
   test(`map refuses: ${expected.source}`, async (context) => {
