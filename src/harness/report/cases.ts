@@ -33,6 +33,14 @@ export function suspectOf(result: CaseResult, cases: readonly CaseResult[]): str
   return mayDepend && previous?.status === 'pass' ? previous.name : undefined
 }
 
+/** The ID of a case in report.html, or of a part of it. No name contains a slash. */
+export const caseAnchor = (...names: readonly string[]): string => ['case', ...names].join('/')
+
+/** The command that repeats only this case. A second `--case` would extend the recorded selection. */
+export function caseCommand({ command, case: name }: Journal): string | null {
+  return command === null ? null : `${command.replace(/ --case \S+/, '')} --case ${name}`
+}
+
 /** The dashboard's results. */
 export function caseResultRows(whole: Journal) {
   return caseJournals(whole).map((own) => ({ name: own.case!, ...resultsOf(own) }))
@@ -45,7 +53,7 @@ export function casesTable(whole: Journal): ReportTable {
     const verdict = status === 'skipped' || status === 'not-selected' ? 'not tested' : { status }
     if (journal === undefined) return [name, verdict, '', '', describeCase(result)]
     const { restored, lost } = resultsOf(journal)
-    return [{ text: name, href: `cases/${name}/report.html` }, verdict, restored, lost, describeCase(result)]
+    return [{ text: name, href: `#${caseAnchor(name)}` }, verdict, restored, lost, describeCase(result)]
   })
   return {
     title: 'Cases',

@@ -27,10 +27,12 @@ interface TimeSlice {
 /** `slow` is a success above the steady-state latency limit, and `mixed` has both successes and failures. */
 type RequestState = 'ok' | 'slow' | 'mixed' | 'failed'
 
-/** The reads or the writes of one area. */
-interface RequestSeries {
+/** The reads, the writes or one named request of one area. */
+export interface RequestSeries {
   readonly area: Area
   readonly kind: Operation['kind']
+  /** Only if the workload has other requests than a write and a read. */
+  readonly request: string | undefined
   readonly slices: readonly TimeSlice[]
   /** One for each tick that has operations, in chronological order. */
   readonly states: readonly { readonly range: Range; readonly state: RequestState }[]
@@ -59,6 +61,7 @@ interface Bucket {
 interface Tally {
   readonly area: Area
   readonly kind: Operation['kind']
+  readonly request: string | undefined
   readonly taken: BitSet
   /** A sparse array, indexed by tick. */
   readonly buckets: Bucket[]
@@ -68,6 +71,12 @@ interface Tally {
 
 const bucketsIn = ({ buckets }: Tally, slice: number): Bucket[] =>
   buckets.slice(slice * ticksPerSlice, (slice + 1) * ticksPerSlice).filter(Boolean)
+
+/** The name of a series in a lane or a legend. */
+export function seriesName({ area, request }: RequestSeries, { series }: LoadStats): string {
+  if (request === undefined) return area
+  return series.every((other) => other.area === area) ? request : `${request} from ${area}`
+}
 
 /** Compact set of sequence numbers. */
 class BitSet {
@@ -89,6 +98,7 @@ export class LoadTally {
   readonly #sliceMs: number
   readonly #missing: readonly Span[]
   readonly #slowMs: number
+  readonly #requests: readonly string[]
   readonly #secondsAt: (tick: number) => number
   readonly #tallies = new Map<string, Tally>()
   /** The first reason with each template. */
@@ -101,6 +111,8 @@ export class LoadTally {
     this.#fromNs = BigInt(loadNs?.from ?? '0')
     this.#lengthMs = loadNs === null ? 0 : sinceMs(this.#fromNs, loadNs.to)
     this.#sliceMs = Math.max(1000, Math.ceil(this.#lengthMs / 240 / 500) * 500)
+    const names = (journal.topology.requests ?? []).map(({ name }) => name)
+    this.#requests = names.some((name) => name !== 'write' && name !== 'read') ? names : []
     this.#slowMs = thresholds.p99Ms
     this.#secondsAt = (tick) => secondsOf(String(this.#fromNs), (tick * this.#sliceMs) / ticksPerSlice)
     this.#missing = Object.values(collection)
@@ -113,8 +125,16 @@ export class LoadTally {
     const { area, kind } = operation
     const intendedMs = sinceMs(this.#fromNs, operation.intendedNs)
     if (intendedMs < 0 || intendedMs >= this.#lengthMs) return
-    const key = `${area} ${kind}`
-    const tally: Tally = this.#tallies.get(key) ?? { area, kind, taken: new BitSet(), buckets: [], errors: new Map() }
+    const request = this.#requests.find((name) => name === operation.request)
+    const key = `${area} ${request ?? kind}`
+    const tally: Tally = this.#tallies.get(key) ?? {
+      area,
+      kind,
+      request,
+      taken: new BitSet(),
+      buckets: [],
+      errors: new Map(),
+    }
     this.#tallies.set(key, tally)
     if (!tally.taken.add(operation.seq)) return
     const tick = Math.floor((intendedMs / this.#sliceMs) * ticksPerSlice)
@@ -139,15 +159,16 @@ export class LoadTally {
   }
 
   result(): LoadStats {
+    const position = ({ request = '' }: Tally): number => this.#requests.indexOf(request)
     const tallies = [...this.#tallies.values()].sort(
-      (a, b) => b.kind.localeCompare(a.kind) || a.area.localeCompare(b.area),
+      (a, b) => b.kind.localeCompare(a.kind) || a.area.localeCompare(b.area) || position(a) - position(b),
     )
     return {
       series: tallies.map((tally) => this.#series(tally)),
-      errors: tallies.flatMap(({ area, kind, errors }) =>
+      errors: tallies.flatMap(({ area, kind, request, errors }) =>
         [...errors].map(([reason, byTick]) => {
           const counts = [...byTick].map(([tick, count]) => [this.#secondsAt(tick + 0.5), count] as const)
-          return { area, kind, reason, counts }
+          return { area, kind: request ?? kind, reason, counts }
         }),
       ),
       throughput: this.#throughput(),
@@ -192,6 +213,6 @@ export class LoadTally {
       range: [this.#secondsAt(tick), this.#secondsAt(tick + 1)] as const,
       state: this.#stateOf(bucket),
     }))
-    return { area: tally.area, kind: tally.kind, slices, states }
+    return { area: tally.area, kind: tally.kind, request: tally.request, slices, states }
   }
 }

@@ -11,11 +11,11 @@ import {
   type Weakness,
 } from '#schema/map.ts'
 import { withholdsPass } from '#schema/rules.ts'
-import { formatCount, formatMs } from '#schema/values.ts'
+import { formatCount } from '#schema/values.ts'
 import { caseJournals } from './cases.ts'
 import type { Fact, ReportTable, Section } from './content.ts'
 import { type Fix, fixForClient } from './fixes.ts'
-import { flagLabels, formatCell, formatRecovery, whyUnmeasured } from './map-text.ts'
+import { flagLabels, formatCell, formatRecovery, formatRemoteLatency, whyUnmeasured } from './map-text.ts'
 
 const flagMarks = [
   ['collateral', '*'],
@@ -102,19 +102,26 @@ function untestedOf({ map, cases = [], stack }: Journal): readonly string[] {
   return parts
 }
 
+/** The notes that the picture does not show. */
+export function remarkFacts(whole: Journal): readonly Fact[] {
+  const improved = whole.map!.rows.filter(({ hasImproved }) => hasImproved).map(({ name }) => name)
+  return [
+    { label: 'Improved', text: improved.length === 0 ? '' : `${nameCases(improved)}; keep that with --save` },
+    { label: 'Not tested', text: untestedOf(whole).join('; ') },
+  ].filter(({ text }) => text !== '')
+}
+
 export function noteFacts(whole: Journal): readonly Fact[] {
   const withNeed = (wanted: string) =>
     whole
       .map!.dependencies.filter(({ need }) => need === wanted)
       .map(formatDependency)
       .join(', ')
-  const improved = whole.map!.rows.filter(({ hasImproved }) => hasImproved).map(({ name }) => name)
   return [
     { label: 'Required', text: withNeed('required') },
     { label: 'Looks optional', text: withNeed('optional-until-silent') },
     { label: 'Optional', text: withNeed('optional') },
-    { label: 'Improved', text: improved.length === 0 ? '' : `${nameCases(improved)}; keep that with --save` },
-    { label: 'Not tested', text: untestedOf(whole).join('; ') },
+    ...remarkFacts(whole),
   ].filter(({ text }) => text !== '')
 }
 
@@ -135,7 +142,7 @@ function roundTripsTable({ discovery, dependencies }: ResilienceMap): ReportTabl
       if (use === undefined) return ''
       const text = `${Number(use.roundTrips.toFixed(1))}`
       if (use.isUncertain) return `${text} (uncertain)`
-      return `${text} (${use.isBackground ? 'background' : `about ${formatMs(latencyMs + use.roundTrips * slowRoundTripMs)}`})`
+      return `${text} (${use.isBackground ? 'background' : `about ${formatRemoteLatency(latencyMs, use)}`})`
     })
     return [formatDependency(dependency), ...cells]
   })

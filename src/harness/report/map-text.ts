@@ -1,5 +1,5 @@
 // The words for a map's rows and cells, which all reports share.
-import { effectColumn, type MapCase, type MapCell, type MapRow } from '#schema/map.ts'
+import { effectColumn, type MapCase, type MapCell, type MapRow, slowRoundTripMs, type Use } from '#schema/map.ts'
 import { formatMs } from '#schema/values.ts'
 
 export const flagLabels: Readonly<Record<MapCell['flags'][number], string>> = {
@@ -26,6 +26,11 @@ export function formatRecovery({ cells }: MapRow): string {
   const counted = cells.filter(({ request, behavior }) => request !== effectColumn || behavior !== 'ok')
   const longestMs = Math.max(0, ...counted.map(({ recoveryMs }) => recoveryMs!))
   return longestMs === 0 ? 'at once' : formatMs(longestMs)
+}
+
+/** The estimated latency of a request if the dependency were in another region. */
+export function formatRemoteLatency(latencyMs: number, { roundTrips }: Use): string {
+  return formatMs(latencyMs + roundTrips * slowRoundTripMs)
 }
 
 /** The one reason why no cell of the row has a behavior; undefined if any has. */

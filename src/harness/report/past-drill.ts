@@ -12,7 +12,9 @@ import { journalText } from '#harness/record/drill-folder.ts'
 import { caseFolder, checkManifest, type IntegrityResult, writeManifest } from '#harness/record/drill-manifest.ts'
 import { sortByTime } from '#schema/nanoseconds.ts'
 import type { RecordLines } from '#harness/record/record-files.ts'
+import { importJsx } from './bundle.ts'
 import { readLines } from './read-lines.ts'
+import { type CaseReport, reportInput } from './report-input.ts'
 import type { SummaryOptions } from './summary-options.ts'
 import { writeReport } from './write-report.ts'
 
@@ -85,11 +87,25 @@ export async function readJournal(folder: string): Promise<Journal> {
   }
 }
 
-/** The report of a drill with cases has the timeline of the worst one. */
+/** Reads one case at a time, because a map can have hundreds. */
+async function readCases(folder: string, { cases = [] }: Journal, integrity: IntegrityResult) {
+  const { timelineData } = await importJsx(() => import('./timeline-data.ts'))
+  const journals = cases.flatMap(({ journal }) => journal ?? [])
+  const reports: CaseReport[] = []
+  for (const journal of journals) {
+    const source = caseFolder(folder, journal.case!)
+    const raw = { journal, integrity, operations: operationsOf(source), ...(await readObservations(source)) }
+    reports.push({ journal, timeline: timelineData(await reportInput(raw), journals.length) })
+  }
+  return reports
+}
+
+/** The report of a drill with cases describes the worst one, and embeds them all. */
 async function rewriteReports(folder: string, journal: Journal, options: SummaryOptions): Promise<IntegrityResult> {
   const integrity = await checkManifest(folder)
   const source = journal.cases === undefined ? folder : caseFolder(folder, journal.case!)
-  const data = { journal, integrity, ...(await readObservations(source)) }
+  const cases = await readCases(folder, journal, integrity)
+  const data = { journal, integrity, cases, ...(await readObservations(source)) }
   await writeReport(folder, data, () => operationsOf(source), options)
   return integrity
 }

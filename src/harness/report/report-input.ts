@@ -9,6 +9,12 @@ import type { IntegrityResult } from '#harness/record/drill-manifest.ts'
 import { belongsTo } from '#schema/data-set.ts'
 import { lostIds } from './format-metrics.ts'
 import { type LoadStats, LoadTally } from './load-stats.ts'
+import type { TimelineData } from './ui/timeline.tsx'
+
+export interface CaseReport {
+  readonly journal: Journal
+  readonly timeline: TimelineData
+}
 
 export interface ReportData {
   readonly journal: Journal
@@ -17,6 +23,8 @@ export interface ReportData {
   readonly samples: readonly Sample[]
   readonly logs: readonly LogLine[]
   readonly integrity: IntegrityResult
+  /** The cases that ran. */
+  readonly cases?: readonly CaseReport[]
 }
 
 /** Report data before aggregation. `operations` is iterated once and not retained. */
@@ -32,7 +40,7 @@ export interface ReportInput extends ReportData {
 
 /** @throws EnvironmentError if the operations file cannot be read */
 export async function reportInput({ operations, ...data }: RawReport): Promise<ReportInput> {
-  const { journal, logs, integrity } = data
+  const { journal } = data
   const isOwn = belongsTo(journal.dataSet)
   const events = data.events.filter(isOwn)
   const samples = data.samples.filter(isOwn)
@@ -46,5 +54,5 @@ export async function reportInput({ operations, ...data }: RawReport): Promise<R
     for (const name of [operation.id, nameOfWrite(operation)])
       if (name !== null && lostKeys.has(name)) lostWrites.set(name, operation)
   }
-  return { journal, events, samples, logs, integrity, load: tally.result(), lostWrites }
+  return { ...data, events, samples, load: tally.result(), lostWrites }
 }

@@ -1,6 +1,7 @@
 // Collects the data that a report embeds for its timeline.
 import type { Incident } from '#schema/journal.ts'
 import { clockOf } from './clock.ts'
+import { type RequestSeries, seriesName } from './load-stats.ts'
 import type { ReportInput } from './report-input.ts'
 import { lagBytes } from './replication-lag.ts'
 import { faultBars, lanesOf } from './timeline-lanes.ts'
@@ -9,6 +10,8 @@ import { type Entry, inlineJson, type TimelineData } from './ui/timeline.tsx'
 
 /** Leaves room for the lanes and plots in a report of 5 MB. */
 const maxEntryBytes = 2e6
+/** For all cases together, before compression. */
+const maxCaseEntryBytes = 6e6
 
 const loadMetrics = [
   ['successPercent', 'success rate (%)'],
@@ -16,16 +19,21 @@ const loadMetrics = [
   ['p99Ms', 'p99 latency (ms)'],
 ] as const
 
+function plotSubject({ kind, request }: RequestSeries): string {
+  if (request !== undefined) return 'Requests'
+  return kind === 'write' ? 'Writes' : 'Reads'
+}
+
 function plotsOf({ journal, load, samples }: ReportInput): Plot[] {
   const { secondsOf } = clockOf(journal)
-  const areas = [...new Set(load.series.map(({ area }) => area))]
-  const requests = [...Map.groupBy(load.series, ({ kind }) => kind)].flatMap(([kind, series]) =>
+  const names = [...new Set(load.series.map((series) => seriesName(series, load)))]
+  const requests = [...Map.groupBy(load.series, plotSubject)].flatMap(([subject, series]) =>
     loadMetrics.map(([metric, name]): Plot => ({
-      title: `${kind === 'write' ? 'Writes' : 'Reads'}: ${name}`,
-      lines: series.map(({ area, slices }) => ({
-        label: area,
-        color: colorAt(areas.indexOf(area)),
-        points: slices.map((slice) => [slice.atS, slice[metric]]),
+      title: `${subject}: ${name}`,
+      lines: series.map((own) => ({
+        label: seriesName(own, load),
+        color: colorAt(names.indexOf(seriesName(own, load))),
+        points: own.slices.map((slice) => [slice.atS, slice[metric]]),
       })),
     })),
   )
@@ -50,7 +58,7 @@ function plotsOf({ journal, load, samples }: ReportInput): Plot[] {
 }
 
 /** Fits the entries into the size limit. The services take turns, each starting with the entries nearest to `focus`. */
-function limitEntries(entries: readonly Entry[], focus: Range): Entry[] {
+function limitEntries(entries: readonly Entry[], focus: Range, maxBytes: number): Entry[] {
   const distance = ([atS]: Entry): number => Math.max(0, focus[0] - atS, atS - focus[1])
   const ranked = [...Map.groupBy(entries, ([, service]) => service).values()]
     .flatMap((own) => own.sort((a, b) => distance(a) - distance(b)).map((entry, rank) => ({ entry, rank })))
@@ -59,7 +67,7 @@ function limitEntries(entries: readonly Entry[], focus: Range): Entry[] {
   let bytes = 0
   for (const { entry } of ranked) {
     bytes += Buffer.byteLength(inlineJson(entry))
-    if (bytes > maxEntryBytes) break
+    if (bytes > maxBytes) break
     kept.push(entry)
   }
   return kept.sort(([a], [b]) => a - b)
@@ -78,7 +86,9 @@ function outageRange({ journal }: ReportInput): Range | null {
   return [Math.floor(secondsOf(worst.t0.ns, -marginMs)), Math.ceil(secondsOf(worst.t0.ns, lengthMs(worst) + marginMs))]
 }
 
-export function timelineData(input: ReportInput): TimelineData {
+/** @param caseCount the number of timelines that share the report */
+export function timelineData(input: ReportInput, caseCount = 1): TimelineData {
+  const maxBytes = Math.min(maxEntryBytes, maxCaseEntryBytes / caseCount)
   const { journal, events, logs, load } = input
   const { zero, secondsOf } = clockOf(journal)
   const bounds = [journal.loadNs?.from, journal.loadNs?.to, events[0]?.atNs, events.at(-1)?.atNs]
@@ -88,13 +98,13 @@ export function timelineData(input: ReportInput): TimelineData {
   const all = logs.map(({ atNs, service, text }): Entry => [secondsOf(atNs), service, text])
   for (const { atNs, source, site, kind, reason } of events)
     all.push([secondsOf(atNs), site === source ? source : `${source} ${site}`, `${kind}: ${reason}`])
-  const entries = limitEntries(all, outage ?? whole)
+  const entries = limitEntries(all, outage ?? whole, maxBytes)
   const omissions = journal.logSources.flatMap(({ service, omitted }) =>
     omitted === null ? [] : `${service}: ${omitted}`,
   )
   if (entries.length < all.length)
     omissions.unshift(
-      `This page is limited to ${maxEntryBytes / 1e6} MB of logs and events. ${all.length - entries.length} more lines are in logs.ndjson and timeline.ndjson.`,
+      `This timeline is limited to ${Number((maxBytes / 1e6).toPrecision(2))} MB of logs and events. ${all.length - entries.length} more lines are in logs.ndjson and timeline.ndjson.`,
     )
   const shaded = faultBars(journal, whole[1]).map(({ range }) => range)
   const plots = plotsOf(input).map((plot) => ({ ...plot, shaded }))

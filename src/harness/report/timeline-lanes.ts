@@ -5,6 +5,7 @@ import { commandKinds } from '#schema/runbook.ts'
 import type { Area } from '#schema/sites.ts'
 import { clockOf } from './clock.ts'
 import { phaseLabel } from './diagnosis.ts'
+import { type RequestSeries, seriesName } from './load-stats.ts'
 import { faultEndNs } from './measurement-warnings.ts'
 import type { ReportInput } from './report-input.ts'
 import { describeFault } from './results.ts'
@@ -37,20 +38,31 @@ export function faultBars(journal: Journal, endS: number): Bar[] {
   })
 }
 
-function requestBars({ journal, load }: ReportInput, area: Area): Bar[] {
-  const { secondsOf } = clockOf(journal)
+function requestBars(series: RequestSeries): Bar[] {
+  const shape = series.request === undefined ? `${series.kind}s` : 'requests'
   const bars: Bar[] = []
-  for (const series of load.series.filter((candidate) => candidate.area === area))
-    for (const { range, state } of series.states) {
-      const kind = `${series.kind}s ${state}`
-      const last = bars.at(-1)
-      const continues = last?.kind === kind && range[0] - last.range[1] <= maxPauseS
-      if (continues) bars.pop()
-      bars.push({ range: continues ? [last.range[0], range[1]] : range, kind, text: '' })
-    }
+  for (const { range, state } of series.states) {
+    const kind = `${shape} ${state}`
+    const last = bars.at(-1)
+    const continues = last?.kind === kind && range[0] - last.range[1] <= maxPauseS
+    if (continues) bars.pop()
+    bars.push({ range: continues ? [last.range[0], range[1]] : range, kind, text: '' })
+  }
+  return bars
+}
+
+/** Reads and writes share a lane, and each named request has its own. */
+function clientLanes({ journal, load }: ReportInput, area: Area): Lane[] {
+  const { secondsOf } = clockOf(journal)
+  const own = load.series.filter((series) => series.area === area)
+  const bars = own.filter(({ request }) => request === undefined).flatMap(requestBars)
   for (const { fromNs, toNs, count, kind } of journal.collection[area]?.spans ?? [])
     bars.push({ range: [secondsOf(fromNs), secondsOf(toNs)], kind, text: `${count} ${kind}` })
-  return bars
+  const named = own.filter(({ request }) => request !== undefined)
+  return [
+    { name: `Clients in ${area}`, bars },
+    ...named.map((series) => ({ name: seriesName(series, load), bars: requestBars(series) })),
+  ]
 }
 
 export function lanesOf(input: ReportInput, [startS, endS]: Range): Lane[] {
@@ -90,6 +102,6 @@ export function lanesOf(input: ReportInput, [startS, endS]: Range): Lane[] {
     ...stacked('Outage', journal.incidents.flatMap(phaseBars)),
     ...stacked('Epoch', epochs),
     ...members.sort((a, b) => a.name.localeCompare(b.name)),
-    ...[...areas].map((area) => ({ name: `Clients in ${area}`, bars: requestBars(input, area) })),
+    ...[...areas].flatMap((area) => clientLanes(input, area)),
   ]
 }

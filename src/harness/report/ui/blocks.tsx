@@ -2,6 +2,7 @@
 import type { ComponentChild } from 'preact'
 import type { Fact, ReportTable, Section, Value } from '../content.ts'
 import type { DiagnosisSummary } from '../diagnosis.ts'
+import type { Fix } from '../fixes.ts'
 
 const marks = { pass: '✓', fail: '✕', unknown: '?', 'not-applicable': '–', warning: '!', error: '!' } as const
 
@@ -20,7 +21,8 @@ function cellView(value: Value): ComponentChild {
 
 const isNumeric = (value?: Value): boolean => typeof value === 'number' || (typeof value === 'object' && 'why' in value)
 
-export function tableView({ note, columns, rows }: ReportTable): ComponentChild {
+/** @param rowIds make the rows link targets */
+export function tableView({ note, columns, rows }: ReportTable, rowIds: readonly string[] = []): ComponentChild {
   const classes = columns.map((_, column) => (rows.every((row) => isNumeric(row[column])) ? 'number' : undefined))
   const head = columns.map((name, column) => (
     <th scope="col" class={classes[column]}>
@@ -31,7 +33,7 @@ export function tableView({ note, columns, rows }: ReportTable): ComponentChild 
     const Cell = column === 0 ? 'th' : 'td'
     return <Cell class={classes[column]}>{cellView(value)}</Cell>
   }
-  const body = rows.map((row) => <tr>{row.map(cell)}</tr>)
+  const body = rows.map((row, index) => <tr id={rowIds[index]}>{row.map(cell)}</tr>)
   // A scrollable region must be focusable by keyboard.
   return (
     <div class="table" tabIndex={0}>
@@ -46,24 +48,34 @@ export function tableView({ note, columns, rows }: ReportTable): ComponentChild 
   )
 }
 
+/** Backticks in its text enclose code. */
+export function fixView({ text, link }: Fix): ComponentChild {
+  const parts = text.split('`').map((part, index) => (index % 2 === 0 ? part : <code>{part}</code>))
+  return [parts, link && [' ', <a href={link}>Documentation</a>]]
+}
+
 function factView({ label, text, level, isCommand, file, link, lines }: Fact): ComponentChild {
   let value: ComponentChild = isCommand ? <code>{text}</code> : text
-  if (link !== undefined) value = text.split('`').map((part, index) => (index % 2 === 0 ? part : <code>{part}</code>))
+  if (link !== undefined) value = fixView({ text, link })
   if (file !== undefined) value = <a href={encodeURIComponent(file)}>{text}</a>
   return (
     <>
       <dt>{level ? statusView(level, label) : label}</dt>
       <dd>
         {value}
-        {link && [' ', <a href={link}>Documentation</a>]}
         {lines && <pre>{lines.join('\n')}</pre>}
       </dd>
     </>
   )
 }
 
+export const factsView = (facts: readonly Fact[]): ComponentChild => <dl class="facts">{facts.map(factView)}</dl>
+
 /** Only the first one and those of missed objectives are unfolded, to leave room for the timeline. */
-function diagnosisView({ heading, rows, sentences, explainsMiss }: DiagnosisSummary, index: number): ComponentChild {
+export function diagnosisView(
+  { heading, rows, sentences, explainsMiss }: DiagnosisSummary,
+  index: number,
+): ComponentChild {
   const settingView = (setting: string | null): ComponentChild =>
     setting !== null && (
       <span class="setting">
@@ -97,7 +109,7 @@ function diagnosisView({ heading, rows, sentences, explainsMiss }: DiagnosisSumm
 /** Empty if the section has no content. */
 export function sectionContent({ title, facts = [], diagnoses = [], tables = [] }: Section): ComponentChild[] {
   const content = diagnoses.map(diagnosisView)
-  if (facts.length > 0) content.unshift(<dl class="facts">{facts.map(factView)}</dl>)
+  if (facts.length > 0) content.unshift(factsView(facts))
   for (const table of tables)
     if (table.rows.length > 0) content.push(table.title !== title && <h3>{table.title}</h3>, tableView(table))
   return content

@@ -1,4 +1,4 @@
-// The timeline's data and its lanes, which need no script. browser/main.tsx adds zooming, logs and plots.
+// The timeline's data and its lanes, which need no script. browser/timeline.tsx adds zooming, logs and plots.
 // All times are in seconds from the report's time origin.
 import type { ComponentChild } from 'preact'
 import type { Plot, Range } from './plot.tsx'
@@ -79,7 +79,8 @@ export function lanesView({ lanes, zero }: TimelineData, view: Range, overlay?: 
     <span class="tick" style={placement([atS, atS], view)}>{`${Number(atS.toFixed(4))} s`}</span>
   ))
   const keys = ['ok', 'slow', 'mixed', 'failed'].map((state) => [<i class={state} />, state])
-  const caption = `Seconds from ${zero}. Requests by scheduled time, writes above reads:`
+  const hasReads = lanes.some(({ bars }) => bars.some(({ kind }) => kind.startsWith('reads')))
+  const caption = `Seconds from ${zero}. Requests by scheduled time${hasReads ? ', writes above reads' : ''}:`
   return (
     <figure>
       <div class="lanes">
@@ -100,7 +101,7 @@ export const inlineJson = (value: unknown): string => JSON.stringify(value).repl
 
 export function timelineView(data: TimelineData): ComponentChild {
   return (
-    <section id="timeline" class="card" aria-label="Timeline">
+    <section id="timeline" class="card timeline" aria-label="Timeline">
       <h2>Timeline</h2>
       {lanesView(data, data.outage ?? data.whole)}
       <p class="soft">Enable scripts for zooming, plots and logs, or read logs.ndjson and timeline.ndjson.</p>
