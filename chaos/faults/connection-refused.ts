@@ -7,7 +7,7 @@ import type { Topology } from '#schema/topology.ts'
 import { filterProbePort, type LedgerEntry } from '#schema/wan.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
-import { containersInState } from '../proof/containers.ts'
+import { containersInState, isInForce } from '../proof/containers.ts'
 import { handshakeTimes } from '../proof/network-probes.ts'
 import { findPodRestart, packetsIn, podsOf, removeTable, runInEach, tableOf } from '../proof/pod-rules.ts'
 import { namespaceOwner, regionsOfServices, servicesOf } from '../proof/targets.ts'
@@ -77,10 +77,13 @@ export const connectionRefused: Fault = {
     return world.wan.time(async () => {
       const closed = await runInEach(world, calleePods(world.topology, entry), refusalScript(entry, addresses))
       resetCounts.set(entry, closed.length)
+      if (!(await isInForce(world, entry))) await connectionRefused.heal(world, entry)
     })
   },
 
   async prove(world, entry) {
+    if (!(await isInForce(world, entry)))
+      throw new FaultUnproven(`the refusal of ${entry.target} ended before it was verified. Give it a longer duration`)
     const { callers, callees } = endsOf(world.topology, entry.target)
     const source = namespaceOwner(callers[0]!)
     const ends = { source, host: callees[0]!.hostname, port: filterProbePort, class: 'app' } as const

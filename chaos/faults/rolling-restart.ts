@@ -99,7 +99,7 @@ export const rollingRestart: Fault = {
         restarts.push(result)
         if (!result.isReady) return
         await countMessages(world, entry, [replica])
-        await waitForTraffic(world, entry, counter, step)
+        if (matchedPackets > 0) await waitForTraffic(world, entry, counter, step)
       }
     })
     rollouts.set(entry, { restarts, matchedPackets })

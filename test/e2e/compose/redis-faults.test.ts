@@ -96,6 +96,26 @@ void test('a port is cut within a region, connections are reset, and a service m
   await tryFault(world, toMoved, context, async () => assert.equal(await ping(), ''))
 })
 
+void test('a server refuses one caller and closes its connections, but serves others and can call back', async (context) => {
+  const blocked = shell('redis2.b', 'redis-cli -h redis1 blpop never 60')
+  const listClients = () => shell('redis1.a', 'redis-cli client list')
+  await pollUntil(listClients, (clients) => clients.includes('cmd=blpop'), 30_000, 100)
+  await tryFault(
+    world,
+    { kind: 'connection-refused', options: { target: 'redis2.b -> redis1.a' } },
+    context,
+    async () => {
+      assert.match(await blocked, /reset by peer/)
+      assert.doesNotMatch(await listClients(), /cmd=blpop/)
+      assert.match(await shell('redis2.b', 'redis-cli -h redis1 ping'), /Connection refused/)
+      assert.equal(await shell('redis1.a', 'redis-cli -h redis2 ping'), 'PONG')
+      const other = { site: world.topology.home, service: 'pod-client' }
+      assert.equal((await world.exec(other, ['bash', '-c', ': </dev/tcp/redis1/6379'])).exitCode, 0)
+    },
+  )
+  assert.equal(await shell('redis2.b', 'redis-cli -h redis1 ping'), 'PONG')
+})
+
 for (const [kind, options] of Object.entries({
   'link-degrade': { target: 'a <-> b', delay: '300ms' },
   'region-freeze': { target: 'region a' },
