@@ -20,6 +20,7 @@ import { interrupted } from './rules/records.ts'
 
 const hang = product({ ms: Infinity })
 const stuck: MapModel = { callee: 'broker', job: ({ phase }) => (phase === 'during' ? 'until the heal' : 0) }
+const started: MapModel = { fault: 'startup', evidence: { startup: 'served' } }
 const allFail: App = ({ phase }) => (phase === 'during' ? { status: 502 } : {})
 const cellsOf = (journal: Journal): string => journal.mapRow!.cells.map(markedCell).join(', ')
 
@@ -46,6 +47,14 @@ const examples: readonly (readonly [title: string, app: App, model: MapModel, ce
   ['a worker that always takes time', healthy, { job: () => 1900 }, 'ok, ok, ok, ok', 4],
   ['jobs that were never accepted', allFail, stuck, 'fails 502*, fails 502*, fails 502, -', 3.5],
   ['a caller that exits at startup', allFail, { fault: 'startup', evidence: { startup: 'exited' } }, '-, -, -', 0.2],
+  [
+    'a server that starts cold',
+    ({ index }) => (index >= 3 && index < 6 ? { status: 502 } : {}),
+    started,
+    'ok, ok, ok',
+    5,
+  ],
+  ['a server that starts, but fails', product({ status: 500 }), started, 'ok, fails 500, ok', 6.5],
   ['a dependency without traffic', healthy, { callee: 'vault', evidence: { matchedPackets: 0 } }, '-, -, -', 3.5],
 ]
 

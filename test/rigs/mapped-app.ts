@@ -1,4 +1,4 @@
-// A copy of test/fixtures/mapped-app, beside which a map can be saved, and a world for it.
+// A copy of an app's folder, beside which a map can be saved, and a world for it.
 import assert from 'node:assert/strict'
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,16 +9,16 @@ import { checkout } from '#world/host/checkout.ts'
 import { firedrill } from './firedrill.ts'
 import { testWorldName } from './world-name.ts'
 
-export function copyMappedApp(context: TestContext) {
+export function copyMappedApp(context: TestContext, source = 'test/fixtures/mapped-app', topology = 'topology.yaml') {
   const folder = mkdtempSync(join(tmpdir(), 'firedrill-map-'))
-  cpSync(join(checkout, 'test/fixtures/mapped-app'), folder, { recursive: true })
+  cpSync(join(checkout, source), folder, { recursive: true })
   const world = testWorldName('map')
   context.after(async () => {
     await firedrill('down', '--world', world)
     rmSync(folder, { recursive: true })
   })
   const out = join(folder, 'drills')
-  const stack = ['--topology', join(folder, 'topology.yaml'), '--world', world, '--no-dashboard']
+  const stack = ['--topology', join(folder, topology), '--world', world, '--no-dashboard']
   return {
     out,
     stack,

@@ -41,7 +41,10 @@ export function legendOf({ rows }: ResilienceMap): string {
 export function fixesOfWeakness(whole: Journal, { cases, fix, symptom }: Weakness): readonly Fix[] {
   const advice = caseJournals(whole).flatMap((own) => (cases.includes(own.case!) ? (own.advice ?? []) : []))
   const settings = advice.filter((entry) => entry.symptom === symptom && entry.remedy !== null).map(fixForClient)
-  return [{ text: fix }, ...new Map(settings.map((setting) => [setting.text, setting])).values()]
+  // The libraries' values are meant for a failover, in which requests are expected to fail.
+  const remark = symptom === 'hung' ? ' Choose far less if a request waits for the call.' : ''
+  const distinct = new Map(settings.map((setting) => [setting.text, { ...setting, text: setting.text + remark }]))
+  return [{ text: fix }, ...distinct.values()]
 }
 
 function nameCases(names: readonly string[]): string {

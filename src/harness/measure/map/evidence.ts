@@ -1,7 +1,15 @@
 // Decides when a phase of a running case has enough evidence for its cells. Each function returns the unmet conditions,
 // and none once further waiting is pointless. Times are relative to now, and so negative.
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { certainFailures, findRecoveryMs, sampleSize, slowMs, wantedTimeouts, wasHealthy } from './classify.ts'
+import {
+  certainFailures,
+  classify,
+  findRecoveryMs,
+  sampleSize,
+  slowMs,
+  wantedTimeouts,
+  wasHealthy,
+} from './classify.ts'
 import { classifyEffect } from './effect.ts'
 import {
   type CaseObservations,
@@ -21,6 +29,7 @@ export interface LiveCase extends CaseObservations {
 
 /** The requests of at least `min` are sampled. After `max`, the smallest sample suffices. */
 const samplingMs = { min: 2000, max: 4000 }
+const warmUpMs = 6000
 
 /** The mean time between two samples of one request. */
 function periodMsOf({ runbook }: LiveCase): number {
@@ -69,6 +78,8 @@ export function unmetDuringFault(live: LiveCase): readonly string[] {
   const timeouts = columns.flatMap(({ during }) => during).filter(hasTimedOut).length
   if (open.length > 0 && timeouts > 0 && timeouts < wantedTimeouts)
     unmet.push('hanging requests may yet use up the workers')
+  const isWarmingUp = live.fault?.startup === 'served' && columns.some((column) => classify(column) !== 'ok')
+  if (isWarmingUp && -fromMs < warmUpMs) unmet.push('the caller may still be warming up')
   const write = columns.find(({ name }) => name === 'write')
   if (effect && write && classifyEffect(live, nowNs, write).behavior === 'unknown')
     unmet.push('effects are outstanding')

@@ -82,6 +82,12 @@ function samplesOf(observed: CaseObservations, originNs: bigint): readonly Sampl
     .toSorted((left, right) => left.fromMs - right.fromMs)
 }
 
+/** A server may listen before it has loaded its code, and so delay all requests until its first response. */
+function afterWarmUp(samples: readonly Sample[]): readonly Sample[] {
+  const warmMs = samples.find(({ result }) => result === 'ok')?.toMs ?? -Infinity
+  return samples.filter(({ fromMs }) => fromMs >= warmMs)
+}
+
 export function columnsOf(observed: CaseObservations, originNs: bigint): readonly Column[] {
   const { runbook, fault } = observed
   const span = faultSpanOf(observed, originNs)
@@ -97,7 +103,14 @@ export function columnsOf(observed: CaseObservations, originNs: bigint): readonl
   return runbook.map!.discovery.requests.map(({ name, latencyMs }) => {
     const { before = [], during = [], cutShort = [], after = [] } = Object.groupBy(byName.get(name) ?? [], phaseOf)
     const normalMs = percentile(before.filter(({ result }) => result === 'ok').map(latencyOf), 0.5) ?? latencyMs
-    return { name, normalMs, before, during, cutShort, after }
+    return {
+      name,
+      normalMs,
+      before,
+      during: fault?.startup === 'served' ? afterWarmUp(during) : during,
+      cutShort,
+      after,
+    }
   })
 }
 

@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { copyMappedApp, describeRows, expectExit } from '#test/rigs/mapped-app.ts'
+
+void test("the shop's timeouts improve its map, and removing them fails the gate", async (context) => {
+  const { stack, map, readLatest } = copyMappedApp(context, 'examples/apps', 'shop/topology.yaml')
+  const silent = ['--case', 'app-cache-silent,app-rates-silent']
+  const timeouts = ['--set', 'environment.TIMEOUTS=yes', '--recreate']
+  await expectExit(0, 'up', ...stack)
+
+  const first = await expectExit(0, ...map, ...silent, '--case', 'app-cache-refused,worker-broker-silent', '--save')
+  assert.deepEqual(
+    readLatest()
+      .map!.discovery.edges.map(({ caller, callee, port }) => `${caller} ${callee}:${port}`)
+      .toSorted(),
+    [
+      'app broker:6379',
+      'app cache:6379',
+      'app db:5432',
+      'app rates:8000',
+      'app rates:8125',
+      'worker broker:6379',
+      'worker db:5432',
+    ],
+  )
+  assert.match(
+    first,
+    /1\. When app's cache is silent, every request hangs, although write, ping and checkout never use/,
+  )
+  assert.match(first, /redis-py in app: set `socket_timeout/)
+  assert.match(first, /worker is stuck/)
+
+  await expectExit(0, ...map, ...silent, ...timeouts, '--save')
+  assert.deepEqual(describeRows(readLatest()), ['silent: pass, ok ok ok ok ok', 'silent: pass, ok ok ok ok ok'])
+
+  const reverted = await expectExit(1, ...map, ...silent, '--recreate')
+  assert.match(reverted, /was ok, now hangs.*\(app-cache-silent, app-rates-silent\)/)
+})
