@@ -44,6 +44,7 @@ const examples: readonly (readonly [title: string, app: App, model: MapModel, ce
   ['a hang with 4 workers', hang, { workers: 4 }, 'hangs*, hangs, hangs*', 5.5],
   ['a hang with 16 workers', hang, { workers: 16 }, 'hangs*, hangs, hangs*', 9],
   ['a stuck worker', healthy, stuck, 'ok, ok, ok, stuck', 3.5],
+  ['a worker with a backlog', healthy, { job: ({ index }) => (index < 3 ? 1500 : 9000) }, 'ok, ok, ok, slow', 4],
   ['a worker that always takes time', healthy, { job: () => 1900 }, 'ok, ok, ok, ok', 4],
   ['jobs that were never accepted', allFail, stuck, 'fails 502*, fails 502*, fails 502, -', 3.5],
   ['a caller that exits at startup', allFail, { fault: 'startup', evidence: { startup: 'exited' } }, '-, -, -', 0.2],
@@ -88,6 +89,10 @@ void test('a dependency is optional only if it was both refused and silent, and 
     modelledCase(healthy, { fault, callee: 'broker' }),
   )
   assert.equal(needs(...withoutEffect)[1], 'unknown')
+  assert.match(
+    renderMarkdown(mapOf(...withoutEffect)),
+    /worker-broker-silent \(requests work, but the jobs of worker were not observed/,
+  )
 })
 
 void test('the summaries state the worst weakness first, and fit the screen', () => {

@@ -110,6 +110,8 @@ export const mapRow = mapCase.extend({
   isNeededToStart: z.boolean().optional(),
   /** The services that exited on their own during the fault. */
   exited: z.array(z.string()).readonly().optional(),
+  /** Set if only background work uses the dependency, and the workload has no effect that shows it. */
+  hasUnobservedJobs: z.literal(true).optional(),
   /** Set if a cell is clearly better than in the saved map. */
   hasImproved: z.literal(true).optional(),
 })

@@ -2,7 +2,7 @@ import type { DrillRecord } from '#harness/measure/record.ts'
 import type { SavedMap } from '#schema/map.ts'
 import { type App, healthy, type MapModel, modelledCase, product } from '#test/fixtures/modelled-map.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
-import { drill, interrupted, withReads } from './records.ts'
+import { at, drill, interrupted, withEvidence, withReads } from './records.ts'
 
 const hang = product({ ms: Infinity })
 const error = { status: 500 }
@@ -18,6 +18,9 @@ function restart(app: App, changes: object = {}): DrillRecord {
   const restarts = [{ service: 'app-1', stopMs: 100, exitCode: 0, wasKilled: false, isReady: true, ...changes }]
   return modelledCase(app, { minBaselineMs: 5000, fault: 'rolling-restart', evidence: { restarts } })
 }
+
+const unreadable = (record: DrillRecord) =>
+  withEvidence(record, { effects: { ...record.evidence.effects!, unreadable: [{ fromNs: at(1), toNs: at(4) }] } })
 
 const excuses = ['outside-fault', 'cpu'] as const
 const failsOnce: App = ({ name, index }) => (name === 'product' && index === 20 ? error : {})
@@ -136,6 +139,11 @@ export const mapExamples: Examples = {
     isUnknown('a latency near the threshold', gated(product({ ms: 800 })), 'not clearly'),
     isUnknown('a single error', gated(failsOnce, allOk, { minBaselineMs: 5000 }), 'not clearly'),
     isUnknown('a bad cell that was never saved', gated(hang, {}), 'product: not in the saved map'),
+    isUnknown(
+      'effects that became unreadable',
+      unreadable(gated(healthy, { ...allOk, effect: 'ok' }, { job: () => 0 })),
+      'effect: was ok, but',
+    ),
     doesNotApply('no saved map', modelledCase(hang), 'no map is saved'),
   ],
   'same-dependencies': [

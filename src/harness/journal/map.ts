@@ -3,10 +3,8 @@ import type { Journal } from '#schema/journal.ts'
 import {
   type Dependency,
   type Discovery,
-  effectColumn,
   formatDependency,
   isFailure,
-  isOfWorker,
   isSameDependency,
   type MapCell,
   type MapFault,
@@ -42,11 +40,10 @@ function needOf(
   if (silent.some(fails)) return allWork(refused) ? 'optional-until-silent' : 'required'
   const uses = usesOf(discovery, dependency)
   if (uses.length === 0) return 'unreached'
-  // A response shows nothing about the work that follows it, and a doubtful use may not have occurred under the fault.
-  const hasEffect = refused.some(({ request }) => request === effectColumn)
-  const isObserved = uses.some(
-    (use) => !use.isUncertain && (!isOfWorker(use) || (hasEffect && use.request === 'write')),
-  )
+  // A doubtful use may not have occurred under the fault.
+  const isObserved =
+    uses.some(({ isUncertain }) => !isUncertain) &&
+    !rows.some((row) => isSameDependency(row, dependency) && row.hasUnobservedJobs)
   return isObserved && allWork(refused) && allWork(silent) ? 'optional' : 'unknown'
 }
 

@@ -33,8 +33,10 @@ export function formatRemoteLatency(latencyMs: number, { roundTrips }: Use): str
   return formatMs(latencyMs + roundTrips * slowRoundTripMs)
 }
 
-/** The one reason why no cell of the row has a behavior; undefined if any has. */
-export function whyUnmeasured({ cells }: MapRow): string | undefined {
+/** The one reason why the row shows nothing; undefined if it does. */
+export function whyUnmeasured({ cells, caller, hasUnobservedJobs }: MapRow): string | undefined {
+  if (hasUnobservedJobs && cells.every(({ behavior }) => behavior === 'ok'))
+    return `requests work, but the jobs of ${caller} were not observed`
   const reason = cells[0]?.reason
   const isAlike = (cell: MapCell) => ['unknown', 'untested'].includes(cell.behavior) && cell.reason === reason
   return cells.every(isAlike) ? reason : undefined

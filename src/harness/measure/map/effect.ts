@@ -49,7 +49,12 @@ export function classifyEffect(observed: CaseObservations, originNs: bigint, wri
   const late = countLate(withinMs)
   if (late > 0) {
     const reason = `${late} of ${waits.length} effects did not appear within ${formatMs(withinMs)}`
-    if (!all.some(({ toMs }) => toMs < endMs)) return { behavior: 'hangs', range: ['hangs', 'hangs'], reason }
+    // A worker may be busy with a backlog from before the fault.
+    const backlog = waitsOf(observed, originNs, write.before).filter(
+      ({ absentMs }) => absentMs > faultMs + withinMs / 2,
+    )
+    if (![...backlog, ...all].some(({ toMs }) => toMs < endMs))
+      return { behavior: 'hangs', range: ['hangs', 'hangs'], reason }
     return { behavior: 'slow', range: [done.length === waits.length ? 'ok' : 'slow', 'slow'], reason }
   }
   if (done.length < sampleSize.min)

@@ -4,6 +4,7 @@ import {
   type Behavior,
   effectColumn,
   isFailure,
+  isOfWorker,
   isWorse,
   neededToStart,
   type SavedMap,
@@ -192,6 +193,12 @@ function effectCell(write: Column, scene: Scene): MapCell {
   }
 }
 
+function hasUnobservedJobs({ runbook, mapCase }: Scene): boolean {
+  const uses = usesOf(runbook.map!.discovery, mapCase)
+  const hasEffect = runbook.topology.effect !== undefined && uses.some(({ request }) => request === 'write')
+  return uses.length > 0 && uses.every(isOfWorker) && !hasEffect
+}
+
 function hasImproved({ name, cells, isNeededToStart }: MapRow, savedMap: SavedMap | undefined): boolean {
   const saved = savedMap?.cases[name] ?? {}
   if (saved === neededToStart) return isNeededToStart === false
@@ -218,6 +225,7 @@ export function measureRow(drill: DrillMetrics): MeasuredRow | undefined {
   if (fault?.startup !== undefined && record.interruption === null) row.isNeededToStart = couldNotStart(fault)
   const exits = fault === undefined ? [] : exitsDuring(record, fault)
   if (exits.length > 0) row.exited = [...new Set(exits.map(({ container }) => container.replace(/\.[^.]+$/, '')))]
+  if (hasUnobservedJobs(scene)) row.hasUnobservedJobs = true
   if (hasImproved(row, runbook.map!.saved)) row.hasImproved = true
   return { row, fault, columns, span, dueMs }
 }

@@ -5,7 +5,7 @@ import { copyMappedApp, describeRows, expectExit } from '#test/rigs/mapped-app.t
 void test("the shop's timeouts improve its map, and removing them fails the gate", async (context) => {
   const { stack, map, readLatest } = copyMappedApp(context, 'examples/apps', 'shop/topology.yaml')
   const silent = ['--case', 'app-cache-silent,app-rates-silent']
-  const timeouts = ['--set', 'environment.TIMEOUTS=yes', '--recreate']
+  const timeouts = ['--set', 'environment.TIMEOUTS=yes', '--recreate', '--yes']
   await expectExit(0, 'up', ...stack)
 
   const first = await expectExit(0, ...map, ...silent, '--case', 'app-cache-refused,worker-broker-silent', '--save')
@@ -33,6 +33,6 @@ void test("the shop's timeouts improve its map, and removing them fails the gate
   await expectExit(0, ...map, ...silent, ...timeouts, '--save')
   assert.deepEqual(describeRows(readLatest()), ['silent: pass, ok ok ok ok ok', 'silent: pass, ok ok ok ok ok'])
 
-  const reverted = await expectExit(1, ...map, ...silent, '--recreate')
+  const reverted = await expectExit(1, ...map, ...silent, '--recreate', '--yes')
   assert.match(reverted, /was ok, now hangs.*\(app-cache-silent, app-rates-silent\)/)
 })
