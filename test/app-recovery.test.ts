@@ -79,6 +79,25 @@ for (const [behavior, [model, verdict, expected]] of Object.entries(apps))
       assert.ok(journal.incidents.every(({ cause }) => cause === 'fault'))
     })
 
+/** Turns most operations into a request that always succeeds. */
+function withPings(record: DrillRecord): DrillRecord {
+  const ping = { kind: 'read', request: 'ping', outcome: 'ok', stale: undefined, key: 'ping' } as const
+  const operations = record.operations.map((operation) => {
+    if (operation.seq % 12 > 0) return { ...operation, ...ping, doneNs: operation.sentNs! }
+    return { ...operation, request: record.stack.isAvailabilityOnly ? 'product' : operation.kind }
+  })
+  return { ...record, operations }
+}
+
+for (const behavior of ['recovers in time', 'recovers too late', 'hangs forever', 'does not need the database'])
+  test(`requests that need no database do not change the verdict of an app that ${behavior}`, async () => {
+    const [model, verdict] = apps[behavior]!
+    for (const options of [withWrites, withCheck]) {
+      const journal = checked(withPings(await modelledFailover(model, options)))
+      assert.equal(journal.verdict, verdict, describeResult(journal))
+    }
+  })
+
 const relapses = (afterMs: number) => (afterMs < 0 || (afterMs > 32_000 && afterMs < 35_000) ? 'error' : 'ok')
 
 for (const [behavior, model, starvedStatus, text] of [

@@ -83,6 +83,11 @@ export interface RequestFacts {
 /** Whether a request measures availability only, as `check` and those under `requests` do. */
 export const isNamedRequest = (name: string | undefined): boolean => ![undefined, 'write', 'read'].includes(name)
 
+/** Whether several requests are sent in turn. A write and a read alone are chosen at random. */
+export function isMix(requests: readonly RequestFacts[] = []): boolean {
+  return requests.length > 1 && requests.some(({ name }) => isNamedRequest(name))
+}
+
 export const httpAccess = z.object({
   /** The placeholders that the topology's `setup` has captured. */
   values: texts.optional(),

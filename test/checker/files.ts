@@ -22,6 +22,7 @@ const operationLine = z.object({
   value: z.unknown().optional(),
   probe: z.boolean().optional(),
   stale: z.boolean().optional(),
+  request: text.optional(),
   population: text.optional(),
   group: natural.optional(),
   node: text.nullable(),
@@ -216,6 +217,8 @@ export interface Op {
   readonly isStale: boolean
   readonly isProbe: boolean
   readonly isSporadic?: true
+  /** Set for a named request. */
+  readonly request?: string | undefined
   /** With DNS steering, the names of its population and its group. */
   readonly senders?: readonly string[]
   /** A void write, whose outcome was changed to `unknown`. */
@@ -269,6 +272,7 @@ export function toOp(line: OperationLine, origin: bigint): Op {
     area: line.area,
     seq: line.seq,
     isWrite: line.kind === 'write',
+    request: line.request === line.kind ? undefined : line.request,
     key: line.key,
     intended: nanoseconds(line.intendedNs, origin),
     started: line.startedNs === null ? null : nanoseconds(line.startedNs, origin),

@@ -1,7 +1,7 @@
 // Computes each incident's metrics.
 import { observationEnds, type Cause } from './causes.ts'
 import { isLate, overlaps, windowOperations, type AreaOperations, type Span } from './collected.ts'
-import { hasEpochs, isAck, nanoseconds, type Ack, type DrillFiles, type Op } from './files.ts'
+import { hasEpochs, isAck, nanoseconds, sentOf, type Ack, type DrillFiles, type Op } from './files.ts'
 import { longestGap, type Gap } from './gaps.ts'
 import { firstInterruption } from './interruption.ts'
 import { isolationsIn, type Isolation } from './isolation.ts'
@@ -243,7 +243,9 @@ export function isOfNext(drill: Drill, op: Op, until: number): boolean {
 export function isReadInDoubt({ record, operations, finalReads }: Drill['files']): boolean {
   if (finalReads.doubt !== undefined) return true
   if (record.stack?.isReadIndirectly !== true) return false
-  const hits = operations.filter(({ kind, outcome, stale }) => kind === 'read' && outcome === 'ok' && !stale)
+  const hits = operations.filter(
+    ({ kind, request = kind, outcome, stale }) => request === 'read' && outcome === 'ok' && !stale,
+  )
   return record.faults.some(
     ({ mode, store, lastNs = '0', databaseDownUntilNs = '0' }) =>
       store === undefined &&
@@ -268,7 +270,11 @@ function isBlind(
   if (fault.databaseDownUntilNs === undefined) return false
   const end = since(fault.databaseDownUntilNs)
   const middle = (since(fault.lastNs!) + end) / 2
-  return operations.some(({ outcome, sent, done }) => outcome === 'ok' && sent! >= middle && done < end)
+  const late = operations.filter((op) => !op.shed && sentOf(op) >= middle && sentOf(op) < end)
+  const isServed = ({ outcome, done }: Op): boolean => outcome === 'ok' && done < end
+  const isUnaffected = (op: Op): boolean => op.outcome === 'ok' && op.done - sentOf(op) <= 0.5e9
+  const byRequest = [...Map.groupBy(late, ({ request }) => request).values()]
+  return late.some(isServed) && byRequest.every((own) => own.some(isServed) || own.every(isUnaffected))
 }
 
 /** Whether the acks that ended an outage may have been lost unnoticed. */

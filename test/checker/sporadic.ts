@@ -6,7 +6,7 @@ import { isFailedOrSlow, outcomeTime, type Thresholds } from './restored.ts'
 import { withStuckPeriods, type Setting } from './stuck.ts'
 
 function isInBlindPeriod(read: Op, operations: readonly Op[], causes: Setting['causes']): boolean {
-  const reads = operations.filter((op) => op.area === read.area && !op.isWrite && op.outcome === 'ok')
+  const reads = operations.filter((op) => op.area === read.area && !op.isWrite && !op.request && op.outcome === 'ok')
   const at = reads.indexOf(read)
   const from = reads.findLastIndex((op, index) => index < at && !op.isStale) + 1
   const to = reads.findIndex((op, index) => index > at && !op.isStale)

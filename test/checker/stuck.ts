@@ -9,14 +9,17 @@ export interface Setting {
   readonly thresholds: Thresholds
 }
 
+const sendersOf = ({ senders = [], request }: Op) =>
+  request === undefined ? senders : [...senders, `request ${request}`]
+
 /** For each failed operation and each of its senders: the rest of its failure run, and the start of the next success. */
 function tailsOf({ files, causes }: Setting, operations: readonly Op[]) {
   return operations.flatMap((first, index) =>
-    (first.outcome === 'ok' ? [] : (first.senders ?? [])).map((sender) => {
+    (first.outcome === 'ok' ? [] : sendersOf(first)).map((sender) => {
       const split = causes.find(({ t0 }) => t0 > first.intended)?.t0 ?? Infinity
       const tail = { from: first.intended, to: first.intended, length: 0, next: Infinity }
       for (const op of operations.slice(index)) {
-        if (!op.senders?.includes(sender) || (hasEpochs(files.record) && op.isWrite !== first.isWrite)) continue
+        if (!sendersOf(op).includes(sender) || (hasEpochs(files.record) && op.isWrite !== first.isWrite)) continue
         if (op.outcome === 'ok') return { ...tail, next: op.started ?? op.intended }
         if (op.intended < split) [tail.to, tail.length] = [op.intended, tail.length + 1]
       }

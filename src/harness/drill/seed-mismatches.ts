@@ -1,5 +1,5 @@
 // Verifies recorded operations against the sequence numbers, times and kinds that the drill's seed generates.
-import { isNamedRequest } from '#schema/http-template.ts'
+import { isMix } from '#schema/http-template.ts'
 import { arrivals, type Arrival } from '#util/arrivals.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
@@ -15,7 +15,7 @@ export function findSeedMismatches({ load, runbook, drill, seed, operations }: D
     operations.filter(({ probe }) => !probe),
     ({ area }) => area,
   )
-  const isMix = runbook.topology.requests?.some(({ name }) => isNamedRequest(name))
+  const hasRandomKinds = !isMix(runbook.topology.requests)
   return runbook.load.from.flatMap((area) => {
     const generated: Arrival[] = []
     for (const arrival of arrivals(runbook.topology, plan, area)) {
@@ -26,8 +26,8 @@ export function findSeedMismatches({ load, runbook, drill, seed, operations }: D
     const planned = load.areas[area]?.planned
     const others = (byArea.get(area) ?? []).filter(({ seq, intendedNs, kind }) => {
       const arrival = generated[seq]
-      // A client turns a read into a write if it has no key to read yet. A mix has a fixed order.
-      const isOther = arrival === undefined || (!isMix && arrival.kind === 'write' && kind === 'read')
+      // A client turns a read into a write if it has no key to read yet.
+      const isOther = arrival === undefined || (hasRandomKinds && arrival.kind === 'write' && kind === 'read')
       return isOther || BigInt(intendedNs) !== load.fromNs + arrival.offsetNs
     })
     const mismatches: string[] = []

@@ -1,5 +1,5 @@
 // Turns a runbook file into a complete runbook: fills in defaults, unrolls repeats and marks unsupported optional steps.
-import { isNamedRequest } from '#schema/http-template.ts'
+import { isMix } from '#schema/http-template.ts'
 import { describeStack } from '#harness/registry.ts'
 import { maxFaultIdLength } from '#schema/names.ts'
 import {
@@ -209,8 +209,8 @@ export function completeRunbook(
 
 function withPossibleReads(load: Runbook['load'], topology: Runbook['topology']): Runbook['load'] {
   if (describeStack(topology).isAvailabilityOnly) return { ...load, reads: 1 }
-  const names = topology.requests?.map(({ name }) => name) ?? []
+  const { requests = [] } = topology
   // The requests are sent in turn, and one of them writes.
-  if (names.some(isNamedRequest) && load.reads < 1) return { ...load, reads: 1 - 1 / names.length }
-  return names.length === 1 ? { ...load, reads: 0 } : load
+  if (isMix(requests) && load.reads < 1) return { ...load, reads: 1 - 1 / requests.length }
+  return requests.length === 1 ? { ...load, reads: 0 } : load
 }

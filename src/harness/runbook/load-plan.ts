@@ -1,4 +1,5 @@
 // Derives the load clients' plans from a runbook.
+import { isMix } from '#schema/http-template.ts'
 import { isRateLowered } from '#schema/calibration.ts'
 import { defaultKeyCount, type LoadPlan } from '#schema/operation.ts'
 import type { Runbook } from '#schema/runbook.ts'
@@ -19,6 +20,8 @@ function inFlightLimit(ratePerSecond: number, timeoutMs: number): number {
 
 export function createLoadPlan(runbook: Runbook, drill: string, seed: number, startNs: bigint): LoadPlan {
   const rates = divideRates(runbook.load, 1, runbook.load.from.length)
+  const { external, requests } = runbook.topology
+  const isEven = external !== undefined || runbook.map !== undefined || isMix(requests)
   return {
     drill,
     workload: runbook.load.workload,
@@ -26,7 +29,7 @@ export function createLoadPlan(runbook: Runbook, drill: string, seed: number, st
     consistency: runbook.load.consistency ?? describeStack(runbook.topology).consistencyLevels?.[0],
     seed,
     ...rates,
-    ...((runbook.topology.external ?? runbook.map) && { isEven: true }),
+    ...(isEven && { isEven }),
     // A map must find out what happens once hung requests have used up the app's workers.
     ...(isRateLowered(runbook) && !runbook.map && { isEven: true, sparesApp: true }),
     reads: runbook.load.reads,

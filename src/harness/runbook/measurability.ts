@@ -1,5 +1,6 @@
 // Rejects objectives and abort conditions that the drill cannot measure, for example because the load is too low.
 // The metrics are defined in contributing/measuring.md.
+import { isMix } from '#schema/http-template.ts'
 import type { Objectives, Runbook } from '#schema/runbook.ts'
 import { expectedOperations } from '#schema/runbook-load.ts'
 import { formatExactMs, formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#schema/values.ts'
@@ -32,6 +33,7 @@ export function measurabilityProblems(runbook: Runbook, totalLoad: Runbook['load
     ...gapProblems(runbook, totalLoad),
     ...recoveryWindowProblems(runbook),
     ...rareOperationProblems(runbook),
+    ...rareRequestProblems(runbook),
     ...expectationProblems(runbook, totalLoad),
   ]
 }
@@ -206,6 +208,14 @@ function rareOperationProblems(runbook: Runbook): readonly Problem[] {
       message: `only ${percent(some)} % of operations are ${rare}s, so with success-rate >= ${percent(share)}%, rto is met even if every ${rare} fails. Use more than ${percent(1 - share)} % of ${rare}s, or none.`,
     },
   ]
+}
+
+/** Each request of a mix must occur in every window. */
+function rareRequestProblems({ load, topology: { requests = [] } }: Runbook): readonly Problem[] {
+  const minRate = Math.ceil((requests.length * load.from.length) / 2)
+  if (!isMix(requests) || load.rate >= minRate) return []
+  const message = `each of the ${requests.length} requests must be sent at least every 2 s. Use at least ${minRate}/s, or fewer requests.`
+  return [{ path: ['load', 'rate'], message }]
 }
 
 const percent = (share: number): number => Number((100 * share).toPrecision(3))

@@ -52,6 +52,11 @@ for (const [change, message] of [
   [{ effect: { within: '5s', backlog: { get: 'http://mq.example', value: '/n' } } }, /foreign host mq\.example/],
   [{ effect: { within: '5s', read: { get: 'http://app/{id}' } } }, /the read uses \{id\}/],
   [{ effect: { within: '5s', query: 'SELECT 1' } }, /both url and query/],
+  [{ requests: { home: { get: 'http://shop.example/' } } }, /foreign host shop\.example/],
+  [{ requests: { effect: read } }, /requests\.effect.*other than write/],
+  [{ requests: [read] }, /requests by name/],
+  [{ requests: {} }, /at least one request/],
+  [{ requests: { home: [{ ...read, 'max-latency': '1s' }, read] } }, /the last request/],
   [{ ca: 'absent.pem' }, /not a readable PEM/],
 ] as const)
   test(`refuses ${JSON.stringify(change)}`, async (context) => {

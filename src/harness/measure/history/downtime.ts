@@ -1,4 +1,5 @@
 // Evidence about an app's reads during and after an emulated database failover.
+import { isNamedRequest } from '#schema/http-template.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import type { DrillRecord } from '../record.ts'
@@ -10,6 +11,8 @@ export const readsBypassDatabase = 'requests succeeded while the database was do
 
 /** An app may apply its writes asynchronously. */
 const visibleWithinMs = 3000
+/** A faster request may have overlapped the end of the downtime by chance. */
+const minWaitMs = 500
 
 /** The time during which the database was certainly down. */
 export function downtimeOf({ record }: History, { lastNs, databaseDownUntilNs = lastNs }: FaultRecord): Span {
@@ -22,8 +25,8 @@ export function hasCachedReads(history: History, fault: FaultRecord): boolean {
   if (history.record.stack.isAvailabilityOnly || fault.mode === undefined || fault.mode === 'read-only') return false
   const { fromMs, toMs } = downtimeOf(history, fault)
   return history.operations.some(
-    ({ kind, outcome, stale, intendedMs, doneMs }) =>
-      kind === 'read' && outcome === 'ok' && !stale && intendedMs > fromMs && doneMs < toMs,
+    ({ kind, request, outcome, stale, intendedMs, doneMs }) =>
+      kind === 'read' && !isNamedRequest(request) && outcome === 'ok' && !stale && intendedMs > fromMs && doneMs < toMs,
   )
 }
 
@@ -45,6 +48,15 @@ export function countMisses({ operations, record }: History, span: Span): number
   ).length
 }
 
+/** Whether some of the operations succeeded before `backMs`, and no request among them always failed or waited. */
+export function bypassDatabase(sentWhileDown: readonly ClientOperation[], backMs: number): boolean {
+  const served = sentWhileDown.filter(({ outcome, doneMs }) => outcome === 'ok' && doneMs < backMs)
+  const bypassing = new Set(served.map(({ request }) => request))
+  const needsDatabase = ({ request, shed, outcome, sentMs, doneMs }: ClientOperation): boolean =>
+    !bypassing.has(request) && !shed && (outcome !== 'ok' || doneMs - sentMs > minWaitMs)
+  return served.length > 0 && !sentWhileDown.some(needsDatabase)
+}
+
 /**
  * The reason why a check cannot time this fault's outage; null if it can.
  * @param restoredMs the time that the check would give
@@ -54,10 +66,8 @@ export function whyCheckIsBlind(history: History, fault: FaultRecord, restoredMs
   if (!record.stack.isAvailabilityOnly || fault.store !== undefined) return null
   const { fromMs, toMs } = downtimeOf(history, fault)
   // A health check may be cached briefly.
-  if (
-    operations.some(({ outcome, sentMs, doneMs }) => outcome === 'ok' && sentMs >= (fromMs + toMs) / 2 && doneMs < toMs)
-  )
-    return readsBypassDatabase
+  const sent = operations.filter(({ sentMs }) => sentMs >= (fromMs + toMs) / 2 && sentMs < toMs)
+  if (bypassDatabase(sent, toMs)) return readsBypassDatabase
   // The downtime of an emulated failover is better evidence, and a check that never recovered has found an outage.
   if (fault.mode !== undefined || restoredMs === null) return null
   const warning = record.events.find(({ kind }) => kind === 'store-unreached')

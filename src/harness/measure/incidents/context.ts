@@ -1,4 +1,5 @@
 // Indexes a history for the measurement of its incidents.
+import { isNamedRequest } from '#schema/http-template.ts'
 import type { Area } from '#schema/sites.ts'
 import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
 import type { History } from '../history/history.ts'
@@ -97,7 +98,9 @@ function serviceOutcomes(
   causes: readonly Cause[],
   voided: ReadonlySet<ClientOperation>,
 ) {
-  const reads = operations.filter(({ kind, outcome }) => kind === 'read' && outcome === 'ok')
+  const reads = operations.filter(
+    ({ kind, request, outcome }) => kind === 'read' && !isNamedRequest(request) && outcome === 'ok',
+  )
   const blind = new Set([...Map.groupBy(reads, ({ area }) => area).values()].flatMap((own) => blindReads(own, causes)))
   const deletions = record.faults
     .filter(({ deletesData }) => deletesData)

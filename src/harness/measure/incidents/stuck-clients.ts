@@ -1,9 +1,11 @@
 // A DNS group that still uses a dead address sends too few requests for its area's windows to show an outage.
+// The same applies to one named request among several.
+import { isNamedRequest } from '#schema/http-template.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import { type Timing, unrecoveredTiming } from '../timing.ts'
 import type { ClientOperation } from '../history/operations.ts'
 
-/** Consecutive failures of a group or a population. The span covers their scheduled times. */
+/** Consecutive failures of a group, a population or a named request. The span covers their scheduled times. */
 export interface FailureRun extends Span {
   /** The start of the next successful operation; Infinity if there is none. */
   readonly nextMs: number
@@ -26,13 +28,15 @@ export function failureRuns(
   const steered = operations.filter(({ group }) => group !== undefined)
   const populations = [...Map.groupBy(steered, ({ population }) => population).values()]
   const groups = populations.flatMap((each) => [...Map.groupBy(each, ({ group }) => group).values()])
+  const named = operations.filter(({ request }) => isNamedRequest(request))
+  const requests = Map.groupBy(named, ({ request }) => request).values()
   const runs: FailureRun[] = []
   const close = (times: readonly number[], nextMs: number): void => {
     // Failures on both sides of a cause do not show that the client was down in between.
     for (const run of Map.groupBy(times, (ms) => causes.findLastIndex(({ t0Ms }) => t0Ms <= ms)).values())
       runs.push({ fromMs: run[0]!, toMs: run.at(-1)!, nextMs, isStuck: !isCoincidence(1 - successRate, run.length) })
   }
-  for (const own of [...populations, ...groups]) {
+  for (const own of [...populations, ...groups, ...requests]) {
     const failedMs: number[] = []
     for (const { outcome, intendedMs, startedMs = intendedMs } of own)
       if (outcome === 'ok') close(failedMs.splice(0), startedMs)

@@ -1,6 +1,6 @@
 // How an app recovered from each emulated database failover.
 import { formatTiming } from '#harness/measure/format.ts'
-import { countMisses, downtimeOf, readsBypassDatabase } from '#harness/measure/history/downtime.ts'
+import { bypassDatabase, countMisses, downtimeOf, readsBypassDatabase } from '#harness/measure/history/downtime.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { failoverOf } from '#harness/measure/incidents/causes.ts'
 import { minFailures } from '#harness/measure/incidents/service.ts'
@@ -171,7 +171,7 @@ function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null
   const sent = operations.filter(({ kind, sentMs }) => kind === relevantKind && isWithin(sentMs, secondHalf))
   if (sent.length === 0) return 'too few requests while the database was down; raise load.rate'
   // A write that only enqueues a job needs no database.
-  if (!record.stack.effect?.isRead && sent.some(({ outcome, doneMs }) => outcome === 'ok' && doneMs < down.toMs))
+  if (!record.stack.effect?.isRead && bypassDatabase(sent, down.toMs))
     return relevantKind === 'write'
       ? 'requests succeeded while the database was down; the app acknowledges writes that it has not stored, or does not use this database over TCP'
       : readsBypassDatabase

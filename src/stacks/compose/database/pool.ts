@@ -20,8 +20,13 @@ export async function controlLoad(world: ComposeWorld, action: 'burst' | 'pause'
 
 /** Does not wait, because the requests are meant to fail. */
 function startRequests(world: ComposeWorld, clients: number, forMs: number): void {
-  const call = extraRequestsCall({ clients, forMs, reads: 0, timeoutMs })
-  for (const area of areasOf(world.topology)) world.gateway.control(`client.${area}`, call).catch(() => {})
+  const { driver, requests = [] } = world.topology
+  // Without a write, any of the requests may be the one that uses the pool.
+  const names = driver === 'check' ? requests.map(({ name }) => name) : [undefined]
+  for (const request of names) {
+    const call = extraRequestsCall({ clients, forMs, reads: 0, request, timeoutMs })
+    for (const area of areasOf(world.topology)) world.gateway.control(`client.${area}`, call).catch(() => {})
+  }
 }
 
 /** Lasts until the cut, which would otherwise meet the connection of a single request only by chance. */

@@ -61,6 +61,10 @@ function periodBetween(before: Reading, after: Reading, requests = 0): Period {
   return { durationMs: after.atMs - before.atMs, requests, counts }
 }
 
+function rateOf({ counts, durationMs }: Period): number {
+  return counts.values().reduce((sum, { messages }) => sum + messages, 0) / durationMs
+}
+
 /** Compares the traffic of one dependency with that of the idle stack. */
 class Comparison {
   readonly #id: string
@@ -192,7 +196,15 @@ export class TrafficMeter {
     )
   }
 
+  /** Earlier requests may have left work, so it takes the quieter of two periods. */
   async #observeIdle(): Promise<Period> {
+    const first = await this.#observePause()
+    if (rateOf(first) === 0) return first
+    const second = await this.#observePause()
+    return rateOf(first) < rateOf(second) ? first : second
+  }
+
+  async #observePause(): Promise<Period> {
     const before = await this.#read()
     await this.#sleep(idleMs)
     return periodBetween(before, await this.#read())

@@ -4,9 +4,8 @@ import type { ResponseSummary } from '#schema/http-template.ts'
 import { isInstaller, lacksSchema } from '../setup/symptoms.ts'
 import { crawl, type PageRequest } from './crawl.ts'
 import { withAddition } from './edit-topology.ts'
-import { suggestWorkload } from './find-requests.ts'
+import { nameRequests, suggestWorkload } from './find-requests.ts'
 import { chooseColumn } from './key-column.ts'
-import { createTrafficMeter, findReachedStores } from './request-traffic.ts'
 
 const origin = 'http://app:8080'
 const page = { request: '', status: 200, body: '', hasRateLimit: false }
@@ -53,29 +52,10 @@ test('the crawl uses the GET operations of an OpenAPI document that need no para
   assert.deepEqual(found, ['/openapi.json', '/v1/a'])
 })
 
-for (const [name, pollsPerSecond, queriesOf, expected] of [
-  ['one query', 0, (count: number) => count, ['db']],
-  ['one query beside polling', 200, (count: number) => count, ['db']],
-  ['only polling', 200, () => 0, []],
-  ['a cache that expires between the rounds', 0, () => 150, []],
-  ['a query in every other request', 0, (count: number) => count / 2, []],
-] as const)
-  test(`a request with ${name} reaches ${expected.length} stores`, async () => {
-    let atMs = 0
-    let queries = 0
-    const read = async () => {
-      atMs += 100
-      const ofApp = { caller: 'app', callee: 'db', port: 1, messages: queries + (atMs * pollsPerSecond) / 1000 }
-      return { atMs, edges: [ofApp, { ...ofApp, caller: 'worker', messages: atMs ** 2 }] }
-    }
-    const meter = await createTrafficMeter(read, async (ms) => void (atMs += ms))
-    const send = async (count: number): Promise<number> => {
-      atMs += 10 * count
-      queries += queriesOf(count)
-      return count
-    }
-    assert.deepEqual(await findReachedStores(['db', 'cache'], (count) => meter(['app'], () => send(count))), expected)
-  })
+test('found requests get distinct names that are not reserved', () => {
+  const urls = ['/', '/?p=1', '/api/v1/Notes/7', '/wp-login.php', '/check'].map((path) => origin + path)
+  assert.deepEqual(nameRequests(urls), ['home', 'home-2', 'v1-notes', 'wp-login', 'check-2'])
+})
 
 test('a column is chosen only if one table has every key once', () => {
   const column = (table: string, rows: number[], embedded = false) => ({ table, query: table, rows, embedded })
