@@ -124,7 +124,7 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
     workload: workload
       .optional()
       .describe(
-        "The clients' operations: a database URL, HTTP templates or a command. With `database`, firedrill can find a check.",
+        "The clients' operations: a database URL, HTTP templates or a command. For an app, firedrill can find requests.",
       ),
     setup: z
       .array(setupCommand, { error: 'expected a list such as [{ in: app, command: ./migrate }]' })

@@ -14,7 +14,7 @@ export async function findUnreachedStore(world: ComposeWorld): Promise<Target | 
   const entries = instances.map(({ source }) => source)
   for (const { name } of requests) {
     const send = async (count: number): Promise<number> => (await sender.send(name, count)).length
-    const uses = await meter.measure({ entries, send, rounds: [3, 20, 3] })
+    const uses = await meter.measure({ entries, send, rounds: [3, 50, 3] })
     if (calleesOf(uses!).includes(nodeOf(world.topology, store))) return undefined
   }
   return store

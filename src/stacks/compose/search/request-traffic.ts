@@ -114,7 +114,9 @@ type Frequency = 'always' | 'uncertain' | 'never'
 function frequencyInRounds(traffic: Comparison, { rounds, whole }: Observation): Frequency {
   const [first = 0, long = first, last = first] = rounds.map((round) => traffic.perRequest(round))
   const isInEveryRound = rounds.every((round) => traffic.count(round) >= minMessages.always * round.requests)
-  if (isInEveryRound && traffic.excess(whole) + traffic.error(whole) >= minMessages.always * whole.requests) {
+  // Less traffic than in the idle stack means that the stack was not idle, which could hide a use.
+  const possibleExcess = Math.abs(traffic.excess(whole)) + traffic.error(whole)
+  if (isInEveryRound && possibleExcess >= minMessages.always * whole.requests) {
     const grows = long >= minMessages.always && 2 * long >= Math.min(first, last)
     return grows && traffic.exceedsNoise(whole) ? 'always' : 'uncertain'
   }
