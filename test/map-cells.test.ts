@@ -16,7 +16,7 @@ import { sinceMs } from '#schema/nanoseconds.ts'
 import { starvedSamples } from './fixtures/histories.ts'
 import { measure } from './fixtures/measure.ts'
 import { type App, healthy, type MapModel, modelledCase, product } from './fixtures/modelled-map.ts'
-import { interrupted } from './rules/records.ts'
+import { interrupted, withReads } from './rules/records.ts'
 
 const hang = product({ ms: Infinity })
 const stuck: MapModel = { callee: 'broker', job: ({ phase }) => (phase === 'during' ? 'until the heal' : 0) }
@@ -145,4 +145,22 @@ void test('saving is stable, and only a complete map removes entries', async () 
 
   await writeFile(file, first.replace('product: hangs', 'product: hung'))
   await assert.rejects(readSavedMap(file), /firedrill-map.yaml:\d+.*expected ok, slow, fails or hangs/)
+})
+
+void test('a saved defect is a warning, but another defect or a lost write still fails', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'saved-map-'))
+  const file = join(folder.path, 'firedrill-map.yaml')
+  const drops: MapModel = { callee: 'broker', job: ({ phase }) => (phase === 'during' ? Infinity : 0) }
+  assert.match(await saveMap(file, mapOf(modelledCase(healthy, drops))), /known-defects/)
+  const saved = (await readSavedMap(file))!
+  const same = modelledCase(healthy, { ...drops, saved })
+  assert.match(
+    renderTerminalSummary(mapOf(same), { report: '' }),
+    /PASS.*known defect +jobs are lost.*1\..*were not done/s,
+  )
+  assert.equal(mapOf(withReads(same, { primary: { keys: new Set() } })).verdict, 'fail')
+  const stops: MapModel = { ...drops, saved, job: ({ phase }) => (phase === 'before' ? 0 : Infinity) }
+  assert.equal(mapOf(modelledCase(healthy, stops)).verdict, 'fail')
+  await saveMap(file, mapOf(modelledCase(healthy, stuck)))
+  assert.doesNotMatch(await readFile(file, 'utf8'), /known-defects/)
 })

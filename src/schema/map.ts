@@ -72,6 +72,8 @@ export const savedMap = z.strictObject({
   rate: z.number().positive(),
   dependencies: z.array(z.string().regex(/^\S+ -> \S+$/, 'expected CALLER -> CALLEE, such as app -> db')),
   cases: z.record(entryName, z.union([z.literal(neededToStart), z.record(entryName, savedCell)])),
+  /** By case. They give a warning instead of a failure. */
+  'known-defects': z.record(entryName, z.array(z.string())).optional(),
 })
 export type SavedMap = z.infer<typeof savedMap>
 

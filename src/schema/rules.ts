@@ -1,7 +1,7 @@
 // The results of the rules, as they appear in a journal. docs/reference/rules.md describes each rule.
 import { z } from 'zod'
 
-/** From worst to best. Only a finding gives `warning`, which does not affect the verdict. */
+/** From worst to best. A finding or a known defect gives `warning`, which does not affect the verdict. */
 const ruleStatuses = ['fail', 'unknown', 'warning', 'pass', 'not-applicable'] as const
 export type RuleStatus = (typeof ruleStatuses)[number]
 
@@ -20,6 +20,8 @@ export const ruleResult = z.object({
   id: z.string(),
   kind: z.enum(ruleKinds),
   ...outcome,
+  /** In a case of a map, the names under which the saved map can list the failures as known. */
+  defects: z.array(z.string()).readonly().optional(),
   /** The result for each incident, step or kind of anomaly. The rule's own result is the worst of them. */
   parts: z
     .array(z.object({ subject: z.string(), ...outcome }))
@@ -35,6 +37,11 @@ export function worstStatus(statuses: readonly RuleStatus[]): RuleStatus {
 /** Whether a result keeps the drill from passing. */
 export function withholdsPass({ status }: Pick<RuleResult, 'status'>): boolean {
   return status === 'fail' || status === 'unknown'
+}
+
+/** Whether the rule was violated, even if a saved map lists that as known. */
+export function wasViolated({ status, defects }: RuleResult): boolean {
+  return status === 'fail' || defects !== undefined
 }
 
 /** @throws RangeError if there is no such rule */

@@ -9,7 +9,7 @@ import type { Symptom } from '#schema/client-library.ts'
 import type { FailoverMode, HeldState } from '#schema/database-failover.ts'
 import type { FaultRecord, Journal } from '#schema/journal.ts'
 import { effectColumn, type MapRow } from '#schema/map.ts'
-import { resultOf } from '#schema/rules.ts'
+import { resultOf, wasViolated } from '#schema/rules.ts'
 import { loadClients } from '#schema/traffic.ts'
 
 interface Finding {
@@ -31,7 +31,7 @@ const symptomsOfMode: Record<FailoverMode, readonly Symptom[]> = {
 const harmfulStates: readonly HeldState[] = ['hung', 'connecting', 'active']
 
 const serviceOf = (container: string): string => container.replace(/\.[^.]+$/, '')
-const hasFailed = (journal: Journal, rule: string): boolean => resultOf(journal, rule).status === 'fail'
+const hasFailed = (journal: Journal, rule: string): boolean => wasViolated(resultOf(journal, rule))
 
 /** The user's services that sent anything to the store. */
 export function callersOf({ evidence }: DrillRecord, store: string): readonly string[] {

@@ -21,7 +21,7 @@ import { calibrate } from './calibrate.ts'
 import { LiveDrillFile } from './live-drill.ts'
 import { watchExits } from './monitors/exit-watch.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
-import { readUptimeMs } from './reset/repair-apps.ts'
+import { isFlawless, readUptimeMs } from './reset/repair-apps.ts'
 import { restartApps, tryWorkload } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
 import { describeUnreachedStore } from './steps/baseline.ts'
@@ -151,14 +151,14 @@ class CaseRunner {
     }
     this.#world = world
     // The previous verdict accounts for the crashes until now.
-    if (previous.verdict !== 'pass') this.#options.exits?.take()
+    if (!isFlawless(previous)) this.#options.exits?.take()
     return restarts
   }
 
   /** The containers can be healthy although the requests still fail after a restart. */
   async #replaceIfBroken(previous: Journal): Promise<RunningWorld | undefined> {
     const { loaded, recreateWorld } = this.#options
-    if (loaded.runbook.map === undefined || previous.verdict === 'pass') return undefined
+    if (loaded.runbook.map === undefined || isFlawless(previous)) return undefined
     if ((await tryWorkload(this.#world)).length === 0) return undefined
     return recreateWorld?.(`requests still fail after the case ${previous.case}`)
   }

@@ -13,7 +13,7 @@ import {
   type Weakness,
   workersOf,
 } from '#schema/map.ts'
-import { resultOf } from '#schema/rules.ts'
+import { resultOf, wasViolated } from '#schema/rules.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 
 interface Case {
@@ -49,10 +49,15 @@ function clause(cells: readonly MapCell[], verb: string): string {
 
 function failed(id: string, symptom?: Weakness['symptom']): Finder {
   return ({ journal }) => {
-    const { status, reason } = resultOf(journal, id)
-    return status === 'fail' ? { text: reason, symptom, fix: coreRules.find((rule) => rule.id === id)!.remedy } : null
+    const result = resultOf(journal, id)
+    return wasViolated(result)
+      ? { text: result.reason, symptom, fix: coreRules.find((rule) => rule.id === id)!.remedy }
+      : null
   }
 }
+
+const noRecovery: Finder = (own) =>
+  failed('map-recovery', 'stays-down')(own) ?? failed('service-recovery', 'stays-down')(own)
 
 const crash: Finder = ({ row: { exited } }) =>
   exited
@@ -144,8 +149,7 @@ const manyRoundTrips: Finder = ({ row, requests, discovery }) => {
 /** From the worst to the mildest. A prompt error without a required dependency is no weakness. */
 const finders: readonly Finder[] = [
   failed('map-loss'),
-  failed('map-recovery', 'stays-down'),
-  failed('service-recovery', 'stays-down'),
+  noRecovery,
   crash,
   failed('graceful-restart'),
   hang,

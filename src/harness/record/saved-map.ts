@@ -1,10 +1,10 @@
 // The file against which later maps are judged. It has classes and no measurements, so that saving again changes little.
 import { existsSync } from 'node:fs'
 import { rename, writeFile } from 'node:fs/promises'
-import { Document, visit } from 'yaml'
+import { Document, isMap, visit } from 'yaml'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { readSourceFile } from '#harness/runbook/source-file.ts'
-import type { Journal } from '#schema/journal.ts'
+import type { CaseResult, Journal } from '#schema/journal.ts'
 import {
   formatDependency,
   isWorse,
@@ -54,6 +54,18 @@ function savedCase(row: MapRow, previous: SavedCase | undefined): SavedCase | un
   return cells
 }
 
+/** A case with an undecided rule cannot show that a defect is gone. */
+function knownDefectsOf(results: readonly CaseResult[], previous: SavedMap | undefined): SavedMap['known-defects'] {
+  const entries = results.flatMap(({ name, journal }) => {
+    const isDecided = journal?.rules.every(({ status }) => status !== 'unknown')
+    const kept = isDecided ? [] : (previous?.['known-defects']?.[name] ?? [])
+    const found = journal?.rules.flatMap(({ defects = [] }) => defects) ?? []
+    const names = [...new Set([...kept, ...found])].toSorted()
+    return names.length === 0 ? [] : [[name, names] as const]
+  })
+  return entries.length === 0 ? undefined : Object.fromEntries(entries)
+}
+
 /** A case that did not run keeps its entry. Only a map that ran all of its cases removes those that no longer exist. */
 function merge({ map, mapBasis, cases: results = [] }: Journal, previous: SavedMap | undefined): SavedMap {
   const isComplete = results.every(({ status, journal }) => status === 'skipped' || journal?.interruption === null)
@@ -67,6 +79,7 @@ function merge({ map, mapBasis, cases: results = [] }: Journal, previous: SavedM
     rate: kept?.rate ?? mapBasis!.rate,
     dependencies: [...new Set([...(kept?.dependencies ?? []), ...map!.dependencies.map(formatDependency)])].toSorted(),
     cases: Object.fromEntries([...cases.keys()].toSorted().map((name) => [name, cases.get(name)!])),
+    'known-defects': knownDefectsOf(results, previous),
   }
 }
 
@@ -75,8 +88,8 @@ function formatSavedMap(saved: SavedMap): string {
   const document = new Document(saved, { aliasDuplicateObjects: false })
   document.commentBefore = header
   visit(document, {
-    Map(_key, node) {
-      node.flow = node !== document.contents && node !== document.get('cases')
+    Collection(_key, node, ancestors) {
+      node.flow = ancestors.filter(isMap).length > 1
     },
   })
   return document.toString({ lineWidth: 0 })
@@ -87,9 +100,9 @@ function formatSavedMap(saved: SavedMap): string {
  * @throws RunbookInvalid if the file is invalid; EnvironmentError if it cannot be written
  */
 export async function saveMap(path: string, journal: Journal): Promise<string> {
-  const text = formatSavedMap(merge(journal, await readSavedMap(path)))
+  const saved = merge(journal, await readSavedMap(path))
   try {
-    await writeFile(`${path}.tmp`, text)
+    await writeFile(`${path}.tmp`, formatSavedMap(saved))
     await rename(`${path}.tmp`, path)
   } catch (cause) {
     throw new EnvironmentError(`cannot write ${displayPath(path)} (${messageOf(cause)}); make its folder writable`, {
@@ -98,5 +111,6 @@ export async function saveMap(path: string, journal: Journal): Promise<string> {
   }
   const { length } = journal.map!.rows.flatMap(({ cells }) => cells).filter(({ behavior }) => behavior === 'unknown')
   const exception = length === 0 ? '' : `, except for ${formatCount(length, 'unknown cell')}`
-  return `saved the map in ${displayPath(path)}${exception}; commit it`
+  const known = saved['known-defects'] ? '. Its known-defects will only give warnings; delete any that should fail' : ''
+  return `saved the map in ${displayPath(path)}${exception}; commit it${known}`
 }

@@ -59,7 +59,14 @@ export function problemsOfCase({ rules, verdict, interruption }: Journal) {
   return problems.filter(({ id }) => !isUnmeasured || !['no-worse-cell', 'optional-store'].includes(id))
 }
 
-/** The reasons for a verdict other than PASS, failures first. */
+function knownDefectFacts({ rules, case: name }: Journal): readonly Fact[] {
+  const names = new Set(rules.flatMap(({ status, defects = [] }) => (status === 'warning' ? defects : [])))
+  return names.size === 0
+    ? []
+    : [{ level: 'warning', label: 'known defect', text: `${[...names].join('; ')} (${name})` }]
+}
+
+/** The reasons for a verdict other than PASS, failures first, and the failures that the saved map accepts. */
 export function verdictFacts(whole: Journal): readonly Fact[] {
   const problems = (whole.cases ?? []).flatMap(({ name, status, reason, journal }) => {
     if (journal !== undefined) return problemsOfCase(journal).map((result) => ({ ...result, name }))
@@ -73,10 +80,16 @@ export function verdictFacts(whole: Journal): readonly Fact[] {
     return { level: status, label: id, text: reason + where }
   })
   const remedies = problems.flatMap(({ id, status }) =>
-    status === 'fail' || id === 'same-dependencies' ? (coreRules.find((rule) => rule.id === id)?.remedy ?? []) : [],
+    (status === 'fail' && id !== 'service-recovery') || id === 'same-dependencies'
+      ? (coreRules.find((rule) => rule.id === id)?.remedy ?? [])
+      : [],
   )
   const further = new Set(remedies).difference(new Set(whole.map!.weaknesses.map(({ fix }) => fix)))
-  return [...facts, ...[...further].map((text) => ({ label: 'Fix', text }))]
+  return [
+    ...facts,
+    ...[...further].map((text) => ({ label: 'Fix', text })),
+    ...caseJournals(whole).flatMap(knownDefectFacts),
+  ]
 }
 
 function untestedOf({ map, cases = [], stack }: Journal): readonly string[] {

@@ -26,7 +26,7 @@ const styles: Readonly<Record<MapCell['behavior'], Style>> = {
 }
 const gap = '  '
 /** The first weaknesses have their fixes, and the next only a sentence. */
-const shownWeaknesses = { withFix: 3, total: 8 }
+const shownWeaknesses = { withFix: 3, total: 10 }
 
 function columnOf(title: string, cells: TableColumn['cells']): TableColumn {
   return { title, cells, width: Math.max(title.length, ...cells.map(({ text }) => text.length)) }

@@ -16,11 +16,21 @@ export function applyRule<Input>(rule: Rule<Input>, input: Input, drill: Drill):
     const target = rule.target?.(input)
     const reason = rule.notApplicable(input)
     if (typeof reason === 'string') return withTarget({ id, kind, status: 'not-applicable', reason }, target)
-    const outcomes = [rule.judge(input)].flat().map((outcome) => unlessExcused(outcome, rule, drill))
-    return withTarget({ id, kind, ...combine(outcomes) }, target)
+    const outcomes = [rule.judge(input)]
+      .flat()
+      .map((outcome) => unlessExcused(unlessKnown(outcome, drill), rule, drill))
+    const result = withTarget({ id, kind, ...combine(outcomes) }, target)
+    const defects = outcomes.flatMap((outcome) => (outcome.status === 'unknown' ? [] : (outcome.defects ?? [])))
+    return drill.map && defects.length > 0 ? { ...result, defects } : result
   } catch (error) {
     return { id, kind, status: 'unknown', reason: `internal error, please report it: ${messageOf(error)}` }
   }
+}
+
+/** A failure becomes a warning if the saved map lists its defects for this case. */
+function unlessKnown(outcome: Outcome, { map, context }: Drill): Outcome {
+  const known = map && context.record.runbook.map!.saved?.['known-defects']?.[map.row.name]
+  return outcome.defects?.every((name) => known?.includes(name)) ? { ...outcome, status: 'warning' } : outcome
 }
 
 /** A failure becomes `unknown` if each of its misses has an excuse that the rule accepts. */
@@ -41,7 +51,7 @@ function combine(outcomes: readonly Outcome[]): Pick<RuleResult, 'status' | 'rea
   )
   if (parts.length === 0) {
     const reasons = new Set(worst.map(({ reason }) => reason))
-    return { status, reason: [...reasons].join(status === 'warning' ? ' ' : '; ') }
+    return { status, reason: [...reasons].join(status === 'warning' && !worst[0]!.defects ? ' ' : '; ') }
   }
   // Prefer an excused failure, which has a measured value, to an outcome without one.
   const { reason, subject } = worst.find(({ misses }) => misses !== undefined) ?? worst[0]!

@@ -22,7 +22,7 @@ import {
 } from '#schema/map.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
-import { fail, type Miss, type Outcome, pass, passUnless, type Rule, tooMany, unknown } from './rule.ts'
+import { defect, fail, type Miss, type Outcome, pass, passUnless, type Rule, tooMany, unknown } from './rule.ts'
 
 interface MapRule extends Omit<Rule, 'notApplicable' | 'judge'> {
   readonly notApplicable?: (measured: MeasuredRow, drill: Drill) => string | null
@@ -41,6 +41,7 @@ const planOf = ({ context }: Drill) => context.record.runbook.map!
 const namesOf = (cells: readonly MapCell[]): string => cells.map(({ request }) => request).join(', ')
 /** These also make a cell unknown. */
 const cellExcuses = ['outside-fault', 'cpu', 'rate-limit'] as const
+const ungraceful = 'the restart is not graceful'
 const noSavedMap = 'no map is saved'
 
 /** A system that only waited for a CPU would have made progress in half of the time. */
@@ -84,18 +85,23 @@ const mapRecovery = mapRule({
   notApplicable: ({ dueMs }) => (dueMs === Infinity ? 'no fault was healed' : null),
   judge({ row, columns, span, dueMs }, drill) {
     const period = { fromMs: span.toMs, toMs: dueMs }
-    const problems = judgeCells(row.cells, ({ request, flags, recoveryMs }) => {
-      const subject =
-        request === effectColumn
-          ? `${workersOf(planOf(drill).discovery, row)} did no more jobs`
-          : `still not working ${formatMs(latencyOf(period))}`
-      if (flags.includes('not-recovered')) return fail(`${subject} after the heal`, [noProgressIn(period)])
+    const failure = (reason: string): Outcome => fail(`${reason} after the heal`, [noProgressIn(period)])
+    const down = row.cells.filter(({ flags }) => flags.includes('not-recovered'))
+    const requests = down.filter(({ request }) => request !== effectColumn)
+    const problems: Outcome[] = []
+    if (requests.length > 0) {
+      const defects = requests.map(({ request }) => `request ${request} does not recover`)
+      problems.push({ ...failure(`${namesOf(requests)} still did not work ${formatMs(latencyOf(period))}`), defects })
+    }
+    if (requests.length < down.length)
+      problems.push(defect('jobs do not resume', failure(`${workersOf(planOf(drill).discovery, row)} stayed stuck`)))
+    const doubts = judgeCells(down.length > 0 ? [] : row.cells, ({ request, recoveryMs }) => {
       const column = columns.find(({ name }) => name === request)
       if (recoveryMs !== null || (column && !wasHealthy(column))) return null
       return unknown(column?.after.some(wasLimited) ? `healed, but ${rateLimited}` : 'no lasting recovery was observed')
     })
     return passUnless(
-      problems,
+      [...problems, ...doubts],
       `recovered in ${formatMs(Math.max(...row.cells.map(({ recoveryMs }) => recoveryMs ?? 0)))}`,
     )
   },
@@ -109,14 +115,18 @@ const mapLoss = mapRule({
     'Return an error if a write or its job cannot be stored. Retry a failed job, and acknowledge it only when it is done.',
   excusedBy: [],
   notApplicable: (_measured, { context }) => (context.stack.isAvailabilityOnly ? 'the workload does not write' : null),
-  judge(_measured, { stores, context: { effects } }) {
-    if (effects?.skipped)
-      return fail(`${formatCount(effects.skipped, 'acknowledged write')} had no effect, although later ones did`)
+  judge(_measured, { stores, context: { effects, stack, acks } }) {
+    // Without its job, such a write is missing from the store too. Only a write that was itself lost expects no effect.
+    const lacksJobs = stack.effect?.isRead && effects !== undefined && effects.skipped + effects.outstanding > 0
     const problems = Object.values(stores).flatMap((loss) => {
-      const lost = loss.lostCount ?? loss.atLeast
+      const lost = lacksJobs ? acks.length - effects.expected : (loss.lostCount ?? loss.atLeast)
       if (lost > 0) return fail(`${formatCount(lost, 'acknowledged write')} lost`)
-      return loss.lostCount === null ? unknown(`lost writes could not be counted: ${loss.unknown}`) : []
+      return loss.lostCount === null && !lacksJobs ? unknown(`lost writes could not be counted: ${loss.unknown}`) : []
     })
+    if (effects?.skipped) {
+      const reason = `the jobs of ${formatCount(effects.skipped, 'acknowledged write')} were not done, although later ones were`
+      problems.push(defect('jobs are lost', fail(reason)))
+    }
     if (effects?.doubt) problems.push(unknown(effects.doubt))
     return passUnless(problems, 'no acknowledged write lost')
   },
@@ -155,16 +165,16 @@ const gracefulRestart = mapRule({
   judge({ fault, columns, span }) {
     const problems: Outcome[] = []
     const killed = fault!.restarts!.flatMap(({ service, wasKilled }) => (wasKilled ? service : []))
-    if (killed.length > 0)
-      problems.push(
-        fail(`${killed.join(', ')} did not exit on the stop signal, and had to be killed`, [noProgressIn(span)]),
-      )
+    if (killed.length > 0) {
+      const reason = `${killed.join(', ')} did not exit on the stop signal, and had to be killed`
+      problems.push(defect(ungraceful, fail(reason, [noProgressIn(span)])))
+    }
     for (const { service, isReady } of fault!.restarts!)
       if (!isReady) problems.push(fail(`${service} did not become ready again`, [noProgressIn(span)]))
     const samples = columns.filter(wasHealthy).flatMap(({ during }) => during)
     const failures = samples.filter(hasFailed)
     const reason = `${failures.length} of ${formatCount(samples.length, 'request')} failed`
-    if (failures.length > 0) problems.push(fail(reason, [missOf(failures, span)]))
+    if (failures.length > 0) problems.push(defect(ungraceful, fail(reason, [missOf(failures, span)])))
     if (samples.some(wasLimited)) problems.push(unknown(`${reason}, but ${rateLimited}`))
     return passUnless(problems, reason)
   },
@@ -224,6 +234,9 @@ const noWorseCell = mapRule({
   notApplicable: (_measured, drill) => (planOf(drill).saved ? null : noSavedMap),
   judge({ row }, drill) {
     const saved = planOf(drill).saved!.cases[row.name]
+    // Which requests a restart hits is a matter of chance.
+    if (planOf(drill).saved!['known-defects']?.[row.name]?.includes(ungraceful))
+      return pass(`it was already known that ${ungraceful}`)
     if (saved === neededToStart) return pass(`${row.callee} was already needed to start`)
     if (row.isNeededToStart)
       return saved === undefined

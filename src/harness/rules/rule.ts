@@ -38,6 +38,8 @@ export interface Outcome {
   readonly target?: string
   /** The periods in which the rule was violated. A failure without any is never excused. */
   readonly misses?: readonly Miss[]
+  /** Names for a failure that are the same in every run. A saved map can list them as known. */
+  readonly defects?: readonly string[]
   /** The number of misses that need no excuse, because the limit allows them. Default: 0. */
   readonly toleratedMisses?: number
 }
@@ -69,6 +71,7 @@ export type Miss = Span &
 
 export const pass = (reason: string): Outcome => ({ status: 'pass', reason })
 export const fail = (reason: string, misses: readonly Miss[] = []): Outcome => ({ status: 'fail', reason, misses })
+export const defect = (name: string, failure: Outcome): Outcome => ({ ...failure, defects: [name] })
 export const unknown = (reason: string): Outcome => ({ status: 'unknown', reason })
 
 /** The `notApplicable` of a rule that applies to every drill. */

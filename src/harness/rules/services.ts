@@ -3,7 +3,7 @@ import type { Drill } from '#harness/measure/measure.ts'
 import { type AffectedService, clientsBehindError, serviceRecoveryLimitMs } from '#harness/measure/services/services.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { notRecorded, whyNotCollected } from './evidence.ts'
-import { fail, type Outcome, passUnless, type Rule, unknown } from './rule.ts'
+import { defect, fail, type Outcome, passUnless, type Rule, unknown } from './rule.ts'
 
 /** Quotes no log line, because a rule's reason also appears in the summaries for CI. The diagnosis has the line. */
 export function describeSymptoms({ name, error, stopped, keepsExiting }: AffectedService): string {
@@ -42,7 +42,8 @@ export const serviceRecovery = {
         // A service that only waited for a CPU would have made some progress in half of the time.
         const miss = { kind: 'delay', ...span, excessMs: (span.toMs - span.fromMs) / 2 } as const
         const ending = service.hasRecovered ? ', and then recovered' : ''
-        return fail(`${symptoms}, for over ${formatMs(limitMs)} after the fault${ending}`, [miss])
+        const reason = `${symptoms}, for over ${formatMs(limitMs)} after the fault${ending}`
+        return defect(`${service.name} does not recover`, fail(reason, [miss]))
       }
       const isErratic = isServing && service.state === 'undecided' && service.error?.isNew === true
       return isErratic ? unknown(`${symptoms}, but too irregularly to judge; hold for longer`) : []

@@ -9,6 +9,7 @@ import {
   slowMs,
   wantedTimeouts,
   wasHealthy,
+  worstCaseOf,
 } from './classify.ts'
 import { classifyEffect } from './effect.ts'
 import {
@@ -29,7 +30,6 @@ export interface LiveCase extends CaseObservations {
 
 /** The requests of at least `min` are sampled. After `max`, the smallest sample suffices. */
 const samplingMs = { min: 2000, max: 4000 }
-const warmUpMs = 6000
 
 /** The mean time between two samples of one request. */
 function periodMsOf({ runbook }: LiveCase): number {
@@ -78,8 +78,9 @@ export function unmetDuringFault(live: LiveCase): readonly string[] {
   const timeouts = columns.flatMap(({ during }) => during).filter(hasTimedOut).length
   if (open.length > 0 && timeouts > 0 && timeouts < wantedTimeouts)
     unmet.push('hanging requests may yet use up the workers')
-  const isWarmingUp = live.fault?.startup === 'served' && columns.some((column) => classify(column) !== 'ok')
-  if (isWarmingUp && -fromMs < warmUpMs) unmet.push('the caller may still be warming up')
+  const mayBeCold = (column: Column): boolean =>
+    worstCaseOf(column, runbook.load.timeout) === 'slow' || classify(column) === 'slow'
+  if (live.fault?.startup === 'served' && columns.some(mayBeCold)) unmet.push('the caller may still be warming up')
   const write = columns.find(({ name }) => name === 'write')
   if (effect && write && classifyEffect(live, nowNs, write).behavior === 'unknown')
     unmet.push('effects are outstanding')
