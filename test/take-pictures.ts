@@ -66,6 +66,15 @@ async function takeDashboardAndReport(browser: Browser): Promise<void> {
   await takeAll(page, 'report', 900)
 }
 
+async function takeMap(browser: Browser): Promise<void> {
+  const map = await firedrill('map', '--topology', 'examples/apps/shop/topology.yaml', '--world', world)
+  const drill = await readLiveDrill(world)
+  assert.ok(drill?.verdict === 'pass' || drill?.verdict === 'fail', map.stdout + map.stderr)
+  const page = await browser.newPage()
+  await page.goto(pathToFileURL(join(drill.folder, 'report.html')).href)
+  await takeAll(page, 'map', 900)
+}
+
 /** Records a short drill as an animated SVG. */
 async function recordDrill(): Promise<void> {
   const up = await firedrill('up', '--world', world)
@@ -91,6 +100,7 @@ async function recordDrill(): Promise<void> {
 
 const takers: Record<string, (browser: Browser) => Promise<void>> = {
   recording: recordDrill,
+  map: takeMap,
   default: takeDashboardAndReport,
 }
 

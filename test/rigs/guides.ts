@@ -35,7 +35,7 @@ function start(command: string, cwd: string, variables: Reader['variables'] = {}
   }
   // The test has its own world, and no terminal to confirm a watch in.
   const line = command
-    .replace(/^firedrill (run|up|down|try-workload)\b/, `$& --world ${world}`)
+    .replace(/^firedrill (run|map|up|down|try-workload)\b/, `$& --world ${world}`)
     .replace(/^firedrill watch/, '$& --yes')
   return startWatch(['env', ...asNobody, 'bash', '-c', line], { cwd, env })
 }
@@ -52,7 +52,7 @@ export async function follow(
   folder: string,
   reader: Reader = {},
 ): Promise<void> {
-  assert.ok(steps.some((step) => step.kind === 'command' && /^firedrill (run|watch)/.test(step.command)))
+  assert.ok(steps.some((step) => step.kind === 'command' && /^firedrill (run|map|watch)/.test(step.command)))
   const missing: string[] = []
   let cwd = join(home, folder)
   mkdirSync(cwd, { recursive: true })

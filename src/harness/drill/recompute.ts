@@ -68,7 +68,7 @@ async function measureCases(folder: string): Promise<Measured> {
   return { journal: journalOfCases(drill, results), seedMismatches }
 }
 
-async function measureRecord(folder: string): Promise<Measured> {
+export async function measureRecord(folder: string): Promise<Measured> {
   const missing = ['record.json', 'final-reads.json'].filter((name) => !existsSync(join(folder, name)))
   if (missing.length > 0)
     throw new EnvironmentError(

@@ -6,6 +6,7 @@ import type { Operation } from '#schema/operation.ts'
 import type { Area, Region } from '#schema/sites.ts'
 import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
+import { slowMs } from '#harness/measure/map/classify.ts'
 import { clockOf } from './clock.ts'
 import { truncate } from './format.ts'
 import type { Range } from './ui/plot.tsx'
@@ -24,7 +25,7 @@ interface TimeSlice {
   readonly p99Ms: number | null
 }
 
-/** `slow` is a success above the steady-state latency limit, and `mixed` has both successes and failures. */
+/** `mixed` has both successes and failures. */
 type RequestState = 'ok' | 'slow' | 'mixed' | 'failed'
 
 /** The reads, the writes or one named request of one area. */
@@ -54,6 +55,7 @@ export interface LoadStats {
 
 interface Bucket {
   all: number
+  hasSlow: boolean
   readonly latenciesMs: number[]
   readonly regions: Region[]
 }
@@ -78,6 +80,21 @@ export function seriesName({ area, request }: RequestSeries, { series }: LoadSta
   return series.every((other) => other.area === area) ? request : `${request} from ${area}`
 }
 
+const latencyOf = ({ intendedNs, doneNs }: Operation): number => sinceMs(BigInt(intendedNs), doneNs)
+
+/** A map has its own limit. It also counts a hanging request that succeeded only because the fault was healed. */
+function slownessTest({ thresholds, mapRow, mapBasis, faults }: Journal): (operation: Operation) => boolean {
+  if (mapRow === undefined) return (operation) => latencyOf(operation) > thresholds.p99Ms
+  const healNs = BigInt(faults[0]?.healBeganNs ?? 0)
+  return (operation) => {
+    const { request, intendedNs, doneNs } = operation
+    const hangs = mapRow.cells.some((cell) => cell.request === request && cell.behavior === 'hangs')
+    if (hangs && BigInt(intendedNs) < healNs && BigInt(doneNs) > healNs) return true
+    const normalMs = mapBasis?.discovery.requests.find(({ name }) => name === request)?.latencyMs ?? 0
+    return latencyOf(operation) > normalMs + slowMs.nominal
+  }
+}
+
 /** Compact set of sequence numbers. */
 class BitSet {
   readonly #words = new Map<number, number>()
@@ -97,7 +114,7 @@ export class LoadTally {
   readonly #lengthMs: number
   readonly #sliceMs: number
   readonly #missing: readonly Span[]
-  readonly #slowMs: number
+  readonly #isSlow: (operation: Operation) => boolean
   readonly #requests: readonly string[]
   readonly #secondsAt: (tick: number) => number
   readonly #tallies = new Map<string, Tally>()
@@ -106,14 +123,14 @@ export class LoadTally {
 
   /** About 240 slices, none shorter than a second. */
   constructor(journal: Journal) {
-    const { loadNs, collection, thresholds } = journal
+    const { loadNs, collection } = journal
     const { secondsOf } = clockOf(journal)
     this.#fromNs = BigInt(loadNs?.from ?? '0')
     this.#lengthMs = loadNs === null ? 0 : sinceMs(this.#fromNs, loadNs.to)
     this.#sliceMs = Math.max(1000, Math.ceil(this.#lengthMs / 240 / 500) * 500)
     const names = (journal.topology.requests ?? []).map(({ name }) => name)
     this.#requests = names.some((name) => name !== 'write' && name !== 'read') ? names : []
-    this.#slowMs = thresholds.p99Ms
+    this.#isSlow = slownessTest(journal)
     this.#secondsAt = (tick) => secondsOf(String(this.#fromNs), (tick * this.#sliceMs) / ticksPerSlice)
     this.#missing = Object.values(collection)
       .flatMap(({ spans }) => spans.filter(({ kind }) => kind === 'missing'))
@@ -138,14 +155,15 @@ export class LoadTally {
     this.#tallies.set(key, tally)
     if (!tally.taken.add(operation.seq)) return
     const tick = Math.floor((intendedMs / this.#sliceMs) * ticksPerSlice)
-    const bucket = (tally.buckets[tick] ??= { all: 0, latenciesMs: [], regions: [] })
+    const bucket = (tally.buckets[tick] ??= { all: 0, hasSlow: false, latenciesMs: [], regions: [] })
     bucket.all += 1
     if (operation.region !== undefined) bucket.regions.push(operation.region)
     if (operation.outcome !== 'ok') {
       this.#countError(tally, tick, operation)
       return
     }
-    bucket.latenciesMs.push(Math.round(10 * sinceMs(BigInt(operation.intendedNs), operation.doneNs)) / 10)
+    bucket.hasSlow ||= this.#isSlow(operation)
+    bucket.latenciesMs.push(Math.round(10 * latencyOf(operation)) / 10)
   }
 
   #countError({ errors }: Tally, tick: number, operation: Operation): void {
@@ -191,10 +209,10 @@ export class LoadTally {
     })
   }
 
-  #stateOf({ all, latenciesMs }: Bucket): RequestState {
+  #stateOf({ all, hasSlow, latenciesMs }: Bucket): RequestState {
     if (latenciesMs.length === 0) return 'failed'
     if (latenciesMs.length < all) return 'mixed'
-    return latenciesMs.some((ms) => ms > this.#slowMs) ? 'slow' : 'ok'
+    return hasSlow ? 'slow' : 'ok'
   }
 
   #series(tally: Tally): RequestSeries {

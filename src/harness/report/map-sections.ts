@@ -183,6 +183,6 @@ export function mapSections(whole: Journal): readonly Section[] {
     { id: 'map-weaknesses', title: 'Weaknesses, the worst first', facts: weaknesses },
     { id: 'map-cells', title: 'Map', tables: [cellsTable(map)] },
     { id: 'map-notes', title: 'Dependencies', facts: noteFacts(whole) },
-    { id: 'map-round-trips', title: 'Round trips', tables: [roundTripsTable(map)] },
+    { id: 'map-round-trips', title: 'Round trips for each request', tables: [roundTripsTable(map)] },
   ]
 }

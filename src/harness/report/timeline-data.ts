@@ -94,8 +94,13 @@ export function timelineData(input: ReportInput, caseCount = 1): TimelineData {
   const bounds = [journal.loadNs?.from, journal.loadNs?.to, events[0]?.atNs, events.at(-1)?.atNs]
   const times = bounds.flatMap((ns) => (ns === undefined ? [] : secondsOf(ns)))
   const whole: Range = [Math.floor(Math.min(0, ...times)), Math.ceil(Math.max(1, ...times))]
-  const outage = outageRange(input)
-  const all = logs.map(({ atNs, service, text }): Entry => [secondsOf(atNs), service, text])
+  // A map's case is short, and concerns only the user's services.
+  const isMapCase = journal.mapRow !== undefined
+  const outage = isMapCase ? null : outageRange(input)
+  const hidden = journal.logSources.flatMap(({ service, isTestbed }) => (isMapCase && isTestbed ? service : []))
+  const all = logs
+    .filter(({ service }) => !hidden.includes(service))
+    .map(({ atNs, service, text }): Entry => [secondsOf(atNs), service, text])
   for (const { atNs, source, site, kind, reason } of events)
     all.push([secondsOf(atNs), site === source ? source : `${source} ${site}`, `${kind}: ${reason}`])
   const entries = limitEntries(all, outage ?? whole, maxBytes)

@@ -99,7 +99,7 @@ export function lanesOf(input: ReportInput, [startS, endS]: Range): Lane[] {
   return [
     ...stacked('Faults', faultBars(journal, endS)),
     ...stacked('Commands', commands),
-    ...stacked('Outage', journal.incidents.flatMap(phaseBars)),
+    ...stacked('Outage', journal.mapRow === undefined ? journal.incidents.flatMap(phaseBars) : []),
     ...stacked('Epoch', epochs),
     ...members.sort((a, b) => a.name.localeCompare(b.name)),
     ...[...areas].flatMap((area) => clientLanes(input, area)),

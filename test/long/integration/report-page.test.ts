@@ -10,7 +10,7 @@ import { renderHtml } from '#test/fixtures/html.ts'
 import { journalWithMissingOperations, threeIncidents, unrecoveredJournal } from '#test/fixtures/planted-journals.ts'
 import { reportInput } from '#harness/report/report-input.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
-import axe from 'axe-core'
+import { auditPage } from '#test/rigs/audit-page.ts'
 
 const good = goodRecord()
 const ids = new Set([...(good.finalReads.primary?.ids ?? [])].slice(40))
@@ -40,11 +40,6 @@ const drills: Readonly<Record<string, Drill>> = {
   'that ended during an outage': { record: good, journal: unrecoveredJournal() },
 }
 
-interface PageAudit {
-  readonly violations: readonly string[]
-  readonly width: number
-}
-
 const opened = await openChromium()
 const skip = 'missing' in opened ? opened.missing : false
 
@@ -57,20 +52,10 @@ describe('report.html', { skip }, () => {
   })
   after(() => browser.close())
 
-  async function auditPage(html: string, width: number, colorScheme: 'light' | 'dark'): Promise<PageAudit> {
-    const page = await browser.newPage({ viewport: { width, height: 900 }, colorScheme })
-    try {
-      await page.setContent(html)
-      await page.evaluate('document.querySelectorAll("details").forEach((each) => { each.open = true })')
-      const scrollWidth = Number(await page.evaluate('document.documentElement.scrollWidth'))
-      await page.evaluate(axe.source)
-      const violations: unknown = await page.evaluate(
-        'axe.run().then(({ violations }) => violations.filter(({ impact }) => impact === "serious" || impact === "critical").map(({ id, nodes }) => id + ": " + nodes[0].html.slice(0, 200)))',
-      )
-      return { violations: (violations as readonly unknown[]).map(String), width: scrollWidth }
-    } finally {
-      await page.close()
-    }
+  async function audit(html: string, width: number, colorScheme: 'light' | 'dark'): Promise<readonly string[]> {
+    await using page = await browser.newPage({ viewport: { width, height: 900 }, colorScheme })
+    await page.setContent(html)
+    return await auditPage(page)
   }
 
   async function pageOf({ record, journal }: Drill): Promise<string> {
@@ -85,9 +70,7 @@ describe('report.html', { skip }, () => {
       [390, 'dark'],
     ] as const)
       test(`of a drill ${name} at ${width} px, ${scheme}`, async () => {
-        const audit = await auditPage(await pageOf(drill), width, scheme)
-        assert.deepEqual(audit.violations, [])
-        assert.ok(audit.width <= width, `the page is ${audit.width} px wide in a ${width} px viewport`)
+        assert.deepEqual(await audit(await pageOf(drill), width, scheme), [])
       })
 
   test('without scripts, the results are on the first screen, and details unfold by link and in print', async () => {
@@ -118,6 +101,6 @@ describe('report.html', { skip }, () => {
       '</style>',
       'dd { color: #ccc !important }</style>',
     )
-    assert.match((await auditPage(spoiled, 1280, 'light')).violations.join('\n'), /color-contrast/)
+    assert.match((await audit(spoiled, 1280, 'light')).join('\n'), /color-contrast/)
   })
 })

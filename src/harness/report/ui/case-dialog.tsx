@@ -16,7 +16,8 @@ import { diagnosisView, factsView, statusView } from './blocks.tsx'
 import { evidenceView } from './map-table.tsx'
 
 function caseFacts(own: Journal, advice: readonly Fact[]): readonly Fact[] {
-  const facts = [...resultFacts(own), ...advice, ...warningsOf(own, [])]
+  const results = resultFacts(own).filter(({ level }) => level !== 'not-applicable')
+  const facts = [...results, ...advice, ...warningsOf(own, [])]
   const command = caseCommand(own)
   return command === null ? facts : [...facts, { label: 'repeat', text: command, isCommand: true }]
 }

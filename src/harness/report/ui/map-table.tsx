@@ -9,10 +9,10 @@ import { dependencyAnchor, describePorts, needs } from './map-picture.tsx'
 
 const marks = { ok: '✓', slow: '!', fails: '✕', hangs: '✕', unknown: '?', untested: '–' } as const
 const faultLabels: Readonly<Record<MapFault, string>> = {
-  refused: 'refuses connections',
-  silent: 'is silent',
-  slow: 'is slow',
-  startup: 'is down at startup',
+  refused: 'refused',
+  silent: 'silent',
+  slow: 'slow',
+  startup: 'down at startup',
   'rolling-restart': 'rolling restart',
 }
 /** This many columns fit into a window of 1200 px. */
@@ -28,7 +28,7 @@ function cellView(row: MapRow, cell: MapCell): ComponentChild {
     <td>
       <a class={style} href={`#${caseAnchor(row.name, request)}`} aria-label={label} title={reason}>
         <b>{`${marks[behavior]} ${formatCell(cell)}`}</b>
-        {notes.length > 0 && <small>{notes.join('; ')}</small>}
+        {notes.length > 0 && <small> {notes.join('; ')}</small>}
       </a>
     </td>
   )
@@ -118,7 +118,7 @@ export function matrixView(map: ResilienceMap, verdicts: CaseVerdicts): Componen
         <table style={`--columns:${columnCount}`}>
           <thead>
             <tr>
-              <th scope="col">Dependency</th>
+              <th scope="col">Fault</th>
               {requests}
               <th scope="col" class="recovery">
                 Recovery<small>after the heal</small>

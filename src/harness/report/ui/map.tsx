@@ -15,12 +15,12 @@ const maxUnfolded = 3
 
 function shortList<Item>(items: readonly Item[], view: (items: readonly Item[]) => ComponentChild): ComponentChild {
   const rest = items.slice(maxUnfolded)
-  if (rest.length === 0) return view(items)
+  if (rest.length <= 1) return view(items)
   return (
     <>
       {view(items.slice(0, maxUnfolded))}
       <details class="fold">
-        <summary class="soft">{`${rest.length} more`}</summary>
+        <summary class="soft more">{`${rest.length} more`}</summary>
         {view(rest)}
       </details>
     </>

@@ -34,6 +34,7 @@ const characterWidth = { node: 8.4, edge: 6.4 }
 /** A picture that would have to shrink further scrolls instead. */
 const minScale = 0.7
 const arrowLength = 7
+const maxOffset = 9
 
 interface Point {
   readonly x: number
@@ -58,12 +59,14 @@ function arrange({ nodes, edges }: ServiceGraph): Layout {
   const graph = new Graph()
   // Labels have their own columns, which separate the services.
   const spacing = edges.some(({ label }) => label !== '')
-    ? { nodesep: 16, edgesep: 10, ranksep: 44 }
+    ? { nodesep: 16, edgesep: 10, ranksep: 70 }
     : { nodesep: 8, edgesep: 4, ranksep: 110 }
   graph.setGraph({ ...spacing, rankdir: 'LR', marginx: 4, marginy: 4 })
   for (const { id, label } of nodes) graph.setNode(id, { width: 22 + label.length * characterWidth.node, height: 30 })
-  for (const { from, to, label } of edges) {
-    const box = { width: 8 + label.length * characterWidth.edge, height: 18, labelpos: 'c' } as const
+  // dagre starts from this order, and leaves fewer crossings if the shared services are next to each other.
+  const byTarget = [...Map.groupBy(edges, ({ to }) => to).values()].sort((left, right) => right.length - left.length)
+  for (const { from, to, label } of byTarget.flat()) {
+    const box = { width: 14 + label.length * characterWidth.edge, height: 18, labelpos: 'c' } as const
     graph.setEdge(from, to, label === '' ? {} : box)
   }
   layout(graph)
@@ -103,7 +106,9 @@ function routeOf(graph: Layout, { from, to }: GraphEdge, columnWidths: ReadonlyM
     .points.slice(1, -1)
     .filter(({ x }) => columnWidths.has(x))
   // Arrows from above arrive higher, so that their heads stay apart.
-  const offset = Math.max(-9, Math.min(9, ((bends.at(-1) ?? source).y - target.y) / 3))
+  const slope = Math.max(-maxOffset, Math.min(maxOffset, ((bends.at(-1) ?? source).y - target.y) / 3))
+  // An arrow that points back must not cover the opposite one.
+  const offset = direction < 0 ? maxOffset : slope
   const arrival = { x: target.x - direction * arrowLength, y: target.y + offset }
   return [
     sidesOf(source, source.width)[1],
