@@ -45,6 +45,7 @@ export const requestShape = {
     .describe(
       'A 2xx response is successful if it meets this condition. By default, its body must not report an error.',
     ),
+  contains: z.string().min(1).optional().describe('A text that the body of a 2xx response must contain.'),
   redirect: regularExpression
     .optional()
     .describe('If set, the only successful response is a redirect whose whole path and query match.'),

@@ -80,7 +80,9 @@ async function up(options: UpOptions): Promise<void> {
   const where = formatWorldFlag(world.name)
   let first = topology.regions.length === 1 && topology.file === undefined ? 'region-restart' : 'region-loss'
   if (topology.managedStores !== undefined) first = 'database-failover'
-  print(`world ${world.name} is ready; next: ./firedrill status${where}, ./firedrill run ${first}${where}`)
+  const isAppOnly = world.topology.requests !== undefined && first === 'region-loss' && topology.regions.length === 1
+  const next = isAppOnly ? 'map' : `run ${first}`
+  print(`world ${world.name} is ready; next: ./firedrill status${where}, ./firedrill ${next}${where}`)
 }
 
 async function build(topology: Topology): Promise<void> {

@@ -25,7 +25,8 @@ export async function runTrial(request: TrialRequest, clients: number, observer:
     },
     onExchange(name, sent, received) {
       const messages = [`${name}: ${sent}`, `response: ${received}`].map((text) => text.slice(0, searchedLength).trim())
-      secrets.push(...findSecrets(messages))
+      // After a name such as `token`, the method would look like a secret.
+      secrets.push(...findSecrets([messages[0]!.slice(name.length), messages[1]]))
       if (name.startsWith('login')) secrets.push(...(messages[1]!.match(likelyToken) ?? []))
       // The test repeats its reads.
       exchanges.set(messages.join(), messages)

@@ -7,7 +7,7 @@ import { findSecrets, findVariableSecrets, isSensitiveName, type Variable } from
 import type { SourceFile } from '#harness/plugin.ts'
 import { type ComposeProject, otherNames } from './compose-model.ts'
 import { entriesOf, findFileSecrets } from './file-secrets.ts'
-import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
+import { displayPath, interpolate, type Path, reject, type Variables } from './source-file.ts'
 import type { Sources } from './sources.ts'
 import { certificate } from './tls-files.ts'
 import type { TopologySettings } from './topology-schema.ts'
@@ -51,6 +51,11 @@ export function publicNamesOf({ settings, outline }: StackSources): readonly str
   ]
 }
 
+function isInCapture(pathInWorkload: Path): boolean {
+  const pathInRequest = pathInWorkload.slice(pathInWorkload[0] === 'requests' ? 2 : 1)
+  return pathInRequest.slice(0, 2).includes('capture')
+}
+
 /** @throws RunbookInvalid if a secret file is unreadable, or the secrets are too large */
 export function findStackSecrets({ file, settings, outline, external }: SecretSources): readonly string[] {
   const services = Object.values(outline.project.services)
@@ -71,7 +76,7 @@ export function findStackSecrets({ file, settings, outline, external }: SecretSo
   const expanded = inEnvFiles.map(([name, value]): Variable => [name, interpolate(value ?? '', external)])
   const publicNames = publicNamesOf({ settings, outline })
   // `capture: { token: /token }` is only the place of a secret.
-  const workload = mapStrings(settings.workload, (text, path) => (path.slice(1, 3).includes('capture') ? '' : text))
+  const workload = mapStrings(settings.workload, (text, path) => (isInCapture(path) ? '' : text))
   const secrets = new Set([
     ...findSecrets([{ ...settings, workload, setup: null }, services]),
     ...settings.setup.flatMap(({ command }) => findSecrets({ command })),

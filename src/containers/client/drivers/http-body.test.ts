@@ -42,6 +42,11 @@ test('an error inside a 200 response does not acknowledge a write', async (conte
     assert.equal(await outcomeOf(body), 'unknown', body)
 })
 
+test('a page without the required text is an error', async (context) => {
+  const { outcomeOf } = await start(context, { contains: 'Saved {key}' })
+  assert.deepEqual([await outcomeOf('<p>Saved key'), await outcomeOf('<p>Sorry')], ['ok', 'unknown'])
+})
+
 test('conditions decide the outcome of a write', async (context) => {
   const { outcomeOf } = await start(context, { ok: { '/saved': '{key}', '/faults': null }, failed: [{ '': 'BUSY' }] })
   assert.equal(await outcomeOf('{"saved":"key","faults":[]}'), 'ok')

@@ -21,7 +21,11 @@ export interface Scope {
 }
 
 /** Leaves unknown placeholders, which may belong to a query language. */
-function fill(text: string, { values }: Scope, escape: (value: string, offset: number) => string = String): string {
+export function fill(
+  text: string,
+  { values }: Scope,
+  escape: (value: string, offset: number) => string = String,
+): string {
   return text.replaceAll(placeholder, (match, name: string, offset: number) =>
     values.has(name) ? escape(values.get(name)!, offset) : match,
   )

@@ -10,6 +10,7 @@ import { Cookies } from './cookies.ts'
 import { DriverError, type Exchange, type Observer, type Result } from './driver.ts'
 import {
   extract,
+  fill,
   formatMessage,
   locationOf,
   matches,
@@ -219,6 +220,8 @@ export class HttpSession {
         status,
         cause: 'contract',
       })
+    if (step.contains !== undefined && !body.includes(fill(step.contains, pass.scope)))
+      throw new DriverError(`status ${status}, but the body lacks the text of ${stepName(pass)}.contains`, { status })
     const json = parseJson(body)
     if (json !== null) this.#jsonSteps.add(step)
     // Markup from a JSON API is a maintenance or login page.

@@ -6,6 +6,7 @@ import { areasOf, valueForSite } from '#schema/layout.ts'
 import type { Discovery } from '#schema/map.ts'
 import { extraRequestsCall } from '#schema/operation.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { redactor } from '#util/secrets.ts'
 import { pause, throwIfInterrupted } from '#util/wait.ts'
 import { type Definition, reloadDefinition } from '../definition.ts'
 import type { ComposeWorld } from '../health.ts'
@@ -99,7 +100,7 @@ export async function discover(
     }
     const entries = steps.map((step) => entryOf(definition, step))
     const uses = await meter.measure({ entries, send, rounds: isReading(steps) ? rounds.reading : rounds.changing })
-    const label = world.redact(labelOf(steps.at(-1)!))
+    const label = redactor(definition.secrets)(labelOf(steps.at(-1)!))
     return { name, label, entry: entries.at(-1)!, latencyMs: Math.round(median(latenciesMs)), uses: uses! }
   }
 
