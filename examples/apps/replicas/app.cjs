@@ -4,6 +4,8 @@ const { createServer } = require('node:http')
 const [header, rows] = ['month,total\n', 'January,42\n']
 const server = createServer((_, response) => {
   response.setHeader('content-length', header.length + rows.length)
+  // A busy keep-alive connection would keep a closed server running.
+  if (!server.listening) response.setHeader('connection', 'close')
   response.write(header)
   setTimeout(() => response.end(rows), 400)
 }).listen(8080)

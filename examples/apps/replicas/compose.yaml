@@ -9,4 +9,3 @@ services:
     command: node /srv/app.cjs
     environment: { DRAIN: '${DRAIN}' }
     deploy: { replicas: 2 }
-    stop_grace_period: 5s

@@ -116,6 +116,15 @@ void test('a server refuses one caller and closes its connections, but serves ot
   assert.equal(await shell('redis2.b', 'redis-cli -h redis1 ping'), 'PONG')
 })
 
+void test('a rolling restart stops each server gracefully, and waits until it listens', async (context) => {
+  const readRunIds = () =>
+    shell('redis2.b', 'for host in redis1 redis2; do redis-cli -h $host info | grep run_id; done')
+  const former = await readRunIds()
+  const proof = await tryFault(world, { kind: 'rolling-restart', options: { target: 'redis1.a, redis2.b' } }, context)
+  assert.match(proof, /^redis1 stopped in [\d.]+ m?s; redis2 stopped in [\d.]+ m?s$/)
+  assert.equal(new Set(`${former} ${await readRunIds()}`.match(/run_id:\w+/g)).size, 4)
+})
+
 for (const [kind, options] of Object.entries({
   'link-degrade': { target: 'a <-> b', delay: '300ms' },
   'region-freeze': { target: 'region a' },
