@@ -7,7 +7,7 @@ import { runbooksToRun } from '#harness/runbook/cases.ts'
 import { listMapCases, type MapSelection, selectMapCases } from '#harness/runbook/map-cases.ts'
 import { describeMapCases, loadMapRunbook } from '#harness/runbook/map-runbook.ts'
 import type { Discovery } from '#schema/map.ts'
-import { writeProject } from '#test/fixtures/compose-project.ts'
+import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
 import { topologyFromOptions } from './topology-options.ts'
 
@@ -73,6 +73,8 @@ const withWorkload = (workload: string) => ({ 'topology.yaml': `compose: docker-
 for (const [options, files, expected] of [
   [['--fault', 'silnet'], {}, /unknown fault "silnet"/],
   [['--set', 'load.timeout=soon'], {}, /--set load.timeout=soon: /],
+  [[], { 'docker-compose.yml': threeDatabases, 'topology.yaml': threeRegions }, /several regions/],
+  [[], { 'topology.yaml': 'external: redis://example.com' }, /external system of/],
   [['--resume'], {}, /no map of this topology/],
   [['--topology', 'standard'], {}, /only a compose stack/],
   [[], { 'firedrill-map.yaml': '[' }, /firedrill-map.yaml/],

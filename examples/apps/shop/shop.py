@@ -1,6 +1,7 @@
 """A shop with known dependencies. It sets no timeouts, like most apps. TIMEOUTS=yes adds two."""
 import os
 import socket
+import time
 import urllib.request
 
 from celery import Celery
@@ -20,7 +21,7 @@ settings.configure(
 
 from django.core.cache import cache
 from django.core.wsgi import get_wsgi_application
-from django.db import connection
+from django.db import Error, connection
 from django.http import HttpResponse
 from django.urls import path
 
@@ -40,7 +41,13 @@ def store(key):
 
 @celery.task(name="fulfil")
 def fulfil(key):
-    store(key)
+    # Without this loop, the worker drops its jobs while the database is down, and never reconnects.
+    while True:
+        try:
+            return store(key)
+        except Error:
+            connection.close()
+            time.sleep(0.5)
 
 
 def product(request):

@@ -12,6 +12,7 @@ import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import { Interrupted } from '#util/wait.ts'
 import type { Collector } from './collect/collector.ts'
 import { type EffectWatch, watchEffects } from './collect/effect-watch.ts'
+import type { SharedCpuMonitor } from './collect/shared-cpu-monitor.ts'
 import type { LiveDrillFile } from './live-drill.ts'
 import type { Note, Progress } from './progress.ts'
 import { disturbedPeriodOf } from './steps/changes.ts'
@@ -31,6 +32,7 @@ export interface ExecutionContext {
     readonly progress: Progress
     /** Aborted when the world lock is lost. Any faults and load may then belong to the new owner. */
     readonly lost?: AbortSignal | undefined
+    readonly cpuMonitor?: SharedCpuMonitor | undefined
     readonly case?: { readonly earlierWrites: readonly Operation[] }
   }
   readonly drill: string
@@ -147,7 +149,7 @@ async function beginLoad(
   const { loads } = collector
   if (needsIdleStart(options.loaded.runbook)) await options.world.sleep(idleBeforeLoadMs)
   await Promise.all([
-    collector.cpuWait.start(),
+    collector.cpuWait.start(options.cpuMonitor),
     ...loads.map((load) => load.writeMarkers(drill, options.case?.earlierWrites)),
   ])
   await effects?.start(drill)

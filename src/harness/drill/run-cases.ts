@@ -18,6 +18,7 @@ import { formatCount } from '#schema/values.ts'
 import { messageOf } from '#util/errors.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { calibrate } from './calibrate.ts'
+import { SharedCpuMonitor } from './collect/shared-cpu-monitor.ts'
 import { LiveDrillFile } from './live-drill.ts'
 import { watchExits } from './monitors/exit-watch.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
@@ -53,7 +54,8 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   const plan = describeMapCases(runbooks) ?? describeStoreCases(runbooks)
   if (kept.length > 0) progress.announce?.(`keeping ${formatCount(kept.length, 'finished case')}`)
   if (plan !== null) progress.casesPlanned?.(plan)
-  const runner = new CaseRunner({ ...options, exits })
+  await using cpuMonitor = loaded.runbook.map && new SharedCpuMonitor()
+  const runner = new CaseRunner({ ...options, exits, cpuMonitor })
   await runner.keep(kept)
   const results: CaseResult[] = []
   for (const own of cases) {

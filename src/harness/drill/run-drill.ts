@@ -63,6 +63,7 @@ import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './monitors/abort-watch.ts'
 import type { DataSetLoad, LoadPart } from './collect/data-set-load.ts'
 import { type HostWatch, watchHosts } from './monitors/host-watch.ts'
+import type { SharedCpuMonitor } from './collect/shared-cpu-monitor.ts'
 import type { ExitWatch } from './monitors/exit-watch.ts'
 import { sampleSurvivors } from './final-state/earlier-writes.ts'
 import type { Operation } from '#schema/operation.ts'
@@ -103,6 +104,7 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
   readonly signal: AbortSignal
   /** Aborted, together with `signal`, when the world lock is lost. The drill then leaves faults and load untouched. */
   readonly lost?: AbortSignal | undefined
+  readonly cpuMonitor?: SharedCpuMonitor | undefined
   readonly exits?: ExitWatch
   readonly unreachedStore?: Target | undefined
   /** An earlier measurement, which gives this drill the same rate. */

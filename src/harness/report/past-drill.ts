@@ -132,6 +132,7 @@ export async function reportDrill(
   const folder = await findDrill(drillsFolder, drill)
   const journal = await readJournal(folder)
   for (const own of journal.cases ?? [])
-    if (own.journal !== undefined) await rewriteReports(caseFolder(folder, own.name), own.journal, options)
+    if (own.journal !== undefined && journal.map === undefined)
+      await rewriteReports(caseFolder(folder, own.name), own.journal, options)
   return { journal, folder, integrity: await rewriteReports(folder, journal, options) }
 }

@@ -34,5 +34,7 @@ export async function saveResults(folder: string, record: DrillRecord, journal: 
   await writeRecord(folder, record, journal)
   await writeWorldFiles(folder, world)
   await writeManifest(folder)
+  // The report of the whole map has all there is to say about its cases.
+  if (record.runbook.map !== undefined) return
   await writeReport(folder, { ...record, journal, integrity: await checkManifest(folder) }, () => record.operations)
 }

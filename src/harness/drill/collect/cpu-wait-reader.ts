@@ -6,6 +6,7 @@ import { round } from '#harness/measure/uncertainty/machine.ts'
 import { withTimeout } from '#util/wait.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import type { HostClocks } from '#world/host-clocks.ts'
+import type { SharedCpuMonitor } from './shared-cpu-monitor.ts'
 
 const timeoutMs = 900
 const startWithinMs = 30_000
@@ -42,11 +43,12 @@ export class CpuWaitReader {
   }
 
   /** Never rejects: a drill without this measurement merely has no excuse for a miss. */
-  async start(): Promise<void> {
+  async start(shared?: SharedCpuMonitor): Promise<void> {
     if (!hasContainers(this.#world)) return
-    this.#monitors = this.#world.monitorCpus((host, reading) => {
+    const keep = (host: string | undefined, reading: CpuReading): void => {
       this.#readings.set(host, [...(this.#readings.get(host) ?? []), reading])
-    })
+    }
+    this.#monitors = shared?.listen(this.#world, keep) ?? this.#world.monitorCpus(keep)
     await withTimeout(this.#monitors, startWithinMs, 'the CPU monitor did not start').catch(() => {})
   }
 

@@ -23,7 +23,8 @@ import type { Note } from '../progress.ts'
 const leadMs = 60_000
 /** How long a symptom is watched beyond the recovery limit. A slow loop needs several rounds to show itself. */
 const maxOvertimeMs = 30_000
-const pollMs = 1000
+/** A drill gets here only after its error-rate sample. A map usually waits for just one more reading of the traffic. */
+const pollMs = { drill: 1000, map: 400 }
 const readWithinMs = 20_000
 /** Docker may not have stored the newest lines yet. */
 const logDelayMs = 100
@@ -107,7 +108,7 @@ export class ServiceWatch {
         .filter(({ state }) => state === 'undecided')
         .map(({ name }) => `watching whether ${name} recovers`)
     }
-    await waitUntil(poll, withinMs, signal, note, pollMs)
+    await waitUntil(poll, withinMs, signal, note, runbook.map ? pollMs.map : pollMs.drill)
   }
 
   async #read({ loadFromNs, disturbed, lostRegions, isServing, events }: DrillCourse): Promise<void> {
