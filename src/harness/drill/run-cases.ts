@@ -23,7 +23,7 @@ import { LiveDrillFile } from './live-drill.ts'
 import { watchExits } from './monitors/exit-watch.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
 import { isFlawless, readUptimeMs } from './reset/repair-apps.ts'
-import { restartApps, tryWorkload } from './reset/restart-apps.ts'
+import { restartApps, staysBroken } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
 import { describeUnreachedStore } from './steps/baseline.ts'
 
@@ -161,7 +161,7 @@ class CaseRunner {
   async #replaceIfBroken(previous: Journal): Promise<RunningWorld | undefined> {
     const { loaded, recreateWorld } = this.#options
     if (loaded.runbook.map === undefined || isFlawless(previous)) return undefined
-    if ((await tryWorkload(this.#world)).length === 0) return undefined
+    if (!(await staysBroken({ ...this.#options, world: this.#world }))) return undefined
     return recreateWorld?.(`requests still fail after the case ${previous.case}`)
   }
 

@@ -70,9 +70,15 @@ export async function restartAffectedServices(
   return restartApps(context, 'after', 'its symptoms remained', services).catch(() => [])
 }
 
+/** Whether the workload keeps failing the test of a new world, which includes its effect. @throws Interrupted */
+export async function staysBroken({ world, progress, signal }: RestartContext): Promise<boolean> {
+  const poll = () => tryWorkload(world, { withSetup: true })
+  return (await progress.step('Test the workload', (note) => waitUntil(poll, readyWithinMs, signal, note))).length > 0
+}
+
 /** Sends the workload's requests once from each client area, and returns a message for each area in which they fail. */
-export async function tryWorkload(world: RunningWorld): Promise<readonly string[]> {
-  const call = { method: 'POST', path: '/verify', body: { withSetup: false }, reply: verifyReply, timeoutMs } as const
+export async function tryWorkload(world: RunningWorld, body = { withSetup: false }): Promise<readonly string[]> {
+  const call = { method: 'POST', path: '/verify', body, reply: verifyReply, timeoutMs } as const
   const problems = areasOf(world.topology).map(async (area) => {
     const reply = await world.gateway.control(`client.${area}`, call).catch(() => null)
     return reply?.problem === null ? [] : `requests from ${area} fail`

@@ -4,7 +4,14 @@ import { test } from 'node:test'
 import { copyMappedApp, describeRows, expectExit } from '#test/rigs/mapped-app.ts'
 import { runAndInterrupt } from '#test/rigs/run-and-interrupt.ts'
 
-const twoCases = ['--fault', 'refused,slow', '--set', 'objectives.service-recovery=5s']
+const twoCases = [
+  '--fault',
+  'refused,slow',
+  '--set',
+  'objectives.service-recovery=5s',
+  '--set',
+  'topology.within.steady=5s',
+]
 
 for (const [defect, cells] of Object.entries({ sticks: 'ok fails', crashes: 'fails fails', corrupts: 'ok fails' }))
   void test(`an app that ${defect} fails only its own case`, async (context) => {
