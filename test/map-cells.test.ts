@@ -85,6 +85,7 @@ void test('a dependency is optional only if it was both refused and silent, and 
   assert.equal(needs(refused, modelledCase(healthy))[0], 'optional')
   assert.equal(needs(refused, modelledCase(hang))[0], 'optional-until-silent')
   assert.equal(needs(modelledCase(allFail, { fault: 'refused' }))[0], 'required')
+  assert.equal(needs(modelledCase(hang))[0], 'unknown')
   const withoutEffect = (['refused', 'silent'] as const).map((fault) =>
     modelledCase(healthy, { fault, callee: 'broker' }),
   )

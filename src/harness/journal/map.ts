@@ -37,7 +37,7 @@ function needOf(
   const refused = cellsOf(rows, dependency, 'refused')
   const silent = cellsOf(rows, dependency, 'silent')
   if (refused.some(fails)) return 'required'
-  if (silent.some(fails)) return allWork(refused) ? 'optional-until-silent' : 'required'
+  if (silent.some(fails)) return allWork(refused) ? 'optional-until-silent' : 'unknown'
   const uses = usesOf(discovery, dependency)
   if (uses.length === 0) return 'unreached'
   // A doubtful use may not have occurred under the fault.

@@ -72,7 +72,8 @@ function diagnosisLines({ heading, rows, sentences }: DiagnosisSummary): readonl
 export function renderMarkdown(whole: Journal, integrity?: IntegrityResult, options: SummaryOptions = {}): string {
   const journal = journalForSummary(whole, options)
   const sections = [...sectionsOf(journal, integrity?.changed ?? [])]
-  if (integrity !== undefined) sections.push(testRecord(journal, integrity))
+  // The steps of a map's many cases would bury its table.
+  if (integrity !== undefined && journal.map === undefined) sections.push(testRecord(journal, integrity))
   const lines = [`### ${marks[journal.verdict]} ${escapeMarkdown(journal.title)}: ${journal.verdict}`, '']
   for (const { title, facts = [], diagnoses = [], tables = [], isAppendix } of sections) {
     if (isAppendix) continue
