@@ -2,7 +2,6 @@
 import type { Command, Option } from 'commander'
 import type { z } from 'zod'
 import type { DriverSettings } from '#schema/driver.ts'
-import type { Discovery } from '#schema/map.ts'
 import type { Operation } from '#schema/operation.ts'
 import type { ActionSpec, RunbookDefaults } from '#schema/runbook.ts'
 import type { Region, Site } from '#schema/sites.ts'
@@ -202,8 +201,6 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
    * @throws Error on timeout
    */
   reset?(world: RunningWorld<T> & Needs, note: Note, signal: AbortSignal): Promise<readonly string[]>
-  /** Measures the dependencies of the services and of each request, for a map. No load may be running. */
-  discover?(world: RunningWorld<T> & Needs, options: Readonly<{ signal: AbortSignal; note?: Note }>): Promise<Discovery>
   /** Additional fault kinds, and replacements for those that fit any stack. */
   readonly faults?: readonly Fault<T, z.ZodRawShape, Needs>[]
   /** The stack's own rules. They count towards the verdict, and appear in each of its journals. */

@@ -5,7 +5,7 @@ import { type Command, Option } from 'commander'
 import { redactCommand } from '#harness/drill/redaction.ts'
 import { type EarlierMap, findEarlierMap, requireSameInputs } from '#harness/drill/resume-map.ts'
 import { readSavedMap, saveMap } from '#harness/record/saved-map.ts'
-import { stackOf, watchedServicesOf } from '#harness/registry.ts'
+import { watchedServicesOf } from '#harness/registry.ts'
 import { runbooksToRun } from '#harness/runbook/cases.ts'
 import { listMapCases, type MapSelection, requireKnown, selectMapCases } from '#harness/runbook/map-cases.ts'
 import { describeMapCases, loadMapRunbook, loadProvisionalMap } from '#harness/runbook/map-runbook.ts'
@@ -14,10 +14,13 @@ import { isWholeTopology, loadTopology } from '#harness/runbook/topology-file.ts
 import { type Discovery, mapFaults, type MapPlan } from '#schema/map.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import type { Topology } from '#schema/topology.ts'
+import type { ComposeWorld } from '#stacks/compose/health.ts'
+import { discover } from '#stacks/compose/search/discover.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { renderTable } from '#util/text-table.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { listSteps, showStep } from '#world/host/progress.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { caseOption, listOption } from '../case-options.ts'
 import { addOutputOptions, type OutputOptions, prepareOutput } from '../output-options.ts'
 import { withoutCaseSelection } from '../print-drill.ts'
@@ -102,7 +105,7 @@ async function loadMappableTopology(file: string | undefined): Promise<Topology>
       `found no ${topologyName} in this folder or above; run ./firedrill init beside your compose file, or use --topology`,
     )
   const topology = await loadTopology(file)
-  if (!isWholeTopology(topology) || stackOf(topology).discover === undefined)
+  if (!isWholeTopology(topology) || topology.stack !== 'compose')
     throw new EnvironmentError(
       `only a compose stack can be mapped, not the shipped stack or external system of ${file}; run ./firedrill init beside your compose file`,
     )
@@ -126,7 +129,7 @@ async function hashInputs(manager: WorldManager, world: DockerWorld, options: Ma
 }
 
 async function planMap(
-  world: DockerWorld,
+  world: ContainerWorld,
   basis: Pick<MapPlan, 'inputs' | 'saved'>,
   earlier: EarlierMap | undefined,
   signal: AbortSignal,
@@ -135,10 +138,9 @@ async function planMap(
     requireSameInputs(earlier, basis)
     return earlier.plan
   }
-  const stack = stackOf(world.topology)
-  const discovery = await showStep('Find the dependencies', (note) => stack.discover!(world, { note, signal })).finally(
-    () => signal.throwIfAborted(),
-  )
+  const discovery = await showStep('Find the dependencies', (note) =>
+    discover(world as ComposeWorld, { note, signal }),
+  ).finally(() => signal.throwIfAborted())
   return { ...basis, discovery, cases: listMapCases(discovery) }
 }
 

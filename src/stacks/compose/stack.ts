@@ -10,7 +10,6 @@ import { type Definition, loadDefinition, reloadDefinition } from './definition.
 import { describeInternetAccess } from './external-hosts.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, readMembers } from './health.ts'
 import { checkHosts } from './hosts.ts'
-import { discover } from './search/discover.ts'
 import { displayPath, reject } from './source-file.ts'
 import { verifyWorkload, waitUntilReady } from './readiness.ts'
 import { isStarting } from './startup.ts'
@@ -98,7 +97,6 @@ export const composeStack: Stack<ComposeTopology> = {
   }),
   dataSets: (topology) => singleDataSet(dataSetName, topology),
   faults: [databaseFailover, composeClockSkew],
-  discover,
   commands: addCommands,
   problems: findProblems,
   roles: async (world) => ({ members: await readMembers(world) }),

@@ -182,6 +182,9 @@ class RequestSearch {
     const entries = [nodeOf(this.#world.topology, instance)]
     const uses = await meter.measure({ entries, send, rounds, isPromising: (early) => this.#isPromising(early) })
     if (uses === null || !this.#addsVariety(calleesOf(uses))) return
+    // A page whose cache expires would behave differently from run to run.
+    const isErratic = uses.some(({ isUncertain, isBackground }) => isUncertain && !isBackground)
+    if (isErratic && calleesOf(uses).every((callee) => this.#reaches(callee))) return
     this.#findings.push({ page, callees: calleesOf(uses) })
     if (!this.#isSufficient) return
     const hasAllStores = this.#stores.length > 0 && this.unreached.length === 0

@@ -83,7 +83,10 @@ test('caches, polling, rate limits and pruned lists or logs do not mislead the s
   }
 
   await runWith('', 0, 'up')
-  assert.deepEqual(readFileSync(topology, 'utf8').match(/get: \S+/g), ['get: http://lb:8000/notes'])
+  assert.deepEqual(readFileSync(topology, 'utf8').match(/get: .+/g), [
+    'get: http://lb:8000/ } # reaches app',
+    'get: http://lb:8000/notes } # reaches app, db',
+  ])
   const forbidden = await runWith('workload: { check: { get: http://lb:8000/admin } }', 3, 'up')
   assert.match(forbidden, /Status: 403.*HTTPS required/s)
   assert.doesNotMatch(forbidden, /credentials/)
