@@ -33,22 +33,22 @@ const rollouts = new WeakMap<LedgerEntry, { restarts: ReplicaRestart[]; matchedP
 /**
  * A proxy avoids a replica for a while after it was down. Stopping the next one meanwhile would cause an outage that no
  * shutdown handler can prevent.
- * @returns the number of messages
+ * @returns the number of messages of each replica
  */
 async function waitForTraffic(
   world: ContainerWorld,
   entry: LedgerEntry,
+  replicas: readonly Service[],
   counter: 'replies' | 'requests',
   step?: FaultStep,
-): Promise<number> {
-  const replicas = servicesOf(world.topology, entry.target)
+): Promise<readonly number[]> {
   let counts: readonly number[] = []
   const isDone = async (): Promise<boolean> => {
     counts = (await readActivities(world, entry, replicas)).map((activity) => activity[counter])
     return Math.min(...counts) >= minMessages || isCancelled(world, entry, step)
   }
   await pollFor(isDone, routedWithinMs, pollIntervalMs)
-  return counts.reduce((total, count) => total + count)
+  return counts
 }
 
 async function waitUntilReady(world: ContainerWorld, entry: LedgerEntry, replica: Service, step?: FaultStep) {
@@ -89,17 +89,19 @@ export const rollingRestart: Fault = {
   async inject(world, entry, step) {
     const replicas = servicesOf(world.topology, entry.target)
     const counter = (await detectServer(world, entry, replicas)) ? 'replies' : 'requests'
-    const matchedPackets = await waitForTraffic(world, entry, counter, step)
+    const counts = await waitForTraffic(world, entry, replicas, counter, step)
+    const matchedPackets = counts.reduce((total, count) => total + count)
     const restarts: ReplicaRestart[] = []
     const effect = await world.wan.time(async () => {
-      for (const replica of replicas) {
+      for (const [index, replica] of replicas.entries()) {
         if (await isCancelled(world, entry, step)) return
         const result = await restart(world, entry, replica, step)
         if (await isCancelled(world, entry, step)) return
         restarts.push(result)
         if (!result.isReady) return
+        if (counts[index] === 0) continue
         await countMessages(world, entry, [replica])
-        if (matchedPackets > 0) await waitForTraffic(world, entry, counter, step)
+        await waitForTraffic(world, entry, [replica], counter, step)
       }
     })
     rollouts.set(entry, { restarts, matchedPackets })
