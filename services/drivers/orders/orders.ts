@@ -52,7 +52,8 @@ export function createOrdersDriver({ area, attachments, origin, attempt }: Order
         return complete(await send(sharedRequest(invocation)), (response) => classifyShared(response, invocation))
       if (invocation.type === 'contains')
         return complete(await get(`/orders/${invocation.id}`), (response) => classifyRead(response, invocation.id))
-      if (invocation.type === 'progress') return { outcome: 'failed', sentNs: null, reason: 'the shop has no queue' }
+      if (invocation.type !== 'add')
+        return { outcome: 'failed', sentNs: null, reason: `the shop has no operation ${invocation.type}` }
       const headers = { 'content-type': 'application/json', 'idempotency-key': key }
       const placed = await send({
         method: 'POST',
