@@ -60,7 +60,7 @@ export class RealApp {
   /** Returns the output. */
   async firedrill(expectedExitCodes: number | number[], command: string, ...options: string[]): Promise<string> {
     if (command !== 'init') options.push('--world', this.#world)
-    if (['up', 'run'].includes(command)) options.push('--no-dashboard')
+    if (['up', 'run', 'map'].includes(command)) options.push('--no-dashboard')
     const { exitCode, stdout, stderr } = await runProcess([process.execPath, this.#program, command, ...options], {
       cwd: this.#folder,
     })

@@ -5,7 +5,7 @@ import { type Command, Option } from 'commander'
 import { redactCommand } from '#harness/drill/redaction.ts'
 import { type EarlierMap, findEarlierMap, requireSameInputs } from '#harness/drill/resume-map.ts'
 import { readSavedMap, saveMap } from '#harness/record/saved-map.ts'
-import { watchedServicesOf } from '#harness/registry.ts'
+import { describeStack, watchedServicesOf } from '#harness/registry.ts'
 import { runbooksToRun } from '#harness/runbook/cases.ts'
 import { listMapCases, type MapSelection, requireKnown, selectMapCases } from '#harness/runbook/map-cases.ts'
 import { describeMapCases, loadMapRunbook, loadProvisionalMap } from '#harness/runbook/map-runbook.ts'
@@ -69,6 +69,8 @@ async function map(options: MapOptions, command: Command): Promise<void> {
   const interrupted = createInterruptSignal('healing the fault, and keeping the finished cases')
   await using manager = await WorldManager.open({ ...options, interrupted, doing: 'map', purpose: 'drill' })
   const world = await manager.ready(provisional.topology, provisional)
+  // The search for requests may have edited the file.
+  settings.topology = await loadMappableTopology(options.topology)
   const basis = { inputs: await hashInputs(manager, world, options), saved: options.save ? undefined : saved }
   const loaded = await planMap(world, basis, earlier, manager.signal)
     .then((plan) => loadMapRunbook(plan, selectMapCases(plan.discovery, options), world.topology, settings))
@@ -114,7 +116,8 @@ async function loadMappableTopology(file: string | undefined): Promise<Topology>
     throw new EnvironmentError(
       `${file} has several regions, hosts or database members, and a failover would change its dependencies during a map. Drill it with ./firedrill run, or map a topology that has only "compose" and an HTTP "workload"`,
     )
-  if (topology.requests === undefined)
+  // Without a workload, the requests are found when the world starts.
+  if (topology.requests === undefined && !describeStack(topology).isAvailabilityOnly)
     throw new EnvironmentError(
       `a map needs HTTP requests, but the workload in ${file} has none; list them in workload.requests`,
     )

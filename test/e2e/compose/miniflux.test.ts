@@ -15,7 +15,7 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
   assert.match(await app.firedrill(3, 'run'), /is kept.*setup\[0\]: the command exited with status 2.*not defined/s)
 
   app.set('setup', setup)
-  assert.match(await app.firedrill(0, 'up'), /ran setup\[1\].*found a workload/s)
+  assert.match(await app.firedrill(0, 'map', '--dry-run'), /ran setup\[1\].*found a workload.*miniflux -> db/s)
   assert.match(app.read('firedrill.yaml'), /# The main database.*get: http:..miniflux:8080\/ \} # reaches db/s)
   const sinceMs = await app.runningSinceMs()
 
