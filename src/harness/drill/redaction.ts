@@ -46,9 +46,11 @@ export function findShellSecrets(topology: Topology, words: ReadonlySet<string> 
   return findVariableSecrets(used, [...topology.regions, ...listServices(topology).map(({ service }) => service)])
 }
 
-/** Formats `firedrill run RUNBOOK ...`. Keeps the paths, which may contain a password such as `redis` by coincidence. */
+const keptOptions = new Set(['--topology', '--out', '--junit', '--world', '--service', '--case'])
+
+/** Formats a `firedrill` command. Keeps paths and names, which may contain a password such as `redis` by coincidence. */
 export function redactCommand(argv: readonly string[], redact: Redact): string {
-  const words = argv.map((word, index) => (index <= 2 || argv[index - 1] === '--topology' ? word : redact(word)))
+  const words = argv.map((word, index) => (index <= 2 || keptOptions.has(argv[index - 1]!) ? word : redact(word)))
   return words.map(shellQuote).join(' ')
 }
 

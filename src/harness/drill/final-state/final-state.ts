@@ -14,6 +14,7 @@ import { readFinalValues } from './final-values.ts'
 import { expectsHomePrimary } from './home-again.ts'
 import { watchExitedMembers, watchRivalPrimaries } from './recovery-wait.ts'
 import type { Note } from '../progress.ts'
+import { tryWorkload } from '../reset/restart-apps.ts'
 import type { StepRunner } from '../steps/steps.ts'
 import { hasSeveralWriters, readPrimaries } from '../steps/primaries.ts'
 import { readKeysBack } from './final-keys.ts'
@@ -133,7 +134,10 @@ async function awaitFreshWorld(
   const withinMs = isHealed ? waitLimitMs(topology, 'resynced', recoveryTimeoutMs) : 0
   const hasRivals = watchRivalPrimaries(world, dataSet)
   const haveExited = watchExitedMembers(world, dataSet)
-  await waitUntil(poll, withinMs, signal, note, undefined, async () => (await hasRivals()) || haveExited())
+  // A map has already restarted such an app, and waited for it.
+  const isBeyondRepair = async () => steps.mapWaits?.isServing === false && (await tryWorkload(world)).length > 0
+  const isHopeless = async () => (await hasRivals()) || (await haveExited()) || isBeyondRepair()
+  await waitUntil(poll, withinMs, signal, note, undefined, isHopeless)
   const hasSeveralPrimaries = problems.state.length > 0 && (await hasSeveralWriters(world, dataSet))
   return { ...problems, hasSeveralPrimaries }
 }

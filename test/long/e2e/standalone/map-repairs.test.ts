@@ -24,7 +24,7 @@ for (const [defect, cells] of Object.entries({ sticks: 'ok fails', crashes: 'fai
 void test('a killed map can be resumed in a new world, but only with the same settings', async (context) => {
   const { map, readLatest } = copyMappedApp(context)
   await runAndInterrupt([...map, ...twoCases], { at: /• Fault: link-degrade/, by: 'SIGKILL' })
-  assert.match(await expectExit(3, ...map, '--resume'), /cannot resume .* has changed/)
+  assert.match(await expectExit(3, ...map, ...twoCases, '--rate', '8', '--resume'), /cannot resume .* has changed/)
   assert.match(await expectExit(0, ...map, ...twoCases, '--resume'), /keeping 1 finished case/)
   assert.deepEqual(describeRows(readLatest()), ['refused: pass, ok ok', 'slow: pass, ok ok'])
 })
