@@ -123,6 +123,12 @@ void test('the summaries state the worst weakness first, and fit the screen', ()
   )
 })
 
+void test("a hang states the client's timeout, and a long wait without a hang is a weakness too", () => {
+  const worstOf = (app: App): string => mapOf(modelledCase(app)).map!.weaknesses[0]!.summary
+  assert.match(worstOf(hang), /product hangs for at least 3.00 s/)
+  assert.match(worstOf(product({ ms: 2000 })), /is silent, product takes up to 2.00 s/)
+})
+
 void test('a recomputed map must have the same cells', () => {
   const text = JSON.stringify(mapOf(modelledCase(hang)))
   assert.deepEqual(diffJournalResults(text.replaceAll('had no response', 'hung'), text), [])

@@ -403,7 +403,7 @@ const dataSetJournal = z.object({
   advice: z.array(advice).readonly().optional(),
   /** Both are present in a case of a map. `rate` is in requests per second. */
   mapRow: mapRow.optional(),
-  mapBasis: z.object({ discovery, rate: z.number() }).optional(),
+  mapBasis: z.object({ discovery, rate: z.number(), timeoutMs: z.number() }).optional(),
   logSources: z.array(logSource).readonly(),
   /** Absent if no client was steered. */
   steering: steeringResults.optional(),

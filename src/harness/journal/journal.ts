@@ -68,5 +68,9 @@ function journalOf(drill: Drill, stack: StackJudgment): Journal {
   }
   if (drill.map === undefined) return journal
   const { map, load } = record.runbook
-  return { ...journal, mapRow: drill.map.row, mapBasis: { discovery: map!.discovery, rate: load.rate } }
+  return {
+    ...journal,
+    mapRow: drill.map.row,
+    mapBasis: { discovery: map!.discovery, rate: load.rate, timeoutMs: load.timeout },
+  }
 }

@@ -68,17 +68,19 @@ const crash: Finder = ({ row: { exited } }) =>
       }
     : null
 
-const hang: Finder = ({ row, requests }) => {
+/** The app may have a timeout of its own, which is longer than the client's. */
+const hang: Finder = ({ row, requests, journal }) => {
+  const timeout = formatMs(journal.mapBasis!.timeoutMs)
   const hanging = requests.filter(({ behavior }) => behavior === 'hangs')
   if (hanging.length === 0 || row.fault === 'slow' || row.caller === null) return null
   const collateral = flagged(hanging, 'collateral')
   const isDeceptive = flagged(hanging, 'optional-until-silent').length > 0
   let text = hanging.length === requests.length ? 'every request hangs' : clause(hanging, 'hang')
-  text += collateral.length > 0 ? `, although ${clause(collateral, 'never use')} it` : ' instead of failing'
+  text += collateral.length > 0 ? `, although ${clause(collateral, 'never use')} it` : ` for at least ${timeout}`
   if (isDeceptive) text += `. Stopping ${row.callee} does no harm, so it only looks optional`
   const fix =
     row.fault === 'silent'
-      ? `Set connect and read timeouts on the calls from ${row.caller} to ${row.callee}.`
+      ? `Give the calls from ${row.caller} to ${row.callee} connect and read timeouts well below ${timeout} (load.timeout).`
       : `Limit how long ${row.caller} retries or queues its calls to ${row.callee}.`
   // A team expects an outage without its database, but not without its cache.
   const surprises = Number(isDeceptive) + Number(collateral.length > 0)
@@ -134,6 +136,17 @@ const slowRecovery: Finder = ({ row }) => {
   }
 }
 
+const slowWithout: Finder = ({ row, requests }) => {
+  const slow = requests.filter(({ behavior }) => behavior === 'slow')
+  if (slow.length === 0 || !['refused', 'silent'].includes(row.fault)) return null
+  const weight = Math.max(...slow.map(({ latencyMs }) => latencyMs!))
+  return {
+    text: `${clause(slow, 'take')} up to ${formatMs(weight)}`,
+    fix: `Shorten the timeouts and retries, or stop calling ${row.callee} for a while after an error.`,
+    weight,
+  }
+}
+
 const manyRoundTrips: Finder = ({ row, requests, discovery }) => {
   const failing = requests.filter(({ behavior }) => isFailure(behavior))
   const slow = requests.filter(({ behavior }) => behavior === 'slow')
@@ -157,6 +170,7 @@ const finders: readonly Finder[] = [
   errorsOnlyIfSilent,
   misleadingStatus,
   stuckWorker,
+  slowWithout,
   slowRecovery,
   manyRoundTrips,
 ]

@@ -42,7 +42,7 @@ export function fixesOfWeakness(whole: Journal, { cases, fix, symptom }: Weaknes
   const advice = caseJournals(whole).flatMap((own) => (cases.includes(own.case!) ? (own.advice ?? []) : []))
   const settings = advice.filter((entry) => entry.symptom === symptom && entry.remedy !== null).map(fixForClient)
   // The libraries' values are meant for a failover, in which requests are expected to fail.
-  const remark = symptom === 'hung' ? ' If a request waits for the call, choose far less than its own timeout.' : ''
+  const remark = symptom === 'hung' ? ' That value suits a failover; use less here.' : ''
   const distinct = new Map(settings.map((setting) => [setting.text, { ...setting, text: setting.text + remark }]))
   return [{ text: fix }, ...distinct.values()]
 }

@@ -7,7 +7,7 @@ type Need = ResilienceMap['dependencies'][number]['need']
 
 export const needs: Readonly<Record<Need, { label: string; tone: Tone; meaning: string }>> = {
   required: { label: 'required', tone: 'strong', meaning: 'a request or a job needs it' },
-  optional: { label: 'optional', tone: 'good', meaning: 'all requests work without it' },
+  optional: { label: 'optional', tone: 'good', meaning: 'the tested requests work without it' },
   'optional-until-silent': {
     label: 'looks optional',
     tone: 'bad',
