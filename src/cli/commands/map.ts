@@ -43,7 +43,7 @@ export function registerMap(program: Command): void {
   const dryRun = new Option('--dry-run', 'start the world, and print its dependencies, the cases and the duration')
   const command = program
     .command('map')
-    .description('break each dependency of your app, and show what each request does')
+    .description('break each dependency, and show what each request does')
     .addOption(listOption('--service <names>', 'run only the cases with one of these services as caller or callee'))
     .addOption(listOption('--fault <names>', `run only some of these faults: ${mapFaults.join(', ')}`))
     .addOption(caseOption())
