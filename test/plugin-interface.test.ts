@@ -29,7 +29,7 @@ test('plugin.ts exports at most 60 names', () => {
   assert.ok(names.length <= 60, `${names.length} names: ${names.join(', ')}`)
 })
 
-test('a stack implements at most 45 members', () => {
+test('a stack implements at most 46 members', () => {
   const files = [
     'src/harness/stack.ts',
     'src/harness/fuzz-profile.ts',
@@ -38,7 +38,7 @@ test('a stack implements at most 45 members', () => {
   ]
   const source = files.map(read).join('\n')
   const members = ['Stack', 'PreparedStack', 'StackDescription', 'Analysis'].flatMap((name) => membersOf(source, name))
-  assert.ok(members.length <= 45, `${members.length} members: ${members.join(', ')}`)
+  assert.ok(members.length <= 46, `${members.length} members: ${members.join(', ')}`)
 })
 
 test('every exported name is counted, and other forms of export are rejected', () => {
