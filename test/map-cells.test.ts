@@ -38,6 +38,8 @@ const examples: readonly (readonly [title: string, app: App, model: MapModel, ce
   ['one error in three', product({ status: 500 }, 3), {}, 'ok, fails 500, ok', 3.5],
   ['a misleading status', product({ status: 401 }), {}, 'ok, fails 401!, ok', 3.5],
   ['a page without its data', product({ stale: true }), {}, 'ok, fails 200!, ok', 3.5],
+  ['an error page with status 200', product({ bodyLength: 38 }, 3), {}, 'ok, unknown, ok', 3.5],
+  ['a page without its sidebar', product({ bodyLength: 3000 }), {}, 'ok, ok, ok', 3.5],
   ['errors in all requests', allFail, {}, 'fails 502*, fails 502, fails 502*', 3.5],
   ['a hang with many workers', hang, {}, 'ok, hangs, ok', 7],
   ['one hang in three', product({ ms: Infinity }, 3), {}, 'ok, hangs, ok', 12.5],

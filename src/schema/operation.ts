@@ -139,6 +139,8 @@ export const operation = z.object({
   outcome: z.enum(['ok', 'failed', 'unknown']),
   /** The HTTP status, if the driver uses HTTP. */
   status: z.number().nullable(),
+  /** In characters, for a successful named request whose body no `contains` has checked. */
+  bodyLength: z.int().optional(),
   /** The ID that the server assigned to the write, if any. */
   id: z.string().nullable(),
   /** For a write with an ID, the number of the client's login, from 1. Absent if the workload has no login. */

@@ -115,7 +115,7 @@ function untestedOf({ map, cases = [], stack }: Journal): readonly string[] {
     ({ reason }) => reason,
   )
   for (const [reason, same] of skipped) parts.push(`${nameCases(same.map(({ name }) => name))} (${reason})`)
-  return parts
+  return [...parts, 'rare errors (a cell may have as few as 5 requests)']
 }
 
 /** The notes that the picture does not show. */

@@ -1,14 +1,7 @@
 // The rules of a resilience map. A bad cell is a fact; it fails only against a saved map or a stated limit.
 import { wasHealthy } from '#harness/measure/map/classify.ts'
 import type { MeasuredRow } from '#harness/measure/map/row.ts'
-import {
-  hasFailed,
-  hasTimedOut,
-  latencyOf,
-  rateLimited,
-  type Sample,
-  wasLimited,
-} from '#harness/measure/map/samples.ts'
+import { hasFailed, hasTimedOut, latencyOf, type Sample, doubtAbout } from '#harness/measure/map/samples.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import {
   effectColumn,
@@ -98,7 +91,8 @@ const mapRecovery = mapRule({
     const doubts = judgeCells(down.length > 0 ? [] : row.cells, ({ request, recoveryMs }) => {
       const column = columns.find(({ name }) => name === request)
       if (recoveryMs !== null || (column && !wasHealthy(column))) return null
-      return unknown(column?.after.some(wasLimited) ? `healed, but ${rateLimited}` : 'no lasting recovery was observed')
+      const doubt = doubtAbout(column?.after ?? [])
+      return unknown(doubt ? `healed, but ${doubt}` : 'no lasting recovery was observed')
     })
     return passUnless(
       [...problems, ...doubts],
@@ -175,7 +169,8 @@ const gracefulRestart = mapRule({
     const failures = samples.filter(hasFailed)
     const reason = `${failures.length} of ${formatCount(samples.length, 'request')} failed`
     if (failures.length > 0) problems.push(defect(ungraceful, fail(reason, [missOf(failures, span)])))
-    if (samples.some(wasLimited)) problems.push(unknown(`${reason}, but ${rateLimited}`))
+    const doubt = doubtAbout(samples)
+    if (doubt) problems.push(unknown(`${reason}, but ${doubt}`))
     return passUnless(problems, reason)
   },
 })

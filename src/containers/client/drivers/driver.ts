@@ -44,7 +44,10 @@ export function isShared(invocation: Invocation): invocation is Extract<Invocati
 /** `failed` guarantees that the operation had no effect. Reads have no effect, so they are never `unknown`. */
 export type Result = Pick<Operation, 'outcome'> &
   Partial<
-    Pick<Operation, 'status' | 'id' | 'login' | 'node' | 'epoch' | 'value' | 'replaced' | 'stale' | 'reason' | 'shed'>
+    Pick<
+      Operation,
+      'status' | 'bodyLength' | 'id' | 'login' | 'node' | 'epoch' | 'value' | 'replaced' | 'stale' | 'reason' | 'shed'
+    >
   > & {
     /** Default: `unavailable`. */
     readonly cause?: VerifyProblem['cause']

@@ -1,7 +1,7 @@
 // The behavior of one request under a fault, and its recovery (contributing/resilience-map.md).
 import type { Behavior } from '#schema/map.ts'
 import { percentile } from '../incidents/service.ts'
-import { type Column, hasFailed, hasTimedOut, latencyOf, type Sample, wasLimited } from './samples.ts'
+import { type Column, hasFailed, hasTimedOut, latencyOf, type Sample, doubtAbout } from './samples.ts'
 
 /** Ten samples miss a request that fails every third time in under 2 % of the cases. A slow load gets the minimum. */
 export const sampleSize = { baseline: 3, min: 5, wanted: 10 }
@@ -44,7 +44,7 @@ export function isBad(sample: Sample, { normalMs }: Column): boolean {
 /** The time from the heal to the first of enough good samples in a row that no failure follows; null if there is none. */
 export function findRecoveryMs(column: Column, healMs: number): number | null {
   const { after } = column
-  if (after.some(wasLimited)) return null
+  if (doubtAbout(after) !== undefined) return null
   const isGood = (sample: Sample): boolean => !isBad(sample, column)
   const lastFailure = after.findLastIndex(hasFailed)
   let length = [...column.during, ...after.slice(0, streaks.unaffected)].every(isGood)

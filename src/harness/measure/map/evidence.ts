@@ -21,7 +21,7 @@ import {
   hasFailed,
   hasTimedOut,
   recoveryDueMs,
-  wasLimited,
+  doubtAbout,
 } from './samples.ts'
 
 export interface LiveCase extends CaseObservations {
@@ -95,7 +95,7 @@ export function unmetAfterHeal(live: LiveCase): readonly string[] {
   return columnsOf(live, nowNs).flatMap((column) => {
     const after = column.after.filter((sample) => sample.fromMs <= settledMs || hasFailed(sample))
     const isDecided =
-      !wasHealthy(column) || after.some(wasLimited) || findRecoveryMs({ ...column, after }, healMs) !== null
+      !wasHealthy(column) || doubtAbout(after) !== undefined || findRecoveryMs({ ...column, after }, healMs) !== null
     return isDecided ? [] : `${column.name} has not recovered`
   })
 }

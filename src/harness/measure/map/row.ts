@@ -43,9 +43,8 @@ import {
   hasFailed,
   hasTimedOut,
   latencyOf,
-  rateLimited,
   recoveryDueMs,
-  wasLimited,
+  doubtAbout,
   type Sample,
 } from './samples.ts'
 
@@ -108,7 +107,8 @@ function describeSamples({ during, normalMs }: Column, behavior: Behavior, timeo
 
 /** The reason why samples without a failure do not show that the request works. */
 function findDoubt({ during, cutShort }: Column, { mapCase }: Scene): string | undefined {
-  if (during.some(wasLimited)) return rateLimited
+  const doubt = doubtAbout(during)
+  if (doubt !== undefined) return doubt
   const settled = during.filter(({ fromMs }) => fromMs < (cutShort[0]?.fromMs ?? Infinity))
   const needed = mapCase.fault === 'rolling-restart' ? 1 : sampleSize.min
   return settled.length < needed ? `only ${formatCount(settled.length, 'request')} ended during the fault` : undefined

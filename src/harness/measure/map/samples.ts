@@ -18,7 +18,7 @@ export interface CaseObservations {
 
 /** One request, from its start to its end. */
 export interface Sample extends Span {
-  readonly result: 'ok' | 'failed' | 'timeout' | 'limited'
+  readonly result: 'ok' | 'failed' | 'timeout' | 'limited' | 'shrunken'
   readonly status: number | null
   readonly operation: ClientOperation
 }
@@ -37,12 +37,22 @@ export interface Column {
 }
 
 const tooManyRequests = 429
+/** Of the shortest body before the fault. */
+const minBodyRatio = 0.25
 
 export const latencyOf = ({ fromMs, toMs }: Span): number => toMs - fromMs
 export const hasFailed = ({ result }: Sample): boolean => result === 'failed' || result === 'timeout'
 export const hasTimedOut = ({ result }: Sample): boolean => result === 'timeout'
-export const wasLimited = ({ result }: Sample): boolean => result === 'limited'
-export const rateLimited = 'the app limited the request rate (status 429); raise its limit, or lower load.rate'
+
+const doubts: Partial<Record<Sample['result'], string>> = {
+  limited: 'the app limited the request rate (status 429); raise its limit, or lower load.rate',
+  shrunken: 'a response was far shorter than usual, like an error page; add "contains" to the request',
+}
+
+/** The reason why one of the samples shows neither a success nor a failure. */
+export function doubtAbout(samples: readonly Sample[]): string | undefined {
+  return samples.map(({ result }) => doubts[result]).find((doubt) => doubt !== undefined)
+}
 
 const isRollingRestart = (runbook: Runbook): boolean => mapCaseOf(runbook)?.fault === 'rolling-restart'
 
@@ -65,9 +75,20 @@ function mayReadsLag({ runbook, operations, fault }: CaseObservations): boolean 
   return runbook.topology.effect?.isRead === true || operations.some(showsLag)
 }
 
+/** By request. PHP, for example, reports a fatal error with status 200. */
+function minBodyLengthsOf({ operations, fault }: CaseObservations): ReadonlyMap<string | undefined, number> {
+  const lengths = new Map<string | undefined, number>()
+  for (const { request, bodyLength, doneNs } of operations)
+    if (bodyLength !== undefined && fault !== undefined && BigInt(doneNs) < BigInt(fault.firstNs))
+      lengths.set(request, Math.min(lengths.get(request) ?? Infinity, minBodyRatio * bodyLength))
+  return lengths
+}
+
 function samplesOf(observed: CaseObservations, originNs: bigint): readonly Sample[] {
   const mayLag = mayReadsLag(observed)
-  const resultOf = ({ outcome, status, stale }: Operation, waitedMs: number): Sample['result'] => {
+  const minLengths = minBodyLengthsOf(observed)
+  const resultOf = ({ outcome, status, stale, request, bodyLength }: Operation, waitedMs: number): Sample['result'] => {
+    if (bodyLength !== undefined && bodyLength < (minLengths.get(request) ?? 0)) return 'shrunken'
     if (outcome === 'ok') return stale && !mayLag ? 'failed' : 'ok'
     if (status === tooManyRequests) return 'limited'
     return isTimeout(waitedMs, observed.runbook.load.timeout) ? 'timeout' : 'failed'
