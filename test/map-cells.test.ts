@@ -38,7 +38,6 @@ const examples: readonly (readonly [title: string, app: App, model: MapModel, ce
   ['one error in three', product({ status: 500 }, 3), {}, 'ok, fails 500, ok', 3.5],
   ['a misleading status', product({ status: 401 }), {}, 'ok, fails 401!, ok', 3.5],
   ['a page without its data', product({ stale: true }), {}, 'ok, fails 200!, ok', 3.5],
-  ['an error page with status 200', product({ bodyLength: 38 }, 3), {}, 'ok, unknown, ok', 3.5],
   ['a page without its sidebar', product({ bodyLength: 3000 }), {}, 'ok, ok, ok', 3.5],
   ['errors in all requests', allFail, {}, 'fails 502*, fails 502, fails 502*', 3.5],
   ['a hang with many workers', hang, {}, 'ok, hangs, ok', 7],
@@ -172,4 +171,9 @@ void test('a saved defect is a warning, but another defect or a lost write still
   assert.equal(mapOf(modelledCase(healthy, stops)).verdict, 'fail')
   await saveMap(file, mapOf(modelledCase(healthy, stuck)))
   assert.doesNotMatch(await readFile(file, 'utf8'), /known-defects/)
+})
+
+void test('an error page with status 200 is no success', () => {
+  const journal = measure(modelledCase(product({ bodyLength: 38 }, 3)))
+  assert.deepEqual([journal.verdict, cellsOf(journal)], ['unknown', 'ok, unknown, ok'])
 })
