@@ -151,5 +151,7 @@ export const dashboardLogFile = (world: string): string => fileOf(world, 'dashbo
 export const liveFolder = (world: string): string => join(worldsHere(world), world)
 export const liveDrillFile = (world: string): string => join(liveFolder(world), 'drill.json')
 export const approvalFile = (world: string): string => join(liveFolder(world), 'approval.json')
+/** Address and token of the running game day. */
+export const gameDayFile = (world: string): string => join(liveFolder(world), 'game-day.json')
 /** Output of a drill started from the dashboard. */
 export const drillLogFile = (world: string): string => join(liveFolder(world), 'drill.log')
