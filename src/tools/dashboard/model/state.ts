@@ -1,102 +1,120 @@
 // The state that the server sends to the page. Times are the host's wall time in ms, and `null` means unknown.
 import type { LiveDrill } from '#schema/live-drill.ts'
-import type { Area, Region, Site } from '#schema/sites.ts'
-import type { StackState } from '#schema/stack-state.ts'
-import type { TimelineEvent } from '#schema/timeline.ts'
+import type { Fact, RegionState, StackState } from '#schema/stack-state.ts'
 
-interface Steering {
-  /** The regions that receive any of the area's writes and reads. */
-  readonly writes: readonly string[]
-  readonly reads: readonly string[]
-  /** Such as `writes → a, reads → a 90% + b 10%`. */
-  readonly summary: string
-  /** The route, DNS answer or backend, followed by any traffic overrides. */
+export interface ClientsState {
+  /** `idle`: there is no load. `unknown`: the load clients cannot be read. */
+  readonly condition: 'idle' | 'unknown' | 'serving' | 'slow' | 'partly-down' | 'down'
+  /** The start of the condition. `down` and `partly-down` share the start of their outage. */
+  readonly sinceMs: number | null
+  /** Such as `20 requests/s, median 4 ms` or `Writes fail: HTTP 500`. */
   readonly detail: string
 }
 
-export interface AreaState {
-  /** The data set that the load refers to; null in a world with a single data set. */
-  readonly dataSet: string | null
-  /** Absent if the area is not steered. */
-  readonly steering?: Steering | undefined
-  readonly load: LoadState | null
-}
-
-/** The arrays have one element per second, ending at Unix time `endSecond`. A null element means no data. */
-export interface LoadState {
-  readonly running: boolean
-  readonly endSecond: number
-  readonly ok: readonly (number | null)[]
-  readonly bad: readonly (number | null)[]
+/** The whole drill in at most 600 points, so `stepMs` grows. Point N begins at `startMs + N * stepMs`. */
+export interface Series {
+  readonly startMs: number
+  readonly stepMs: number
+  /** Requests per second of all clients, by the time at which they ended. */
+  readonly ok: readonly number[]
+  readonly failed: readonly number[]
+  /** Of the successful requests; null if there was none. */
+  readonly p50Ms: readonly (number | null)[]
   readonly p99Ms: readonly (number | null)[]
-  /** This and the next two fields cover the last five seconds. */
-  readonly perSecond: number
-  /** While no write is acknowledged, this is null until one fails, and then 0. */
-  readonly successShare: number | null
-  readonly latencyMs: number | null
-  /** Time of this area's most recent acknowledged write. */
-  readonly ackedAtMs: number | null
 }
 
-/** The state of one direction of a link. */
+/** A service, or the load clients of one area. */
+export interface ServiceState {
+  /** Such as `db.local` or `client.na`. */
+  readonly id: string
+  readonly label: string
+  /** The `name` of one of the regions; null for clients, and for services outside the regions. */
+  readonly region: string | null
+  readonly isClient: boolean
+  /** Docker's state, `unhealthy`, `unresponsive`, or `dormant` if it is stopped on purpose. For clients, their condition. */
+  readonly state: string
+  /** Null unless it is a running member of a database. */
+  readonly role: 'primary' | 'standby' | null
+}
+
+export interface RegionView {
+  /** Such as `region a`. */
+  readonly id: string
+  readonly name: string
+  readonly role: RegionState['role']
+  /** A short text beside the role, such as `fenced`. It may be empty. */
+  readonly caption: string
+  readonly facts: readonly Fact[]
+}
+
+/** Observed traffic. A link stays in the state once it has been observed. */
 export interface LinkState {
-  readonly condition: 'up' | 'down' | 'degraded' | 'fenced'
-  /** One-way delay of the slowest traffic class. */
-  readonly delayMs: number
-  /** Describes how the link differs from its normal settings; null if it does not. */
-  readonly note: string | null
-  readonly bitsPerSecond: number | null
+  /** Such as `app.local -> db.local` between services, or `a <-> b` between sites. */
+  readonly id: string
+  /** The IDs of services or regions. */
+  readonly from: string
+  readonly to: string
+  readonly condition: 'active' | 'idle' | 'degraded' | 'down'
+  /** Such as `40/s`, `1.2 Mbit/s`, `delay 300 ms` or `cut`. It may be empty. */
+  readonly label: string
 }
 
 export interface FaultState {
-  readonly kind: string
-  readonly target: string
-  readonly drill: string
+  /** The step `{ heal: id }` ends it. */
+  readonly id: string
+  /** Such as `container-kill of db.local`. */
+  readonly title: string
+  /** The IDs of the services, regions and links that it targets. */
+  readonly touches: readonly string[]
+  readonly state: 'active' | 'healing' | 'healed'
   readonly sinceMs: number
-  readonly untilMs: number
   /** When the heal began; null while the fault is active. */
   readonly endedMs: number | null
-  /** When the fault was first found missing from the ledger; null until the heal is complete. */
-  readonly healedMs: number | null
 }
 
-type TimelineEntry = Omit<TimelineEvent, 'detail'> & { readonly atMs: number }
-
-/** A drill process started by this dashboard. Displayed until the drill publishes its own state. */
-export interface LaunchState {
-  readonly runbook: string
+/** An outage that has ended, measured and explained as in the report. */
+export interface OutageState {
   readonly sinceMs: number
-  /** Null while it runs. */
-  readonly ended: { readonly exitCode: number; readonly words: string } | null
+  readonly durationMs: number
+  /** The fault or command that caused it; null if none explains it. */
+  readonly cause: string | null
+  /** Sentences, the most important first. */
+  readonly diagnosis: readonly string[]
 }
 
-export interface DashboardState extends StackState {
+export interface TimelineEntry {
+  readonly atMs: number
+  /** Such as `harness` or `controller.a`. */
+  readonly source: string
+  readonly kind: string
+  readonly text: string
+}
+
+export interface DashboardState {
   readonly world: string
-  readonly home: Region
-  /** An external system has no map, and the dashboard cannot change it. */
-  readonly isExternal?: boolean
-  /** One line for each remote host. */
-  readonly hosts: readonly string[]
-  /** The operator commands that the stack supports. */
-  readonly commands: readonly string[]
-  /** An area that has the name of a region is inside that region. */
-  readonly areas: Readonly<Record<Area, AreaState>>
-  /** By `from>to`. */
-  readonly links: Readonly<Record<string, LinkState>>
-  readonly faults: Readonly<Record<string, FaultState>>
-  /** Newest first. */
+  /** The name of the stack. */
+  readonly label: string
+  /** An external system has no picture, and no game day. */
+  readonly isExternal: boolean
+  readonly clients: ClientsState
+  /** The stack's own summary, such as `Region a is primary`; null if it has nothing to add. */
+  readonly stack: StackState['headline'] | null
+  /** Problems of the testbed, such as an unreachable host. */
+  readonly warnings: readonly string[]
+  readonly series: Series
+  readonly regions: readonly RegionView[]
+  readonly services: readonly ServiceState[]
+  readonly links: readonly LinkState[]
+  /** Oldest first, including the healed ones, which the plots mark. */
+  readonly faults: readonly FaultState[]
+  /** Oldest first. */
+  readonly outages: readonly OutageState[]
+  /** The latest events, newest first. */
   readonly timeline: readonly TimelineEntry[]
   readonly drill: (LiveDrill & { readonly hasReport: boolean; readonly isAlive: boolean }) | null
-  readonly launch: LaunchState | null
-  /** The last lines of the watchdog's log. */
-  readonly watchdog: readonly string[]
   /** The command that has the world locked, such as `run region-loss`. */
   readonly busyWith: string | null
 }
 
 /** A line of `/api/live`. `ended` is the reason why the server stops. */
 export type LiveMessage = { readonly state: DashboardState } | { readonly ended: string }
-
-export function linkKey(from: Site, to: Site): string {
-  return `${from}>${to}`
-}
