@@ -97,6 +97,8 @@ export interface Fault<
   readonly options?: Options
   /** Forms that a world survives, the simplest first. Editors suggest them, and tests inject them. */
   readonly examples: readonly [FaultSettings, ...FaultSettings[]]
+  /** The options of each form that a game day offers, by label. Default: the kind without options, where that is valid. */
+  offers?(target: string): Readonly<Record<string, Readonly<Record<string, unknown>>>>
   /** Generates a random form for `fuzz` and `soak`, which skip a kind without it. Favors the home region. */
   generate?(random: SeededRandom, topology: T): GeneratedFault
   /** Typical times on two cores, which `fuzz` subtracts from its holds. Default: those of one command in a container. */

@@ -19,6 +19,7 @@ const options = {
 export const containerKill: Fault<Topology, typeof options> = {
   kind: 'container-kill',
   options,
+  offers: () => ({ Kill: {}, 'Stop gracefully': { signal: 'stop' } }),
   examples: [{ target: 'app.b, bridge.b' }, { target: 'controller.b, postgres.b', signal: 'stop' }],
   summary: 'kill containers (signal: kill) or stop them gracefully (signal: stop); healing restarts them',
   describe: (_, spec) =>

@@ -6,6 +6,7 @@ import { containersOf, regionsOfServices, servicesOf } from '../proof/targets.ts
 
 export const containerPause: Fault = {
   kind: 'container-pause',
+  offers: () => ({ Pause: {} }),
   examples: [{ target: 'app.b, redis.b' }, { target: 'glb.ap' }],
   sparesProcesses: true,
   ...pausingFault((topology, target) => ({ targets: servicesOf(topology, target), label: target })),
@@ -16,6 +17,7 @@ export const containerPause: Fault = {
 export const regionFreeze: Fault = {
   kind: 'region-freeze',
   target: regionTarget,
+  offers: () => ({ Freeze: {} }),
   examples: [{ target: 'region b' }],
   sparesProcesses: true,
   ...pausingFault((topology, target) => {

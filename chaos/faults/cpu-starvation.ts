@@ -47,6 +47,7 @@ const options = {
 export const cpuStarvation: Fault<Topology, typeof options> = {
   kind: 'cpu-starvation',
   options,
+  offers: () => ({ 'Starve of CPU': {} }),
   examples: [{ target: 'app.b' }, { target: 'postgres.b', share: 0.02 }],
   sparesProcesses: true,
   summary: 'limit containers to a fraction of one CPU (default: 0.05); healing restores the previous limit',

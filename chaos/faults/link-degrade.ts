@@ -166,6 +166,11 @@ export const linkDegrade: Fault<Topology, typeof options> = {
   kind: 'link-degrade',
   target: linkTarget,
   options,
+  offers: (target) => ({
+    // The delay of a service is added, and that of a site replaces the normal one.
+    [target.includes('.') ? 'Slow by 300 ms' : 'Slow to 300 ms']: { delay: '300ms' },
+    'Lose 10% of packets': { loss: 0.1 },
+  }),
   examples: [{ target: 'a <-> b', delay: '300ms', loss: 0.05 }],
   summary: 'add delay, jitter, packet loss, reordering or a bandwidth limit to links',
   endsBy: 'the WAN',

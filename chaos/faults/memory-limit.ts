@@ -24,6 +24,7 @@ const options = {
 export const memoryLimit: Fault<Topology, typeof options> = {
   kind: 'memory-limit',
   options,
+  offers: () => ({ 'Limit memory': {} }),
   examples: [
     { target: 'app.b', limit: '200MiB' },
     { target: 'kafka.b', limit: '64MiB' },

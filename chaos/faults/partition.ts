@@ -108,6 +108,7 @@ export const partition: Fault<Topology, typeof options> = {
   kind: 'partition',
   target: cutTarget,
   options,
+  offers: () => ({ 'Cut the network': {} }),
   examples: [{ target: 'region b' }],
   summary: 'cut links around a region, in one direction, between groups or around a bridge; optionally flapping',
   endsBy: 'the WAN',

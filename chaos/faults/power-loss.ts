@@ -98,6 +98,7 @@ export const powerLoss: Fault<Topology, typeof options> = {
   kind: 'power-loss',
   target: regionsTarget,
   options,
+  offers: () => ({ 'Cut the power': {} }),
   examples: [{ target: 'region b' }],
   summary: "cut a region's links, then kill its containers; real disks lose their unsynced data",
   endsBy: 'the WAN (links) and the watchdog (containers)',

@@ -81,6 +81,7 @@ function describeRestart({ service, stopMs, wasKilled, isReady }: ReplicaRestart
 export const rollingRestart: Fault = {
   kind: 'rolling-restart',
   summary: 'restart services one at a time, with their stop signal and grace period, and wait until each is ready',
+  offers: () => ({ Restart: {} }),
   examples: [{ target: 'app-1, app-2' }],
   affectedRegions: regionsOfServices,
   restarts: (topology, { target }) => servicesOf(topology, target),

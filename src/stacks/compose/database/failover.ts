@@ -93,6 +93,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     .default('primary')
     .describe('The managed database, or one of the `stores`.'),
   options,
+  offers: () => Object.fromEntries(failoverModes.map((mode) => [`Fail over: ${mode}`, { mode }])),
   examples: [{ target: 'primary', mode: 'silent' }],
   missingSetting: ({ managedStores }) =>
     managedStores === undefined ? 'a database, such as database: redis://cache' : null,
