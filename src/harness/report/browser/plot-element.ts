@@ -1,8 +1,11 @@
 // Defines <line-plot>, which draws the `Plot` in its data-plot attribute.
 import uPlot from 'uplot'
-import { colors, type Line, type Plot } from '../ui/plot.tsx'
+import { colors, formatElapsed, type Line, type Plot } from '../ui/plot.tsx'
 
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 4 })
+const clockStepsS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600]
+/** The labels of marks stand above the plot. */
+const labelRows = { count: 2, height: 15 }
 
 function axisOf(unit: string, size: number, space: number): uPlot.Axis {
   return {
@@ -15,12 +18,13 @@ function axisOf(unit: string, size: number, space: number): uPlot.Axis {
   }
 }
 
-function seriesOf({ label = '', color, dash = [], isStepped, hasOwnScale, markedX }: Line): uPlot.Series {
-  const series: uPlot.Series = { label, dash, stroke: color!, width: 1.5, scale: hasOwnScale ? 'own' : 'y' }
+function seriesOf({ label = '', color, dash = [], isStepped, isFilled, markedX }: Line): uPlot.Series {
+  const series: uPlot.Series = { label, dash, stroke: color!, width: 1.5 }
   // A value between two gaps is visible only as a point.
   series.points = { show: !isStepped, size: 3, fill: color! }
   if (label === '') series.class = 'unlabeled'
-  if (isStepped) series.paths = uPlot.paths.stepped!({ align: 1 })
+  if (isFilled) series.fill = `${color}45`
+  if (isStepped) series.paths = uPlot.paths.stepped!({ align: 1, alignGaps: 1 })
   if (markedX !== undefined)
     series.points = { show: true, size: 10, fill: color!, filter: (chart) => [chart.valToIdx(markedX)] }
   return series
@@ -35,9 +39,42 @@ function shade(chart: uPlot, { shaded = [] }: Plot): void {
   chart.ctx.restore()
 }
 
-function draw(plot: Plot, element: HTMLElement): uPlot {
+function drawMarks(chart: uPlot, { marks = [] }: Plot): void {
+  const { ctx, bbox } = chart
+  const { pxRatio } = uPlot
+  const freeUntil = Array.from({ length: labelRows.count }, () => Infinity)
+  ctx.save()
+  ctx.font = `${12 * pxRatio}px system-ui, sans-serif`
+  ctx.textAlign = 'left'
+  ctx.textBaseline = 'top'
+  for (const { x, label, color } of marks.toSorted((left, right) => right.x - left.x)) {
+    const position = Math.round(Math.max(bbox.left, chart.valToPos(x, 'x', true)))
+    const text = ` ${label} `
+    const { width } = ctx.measureText(text)
+    const start = position + width > ctx.canvas.width ? Math.max(0, position - width) : position
+    const row = label === '' ? -1 : freeUntil.findIndex((end) => start + width <= end)
+    const rise = (row + 1) * labelRows.height * pxRatio
+    ctx.fillStyle = color
+    ctx.fillRect(position, bbox.top - rise, pxRatio, bbox.height + rise)
+    if (row < 0) continue
+    ctx.fillText(text, start, bbox.top - rise)
+    freeUntil[row] = start
+  }
+  ctx.restore()
+}
+
+function dataOf({ lines }: Plot): uPlot.AlignedData {
+  return uPlot.join(lines.map(({ points }) => [points.map(([x]) => x), points.map(([, y]) => y)]))
+}
+
+function labelHeightOf({ marks = [] }: Plot): number {
+  return marks.some(({ label }) => label !== '') ? labelRows.count * labelRows.height : 0
+}
+
+function draw(element: PlotElement): uPlot {
+  const { plot } = element
   const x: uPlot.Scale = { time: false, distr: plot.isLogX ? 3 : 1 }
-  if (plot.range) x.range = [...plot.range]
+  if (plot.range) x.range = () => [...element.plot.range!]
   const y: uPlot.Scale = { range: (_chart, _min, max) => [0, plot.maxY ?? (1.1 * max || 1)] }
   const xAxis = axisOf(' s', 24, 60)
   if (plot.isLogX)
@@ -46,26 +83,34 @@ function draw(plot: Plot, element: HTMLElement): uPlot {
     // A folded section has no width, but can be printed.
     width: element.clientWidth || 700,
     height: plot.height ?? 140,
-    scales: { x, y, own: { ...y } },
+    scales: { x, y },
     axes: [xAxis, axisOf('', 42, 24)],
     series: [{ label: 'seconds' }, ...plot.lines.map(seriesOf)],
     cursor: { y: false, drag: { x: false } },
-    hooks: { drawAxes: [(chart) => shade(chart, plot)] },
+    hooks: { drawAxes: [(chart) => shade(chart, element.plot)], draw: [(chart) => drawMarks(chart, element.plot)] },
   }
-  const tables = plot.lines.map(({ points }): uPlot.AlignedData => [points.map(([x]) => x), points.map(([, y]) => y)])
-  return new uPlot(options, uPlot.join(tables), element)
+  if (plot.isLive) {
+    xAxis.incrs = clockStepsS
+    xAxis.values = (_, ticks) => ticks.map((seconds) => formatElapsed(1000 * seconds))
+    options.padding = [() => 8 + labelHeightOf(element.plot), 18, 0, 0]
+  }
+  return new uPlot(options, dataOf(plot), element)
 }
 
 class PlotElement extends HTMLElement {
   static readonly observedAttributes = ['data-plot']
+  plot!: Plot
   #chart: uPlot | undefined
   readonly #observer = new ResizeObserver(() => {
-    if (this.clientWidth > 0) this.#chart?.setSize({ width: this.clientWidth, height: this.#chart.height })
+    const height = this.plot.isLive ? this.clientHeight : this.#chart!.height
+    if (this.clientWidth > 0) this.#chart!.setSize({ width: this.clientWidth, height })
   })
 
   attributeChangedCallback(_name: string, _previous: string | null, json: string): void {
     const previous = this.#chart
-    this.#chart = draw(JSON.parse(json) as Plot, this)
+    this.plot = JSON.parse(json) as Plot
+    if (previous !== undefined && this.plot.isLive) return previous.setData(dataOf(this.plot))
+    this.#chart = draw(this)
     previous?.destroy()
   }
 

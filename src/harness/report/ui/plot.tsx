@@ -31,10 +31,16 @@ export interface Line {
   readonly color?: string
   readonly dash?: number[]
   readonly isStepped?: boolean
-  /** Scales the line to the full height, independently of the y axis. */
-  readonly hasOwnScale?: boolean
+  readonly isFilled?: boolean
   /** The x value of a point to emphasize. */
   readonly markedX?: number
+}
+
+/** A vertical line. Its label is omitted if later ones leave no room for it. */
+export interface Mark {
+  readonly x: number
+  readonly label: string
+  readonly color: string
 }
 
 export interface Plot {
@@ -46,8 +52,17 @@ export interface Plot {
   readonly maxY?: number
   /** The periods of faults. */
   readonly shaded?: readonly Range[]
+  readonly marks?: readonly Mark[]
+  /** A live plot fills its element, shows minutes, and is updated in place. Its lines must keep their order. */
+  readonly isLive?: boolean
   /** In pixels. */
   readonly height?: number
+}
+
+/** Formats a time since the start as M:SS. */
+export function formatElapsed(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1000))
+  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`
 }
 
 export function colorAt(index: number): string {

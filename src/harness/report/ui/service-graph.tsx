@@ -1,25 +1,36 @@
 // Draws services and the connections between them as an SVG. It takes plain data, and also works in a browser.
-import { Graph, layout } from '@dagrejs/dagre'
 import type { ComponentChild } from 'preact'
-
-export interface GraphNode {
-  readonly id: string
-  readonly label: string
-  /** Outside the stack, as the clients are. */
-  readonly isExternal?: boolean
-}
+import {
+  arrowLength,
+  type Box,
+  labelSize,
+  type OutlineEdge,
+  type OutlineNode,
+  placeGraph,
+  type Point,
+  type Route,
+} from './graph-layout.ts'
 
 /** Each tone has its own color and line pattern. */
 export type Tone = 'strong' | 'good' | 'bad' | 'doubt' | 'faint' | 'plain'
 
-export interface GraphEdge {
-  readonly from: string
-  readonly to: string
-  readonly tone: Tone
-  readonly label: string
+interface Selectable {
   /** The tooltip, and the name for screen readers. */
-  readonly title: string
+  readonly title?: string
+  /** Makes it a link. */
   readonly href?: string
+  /** Makes it a button. */
+  readonly onSelect?: () => void
+}
+
+export interface GraphNode extends OutlineNode, Selectable {
+  /** Outside the stack, as the clients are. */
+  readonly isExternal?: boolean
+  readonly tone?: Tone
+}
+
+export interface GraphEdge extends OutlineEdge, Selectable {
+  readonly tone: Tone
 }
 
 export interface ServiceGraph {
@@ -27,53 +38,18 @@ export interface ServiceGraph {
   readonly nodes: readonly GraphNode[]
   /** At most one from any node to another. */
   readonly edges: readonly GraphEdge[]
+  /** Frames around nodes. They need a placement that has their boxes. */
+  readonly regions?: readonly GraphNode[]
 }
 
-/** The host cannot measure text. These widths in pixels are those of a wide font, at the sizes in service-graph.css. */
-const characterWidth = { node: 8.4, edge: 6.4 }
-/** A picture that would have to shrink further scrolls instead. */
-const minScale = 0.7
-const arrowLength = 7
-const maxOffset = 9
-
-interface Point {
-  readonly x: number
-  readonly y: number
-}
-
-/** The point is its center. */
-interface Box extends Point {
-  readonly width: number
-  readonly height: number
-}
-
-/** The result of dagre, whose own declarations do not resolve as ES modules. */
-interface Layout {
-  graph(): { readonly width: number; readonly height: number }
-  node(id: string): Box
-  /** The box is that of the label. */
-  edge(from: string, to: string): Box & { readonly points: readonly Point[] }
-}
-
-function arrange({ nodes, edges }: ServiceGraph): Layout {
-  const graph = new Graph()
-  // Labels have their own columns, which separate the services.
-  const spacing = edges.some(({ label }) => label !== '')
-    ? { nodesep: 16, edgesep: 10, ranksep: 70 }
-    : { nodesep: 8, edgesep: 4, ranksep: 110 }
-  graph.setGraph({ ...spacing, rankdir: 'LR', marginx: 4, marginy: 4 })
-  for (const { id, label } of nodes) graph.setNode(id, { width: 22 + label.length * characterWidth.node, height: 30 })
-  // dagre starts from this order, and leaves fewer crossings if the shared services are next to each other.
-  const byTarget = [...Map.groupBy(edges, ({ to }) => to).values()].sort((left, right) => right.length - left.length)
-  for (const { from, to, label } of byTarget.flat()) {
-    const box = { width: 14 + label.length * characterWidth.edge, height: 18, labelpos: 'c' } as const
-    graph.setEdge(from, to, label === '' ? {} : box)
-  }
-  layout(graph)
-  return graph
-}
+const cornerRadius = 12
 
 const formatPoint = (x: number, y: number): string => `${Math.round(x)} ${Math.round(y)}`
+
+/** The second path is wide and invisible, so that a pointer easily hits it. */
+function lineView(path: string): ComponentChild {
+  return [<path d={path} />, <path class="reach" d={path} />]
+}
 
 /** Joins the points with curves that are horizontal at both ends, and adds an arrowhead. */
 function arrowView(points: readonly Point[]): ComponentChild {
@@ -87,51 +63,28 @@ function arrowView(points: readonly Point[]): ComponentChild {
   const length = Math.sign(end.x - points.at(-2)!.x) * arrowLength
   return (
     <>
-      <path d={curves.join('')} />
+      {lineView(curves.join(''))}
       <path class="head" d={`M${formatPoint(end.x, end.y)}v-4l${length} 4l${-length} 4z`} />
     </>
   )
 }
 
-/** Crosses each column of the layout horizontally and bends only between columns, so that it touches no other box. */
-function routeOf(graph: Layout, { from, to }: GraphEdge, columnWidths: ReadonlyMap<number, number>): Point[] {
-  const [source, target] = [graph.node(from), graph.node(to)]
-  const direction = Math.sign(target.x - source.x)
-  const sidesOf = ({ x, y }: Point, width = columnWidths.get(x)!): [near: Point, far: Point] => [
-    { x: x - (direction * width) / 2, y },
-    { x: x + (direction * width) / 2, y },
-  ]
-  const bends = graph
-    .edge(from, to)
-    .points.slice(1, -1)
-    .filter(({ x }) => columnWidths.has(x))
-  // Arrows from above arrive higher, so that their heads stay apart.
-  const slope = Math.max(-maxOffset, Math.min(maxOffset, ((bends.at(-1) ?? source).y - target.y) / 3))
-  // An arrow that points back must not cover the opposite one.
-  const offset = direction < 0 ? maxOffset : slope
-  const arrival = { x: target.x - direction * arrowLength, y: target.y + offset }
-  return [
-    sidesOf(source, source.width)[1],
-    sidesOf(source)[1],
-    ...bends.flatMap((bend) => sidesOf(bend)),
-    sidesOf(arrival, columnWidths.get(target.x)! + 2)[0],
-    sidesOf(arrival, target.width)[0],
-  ]
+function bracketView([top, tip, bottom]: readonly Point[]): ComponentChild {
+  const radius = cornerRadius
+  const upper = `M${formatPoint(top!.x, top!.y)}H${tip!.x - radius}q${radius} 0 ${radius} ${radius}`
+  return lineView(`${upper}V${bottom!.y - radius}q0 ${radius} ${-radius} ${radius}H${bottom!.x}`)
 }
 
-/** By the position of a column's center. */
-function columnWidthsOf(graph: Layout, { nodes, edges }: ServiceGraph): ReadonlyMap<number, number> {
-  const boxes = [...nodes.map(({ id }) => graph.node(id)), ...edges.map(({ from, to }) => graph.edge(from, to))]
-  const widths = new Map<number, number>()
-  for (const { x, width } of boxes) if (width > 0) widths.set(x, Math.max(width, widths.get(x) ?? 0))
-  return widths
-}
-
-function boxView(text: string, { x, y, width, height }: Box): ComponentChild {
+function boxView(text: string, { x, y, width, height }: Box, caption = ''): ComponentChild {
   return (
     <g transform={`translate(${formatPoint(x, y)})`}>
       <rect x={Math.round(-width / 2)} y={-height / 2} width={Math.round(width)} height={height} rx={6} />
-      <text>{text}</text>
+      <text y={caption === '' ? 0 : -7}>{text}</text>{' '}
+      {caption !== '' && (
+        <text class="caption" y={8}>
+          {caption}
+        </text>
+      )}
     </g>
   )
 }
@@ -145,36 +98,69 @@ export function toneView(tone: Tone): ComponentChild {
   )
 }
 
-export function serviceGraphView(data: ServiceGraph): ComponentChild {
-  const graph = arrange(data)
-  const columnWidths = columnWidthsOf(graph, data)
-  const edges = data.edges.map((edge) => {
-    const { from, to, tone, label, title, href } = edge
-    const drawing = (
-      <g class={`edge ${tone}`}>
-        <title>{title}</title>
-        {arrowView(routeOf(graph, edge, columnWidths))}
-        {label !== '' && boxView(label, graph.edge(from, to))}
-      </g>
-    )
-    return href === undefined ? (
-      drawing
-    ) : (
+function selectableView(key: string, { title, href, onSelect }: Selectable, drawing: ComponentChild): ComponentChild {
+  if (href !== undefined)
+    return (
       <a href={href} aria-label={title}>
         {drawing}
       </a>
     )
-  })
-  const nodes = data.nodes.map(({ id, label, isExternal }) => (
-    <g class={isExternal ? 'node external' : 'node'}>{boxView(label, graph.node(id))}</g>
-  ))
-  const { width, height } = graph.graph()
-  const style = `min-width:${Math.round(minScale * width)}px;max-width:${Math.round(width)}px`
+  if (onSelect === undefined) return drawing
+  const onKeyDown = (event: { readonly key: string; preventDefault(): void }): void => {
+    if (event.key !== 'Enter' && event.key !== ' ') return
+    event.preventDefault()
+    onSelect()
+  }
+  return (
+    <g key={key} role="button" tabindex={0} aria-label={title} onClick={onSelect} onKeyDown={onKeyDown}>
+      {drawing}
+    </g>
+  )
+}
+
+function edgeView(edge: GraphEdge, { shape, points, labelAt }: Route): ComponentChild {
+  const { from, to, tone, label, title } = edge
+  const drawing = (
+    <g class={`edge ${tone}`}>
+      <title>{title}</title>
+      {shape === 'arrow' ? arrowView(points) : bracketView(points)}
+      {label !== '' && boxView(label, { ...labelAt, ...labelSize(label) })}
+    </g>
+  )
+  return selectableView(`${from} ${to}`, edge, drawing)
+}
+
+function nodeView(node: GraphNode, box: Box): ComponentChild {
+  const { id, label, caption, isExternal, tone } = node
+  const classes = ['node', isExternal && 'external', tone].filter(Boolean)
+  return selectableView(id, node, <g class={classes.join(' ')}>{boxView(label, box, caption)}</g>)
+}
+
+function regionView(region: GraphNode, { x, y, width, height }: Box): ComponentChild {
+  const drawing = (
+    <g class={`region ${region.tone}`} transform={`translate(${formatPoint(x - width / 2, y - height / 2)})`}>
+      <rect width={width} height={height} rx={10} />
+      <text x={12} y={15}>
+        {region.label}{' '}
+        <tspan class="caption" dx={5}>
+          {region.caption}
+        </tspan>
+      </text>
+    </g>
+  )
+  return selectableView(region.id, region, drawing)
+}
+
+export function serviceGraphView(data: ServiceGraph, placement = placeGraph(data)): ComponentChild {
+  const { width, height, boxes, routes } = placement
+  const routeOf = (edge: GraphEdge): Route => routes.find(({ from, to }) => from === edge.from && to === edge.to)!
+  const style = `--width:${Math.round(width)}px;--height:${Math.round(height)}px`
   return (
     <div class="service-graph" tabIndex={0}>
       <svg role="group" aria-label={data.title} viewBox={`0 0 ${formatPoint(width, height)}`} style={style}>
-        {edges}
-        {nodes}
+        {data.regions?.map((region) => regionView(region, boxes.get(region.id)!))}
+        {data.edges.map((edge) => edgeView(edge, routeOf(edge)))}
+        {data.nodes.map((node) => nodeView(node, boxes.get(node.id)!))}
       </svg>
     </div>
   )

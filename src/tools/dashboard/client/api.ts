@@ -1,38 +1,25 @@
 // HTTP client for the dashboard server.
-
-import type { Catalogue, FieldProblem } from '../model/catalogue.ts'
+import type { Offer } from '#schema/offer.ts'
 import { authorization } from './token.ts'
 
-export type ActionResult =
-  | { readonly done: string }
-  | { readonly refused: string; readonly problems: readonly FieldProblem[] }
-
-interface Reply {
-  readonly done?: string
-  readonly reason?: string
-  readonly problems?: readonly FieldProblem[]
+/** @throws Error with the server's reason, if it refuses the request */
+async function call<Reply>(path: string, options: RequestInit = {}): Promise<Reply> {
+  const headers = { ...authorization(), 'content-type': 'application/json' }
+  const reply = await fetch(path, { ...options, headers }).catch(() => {
+    throw new Error('the dashboard server did not respond')
+  })
+  if (reply.ok) return (await reply.json()) as Reply
+  if (reply.status === 403) throw new Error(await reply.text())
+  const { reason } = (await reply.json()) as { readonly reason: string }
+  throw new Error(reason)
 }
 
-/** Never rejects: a network error is returned as a refusal. */
-export async function sendAction(method: 'POST' | 'DELETE', path: string, body?: unknown): Promise<ActionResult> {
-  try {
-    const reply = await fetch(path, {
-      method,
-      headers: { ...authorization(), ...(body === undefined ? {} : { 'content-type': 'application/json' }) },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    })
-    const text = await reply.text()
-    if (reply.status === 403) return { refused: text.trim(), problems: [] }
-    const { done, reason, problems } = JSON.parse(text) as Reply
-    return done === undefined ? { refused: reason ?? `status ${reply.status}`, problems: problems ?? [] } : { done }
-  } catch (error) {
-    return { refused: `the dashboard server did not respond: ${String(error)}`, problems: [] }
-  }
+export async function post(path: string, body: object = {}): Promise<string> {
+  const { done } = await call<{ readonly done: string }>(path, { method: 'POST', body: JSON.stringify(body) })
+  return done
 }
 
-/** @throws Error if the request fails */
-export async function fetchCatalogue(): Promise<Catalogue> {
-  const reply = await fetch('/api/catalogue', { headers: authorization() })
-  if (!reply.ok) throw new Error(`/api/catalogue: status ${reply.status}`)
-  return (await reply.json()) as Catalogue
+export async function fetchOffers(subject: string): Promise<readonly Offer[]> {
+  const { offers } = await call<{ readonly offers: Offer[] }>(`/api/offers?subject=${encodeURIComponent(subject)}`)
+  return offers
 }

@@ -1,0 +1,66 @@
+// The headline, and the button that ends a game day or opens its report.
+import type { ComponentChild } from 'preact'
+import { formatSpan } from '../model/format.ts'
+import type { Headline } from '../model/headline.ts'
+import { moveFocus, type View } from './view.ts'
+
+function describeProgress({ state: { drill, isExternal }, nowMs }: View): ComponentChild {
+  if (drill === null || drill.state === 'ended' || !drill.isAlive)
+    return (
+      !isExternal && (
+        <>
+          To start a game day, run <code>firedrill gameday</code>
+        </>
+      )
+    )
+  if (drill.state !== 'running') return 'Finishing…'
+  if (drill.gameDay === undefined) return `Running for ${formatSpan(nowMs - Date.parse(drill.startedAt))}`
+  if (drill.gameDay.isOpen) return `Ends in ${formatSpan(drill.gameDay.endsAtMs - nowMs)}`
+  return drill.steps.length === 0 ? 'Measuring the baseline…' : 'Finishing…'
+}
+
+export function Header(view: View & { readonly headline: Headline }): ComponentChild {
+  const { state, canAct, actions, headline } = view
+  const appUrl = state.drill?.gameDay?.appUrl
+  function finish(): void {
+    moveFocus('headline')
+    void actions.send('finish')
+  }
+  return (
+    <header class={`card tinted ${headline.tone}`}>
+      <div class="headline">
+        <h1 id="headline" tabIndex={-1}>
+          <span aria-live="polite">{headline.text}</span>
+          {headline.duration}
+        </h1>
+        <p title={headline.detail}>{headline.detail}</p>
+      </div>
+      <div class="session">
+        <p class="soft">
+          <b>firedrill</b> · {state.world} · {state.label}
+        </p>
+        <div class="row">
+          {canAct && appUrl && (
+            <a href={appUrl} target="_blank" rel="noreferrer">
+              Open the app
+            </a>
+          )}
+          <span class="soft">{describeProgress(view)}</span>
+          {canAct && (
+            <button class="primary" onClick={finish}>
+              {state.isBlind ? 'Finish and reveal' : 'Finish'}
+            </button>
+          )}
+          {state.drill?.hasReport && (
+            <button class="primary" onClick={() => void actions.openReport()}>
+              Open the report
+            </button>
+          )}
+        </div>
+      </div>
+      {state.warnings.map((warning) => (
+        <p class="warning tinted doubt">{warning}</p>
+      ))}
+    </header>
+  )
+}

@@ -1,0 +1,42 @@
+// The page's first line. It describes the clients while there is load, and otherwise the drill.
+import { formatSpan } from './format.ts'
+import type { ClientsState, DashboardState } from './state.ts'
+
+export interface Headline {
+  readonly tone: 'good' | 'doubt' | 'bad' | 'plain'
+  readonly text: string
+  /** Such as ` for 7 s`. It is separate, so that a screen reader does not announce every second. */
+  readonly duration?: string
+  readonly detail: string
+}
+
+const conditions = {
+  idle: { tone: 'plain', text: 'No load' },
+  unknown: { tone: 'plain', text: 'No data from the clients' },
+  serving: { tone: 'good', text: 'Serving' },
+  slow: { tone: 'doubt', text: 'Slow' },
+  'partly-down': { tone: 'bad', text: 'Partly down' },
+  down: { tone: 'bad', text: 'Down' },
+} as const
+
+const verdictTones = { pass: 'good', fail: 'bad', unknown: 'doubt' } as const
+
+function describeClients({ condition, sinceMs, detail }: ClientsState, nowMs: number): Headline {
+  const headline = { ...conditions[condition], detail }
+  if (sinceMs === null || headline.tone === 'good' || headline.tone === 'plain') return headline
+  return { ...headline, duration: ` for ${formatSpan(Math.max(1000, nowMs - sinceMs))}` }
+}
+
+export function headlineOf({ clients, drill, busyWith }: DashboardState, nowMs: number): Headline {
+  if (clients.condition !== 'idle' && drill?.state !== 'ended') return describeClients(clients, nowMs)
+  if (drill === null) {
+    const detail = busyWith === null ? 'No drill is running.' : `Waiting for firedrill ${busyWith}`
+    return { ...conditions.idle, detail }
+  }
+  const { verdict, state, isAlive } = drill
+  const detail = drill.interruption ?? drill.title
+  if (verdict !== null) return { tone: verdictTones[verdict], text: verdict.toUpperCase(), detail }
+  if (state === 'ended') return { tone: 'doubt', text: 'Ended without a verdict', detail }
+  if (!isAlive) return { tone: 'doubt', text: 'The drill was killed', detail: 'The watchdog heals its faults.' }
+  return { tone: 'plain', text: state === 'running' ? 'Starting the load' : 'Checking the results', detail }
+}

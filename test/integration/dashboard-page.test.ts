@@ -1,0 +1,80 @@
+// The dashboard's page in Chromium, with prepared states. test/e2e/compose/dashboard.test.ts uses a real game day.
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import fastify from 'fastify'
+import type { Browser, Page } from 'playwright-core'
+import { bundle } from '#harness/report/bundle.ts'
+import { regionLost } from '#test/fixtures/dashboard-states.ts'
+import { openChromium } from '#test/rigs/chromium.ts'
+import { auditDashboard, button, desktop, enter, headline, offer } from '#test/rigs/dashboard-page.ts'
+import { StateBroadcaster } from '#tools/dashboard/live.ts'
+import { checkout } from '#world/host/checkout.ts'
+
+const client = 'src/tools/dashboard/client'
+const live = new StateBroadcaster()
+const server = fastify({ forceCloseConnections: true })
+let browser: Browser
+let page: Page
+
+before(async () => {
+  server.get('/', (_, reply) => reply.type('text/html').send(readFileSync(join(checkout, client, 'index.html'))))
+  server.get('/client/style.css', (_, reply) => reply.type('text/css').send(bundle(`${client}/style.css`)))
+  server.get('/client/main.js', (_, reply) => reply.type('text/javascript').send(bundle(`${client}/main.tsx`)))
+  server.get('/api/live', (_, reply) => live.add(reply.hijack().raw, () => {}))
+  server.get('/api/offers', () => ({ offers: [{ label: 'Fail back', summary: '', step: { action: 'failback' } }] }))
+  server.post('/api/*', (_, reply) => reply.code(409).send({ reason: 'not now' }))
+  const opened = await openChromium()
+  browser = 'missing' in opened ? assert.fail(opened.missing) : opened
+  page = await browser.newPage({ viewport: desktop })
+  live.publish(regionLost)
+  await page.goto(await server.listen({ host: '127.0.0.1', port: 0 }))
+})
+after(() => Promise.all([browser.close(), server.close()]))
+
+async function assertPosts(act: () => Promise<void>, body: object): Promise<void> {
+  const [request] = await Promise.all([page.waitForRequest((request) => request.method() === 'POST'), act()])
+  assert.partialDeepStrictEqual(request.postDataJSON(), body)
+}
+
+void test('an outage in three regions is accessible, and fits on the screen', async () => {
+  await headline(page, /^Down for \d+ /).waitFor()
+  await auditDashboard(page)
+})
+
+void test('a double click opens a menu, which returns the focus, and a refusal is shown', async () => {
+  await page.getByText('Region a').first().dblclick()
+  await offer(page, /^Fail back/).waitFor()
+  await auditDashboard(page)
+  await assertPosts(() => enter(offer(page, /^Fail back/)), { step: { action: 'failback' } })
+  await page.getByRole('alert').getByText('not now').waitFor()
+  assert.equal(await page.locator(':focus').getAttribute('aria-label'), 'Region a down')
+})
+
+void test('a note that was not recorded stays in its field', async () => {
+  await assertPosts(() => enter(page.getByLabel('Write a note'), 'Paged'), { step: { note: 'Paged' } })
+  await page.getByRole('alert').waitFor()
+  assert.equal(await page.getByLabel('Write a note').inputValue(), 'Paged')
+})
+
+void test('a blind game day records that the team noticed, and what it suspects', async () => {
+  live.publish({ ...regionLost, isBlind: true })
+  await assertPosts(() => button(page, 'We noticed it').click(), { step: { notice: true } })
+  await assertPosts(() => enter(page.getByLabel('What do you suspect?'), 'DNS'), { step: { suspect: 'DNS' } })
+  await auditDashboard(page)
+})
+
+void test('a drill from a runbook can only be watched and approved', async () => {
+  const approval = { id: '1', question: 'Is everybody here?' }
+  live.publish({ ...regionLost, drill: { ...regionLost.drill!, gameDay: undefined, approval } })
+  await assertPosts(() => enter(button(page, 'Confirm')), { id: '1', approved: true })
+  await assertPosts(() => button(page, 'Decline').click(), { id: '1', approved: false })
+  assert.equal(await button(page, /^(Heal|Finish)/).count(), 0)
+})
+
+void test('a page without a server does not claim to know the state of the clients', async () => {
+  live.end('the world was removed')
+  await headline(page, /^Disconnected$/).waitFor()
+  await page.getByText('the world was removed').waitFor()
+})

@@ -1,0 +1,38 @@
+// Operates the dashboard as a person would.
+import assert from 'node:assert/strict'
+import type { Locator, Page } from 'playwright-core'
+import { auditPage } from './audit-page.ts'
+
+export const desktop = { width: 1280, height: 900 }
+const phone = { width: 390, height: 844 }
+const maxTabStops = 100
+
+export const button = (within: Page | Locator, name: string | RegExp): Locator => within.getByRole('button', { name })
+export const headline = (page: Page, name: RegExp): Locator => page.getByRole('heading', { level: 1, name })
+export const offer = (page: Page, name: RegExp): Locator => button(page.getByRole('dialog'), name)
+
+/** Reaches an element with the Tab key alone, types the text, and presses Enter. */
+export async function enter(target: Locator, text = ''): Promise<void> {
+  const page = target.page()
+  await target.waitFor()
+  const focused = target.and(page.locator(':focus'))
+  for (let stop = 0; (await focused.count()) === 0; stop++) {
+    assert.ok(stop < maxTabStops, `the Tab key does not reach ${target.toString()}`)
+    await page.keyboard.press('Tab')
+  }
+  await page.keyboard.type(text)
+  await page.keyboard.press('Enter')
+}
+
+/** Checks accessibility and overflow on a dark phone and on a light desktop, where the page must not scroll. */
+export async function auditDashboard(page: Page): Promise<void> {
+  for (const [size, colorScheme] of [
+    [phone, 'dark'],
+    [desktop, 'light'],
+  ] as const) {
+    await page.setViewportSize(size)
+    await page.emulateMedia({ colorScheme })
+    assert.deepEqual(await auditPage(page), [], `${size.width} px, ${colorScheme}`)
+  }
+  assert.equal(await page.evaluate('document.documentElement.scrollHeight'), desktop.height)
+}
