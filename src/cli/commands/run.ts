@@ -2,19 +2,19 @@ import { writeFile } from 'node:fs/promises'
 import { type Command, Option } from 'commander'
 import { requireHealedCommands } from '#chaos/faults/command-ledger.ts'
 import {
-  type GameDayOutcome,
+  type SuiteOutcome,
   groupByTopology,
-  renderGameDayJunit,
+  renderSuiteJunit,
   namedResultOf,
-  runGameDay,
+  runSuite,
   worstExitCode,
-} from '#harness/drill/game-day.ts'
+} from '#harness/drill/suite.ts'
 import type { ConfirmPrompt } from '#harness/drill/live-drill.ts'
 import { renderPlan } from '#harness/drill/plan.ts'
 import { redactCommand, redactRunbook, runbookRedactor } from '#harness/drill/redaction.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
-import { renderGameDaySummary, renderResultLine } from '#harness/report/summary.ts'
+import { renderSuiteSummary, renderResultLine } from '#harness/report/summary.ts'
 import { enterScope, listSteps, printProgress } from '#world/host/progress.ts'
 import { screenOf } from '#world/host/terminal.ts'
 import { printDrill, reportCommand, withoutCaseSelection } from '../print-drill.ts'
@@ -142,7 +142,7 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
     return printResult(await drillIn(manager, runbooks[0], opening), options, rerun)
   }
   const ordered = groupByTopology(runbooks)
-  const outcomes = await runGameDay({
+  const outcomes = await runSuite({
     runbooks: ordered,
     signal: manager?.signal ?? interrupted,
     drill: async (loaded) => {
@@ -154,20 +154,20 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
     },
     ended: (outcome) => printProgress(renderResultLine(namedResultOf(outcome), screenOf(process.stderr))),
   })
-  if (options.junit !== undefined) await writeFile(options.junit, renderGameDayJunit(outcomes, options))
+  if (options.junit !== undefined) await writeFile(options.junit, renderSuiteJunit(outcomes, options))
   const journals = outcomes.flatMap(({ result }) => (result === null ? [] : [result.journal]))
   if (options.json === true) print(JSON.stringify(journals, null, 2))
-  else printGameDay(outcomes)
+  else printSuite(outcomes)
   if (!isExternal) printNotice(stillRunningHint(options.world))
   process.exitCode = worstExitCode(outcomes)
 }
 
-function printGameDay(outcomes: readonly GameDayOutcome[]): void {
+function printSuite(outcomes: readonly SuiteOutcome[]): void {
   const results = outcomes.flatMap(({ result }) => result ?? [])
   const unpassed = results.filter(({ journal }) => journal.verdict !== 'pass')
   const reports = (unpassed.length > 0 ? unpassed : results.slice(-1)).map(({ folder }) => reportCommand(folder))
   printProgress('')
-  printRendered(renderGameDaySummary(outcomes.map(namedResultOf), reports, screenOf(process.stdout)))
+  printRendered(renderSuiteSummary(outcomes.map(namedResultOf), reports, screenOf(process.stdout)))
 }
 
 async function planOf(loaded: LoadedRunbook): Promise<string> {

@@ -20,7 +20,7 @@ import { type Level, renderRows, renderVerdict, type Row } from './rows.ts'
 import { isAppDrill, type Statement, statementsOf } from './statements.ts'
 import { summarizeSteering } from './steering.ts'
 
-/** A case, a runbook of a game day, or a run of an experiment. `error` stands for a drill that could not run. */
+/** A case, a runbook of a suite, or a run of an experiment. `error` stands for a drill that could not run. */
 export interface NamedResult {
   readonly name: string
   readonly status: CaseResult['status'] | 'error'
@@ -338,7 +338,7 @@ export function renderTerminalSummary(journal: Journal, context: SummaryContext)
 }
 
 /** @param reports the commands that open the reports worth reading */
-export function renderGameDaySummary(
+export function renderSuiteSummary(
   runbooks: readonly NamedResult[],
   reports: readonly string[],
   screen: Screen = plainScreen,
@@ -356,6 +356,6 @@ export function renderGameDaySummary(
       reports.map((text): Row => ({ label: '', text, style: 'cyan' })),
     ),
   ]
-  const title = `Game day of ${formatCount(runbooks.length, 'runbook')}`
+  const title = `Suite of ${formatCount(runbooks.length, 'runbook')}`
   return [...renderVerdict(verdict, title, countResults(runbooks), screen), ...renderRows(rows, screen)].join('\n')
 }

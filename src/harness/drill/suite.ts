@@ -8,7 +8,7 @@ import type { SummaryOptions } from '#harness/report/summary-options.ts'
 import type { DrillResult } from './run-drill.ts'
 
 /** Outcome of one runbook. If `result` is null, `refused` explains why the drill did not run. */
-export interface GameDayOutcome {
+export interface SuiteOutcome {
   readonly loaded: LoadedRunbook
   readonly startedAt: string
   readonly tookMs: number
@@ -16,14 +16,14 @@ export interface GameDayOutcome {
   readonly refused: string | null
 }
 
-export interface GameDay {
+export interface Suite {
   /** In execution order. */
   readonly runbooks: readonly LoadedRunbook[]
   /** Runs one drill in a healthy world with the runbook's topology. @throws Error if the drill cannot start */
   readonly drill: (loaded: LoadedRunbook) => Promise<DrillResult>
   /** Once aborted, no further drill starts. The running drill handles the interruption itself. */
   readonly signal: AbortSignal
-  readonly ended: (outcome: GameDayOutcome) => void
+  readonly ended: (outcome: SuiteOutcome) => void
 }
 
 /** Groups runbooks by topology to minimize how often the world is recreated. Otherwise preserves their order. */
@@ -32,13 +32,13 @@ export function groupByTopology(runbooks: readonly LoadedRunbook[]): readonly Lo
   return [...Map.groupBy(runbooks, keyOf).values()].flat()
 }
 
-export async function runGameDay({ runbooks, drill, signal, ended }: GameDay): Promise<readonly GameDayOutcome[]> {
-  const outcomes: GameDayOutcome[] = []
+export async function runSuite({ runbooks, drill, signal, ended }: Suite): Promise<readonly SuiteOutcome[]> {
+  const outcomes: SuiteOutcome[] = []
   for (const loaded of runbooks) {
     const startedMs = performance.now()
     const startedAt = new Date().toISOString()
     let result: DrillResult | null = null
-    let refused = signal.aborted ? 'not started: the game day was interrupted' : null
+    let refused = signal.aborted ? 'not started: the suite was interrupted' : null
     try {
       if (refused === null) result = await drill(loaded)
     } catch (error) {
@@ -54,18 +54,18 @@ export async function runGameDay({ runbooks, drill, signal, ended }: GameDay): P
 /** Exit codes from best to worst. A drill that could not run (3) is worst, because it tested nothing. */
 const bySeverity = [exitCodes.pass, exitCodes.unknown, exitCodes.fail, 3]
 
-export function worstExitCode(outcomes: readonly GameDayOutcome[]): number {
+export function worstExitCode(outcomes: readonly SuiteOutcome[]): number {
   const codes = outcomes.map((each) => each.result?.journal.exitCode ?? 3)
   return codes.reduce((worst, each) => (bySeverity.indexOf(each) > bySeverity.indexOf(worst) ? each : worst), 0)
 }
 
-export function namedResultOf({ loaded: { name }, result, refused }: GameDayOutcome): NamedResult {
+export function namedResultOf({ loaded: { name }, result, refused }: SuiteOutcome): NamedResult {
   if (result === null) return { name, status: 'error', reason: refused ?? undefined }
   return { name, status: result.journal.verdict, journal: result.journal }
 }
 
 /** Renders one suite per runbook. A refused drill is an error, so that CI does not report success. */
-export function renderGameDayJunit(outcomes: readonly GameDayOutcome[], options: SummaryOptions = {}): string {
+export function renderSuiteJunit(outcomes: readonly SuiteOutcome[], options: SummaryOptions = {}): string {
   return renderSuites(
     outcomes.map(({ loaded, result, refused, startedAt, tookMs }) =>
       result === null

@@ -4,8 +4,8 @@ import { goodRecord } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { type LoadedRunbook, loadRunbook, parseRunbook } from '#harness/runbook/validate.ts'
 import { durationOf } from '#harness/runbook/duration.ts'
-import { renderGameDaySummary } from '#harness/report/summary.ts'
-import { groupByTopology, renderGameDayJunit, namedResultOf, runGameDay, worstExitCode } from './game-day.ts'
+import { renderSuiteSummary } from '#harness/report/summary.ts'
+import { groupByTopology, renderSuiteJunit, namedResultOf, runSuite, worstExitCode } from './suite.ts'
 import { renderPlan } from './plan.ts'
 import type { DrillResult } from './run-drill.ts'
 import { withResult } from '#test/fixtures/results.ts'
@@ -25,7 +25,7 @@ void test('groups runbooks by topology', () => {
 })
 
 void test('continues after a refused drill, and reports it as a JUnit error with the worst exit code', async () => {
-  const outcomes = await runGameDay({
+  const outcomes = await runSuite({
     runbooks,
     drill: ({ name }) => {
       if (name === 'region-loss-lagging') return Promise.reject(new Error('no <world>'))
@@ -37,15 +37,15 @@ void test('continues after a refused drill, and reports it as a JUnit error with
   assert.equal(worstExitCode(outcomes), 3)
   assert.equal(worstExitCode(outcomes.filter(({ refused }) => refused === null)), 1)
   assert.equal(worstExitCode(outcomes.slice(0, 1)), 0)
-  const xml = renderGameDayJunit(outcomes)
+  const xml = renderSuiteJunit(outcomes)
   assert.equal(xml.match(/<testsuite /g)?.length, 3)
   assert.match(xml, /<testsuites tests="\d+" failures="0" errors="1" /)
   assert.match(
     xml,
     /<testsuite name="region-loss-lagging" tests="1" failures="0" errors="1" .*\n +<testcase .*name="the drill ran"><error message="no &lt;world&gt;"/,
   )
-  const screen = renderGameDaySummary(outcomes.map(namedResultOf), [])
-  assert.match(screen, /^ERROR +Game day of 3 runbooks · 1 did not run, 1 failed, 1 passed$/m)
+  const screen = renderSuiteSummary(outcomes.map(namedResultOf), [])
+  assert.match(screen, /^ERROR +Suite of 3 runbooks · 1 did not run, 1 failed, 1 passed$/m)
   assert.match(screen, /✓ region-loss +down for 1\.05 s .*; no write lost/)
   assert.match(screen, /! region-loss-lagging +did not run: no <world>$/m)
 })
@@ -53,12 +53,12 @@ void test('continues after a refused drill, and reports it as a JUnit error with
 void test('the summary shows the findings of a drill that passed', () => {
   const journal = withResult(passed.journal, 'stale-reads', { status: 'warning', reason: 'Reads were stale.' })
   const outcome = { loaded: runbooks[0]!, startedAt: '', tookMs: 0, result: { ...passed, journal }, refused: null }
-  assert.match(renderGameDaySummary([namedResultOf(outcome)], []), /stale-reads: Reads were stale/)
+  assert.match(renderSuiteSummary([namedResultOf(outcome)], []), /stale-reads: Reads were stale/)
 })
 
 void test('starts no further drill after Ctrl-C, but reports each one', async () => {
   const interrupting = new AbortController()
-  const outcomes = await runGameDay({
+  const outcomes = await runSuite({
     runbooks,
     drill: () => {
       interrupting.abort()
@@ -69,7 +69,7 @@ void test('starts no further drill after Ctrl-C, but reports each one', async ()
   })
   assert.deepEqual(
     outcomes.map(({ refused }) => refused),
-    [null, 'not started: the game day was interrupted', 'not started: the game day was interrupted'],
+    [null, 'not started: the suite was interrupted', 'not started: the suite was interrupted'],
   )
 })
 
