@@ -5,7 +5,7 @@ import { areasOf, isRegion } from '#schema/layout.ts'
 import { supportedWorkloads } from '#services/shared/multi-writer/rules.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 import { awaitedEvents, type RunbookDefaults } from '#schema/runbook.ts'
-import type { Region, Site } from '#schema/sites.ts'
+import { ports, type Region, type Site } from '#schema/sites.ts'
 import { fullSizeResources, siteComposeFile } from '#services/shared/site-containers.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { composeKey } from '#schema/compose-file.ts'
@@ -42,6 +42,7 @@ function describe(topology: MultiWriterTopology): StackDescription {
     stores: [{ name: 'postgres', label: 'Postgres' }],
     workloads: supportedWorkloads(topology.rules),
     hasPrimary: false,
+    appOrigin: `http://app.${topology.home}:${ports.app}`,
     defaults: {
       objectives: { rto: 8000 + waitMs + cacheMs, rpo: 0 },
       'steady-state-hypothesis': { 'success-rate': 0.99, p99: 500 + waitMs },

@@ -5,6 +5,7 @@ import type { Placement } from '#services/shared/reference/placement.ts'
 import { storeLabels, storeNames } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { RunbookDefaults } from '#schema/runbook.ts'
+import { ports } from '#schema/sites.ts'
 import { steeringOf } from '#schema/steering/settings.ts'
 import { databaseWorkloads } from '#schema/workload.ts'
 import type { StackDescription } from '#harness/plugin.ts'
@@ -66,6 +67,7 @@ export function describeReference(topology: ReferenceTopology): StackDescription
     workloads: topology.app === null ? databaseWorkloads : ['set'],
     consistencyLevels: topology.app === null ? ['local', 'primary'] : [],
     hasPrimary: true,
+    appOrigin: `http://app.${topology.home}:${ports.app}`,
     defaults: defaultsWith(
       cacheLifetimeMs(topology),
       steeringOf(topology).mode === 'anycast' && ['pilot-light', 'cold-standby'].includes(topology.pattern),

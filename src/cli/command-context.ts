@@ -2,11 +2,14 @@ import type { CommandContext } from '#harness/stack.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
+import { sendIfGameDay, stepJsonOption } from './game-day-step.ts'
 import { hostConfig, print, printNotice, worldOption } from './shared.ts'
 import { ensureWatchdog } from './watchdog.ts'
 
 export const commandContext: CommandContext = {
   worldOption,
+  stepJsonOption,
+  sendIfGameDay,
   print,
   printNotice,
   async inWorld(name, lockAs, work) {

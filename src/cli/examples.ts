@@ -9,6 +9,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
     'run --all --skip-manual --junit junit.xml',
   ],
   map: ['map', 'map --service cache --fault refused,silent', 'map --save'],
+  gameday: ['gameday', 'gameday --for 30m --rate 20', 'gameday finish --json'],
   watch: [
     'watch "$DATABASE_URL" --dry-run',
     'watch "$DATABASE_URL" --rto 30s',

@@ -17,7 +17,9 @@ export function checkIntendedStack(
   world: Topology | null,
 ): void {
   if (options.topology !== undefined || setsSites(options)) return
-  const builtIn = runbooks.find(({ file, runbook }) => isShippedRunbook(file) && runbook.topology.file === undefined)
+  const builtIn = runbooks.find(
+    ({ file, runbook }) => (runbook.isGameDay ?? isShippedRunbook(file)) && runbook.topology.file === undefined,
+  )
   const composeFile = findComposeFile('.')
   if (builtIn === undefined || composeFile === undefined) return
   const { stack } = builtIn.runbook.topology

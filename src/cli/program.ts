@@ -11,6 +11,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promi
   'Drills:': {
     run: async () => (await import('./commands/run.ts')).registerRun,
     map: async () => (await import('./commands/map.ts')).registerMap,
+    gameday: async () => (await import('./commands/gameday.ts')).registerGameDay,
     watch: async () => (await import('./commands/watch.ts')).registerWatch,
     cleanup: async () => (await import('./commands/cleanup.ts')).registerCleanup,
     list: async () => (await import('./commands/list.ts')).registerList,

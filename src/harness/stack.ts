@@ -53,6 +53,8 @@ export interface StackDescription {
   readonly consistencyLevels?: readonly string[] | undefined
   /** False if every member accepts writes. */
   readonly hasPrimary: boolean
+  /** The address of the HTTP app inside the world, such as `http://app.a:8080`. */
+  readonly appOrigin?: string | undefined
   /** Values for the settings that a runbook omits. */
   readonly defaults: RunbookDefaults
 }
@@ -131,6 +133,13 @@ export interface CommandContext {
     lockAs: string | null,
     work: (world: ContainerWorld) => Promise<void>,
   ) => Promise<void>
+  /** Creates the option `--json` of a command that can be a step of a game day. */
+  readonly stepJsonOption: () => Option
+  /** If a game day runs in the world, executes this runbook step in it, prints the outcome, and returns true. */
+  readonly sendIfGameDay: (
+    options: { readonly world: string; readonly json?: true },
+    step: Record<string, unknown>,
+  ) => Promise<boolean>
   /** Prints a result on standard output. */
   readonly print: (text: string) => void
   /** Prints a message on standard error. */

@@ -140,7 +140,7 @@ const notesKey = nonEmptyText
 export const maxSteps = 1000
 
 export const commandKinds = ['action', 'exec', 'http', ...trafficKinds] as const
-const singleKinds = ['hold', 'fault', 'wait-for', 'manual', 'heal', 'start', ...commandKinds] as const
+const singleKinds = ['hold', 'fault', 'wait-for', 'manual', 'heal', 'start', 'note', ...commandKinds] as const
 export const stepKinds = [...singleKinds, 'parallel'] as const
 
 /** A rollback cannot inject faults or wait for a person. */
@@ -167,6 +167,7 @@ const singleKeys = {
     description:
       "End a `hold` early once service has recovered, or once it is certain that an app has missed `app-recovery`. After an emulated failover, it lasts longer than stated if that limit needs it. Unless one or a cluster's `failover-complete` precedes it, it lasts at least as long as `app-recovery` allows.",
   }),
+  note: nonEmptyText.optional().describe('Add this text to the timeline.'),
   manual: nonEmptyText.optional().describe('An instruction or a question that a person confirms or declines.'),
   expect: expectation
     .optional()
@@ -448,6 +449,8 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   objectives: objectives.default({}),
   /** Set by `watch`: operations are evenly spaced, and outages are expected without a step that causes them. */
   isWatch: z.literal(true).optional(),
+  /** Set by `gameday`: the method grows while the drill runs. */
+  isGameDay: z.literal(true).optional(),
   /** Set by `map`. */
   map: mapPlan.optional(),
   objectiveSources: z.array(objectiveSource).optional(),

@@ -36,7 +36,17 @@ export interface TopologyDifference {
 }
 
 /** These follow from the workload in a topology file, which can change while the world runs. */
-const workloadFacts = ['driver', 'hasVerify', 'requests', 'writeHosts', 'effect', 'entryPoints', 'apps', 'bypassed']
+const workloadFacts = [
+  'driver',
+  'hasVerify',
+  'requests',
+  'writeHosts',
+  'effect',
+  'entryPoints',
+  'appOrigin',
+  'apps',
+  'bypassed',
+]
 /** `defaults` and `ignore` affect only drills, and `swarm` follows from `hosts`. */
 const uncompared = ['defaults', 'ignore', 'swarm', ...workloadFacts]
 

@@ -17,6 +17,15 @@ export class EnvironmentError extends UserError {
 /** The world runs, but its workload or setup must be edited. The world is kept, and the next command continues in it. */
 export class EditNeeded extends EnvironmentError {}
 
+/** An operator command did not complete. One whose outcome is `refused` has changed nothing. */
+export class CommandFailed extends EnvironmentError {
+  readonly outcome: string
+  constructor(message: string, outcome: string) {
+    super(message)
+    this.outcome = outcome
+  }
+}
+
 export function refuseExternal(subject: string): never {
   throw new EnvironmentError(
     `${subject} needs containers, but the topology is an external system; use ./firedrill run or ./firedrill watch`,

@@ -11,6 +11,7 @@ interface MovePrimaryOptions {
   readonly dataSet?: string
   readonly acceptDataLoss?: true
   readonly force?: true
+  readonly json?: true
 }
 
 const plannedMoveHelp = `
@@ -35,6 +36,7 @@ export function registerMoves(program: Command, context: CommandContext): void {
     .requiredOption('--to <region>', 'region to promote; it must have caught up with the primary')
     .addOption(forceOption())
     .addOption(dataSetOption())
+    .addOption(context.stepJsonOption())
     .addHelpText('after', plannedMoveHelp)
     .action((options: MovePrimaryOptions) => movePrimary(context, 'switchover', options))
   program
@@ -51,6 +53,7 @@ export function registerMoves(program: Command, context: CommandContext): void {
       '\nA failover stops even a healthy primary without draining it, so requests can fail.\nA standby with more WAL is promoted instead of --to. For a planned move, use switchover.',
     )
     .addOption(dataSetOption())
+    .addOption(context.stepJsonOption())
     .action((options: MovePrimaryOptions) => movePrimary(context, 'failover', options))
   program
     .command('failback')
@@ -59,18 +62,27 @@ export function registerMoves(program: Command, context: CommandContext): void {
     .addHelpText('after', plannedMoveHelp)
     .addOption(forceOption())
     .addOption(dataSetOption())
+    .addOption(context.stepJsonOption())
     .action((options: MovePrimaryOptions) => movePrimary(context, 'failback', options))
 }
 
 /** @throws EnvironmentError if the world is locked or the controllers refuse */
-function movePrimary(
+async function movePrimary(
   context: CommandContext,
   kind: OperatorCommand['kind'],
   options: MovePrimaryOptions,
 ): Promise<void> {
-  return context.inWorld(options.world, kind, async (world) => {
+  const { to = null, force, acceptDataLoss = false } = options
+  const action = {
+    kind,
+    to: options.to,
+    force,
+    'data-set': options.dataSet,
+    'accept-data-loss': options.acceptDataLoss,
+  }
+  if (await context.sendIfGameDay(options, { action })) return
+  await context.inWorld(options.world, kind, async (world) => {
     const views = selectDataSetViews(world, options.dataSet)
-    const { to = null, force, acceptDataLoss = false } = options
     if (to !== null && !isRegion(world.topology, to))
       throw new EnvironmentError(`--to must be one of ${world.topology.regions.join(', ')}, not ${JSON.stringify(to)}`)
     const move: OperatorCommand = { kind, to, force, acceptDataLoss }

@@ -4,7 +4,7 @@ import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { type MoveReply, moveReply, restoreTimeoutMs } from '#services/shared/reference/controller.ts'
 import { otherElectors } from '#schema/layout.ts'
 import type { Region } from '#schema/sites.ts'
-import { CallRefused, EnvironmentError, GatewayFailed, messageOf } from '#util/errors.ts'
+import { CallRefused, CommandFailed, EnvironmentError, GatewayFailed, messageOf } from '#util/errors.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { describeDiskLoss, requiredRestore } from './disk-loss.ts'
 import { queryController, readWorldView } from './view-world.ts'
@@ -20,13 +20,10 @@ const maxSwitchoverRequests = 3
 type OnSend = () => Promise<void>
 
 /** A move that did not complete. */
-class MoveFailed extends EnvironmentError {
-  readonly outcome: MoveReply['outcome']
-
+class MoveFailed extends CommandFailed {
   constructor({ world }: DataSetView, move: string, outcome: MoveReply['outcome'], reason: string) {
     const result = outcome === 'failed' ? outcome : `was ${outcome}`
-    super(`the ${move} ${result}: ${reason}; see: ./firedrill status --world ${world.name}`)
-    this.outcome = outcome
+    super(`the ${move} ${result}: ${reason}; see: ./firedrill status --world ${world.name}`, outcome)
   }
 }
 

@@ -1,7 +1,9 @@
 import { Argument, type Command, Option } from 'commander'
 import { healFault } from '#chaos/inject.ts'
+import { readGameDay } from '#harness/drill/game-day/client.ts'
 import { healWorld } from '#harness/drill/reset/heal-world.ts'
 import { manualDrill } from '#schema/wan.ts'
+import { settleAllOrThrow } from '#util/all-done.ts'
 import { EnvironmentError, environmentExitCode, messageOf } from '#util/errors.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
@@ -18,14 +20,14 @@ import { repeat } from '#util/repeat.ts'
 import { waitForWorld } from '#world/ready.ts'
 import type { RecreatedContainer } from '#schema/service.ts'
 import { healCommandFaults } from '../command-faults.ts'
+import { isForGameDay, sendStep, stepJsonOption, type StepOptions } from '../game-day-step.ts'
 import { listAbandonedRuns } from '../run-ledger.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, printEntry, printNotice, worldOption } from '../shared.ts'
 
 const waitNoticeIntervalMs = 10_000
 
-interface HealOptions {
-  readonly world: string
+interface HealOptions extends StepOptions {
   readonly all?: true
   readonly job?: string
   readonly markHealed?: true
@@ -40,6 +42,7 @@ export function registerHeal(parent: Command): void {
     .option('--all', 'heal all faults (the default)')
     .addOption(new Option('--job <name>', 'heal only the command faults of "run --job"').conflicts(['world', 'all']))
     .option('--mark-healed', 'declare that you have healed the fault, and only remove it from the ledger')
+    .addOption(stepJsonOption().conflicts(['job', 'markHealed']))
     .action(heal)
 }
 
@@ -61,6 +64,7 @@ async function heal(fault: string | undefined, options: HealOptions, command: Co
     if (fault === undefined) printNotice('to heal a world as well, run ./firedrill fault heal --world NAME')
     return
   }
+  if (options.markHealed !== true && (await isForGameDay(options))) return healInGameDay(fault, options)
   if (fault !== undefined) {
     const engine = await requireEngine(hostConfig())
     await ensureWanRunning(engine, options.world)
@@ -102,6 +106,15 @@ async function heal(fault: string | undefined, options: HealOptions, command: Co
   if (woken === null && remade.length + reconnected.length + healed.length + left.length + problems.length === 0)
     printEntry(`world ${world.name} has no active faults or load`)
   if (left.length + problems.length > 0) process.exitCode = environmentExitCode
+}
+
+async function healInGameDay(fault: string | undefined, options: StepOptions): Promise<void> {
+  const { drill, gameDay } = await readGameDay(options.world)
+  // `status` lists the IDs of the ledger, which begin with the drill's name.
+  const ids = fault === undefined ? gameDay.activeFaults.map(({ id }) => id) : [fault.replace(`${drill}.`, '')]
+  if (ids.length === 0) printNotice('the game day has no fault to heal')
+  // One heal may wait for another.
+  await settleAllOrThrow(ids.toReversed().map((id) => sendStep(options, { heal: id })))
 }
 
 async function findReadinessProblems(

@@ -8,6 +8,7 @@ import type { Region } from '#schema/sites.ts'
 import { isRegion } from '#schema/layout.ts'
 import { print, worldOption } from '../shared.ts'
 import { commandContext } from '../command-context.ts'
+import { sendIfGameDay, stepJsonOption, type StepOptions } from '../game-day-step.ts'
 
 export function registerShiftTraffic(parent: Command): void {
   parent
@@ -17,8 +18,9 @@ export function registerShiftTraffic(parent: Command): void {
     .argument('<percent>', 'such as 50 or 50%; it replaces an earlier shift, and 0 ends it', parsePercent)
     .addOption(worldOption())
     .option('--to <region>', "region that receives the traffic (default: the policy's next choice)")
-    .action((from: string, percent: number, { world, to }: { readonly world: string; readonly to?: string }) =>
-      send(world, { kind: 'shift-traffic', from, percent, to }),
+    .addOption(stepJsonOption())
+    .action((from: string, percent: number, { to, ...options }: StepOptions & { readonly to?: string }) =>
+      send(options, { kind: 'shift-traffic', from, percent, to }),
     )
 }
 
@@ -29,8 +31,9 @@ export function registerDrain(parent: Command): void {
     .argument('<region>', 'region to drain')
     .addOption(worldOption())
     .option('--undo', 'steer clients to the region again')
-    .action((from: string, { world, undo }: { readonly world: string; readonly undo?: true }) =>
-      send(world, { kind: undo ? 'undrain' : 'drain', from }),
+    .addOption(stepJsonOption())
+    .action((from: string, { undo, ...options }: StepOptions & { readonly undo?: true }) =>
+      send(options, { kind: undo ? 'undrain' : 'drain', from }),
     )
 }
 
@@ -39,13 +42,15 @@ function parsePercent(text: string): number {
   throw new InvalidArgumentError('expected a whole percentage from 0 to 100, such as 50 or 50%')
 }
 
-function send(name: string, command: TrafficCommand<string>): Promise<void> {
-  return commandContext.inWorld(name, `fault ${command.kind}`, async (world) => {
+async function send(options: StepOptions, command: TrafficCommand<string>): Promise<void> {
+  const { kind, ...shift } = command
+  if (await sendIfGameDay(options, { [kind]: kind === 'shift-traffic' ? shift : command.from })) return
+  await commandContext.inWorld(options.world, `fault ${kind}`, async (world) => {
     const from = resolveRegion(world.topology, command.from, 'the region')
     const to = command.to === undefined ? undefined : resolveRegion(world.topology, command.to, '--to')
     const unsupported = unsupportedBySteering(world.topology, command.kind)
     if (unsupported !== null)
-      throw new EnvironmentError(`${unsupported}. See ./firedrill help up to recreate world ${name}`)
+      throw new EnvironmentError(`${unsupported}. See ./firedrill help up to recreate world ${world.name}`)
     print((await moveTraffic(world, { ...command, from, to })).summary)
   })
 }

@@ -1,5 +1,10 @@
 import { type Command, Option } from 'commander'
-import { faultDurationParameter, injectManualFault, parseFaultArguments } from '#harness/runbook/manual-fault.ts'
+import {
+  faultDurationParameter,
+  faultOfArguments,
+  injectManualFault,
+  parseFaultArguments,
+} from '#harness/runbook/manual-fault.ts'
 import { pause } from '#util/wait.ts'
 import { worldLockedError } from '#world/locks/world-lock.ts'
 import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
@@ -10,6 +15,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { faultOf } from '#chaos/library.ts'
 import { checkFaultKind } from '../fault-kind.ts'
 import { formatRoundedDuration } from '../fault-screen.ts'
+import { sendIfGameDay, stepJsonOption, type StepOptions } from '../game-day-step.ts'
 import { worldTopology } from '../target.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
@@ -28,25 +34,32 @@ export function registerFault(program: Command): void {
     .argument('<kind>', 'fault kind, such as partition; see ./firedrill list faults')
     .argument('<target...>', 'fault target, such as primary, region of primary, a container or "a -> b,c"')
     .addOption(worldOption())
-    .addOption(new Option('--for <time>', `maximum duration of the fault (default: ${faultDurationParameter.default})`))
+    .addOption(
+      new Option(
+        '--for <time>',
+        `maximum duration of the fault (default: ${faultDurationParameter.default}; none in a game day)`,
+      ),
+    )
     .option('--set <key=value>', 'set a fault parameter, such as loss=0.1 (repeatable)', collectRepeatedOption, [])
+    .addOption(stepJsonOption())
     .action(inject)
   registerHeal(fault)
   registerDrain(fault)
   registerShiftTraffic(fault)
 }
 
-interface InjectOptions {
-  readonly world: string
+interface InjectOptions extends StepOptions {
   readonly for?: string
   readonly set: readonly string[]
 }
 
 async function inject(kind: string, target: readonly string[], options: InjectOptions): Promise<void> {
   checkFaultKind(kind)
+  const stated = { ...options, kind, target: target.join(' ') }
+  if (await sendIfGameDay(options, { fault: faultOfArguments(stated) })) return
   const engine = await requireEngine(hostConfig())
   const topology = await worldTopology(engine, options.world)
-  const spec = parseFaultArguments(topology, { ...options, kind, target: target.join(' ') })
+  const spec = parseFaultArguments(topology, stated)
   await beforeManualFault(engine, options.world)
   await using world = await openWorldOn(engine.docker, options.world)
   const { entry, proven } = await injectManualFault(world, spec)

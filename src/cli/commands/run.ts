@@ -52,7 +52,7 @@ import {
   isExperiment,
   planFromRunOptions,
 } from '../experiment-options.ts'
-import { commandOf, rateOption, setsSites, settingsOf } from '../run-settings.ts'
+import { commandOf, rateOption, type RunSettings, setsSites, settingsOf } from '../run-settings.ts'
 import { matchRunbooks, type TopologySelection } from '../match-runbooks.ts'
 
 interface RunOptions extends ExperimentOptions, RecreateOptions, CaseOptions {
@@ -177,7 +177,9 @@ async function planOf(loaded: LoadedRunbook): Promise<string> {
 }
 
 /** Returns the topology of the existing world, or null if there is none or the options override its sites. */
-async function findInheritedTopology(options: RunOptions): Promise<Topology | null> {
+export async function findInheritedTopology(
+  options: RunSettings & Pick<RunOptions, 'world' | 'all' | 'recreate'>,
+): Promise<Topology | null> {
   // CI machines use --all --recreate, and must not inherit the topology of a previous job.
   const isFresh = options.all === true && options.recreate === true
   if (options.topology !== undefined || setsSites(options) || isFresh) return null

@@ -17,13 +17,24 @@ import type { LiveDrillFile } from './live-drill.ts'
 import type { Note, Progress } from './progress.ts'
 import { disturbedPeriodOf } from './steps/changes.ts'
 import { needsIdleStart } from './steps/app-failover.ts'
-import { StepFailed, type StepRunner } from './steps/steps.ts'
+import { StepFailed } from './steps/branch.ts'
+import type { StepRunner } from './steps/steps.ts'
 import type { AbortWatch } from './monitors/abort-watch.ts'
 import type { ServiceWatch } from './monitors/service-watch.ts'
 
 /** Lead times that let every client receive the start and end times before they occur. */
 const beginsInNs = 300_000_000n
 const endsInNs = 500_000_000n
+
+/** Supplies the steps of a game day, in place of the runbook's method. */
+export interface StepProvider {
+  /** Called before the load begins. Each step is added to the drill's runbook and to its `copies`. */
+  attach(run: ExecutionContext, copies: readonly Runbook[]): void
+  /** Executes steps until the game day is finished. @throws StepFailed, Interrupted */
+  conduct(signal: AbortSignal): Promise<void>
+  /** Writes the steps as a runbook, and returns the command line that replays it; undefined if nothing was tested. */
+  save(folder: string): Promise<readonly string[] | undefined>
+}
 
 export interface ExecutionContext {
   readonly options: {
@@ -33,6 +44,7 @@ export interface ExecutionContext {
     /** Aborted when the world lock is lost. Any faults and load may then belong to the new owner. */
     readonly lost?: AbortSignal | undefined
     readonly cpuMonitor?: SharedCpuMonitor | undefined
+    readonly gameDay?: StepProvider
     readonly case?: { readonly earlierWrites: readonly Operation[] }
   }
   readonly drill: string
@@ -69,7 +81,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
     await steps.liveFaults.start()
     await beginLoad(run, effects)
     for (const abortWatch of abortWatches) abortWatch.start()
-    await steps.method()
+    await steps.method(options.gameDay)
   } catch (error) {
     interruptions.push(describeInterruption(error))
   } finally {

@@ -3,11 +3,13 @@ import { randomUUID } from 'node:crypto'
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import type { LiveGameDay } from '#schema/game-day.ts'
 import type { Verdict } from '#schema/journal.ts'
 import { approvalAnswer, type ApprovalAnswer, liveDrill, type LiveDrill } from '#schema/live-drill.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { approvalFile, liveDrillFile, liveFolder } from '#world/host/checkout.ts'
-import { methodLeaves, rollbackLeaves } from '#schema/runbook-steps.ts'
+import { type LeafStep, methodLeaves, rollbackLeaves } from '#schema/runbook-steps.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
 import { readJsonFile } from '#util/files.ts'
 
@@ -28,10 +30,15 @@ type LiveStep = LiveDrill['steps'][number]
 /** Prompts for confirmation at the terminal. Rejects when the signal is aborted. */
 export type ConfirmPrompt = (question: string, signal: AbortSignal) => Promise<boolean>
 
+function waitingStep({ step }: LeafStep, prefix = ''): LiveStep {
+  const title = `${prefix}${titleOf(step)}`
+  return { title, kind: kindOf(step), state: 'waiting', note: step.notes ?? null, startedMs: null, endedMs: null }
+}
+
 export class LiveDrillFile {
   readonly #folder: string
   readonly #approvalFile: string
-  readonly #places: readonly string[]
+  readonly #places: string[]
   #drill: LiveDrill
   #written: Promise<void> = Promise.resolve()
   #pending = false
@@ -40,17 +47,9 @@ export class LiveDrillFile {
   constructor(options: LiveOptions) {
     this.#folder = liveFolder(options.world)
     this.#approvalFile = approvalFile(options.world)
-    const method = methodLeaves(options.runbook)
+    const method = options.runbook.isGameDay ? [] : methodLeaves(options.runbook)
     const rollback = rollbackLeaves(options.runbook)
     this.#places = [...method, ...rollback].map((each) => each.at)
-    const shown = (prefix: string, leaf: (typeof method)[number]): LiveStep => ({
-      title: `${prefix}${titleOf(leaf.step)}`,
-      kind: kindOf(leaf.step),
-      state: 'waiting',
-      note: leaf.step.notes ?? null,
-      startedMs: null,
-      endedMs: null,
-    })
     this.#drill = {
       drill: options.drill,
       folder: options.folder,
@@ -59,7 +58,7 @@ export class LiveDrillFile {
       pid: process.pid,
       startedAt: options.startedAt,
       state: 'running',
-      steps: [...method.map((each) => shown('', each)), ...rollback.map((each) => shown('Rollback: ', each))],
+      steps: [...method.map((leaf) => waitingStep(leaf)), ...rollback.map((leaf) => waitingStep(leaf, 'Rollback: '))],
       approval: null,
       verdict: null,
       interruption: null,
@@ -73,6 +72,22 @@ export class LiveDrillFile {
     await rm(this.#approvalFile, { force: true }).catch(() => {})
     this.#publish({})
     await this.#written
+  }
+
+  /** Adds a step of a game day. */
+  add(leaf: LeafStep): void {
+    this.#places.push(leaf.at)
+    this.#publish({ steps: [...this.#drill.steps, waitingStep(leaf)] })
+  }
+
+  /** Resolves once the state has been written. */
+  showGameDay(gameDay: LiveGameDay): Promise<void> {
+    if (!isDeepStrictEqual(gameDay, this.#drill.gameDay)) this.#publish({ gameDay })
+    return this.#written
+  }
+
+  noteOf(at: string): string | null {
+    return this.#drill.steps[this.#places.indexOf(at)]?.note ?? null
   }
 
   began(at: string): void {
@@ -104,7 +119,8 @@ export class LiveDrillFile {
   }
 
   checking(): void {
-    this.#publish({ state: 'checking' })
+    const { gameDay } = this.#drill
+    this.#publish({ state: 'checking', gameDay: gameDay && { ...gameDay, activeFaults: [], appUrl: null } })
   }
 
   /** Publishes the final state. The file is kept so that the verdict remains readable. */
@@ -189,3 +205,6 @@ export class LiveDrillFile {
 export function readLiveDrill(world: string): Promise<LiveDrill | null> {
   return readJsonFile(liveDrillFile(world), liveDrill)
 }
+
+/** The wall-clock time after `ms`, for display. */
+export const wallTimeIn = (ms: number): number => Math.round(Date.now() + ms)

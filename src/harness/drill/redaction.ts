@@ -61,11 +61,11 @@ function redactExec({ command, ...rest }: ExecSpec, redact: Redact): ExecSpec {
 
 /** @throws EnvironmentError if redaction would hide what a command does */
 export function redactStep<Step extends SingleStep>(step: Step, redact: Redact): Step {
-  const { http, notes, manual } = step
+  const { http, note, notes, manual } = step
   const commands = mapStrings(faultCommandsOf(step) ?? {}, (script) => redactScript(script, redact))
   const fault = step.fault && { ...step.fault, ...commands }
   const exec = step.exec && redactExec(step.exec, redact)
-  return { ...step, fault, exec, ...mapStrings({ http, notes, manual }, redact) }
+  return { ...step, fault, exec, ...mapStrings({ http, note, notes, manual }, redact) }
 }
 
 /** @throws EnvironmentError if redaction would hide what a command does */

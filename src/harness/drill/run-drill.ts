@@ -55,6 +55,7 @@ import {
   type ExecutionContext,
   type ExecutionResult,
   returnLostRegions,
+  type StepProvider,
 } from './conduct.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
 import { emptyDnsCaches, mayBeDamaged, type Repair, repairApps } from './reset/repair-apps.ts'
@@ -109,6 +110,7 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
   readonly unreachedStore?: Target | undefined
   /** An earlier measurement, which gives this drill the same rate. */
   readonly speed?: AppSpeed | undefined
+  readonly gameDay?: StepProvider
   /** Set if the drill is one case of a runbook. */
   readonly case?: {
     /** These have prepared the world for it. */
@@ -188,6 +190,7 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const services = await watchServices(world, { runbook, redact, originNs, originWallMs })
   const run = prepare({ options, drill, folder, live, parts, baselines: before.dataSets, redact, services })
   const { collector } = run
+  options.gameDay?.attach(run, [runbook, ...parts.map((part) => part.runbook)])
   collector.start(originNs, (runbook['abort-when'] ?? runbook.map) !== undefined)
   const outcome = await performOnHosts(run).catch(async (error: unknown) => {
     await live.close(null, describeInterruption(error))
@@ -202,10 +205,12 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   ])
   const hosts = collector.hostClocks.summarize(world)
   if (environment && hosts) environment.hosts = hosts
+  // If the folder cannot be written, saving the results reports that.
+  const command = (await options.gameDay?.save(folder.path).catch(() => undefined)) ?? options.command
   const shared: SharedRecord = {
     drill,
     runbookName: loaded.name,
-    command: options.command === undefined ? null : redactCommand(options.command, redact),
+    command: command === undefined ? null : redactCommand(command, redact),
     environment,
     targetChoice: options.targetChoice,
     world: world.name,

@@ -76,13 +76,18 @@ function toFaultProblems(problems: readonly Problem[], defaultField: string): re
   return problems.map((problem) => ({ field: problem.path.join('.') || defaultField, message: problemText(problem) }))
 }
 
-/** @throws FaultInvalid */
-export function parseFaultArguments(topology: Topology, args: FaultArguments): FaultSpec {
+/** Returns the fault as a runbook would state it, without an ID. @throws FaultInvalid */
+export function faultOfArguments(args: FaultArguments): Record<string, unknown> {
   const { kind, target } = args
   const root: Record<string, unknown> = { kind, target }
   for (const setting of args.set) set(root, setting)
   if (args.for !== undefined) root['for'] = args.for
-  const read = readFault(topology, root)
+  return root
+}
+
+/** @throws FaultInvalid */
+export function parseFaultArguments(topology: Topology, args: FaultArguments): FaultSpec {
+  const read = readFault(topology, faultOfArguments(args))
   const problems = 'problems' in read ? read.problems : checkFaultSemantics(topology, read.spec)
   if ('spec' in read && problems.length === 0) return read.spec
   throw new FaultInvalid(

@@ -24,6 +24,7 @@ export function titleOf(step: SingleStep): string {
   if (step.fault !== undefined) return `Fault: ${step.fault.kind} of ${step.fault.target}`
   if (step['wait-for'] !== undefined) return `Wait for ${step['wait-for'].event}`
   if (step.manual !== undefined) return `Manual: ${step.manual}`
+  if (step.note !== undefined) return step.note
   if (step.start !== undefined) return `Start ${step.start.service}`
   if (step.heal !== undefined) return `Heal ${step.heal}`
   if (step.exec !== undefined) {

@@ -200,3 +200,13 @@ function checkSettings(stated: unknown, folder = '.'): CheckedTopology {
   if (!parsed.success || problems.length > 0) return { topology: null, problems }
   return { topology: withResolvedLinks(withoutRunbookDefaults(parsed.data.topology) as Topology, draft), problems }
 }
+
+/** @param own the runbook's `topology` block */
+export function inheritSettings(own: TopologySettings, world: Topology): TopologySettings {
+  const settings = stackOf(world).inherit?.(own, world)
+  if (settings === undefined) return world
+  const { regions = world.regions, witness = null } = { ...settings, ...own }
+  const hasOtherSites = JSON.stringify([regions, witness]) !== JSON.stringify([world.regions, world.witness])
+  if (world.hosts === undefined || 'hosts' in own || hasOtherSites) return settings
+  return { ...settings, hosts: world.hosts, ...(world.encrypted && !('encrypted' in own) && { encrypted: true }) }
+}

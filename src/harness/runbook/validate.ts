@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { type Document, isMap, isScalar, isSeq, LineCounter } from 'yaml'
 import { z } from 'zod'
-import { describeStack, stackOf } from '#harness/registry.ts'
+import { describeStack } from '#harness/registry.ts'
 import { areasOf } from '#schema/layout.ts'
 import { toPrintable, truncate } from '#schema/names.ts'
 import { stepsShape, type Runbook, runbookDefaultsShape, runbookFile } from '#schema/runbook.ts'
@@ -36,6 +36,7 @@ import {
   checkedDraft,
   configurableStacks,
   fileOfTopology,
+  inheritSettings,
   isWholeTopology,
   schemaFor,
   selectedStack,
@@ -77,6 +78,8 @@ export interface ValidateOptions {
   readonly generatedBy?: string
   /** The reason why the topology's objectives apply only if the runbook has them too. */
   readonly exemption?: string
+  /** The steps come from a person, one at a time, and have no place in a file. */
+  readonly isGameDay?: true
 }
 
 /** Limits the cost of resolving a path, which is quadratic in its length. */
@@ -221,13 +224,7 @@ export async function inheritedTopology(nameOrPath: string, world: Topology): Pr
   if ((document.getIn(['topology', 'stack']) ?? world.stack) !== world.stack) return {}
   selectStack(document, world.stack)
   const block = document.get('topology', true)
-  const own: TopologySettings = isMap(block) ? block.toJS(document) : {}
-  const settings = stackOf(world).inherit?.(own, world)
-  if (settings === undefined) return world
-  const { regions = world.regions, witness = null } = { ...settings, ...own }
-  const hasOtherSites = JSON.stringify([regions, witness]) !== JSON.stringify([world.regions, world.witness])
-  if (world.hosts === undefined || 'hosts' in own || hasOtherSites) return settings
-  return { ...settings, hosts: world.hosts, ...(world.encrypted && !('encrypted' in own) && { encrypted: true }) }
+  return inheritSettings(isMap(block) ? block.toJS(document) : {}, world)
 }
 
 /**
@@ -314,6 +311,8 @@ function parseWithLocations(
   // Locating a problem is linear in the file size, so truncate the list first.
   throw new RunbookInvalid(
     sortByLocation(document, problems.slice(0, maxReportedProblems)).map((problem) => {
+      if (options.isGameDay && problem.path[0] === 'method')
+        return formatProblem({ ...problem, path: problem.path.slice(2) })
       const template = templates.get(formatPath(problem.path))
       const from =
         template === undefined || unfilled.has(formatPath(problem.path)) ? '' : ` (from ${truncate(template)})`

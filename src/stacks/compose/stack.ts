@@ -93,6 +93,7 @@ export const composeStack: Stack<ComposeTopology> = {
     workloads: topology.driver === 'check' ? [] : topology.workloads,
     consistencyLevels: topology.consistencyLevels,
     hasPrimary: topology.roleProbe !== 'none',
+    appOrigin: topology.appOrigin,
     defaults: topology.defaults,
   }),
   dataSets: (topology) => singleDataSet(dataSetName, topology),

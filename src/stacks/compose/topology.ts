@@ -75,6 +75,8 @@ export type ComposeTopology = Omit<Topology, 'managedStores'> &
     allow?: Allowed
     /** The instances that preload the library of `clock-skew`. */
     clocks?: readonly string[]
+    /** The origin of the HTTP workload's first request, with its host as the WAN knows it. */
+    appOrigin?: string
     /** The host of an HTTP workload in each region that has one, if steering can stand in front of them. */
     entryPoints?: Readonly<{ hosts: Record<Region, string>; port: number }>
   }>

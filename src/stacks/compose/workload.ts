@@ -317,6 +317,14 @@ function describeRequests(driver: DriverSettings): Pick<ComposeTopology, 'reques
   return requests.length === 0 ? {} : { requests }
 }
 
+function findAppOrigin({ outline, instances }: Context, driver: DriverSettings): Pick<ComposeTopology, 'appOrigin'> {
+  const [request] = Object.values(requestsOf(driver)).flat()
+  if (request === undefined) return {}
+  const url = new URL(splitUrl(request.url)[0])
+  url.hostname = findInstances(outline, instances, url.hostname)[0]?.networkOwner ?? url.hostname
+  return { appOrigin: url.origin }
+}
+
 function findWriteHosts(drivers: readonly DriverSettings[]): Pick<ComposeTopology, 'writeHosts'> {
   const requests = drivers.flatMap((driver) => (driver.kind === 'http' ? driver.write : []))
   const hosts = new Set(requests.map(({ url }) => new URL(splitUrl(url)[0]).hostname))
@@ -395,6 +403,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     driver,
     ...capabilitiesOf(context.settings, driver),
     ...findEntryPoints(context, layout.regions),
+    ...findAppOrigin(context, first!),
     ...findWriteHosts(drivers),
     ...describeEffect(first),
     ...(drivers.some(hasVerify) && { hasVerify: true }),

@@ -6,12 +6,15 @@ import {
   type GameDayReply,
   gameDayReply,
   type GameDayRequest,
+  type LiveGameDay,
 } from '#schema/game-day.ts'
+import type { LiveDrill } from '#schema/live-drill.ts'
 import { EnvironmentError, reasonOf } from '#util/errors.ts'
 import { readJsonFile } from '#util/files.ts'
 import { call } from '#util/http.ts'
 import { gameDayFile } from '#world/host/checkout.ts'
 import { isAlive } from '#world/host/process-lock.ts'
+import { readLiveDrill } from '../live-drill.ts'
 
 /** Each step has its own time limit, and the connection closes if the game day dies. */
 const replyWithinMs = 24 * 3_600_000
@@ -22,11 +25,23 @@ export async function findGameDay(world: string): Promise<GameDayAddress | null>
   return address !== null && isAlive(address.pid) ? address : null
 }
 
+async function requireGameDay(world: string): Promise<GameDayAddress> {
+  const address = await findGameDay(world)
+  if (address !== null) return address
+  throw new EnvironmentError(`no game day is running in world ${world}; start one with ./firedrill gameday`)
+}
+
+/** @throws EnvironmentError if no game day runs, or its world is still starting */
+export async function readGameDay(world: string): Promise<LiveDrill & { readonly gameDay: LiveGameDay }> {
+  const { pid } = await requireGameDay(world)
+  const drill = await readLiveDrill(world)
+  if (drill?.pid === pid && drill.gameDay !== undefined) return { ...drill, gameDay: drill.gameDay }
+  throw new EnvironmentError(`the game day in world ${world} is still starting; run ./firedrill gameday wait first`)
+}
+
 /** @throws EnvironmentError if no game day runs, or if it ends without a reply */
 export async function sendToGameDay(world: string, request: GameDayRequest): Promise<GameDayReply> {
-  const address = await findGameDay(world)
-  if (address === null)
-    throw new EnvironmentError(`no game day is running in world ${world}; start one with ./firedrill gameday`)
+  const address = await requireGameDay(world)
   const connections = new Agent({ headersTimeout: 0 })
   try {
     return await call({

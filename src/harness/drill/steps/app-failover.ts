@@ -25,7 +25,8 @@ const marginMs = 1000
 
 /** Only its traffic shows whether the workload reaches an optional or a further store. */
 export function needsIdleStart(runbook: Runbook): boolean {
-  return storesIn(runbook).some((store) => store.isOptional || store !== findStore(runbook.topology, 'primary'))
+  const stores = runbook.isGameDay ? (runbook.topology.managedStores ?? []) : storesIn(runbook)
+  return stores.some((store) => store.isOptional || store !== findStore(runbook.topology, 'primary'))
 }
 
 /** Null if the apps hold no connection from before the failover. */

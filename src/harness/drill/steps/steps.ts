@@ -30,8 +30,9 @@ import { belongsTo } from '#schema/data-set.ts'
 import { FailoverWaits } from './app-failover.ts'
 import { AwaitedEvents } from './awaited-events.ts'
 import { waitForBaseline } from './baseline.ts'
-import { type Branch, joinBranches } from './branch.ts'
+import { type Branch, requiresDisturbance, runParallel, settling, StepFailed } from './branch.ts'
 import { type Changes, completionTimes, lastChangeOf } from './changes.ts'
+import { type CommandProgress, mayHaveMoved, type PendingCommand } from './command-progress.ts'
 import {
   createTargetScopes,
   type CustomStep,
@@ -55,25 +56,6 @@ import { SurvivorReader } from './survivors.ts'
 import { startBurst } from '../collect/load.ts'
 import { explainRedundancy } from './primaries.ts'
 
-/** An operator command that the method did not wait for. `at` is the step's path in the runbook. */
-interface PendingCommand {
-  readonly at: string
-  readonly answered: Promise<{ readonly failed: string | null; readonly atNs: bigint }>
-}
-
-/** The times and the error of an operator command for one data set, as far as they are known. */
-type CommandProgress = Partial<Pick<ExecutedStep, 'fromNs' | 'toNs' | 'failed'>>
-
-/** Skips the remaining method steps. The drill still rolls back, heals and reports. */
-export class StepFailed extends Error {
-  override readonly name = 'StepFailed'
-}
-
-/** Events that require an earlier fault or operator command. */
-const requiresDisturbance: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
-/** Events that show that the stack has finished reacting to a disturbance. */
-const settling: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'steady', 'resynced', 'home-primary'])
-
 export class StepRunner {
   readonly countedAreas: CountedAreas
   readonly liveFaults: LiveFaults
@@ -94,7 +76,7 @@ export class StepRunner {
   /** The result of the traffic steps so far. They queue on it, because each modifies the overrides of the last. */
   #overrides: Promise<Overrides | null> = Promise.resolve(null)
   /** State of the method's main branch. The rollback inherits it, so that it can wait for effects of the method. */
-  #last: Pick<Branch, 'before' | 'disturbedNs' | 'isUnsettled'>
+  readonly #main: Branch
 
   constructor(context: StepsContext) {
     const { world, collector } = context
@@ -107,7 +89,8 @@ export class StepRunner {
     this.#failoverWaits = new FailoverWaits(collector, this.#events, this.liveFaults)
     this.mapWaits = context.runbook.map && new MapWaits(collector, () => this.faults)
     const before = { epochs: context.epochsBefore, primaries: [], atNs: 0n }
-    this.#last = { before, disturbedNs: 0n, isUnsettled: false }
+    const signal = AbortSignal.any([context.signal, this.liveFaults.healFailed])
+    this.#main = { signal, before, disturbedNs: 0n, isUnsettled: false, rollingBack: false, followsFault: false }
   }
 
   get faults(): readonly FaultRecord[] {
@@ -133,24 +116,60 @@ export class StepRunner {
   }
 
   /** @throws StepFailed, Interrupted */
-  async method(): Promise<void> {
+  async method(gameDay?: { conduct(signal: AbortSignal): Promise<void> }): Promise<void> {
     const { runbook, progress, leadInMs } = this.#context
-    const signal = AbortSignal.any([this.#context.signal, this.liveFaults.healFailed])
+    const { signal } = this.#main
     if (leadInMs !== undefined) await pause(leadInMs, signal)
     const backupMs = backupWaitMs(runbook)
     if (backupMs > 0)
       await progress.step(`Wait ${formatMs(backupMs)} for a backup of the marker keys`, () => pause(backupMs, signal))
     using _recoveries = announceRecoveries(this.#context, () => this.faults, this.countedAreas)
-    const main: Branch = { signal, rollingBack: false, followsFault: false, ...this.#last }
-    this.#last = main
+    if (gameDay !== undefined) return await gameDay.conduct(signal)
     const leaves = methodLeaves(runbook)
     for (const [index, step] of runbook.method.entries()) {
       const branches = branchesOf(step, ['method', index])
       const leaf = leaves.find((each) => each.at === `method[${index}]`)
-      if (branches.length > 0) await this.#runParallel(branches, main)
-      else if (leaf !== undefined) await this.#perform(leaf, main)
+      if (branches.length > 0) await runParallel(branches, this.#main, this.#perform.bind(this))
+      else if (leaf !== undefined) await this.#perform(leaf, this.#main)
     }
     throwIfInterrupted(signal)
+  }
+
+  /** Executes a step of a game day. One that fails without any effect leaves no trace. @throws StepFailed, Interrupted */
+  async perform(leaf: LeafStep): Promise<void> {
+    const { at, step, before } = leaf
+    if (step.fault !== undefined && before?.fault === undefined) this.#main.followsFault = false
+    const earlier = { branch: { ...this.#main }, firstNs: this.#firstDisturbedNs }
+    try {
+      await this.#perform(leaf, this.#main)
+    } catch (error) {
+      if (this.#mayHaveActed(leaf, error)) throw error
+      for (const byStep of [this.#taken, this.#startedNs]) byStep.delete(at)
+      Object.assign(this.#main, earlier.branch)
+      this.#firstDisturbedNs = earlier.firstNs
+      throw error
+    }
+  }
+
+  #mayHaveActed({ at, step }: LeafStep, error: unknown): boolean {
+    if (step.fault !== undefined) return this.faults.some(({ id }) => id === step.fault?.id)
+    if (step.action === undefined) return trafficCommandOf(step) === undefined || this.#startedNs.has(at)
+    return mayHaveMoved(this.#commandProgress.get(at), error as Error)
+  }
+
+  wasTaken({ at }: LeafStep): boolean {
+    return this.#taken.has(at)
+  }
+
+  /** Returns a function that lists the unmet conditions of an event since the latest fault or command. */
+  checkFor(event: AwaitedEvent): () => Promise<readonly string[]> {
+    return this.#events.checkFor(event, this.#main.before, this.#main.disturbedNs)
+  }
+
+  /** @throws StepFailed without a steady state; Interrupted */
+  async waitForBaseline(note: Note, signal = this.#main.signal): Promise<void> {
+    const problem = await waitForBaseline(this.#context, this.#events, signal, note, this.mapWaits)
+    if (problem !== null) throw new StepFailed(problem)
   }
 
   /**
@@ -159,7 +178,7 @@ export class StepRunner {
    */
   async rollback(lost: AbortSignal = new AbortController().signal): Promise<readonly Failure[]> {
     const { runbook, collector, hosts } = this.#context
-    const branch: Branch = { ...this.#last, signal: lost, rollingBack: true, followsFault: false }
+    const branch: Branch = { ...this.#main, signal: lost, rollingBack: true, followsFault: false }
     const failures: Failure[] = []
     for (const leaf of rollbackLeaves(runbook)) {
       // After the loss of a host, skip the steps that would only wait for it.
@@ -172,32 +191,6 @@ export class StepRunner {
       })
     }
     return failures
-  }
-
-  /**
-   * If a branch fails, the others continue, because they may repair what it broke. A denied approval, Ctrl-C, an
-   * abort condition or a failed heal stops all branches.
-   */
-  async #runParallel(branches: readonly (readonly LeafStep[])[], main: Branch): Promise<void> {
-    throwIfInterrupted(main.signal)
-    const failures: unknown[] = []
-    const stopping = new AbortController()
-    const signal = AbortSignal.any([main.signal, stopping.signal])
-    const copies = branches.map((): Branch => ({ ...main, signal }))
-    await Promise.all(
-      branches.map(async (leaves, index) => {
-        try {
-          for (const leaf of leaves) await this.#perform(leaf, copies[index]!)
-        } catch (error) {
-          failures.push(error)
-          if (error instanceof Interrupted) stopping.abort(error)
-        }
-      }),
-    )
-    joinBranches(main, copies)
-    const interrupted = failures.find((each) => each instanceof Interrupted)
-    if (interrupted !== undefined) throw interrupted
-    if (failures.length > 0) throw new StepFailed(failures.map(messageOf).join('; '))
   }
 
   /** @throws StepFailed, Interrupted */
@@ -236,7 +229,7 @@ export class StepRunner {
     } catch (error) {
       const location = error instanceof TargetUnresolved ? this.#context.locations?.[at] : undefined
       failed = location === undefined ? messageOf(error) : `${location}: ${messageOf(error)}`
-      throw error instanceof Interrupted ? error : new StepFailed(`${title}: ${failed}`)
+      throw error instanceof Interrupted ? error : new StepFailed(`${title}: ${failed}`, { cause: error })
     } finally {
       const toNs = (await collector.clock.now()).atNs
       this.#taken.set(at, {
@@ -310,7 +303,7 @@ export class StepRunner {
       steps,
       sentNs,
       firstNs: this.#firstDisturbedNs,
-      disturbedNs: this.#last.disturbedNs,
+      disturbedNs: this.#main.disturbedNs,
     }
   }
 
@@ -360,6 +353,7 @@ export class StepRunner {
     if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
     if (step['wait-for'] !== undefined)
       await this.#waitFor(step['wait-for'].event, step['wait-for'].within, branch, note)
+    if (step.note !== undefined) await this.#context.collector.note('note', this.#context.redact(step.note))
     if (step.manual !== undefined) await this.#runManual(at, step.manual, branch, note)
     if (step.action?.wait === true) await this.#runCommand(at, step.action, branch, note)
     if (step.action?.wait === false) await this.#startCommand(at, step.action, branch, note)
@@ -388,8 +382,7 @@ export class StepRunner {
   async #beforeDisturbance(branch: Branch, keepsBaseline: boolean, note: Note): Promise<void> {
     const { collector } = this.#context
     if (this.#firstDisturbedNs === null && !branch.rollingBack) {
-      const problem = await waitForBaseline(this.#context, this.#events, branch.signal, note, this.mapWaits)
-      if (problem !== null) throw new StepFailed(problem)
+      await this.waitForBaseline(note, branch.signal)
       note('')
       this.#firstDisturbedNs ??= (await collector.clock.now()).atNs
     }

@@ -1,0 +1,74 @@
+// The subcommands that act on a running game day.
+import { randomUUID } from 'node:crypto'
+import { dirname } from 'node:path'
+import { Argument, type Command } from 'commander'
+import { findGameDay, readGameDay, sendToGameDay } from '#harness/drill/game-day/client.ts'
+import { readLiveDrill } from '#harness/drill/live-drill.ts'
+import type { DrillResult } from '#harness/drill/run-drill.ts'
+import { readJournal } from '#harness/report/past-drill.ts'
+import type { LiveGameDay } from '#schema/game-day.ts'
+import { awaitedEvents } from '#schema/runbook.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { displayPath } from '#util/files.ts'
+import { pollFor } from '#util/wait.ts'
+import { sendStep, type StepOptions } from '../game-day-step.ts'
+import type { OutputOptions } from '../output-options.ts'
+import { print, printEntry, printNotice, worldOption } from '../shared.ts'
+import { printResult } from './run.ts'
+
+/** A script may wait for a game day that it has just started in the background. */
+const startsWithinMs = 30_000
+
+export function registerControls(parent: Command): void {
+  // The parent has these options too, and Commander gives their values to it.
+  const options = (): StepOptions & OutputOptions => parent.opts()
+  const add = (name: string, description: string): Command =>
+    parent.command(name).description(description).addOption(worldOption()).option('--json', 'print JSON')
+  add('status', "show the app's URL, the active faults and the steps").action(() => printStatus(options()))
+  add('note', 'add a note to the timeline')
+    .argument('<text...>', 'the note')
+    .action((words: readonly string[]) => sendStep(options(), { note: words.join(' ') }))
+  add('wait', 'wait until the game day has begun, and then for an event')
+    .addArgument(new Argument('[event]', 'as in a wait-for step').choices(awaitedEvents).default('steady'))
+    .option('--within <time>', "time limit for the event (default: the topology's)")
+    .action(async (event: string, { within }: { readonly within?: string }) => {
+      await pollFor(() => findGameDay(options().world), startsWithinMs)
+      await sendStep(options(), { 'wait-for': { event, within } })
+    })
+  add('finish', 'heal all faults, and exit with the verdict').action(() => finish(options()))
+}
+
+const formatTime = (wallMs: number): string => new Date(wallMs).toTimeString().slice(0, 8)
+
+export function describeGameDay({ isOpen, endsAtMs, appUrl, activeFaults }: LiveGameDay): readonly string[] {
+  const lines = [
+    isOpen
+      ? `the game day is running, until ${formatTime(endsAtMs)} at the latest`
+      : 'the game day is starting or finishing',
+  ]
+  if (appUrl !== null) lines.push(`app: ${appUrl}`)
+  for (const { id, title, sinceMs } of activeFaults)
+    lines.push(`active fault ${id}: ${title}, since ${formatTime(sinceMs)}`)
+  return lines
+}
+
+async function printStatus({ world, json }: StepOptions): Promise<void> {
+  const { gameDay, steps, folder } = await readGameDay(world)
+  if (json) return print(JSON.stringify({ ...gameDay, folder, steps }, null, 2))
+  for (const line of describeGameDay(gameDay)) printEntry(line)
+  for (const { startedMs, state, title } of steps)
+    if (startedMs !== null) printEntry(`  ${formatTime(startedMs)}  ${state.padEnd(7)}  ${title}`)
+}
+
+async function finish(options: StepOptions & OutputOptions): Promise<void> {
+  const { outcome, message } = await sendToGameDay(options.world, { id: randomUUID(), step: 'finish' })
+  const drill = await readLiveDrill(options.world)
+  if (outcome !== 'done' || drill === null) throw new EnvironmentError(message)
+  const folder = displayPath(drill.folder)
+  await printGameDayResult({ journal: await readJournal(folder), folder }, { ...options, out: dirname(folder) })
+}
+
+export async function printGameDayResult(result: DrillResult, options: OutputOptions): Promise<void> {
+  await printResult(result, options)
+  if (result.journal.command !== null) printNotice(`to replay this game day: ${result.journal.command}`)
+}

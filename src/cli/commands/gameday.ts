@@ -1,0 +1,128 @@
+import { randomInt } from 'node:crypto'
+import { type Command, Option } from 'commander'
+import type { DrillResult } from '#harness/drill/run-drill.ts'
+import { type GameDaySettings, loadGameDay } from '#harness/runbook/game-day-runbook.ts'
+import { inheritSettings, loadTopology } from '#harness/runbook/topology-file.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import type { LiveGameDay } from '#schema/game-day.ts'
+import type { Runbook } from '#schema/runbook.ts'
+import { maxSeed } from '#schema/values.ts'
+import { EnvironmentError, refuseExternal } from '#util/errors.ts'
+import { listSteps } from '#world/host/progress.ts'
+import { checkIntendedStack } from '../intended-stack.ts'
+import { addOutputOptions, type OutputOptions, prepareOutput } from '../output-options.ts'
+import { commandOf, rateOption, type RunSettings, settingsOf } from '../run-settings.ts'
+import {
+  createInterruptSignal,
+  durationParser,
+  formatWorldFlag,
+  parseSeed,
+  printNotice,
+  worldOption,
+} from '../shared.ts'
+import { addTopologyFile, runbookSettingOption, steeringModeOption } from '../topology-options.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
+import { describeGameDay, printGameDayResult, registerControls } from './gameday-controls.ts'
+import { findInheritedTopology } from './run.ts'
+
+interface GameDayOptions extends RunSettings, OutputOptions, RecreateOptions {
+  readonly world: string
+  readonly for: number
+  readonly seed?: number
+  readonly operator?: string
+}
+
+const hourMs = 3_600_000
+/** The drill keeps every operation in memory until its verdict. */
+const timeLimit = { minMs: 10_000, maxMs: 8 * hourMs }
+
+export function registerGameDay(program: Command): void {
+  const command = program
+    .command('gameday')
+    .description('run a drill step by step, from the browser or the command line')
+    .helpCommand(false)
+    .addOption(worldOption())
+    .addOption(
+      new Option('--for <time>', 'finish automatically after this time')
+        .argParser(parseTimeLimit)
+        .default(hourMs, '60m'),
+    )
+    .addOption(runbookSettingOption())
+    .addOption(steeringModeOption())
+    .addOption(rateOption())
+    .option('--seed <number>', 'random seed (default: generated)', parseSeed)
+    .option('--operator <name>', 'name in the test record (default: your login name)')
+  addRecreateOption(addTopologyFile(addOutputOptions(command))).action(start)
+  registerControls(command)
+}
+
+function parseTimeLimit(text: string): number {
+  const ms = durationParser('--for')(text)
+  if (ms >= timeLimit.minMs && ms <= timeLimit.maxMs) return ms
+  throw new EnvironmentError(`--for must be from 10s to 8h, not ${JSON.stringify(text)}`)
+}
+
+async function start(options: GameDayOptions): Promise<void> {
+  using _steps = options.verbose && listSteps()
+  const set = settingsOf(options)
+  const misplaced = set.find((setting) => /^(method|cases|rollback)\b/.test(setting))
+  if (misplaced !== undefined)
+    throw new EnvironmentError(
+      'a game day has no planned steps that --set could change; use ./firedrill run for a runbook',
+    )
+  const present = await findInheritedTopology(options)
+  const inherited = present === null ? undefined : inheritSettings({}, present)
+  const topology = options.topology === undefined ? inherited : await loadTopology(options.topology)
+  if (topology?.['external'] !== undefined) refuseExternal('gameday')
+  const settings = { topology, set, durationMs: options.for }
+  const loaded = await loadGameDay(settings)
+  checkIntendedStack([loaded], options, present)
+  await prepareOutput(options)
+  await printGameDayResult(await conduct(loaded, settings, options), options)
+}
+
+async function conduct(
+  loaded: LoadedRunbook,
+  settings: GameDaySettings,
+  options: GameDayOptions,
+): Promise<DrillResult> {
+  // The subcommands need neither the drill nor a server.
+  const { GameDay } = await import('#harness/drill/game-day/session.ts')
+  const { listenForSteps } = await import('#harness/drill/game-day/listener.ts')
+  const seed = options.seed ?? randomInt(maxSeed)
+  const gameDay = new GameDay({
+    ...settings,
+    onOpen: (state) => announce(state, options.world),
+    replayCommand: (file, runbook) => commandOf({ ...loaded, file, runbook }, replaySettings(options, runbook), seed),
+  })
+  const starting = new AbortController()
+  const interrupted = createInterruptSignal('finishing the game day')
+  interrupted.addEventListener('abort', () =>
+    gameDay.hasOpened ? gameDay.finish() : starting.abort(interrupted.reason),
+  )
+
+  await using resources = new AsyncDisposableStack()
+  const opening = { ...options, interrupted: starting.signal, doing: 'gameday', purpose: 'drill' } as const
+  const manager = resources.use(await WorldManager.open(opening))
+  resources.use(await listenForSteps(options.world, gameDay))
+  resources.defer(() =>
+    gameDay.close({ outcome: 'failed', message: 'the game day ended without a verdict; see its output' }),
+  )
+  const { out: drillsFolder, operator } = options
+  const result = await manager.drill({ loaded, seed, drillsFolder, operator, approve: null, gameDay })
+  gameDay.close({ outcome: 'done', message: `the verdict is ${result.journal.verdict}` })
+  return result
+}
+
+/** The saved runbook has the rate, and `run` would refuse an objective that its steps do not exercise. */
+function replaySettings({ rate: _rate, ...options }: RunSettings, { objectiveSources = [] }: Runbook): RunSettings {
+  const unused = objectiveSources.filter(({ status }) => status === 'not-applicable')
+  const isUsed = (setting: string): boolean => unused.every(({ name }) => !setting.startsWith(`objectives.${name}=`))
+  return { ...options, set: options.set.filter(isUsed) }
+}
+
+function announce(state: LiveGameDay, world: string): void {
+  for (const line of describeGameDay(state)) printNotice(line)
+  printNotice(`inject a fault in the dashboard, or with ./firedrill fault inject${formatWorldFlag(world)}`)
+  printNotice('press Ctrl-C to finish and get the verdict')
+}
