@@ -20,6 +20,16 @@ export const liveStep = z.object({
 /** A metric formatted as in the report. `why` gives the reason if it is unknown. */
 const metric = z.object({ text: z.string(), why: z.string().nullable() })
 
+/** An incident whose outage has ended, as the journal will have it. */
+const liveOutage = z.object({
+  t0Ns: z.string(),
+  durationMs: z.number(),
+  cause: z.string(),
+  diagnosis: z.array(z.string()),
+})
+export type LiveOutage = z.infer<typeof liveOutage>
+export const maxLiveOutages = 100
+
 export const liveDrill = z.object({
   drill: z.string(),
   /** Absolute path of the drill's folder. */
@@ -34,6 +44,8 @@ export const liveDrill = z.object({
   gameDay: liveGameDay.optional(),
   /** The pending approval prompt. The response in `approval.json` must have the same ID. */
   approval: z.object({ id: z.string(), question: z.string() }).nullable(),
+  /** Only a game day measures them while it runs. */
+  outages: z.array(liveOutage).optional(),
   verdict: z.enum(verdicts).nullable(),
   /** RTO and RPO of each data set, once there is a verdict. */
   results: z.array(z.object({ name: z.string(), firstWrite: metric, restored: metric, lost: metric })).optional(),

@@ -1,7 +1,6 @@
 import type { Command } from 'commander'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { hostConfig, createInterruptSignal, printNotice, worldOption } from '../shared.ts'
-import { beforeManualFault } from './fault.ts'
 
 export function registerDashboardServer(program: Command): void {
   program
@@ -9,17 +8,12 @@ export function registerDashboardServer(program: Command): void {
     .description('serve the dashboard until its world is removed')
     .addOption(worldOption())
     .action(async ({ world }: { readonly world: string }) => {
-      const config = hostConfig()
-      const engine = await requireEngine(config)
+      const engine = await requireEngine(hostConfig())
       // Loaded late, because --help imports every command.
       const { runDashboard } = await import('#tools/dashboard/run-dashboard.ts')
       await runDashboard({
         world,
-        source: {
-          docker: engine.docker,
-          environment: config.environment,
-          beforeFault: () => beforeManualFault(engine, world),
-        },
+        source: engine,
         say: printNotice,
         signal: createInterruptSignal('stopping the dashboard'),
       })

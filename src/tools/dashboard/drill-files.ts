@@ -1,23 +1,18 @@
-// Tails the files that a world's drill and watchdog write, while the dashboard has viewers.
+// Tails the files that a world's drill writes, while the dashboard has viewers.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { open } from 'node:fs/promises'
 import { timelineEvent, type TimelineEvent } from '#schema/timeline.ts'
-import { watchdogLogFile } from '#world/host/checkout.ts'
 import { isAlive } from '#world/host/process-lock.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import type { WorldObservations } from './observed.ts'
 
-const shownWatchdogLines = 6
-
 export class DrillFiles {
   readonly #observed: WorldObservations
-  readonly #watchdogLog: FileFollower
   #timeline: FileFollower | null = null
 
   constructor(observed: WorldObservations) {
     this.#observed = observed
-    this.#watchdogLog = new FileFollower(watchdogLogFile(observed.world))
   }
 
   /** @param keep called with each new timeline event from the harness */
@@ -26,8 +21,6 @@ export class DrillFiles {
     const drill = await readLiveDrill(observed.world)
     const hasReport = drill !== null && existsSync(join(drill.folder, 'report.html'))
     observed.drill = drill && { ...drill, hasReport, isAlive: isAlive(drill.pid) }
-    const newLines = await this.#watchdogLog.read()
-    observed.watchdog = [...observed.watchdog, ...newLines].slice(-shownWatchdogLines)
     if (drill === null) return
     const path = join(drill.folder, 'timeline.ndjson')
     if (this.#timeline?.path !== path) this.#timeline = new FileFollower(path)
@@ -39,7 +32,7 @@ export class DrillFiles {
   }
 }
 
-export class FileFollower {
+class FileFollower {
   readonly path: string
   #offset = 0
   #rest = ''

@@ -1,90 +1,93 @@
-// Aggregates a client area's operations into one-second buckets, using the world's monotonic clock.
-import type { Operation } from '#schema/operation.ts'
-import { percentile } from '#harness/measure/incidents/service.ts'
-import type { LoadState } from './model/state.ts'
+// Aggregates a drill's operations for the plots, in bounded memory. Times are in ms on the world's monotonic clock.
+import type { Series } from './model/state.ts'
 
-export const chartWindowSeconds = 90
-/** The most recent seconds are hidden, because polling may not have fetched all their operations yet. */
-const settleSeconds = 2
-const rateSeconds = 5
-/** Includes the polling interval. */
-const stalledAfterNs = 1_500_000_000n
+export const maxPoints = 600
+const secondMs = 1000
+/** The ratio between neighboring latency classes. Unlike percentiles, their counts can be merged. */
+const classRatio = 1.05
 
-interface Second {
-  ok: number
-  bad: number
-  latenciesMs: number[]
-}
+class Bucket {
+  ok = 0
+  failed = 0
+  readonly #byClass = new Map<number, number>()
 
-export interface SeriesView extends Omit<LoadState, 'running' | 'ackedAtMs'> {
-  readonly ackedNs: bigint | null
-}
+  addSuccesses(latencyClass: number, count: number): void {
+    this.ok += count
+    this.#byClass.set(latencyClass, (this.#byClass.get(latencyClass) ?? 0) + count)
+  }
 
-function roundedPercentile(values: readonly number[], share: number): number | null {
-  const value = percentile(values, share)
-  return value === null ? null : Math.round(value)
+  merge(other: Bucket): void {
+    this.failed += other.failed
+    for (const [latencyClass, count] of other.#byClass) this.addSuccesses(latencyClass, count)
+  }
+
+  percentileMs(quantile: number): number | null {
+    let below = 0
+    for (const latencyClass of Int16Array.from(this.#byClass.keys()).sort()) {
+      below += this.#byClass.get(latencyClass)!
+      if (below >= quantile * this.ok) return Number((classRatio ** latencyClass).toPrecision(2))
+    }
+    return null
+  }
 }
 
 export class LoadSeries {
-  readonly #seconds = new Map<number, Second>()
-  #ackedNs: bigint | null = null
-  #failedWriteNs = 0n
-  #sinceSecond: number | null = null
-  running = false
+  /** By the number of steps since time 0. */
+  #buckets = new Map<number, Bucket>()
+  #stepMs = secondMs
+  #firstMs = Infinity
+  #lastMs = -Infinity
+  #cached: { readonly endMs: number; readonly series: Series } | null = null
 
-  /** Marks the start of observation. Earlier seconds are reported as unknown instead of zero. */
-  watchFrom(nowNs: bigint): void {
-    this.#sinceSecond ??= Number(nowNs / 1_000_000_000n)
+  /** @param latencyMs null if the operation did not succeed */
+  add(doneMs: number, latencyMs: number | null): void {
+    this.#firstMs = Math.min(this.#firstMs, doneMs)
+    this.extendTo(doneMs)
+    const bucket = this.#bucket(Math.floor(doneMs / this.#stepMs))
+    if (latencyMs === null) bucket.failed += 1
+    else bucket.addSuccesses(Math.round(Math.log(Math.max(0.1, latencyMs)) / Math.log(classRatio)), 1)
+    if (this.#cached !== null && doneMs < this.#cached.endMs) this.#cached = null
   }
 
-  /** Discards all buckets after a pause in polling, so that the gap is reported as unknown. */
-  forget(): void {
-    this.#seconds.clear()
-    this.#sinceSecond = null
-  }
-
-  add(operations: readonly Operation[]): void {
-    for (const each of operations) {
-      const doneNs = BigInt(each.doneNs)
-      const second = Number(doneNs / 1_000_000_000n)
-      const bucket = this.#seconds.get(second) ?? { ok: 0, bad: 0, latenciesMs: [] }
-      this.#seconds.set(second, bucket)
-      if (each.outcome === 'ok') {
-        bucket.ok += 1
-        bucket.latenciesMs.push(Number(doneNs - BigInt(each.intendedNs)) / 1e6)
-        if (each.kind === 'write' && (this.#ackedNs === null || doneNs > this.#ackedNs)) this.#ackedNs = doneNs
-      } else {
-        bucket.bad += 1
-        if (each.kind === 'write' && doneNs > this.#failedWriteNs) this.#failedWriteNs = doneNs
-      }
+  /** Continues the series while every request hangs. */
+  extendTo(atMs: number): void {
+    this.#lastMs = Math.max(this.#lastMs, atMs)
+    while (this.#lastMs - this.#firstMs > (maxPoints - 2) * this.#stepMs) {
+      const finer = this.#buckets
+      this.#buckets = new Map()
+      this.#stepMs *= 2
+      for (const [index, bucket] of finer) this.#bucket(Math.floor(index / 2)).merge(bucket)
     }
   }
 
-  view(nowNs: bigint): SeriesView {
-    const end = Number(nowNs / 1_000_000_000n) - settleSeconds
-    for (const second of this.#seconds.keys()) if (second <= end - chartWindowSeconds) this.#seconds.delete(second)
-    const since = this.#sinceSecond ?? end + 1
-    const seconds = Array.from({ length: chartWindowSeconds }, (_, index) => end - chartWindowSeconds + 1 + index)
-    const at = (second: number): Second | null =>
-      second < since ? null : (this.#seconds.get(second) ?? { ok: 0, bad: 0, latenciesMs: [] })
-    const recent = seconds.slice(-rateSeconds).flatMap((second) => at(second) ?? [])
-    const ok = recent.reduce((sum, each) => sum + each.ok, 0)
-    const bad = recent.reduce((sum, each) => sum + each.bad, 0)
-    let successShare = ok + bad === 0 ? null : ok / (ok + bad)
-    const ackedNs = this.#ackedNs ?? 0n
-    if (nowNs - ackedNs > stalledAfterNs) successShare = this.#failedWriteNs > ackedNs ? 0 : null
+  /** Changes once a second. */
+  view(): Series {
+    const endMs = Math.floor(this.#lastMs / secondMs) * secondMs
+    if (this.#cached?.endMs !== endMs) this.#cached = { endMs, series: this.#pointsUntil(endMs) }
+    return this.#cached.series
+  }
+
+  #pointsUntil(endMs: number): Series {
+    const stepMs = this.#stepMs
+    if (this.#buckets.size === 0) return { startMs: 0, stepMs, ok: [], failed: [], p50Ms: [], p99Ms: [] }
+    const first = Math.ceil(this.#firstMs / stepMs)
+    const buckets = Array.from({ length: Math.ceil(endMs / stepMs) - first }, (_, index) => this.#bucket(first + index))
+    const rateOf = (count: number, index: number): number => {
+      const elapsedMs = Math.min(stepMs, this.#lastMs - (first + index) * stepMs)
+      return Number(((count * secondMs) / elapsedMs).toPrecision(3))
+    }
     return {
-      endSecond: end,
-      ok: seconds.map((second) => at(second)?.ok ?? null),
-      bad: seconds.map((second) => at(second)?.bad ?? null),
-      p99Ms: seconds.map((second) => roundedPercentile(at(second)?.latenciesMs ?? [], 0.99)),
-      perSecond: recent.length === 0 ? 0 : Math.round(((ok + bad) / recent.length) * 10) / 10,
-      successShare,
-      latencyMs: roundedPercentile(
-        recent.flatMap((each) => each.latenciesMs),
-        0.5,
-      ),
-      ackedNs: this.#ackedNs,
+      startMs: first * stepMs,
+      stepMs,
+      ok: buckets.map(({ ok }, index) => rateOf(ok, index)),
+      failed: buckets.map(({ failed }, index) => rateOf(failed, index)),
+      p50Ms: buckets.map((bucket) => bucket.percentileMs(0.5)),
+      p99Ms: buckets.map((bucket) => bucket.percentileMs(0.99)),
     }
+  }
+
+  #bucket(index: number): Bucket {
+    if (!this.#buckets.has(index)) this.#buckets.set(index, new Bucket())
+    return this.#buckets.get(index)!
   }
 }

@@ -1,37 +1,35 @@
 // The latest raw results of the dashboard's probes.
 import type { HostEstimate } from '#schema/hosts.ts'
-import { areasOf, mapSites } from '#schema/layout.ts'
+import type { Member } from '#schema/data-set.ts'
 import type { Area, Site } from '#schema/sites.ts'
 import type { AgentStatus } from '#schema/steering/agent.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
 import type { Topology } from '#schema/topology.ts'
-import type { LedgerEntry, LinksReply } from '#schema/wan.ts'
+import type { LedgerHistory, LinksReply } from '#schema/wan.ts'
 import { type ContainerFacts, includesTarget, type Target } from '#schema/service.ts'
 import { listServices } from '#world/registry.ts'
 import type { ContainerState, StackState } from '#schema/stack-state.ts'
-import { LoadSeries } from './load-series.ts'
-import type { DashboardState, LaunchState } from './model/state.ts'
+import { ClientHistory } from './client-history.ts'
+import type { DashboardState } from './model/state.ts'
+import type { ServiceFlow } from './service-traffic.ts'
 
 export const pollMs = 700
 export const slowPollMs = 3000
 
-/** A ledger entry. It is kept for a while after the fault is healed. */
-export interface TrackedFault {
-  readonly entry: LedgerEntry
-  readonly healedMs: number | null
-}
-
 export interface WorldObservations {
   readonly world: string
   topology: Topology
+  /** Null for a stack without its own `status`. */
   stack: StackState | null
   /** The result of the health check, for a stack without its own `status`. */
   problems: readonly string[]
   unreachable: string | null
   busyWith: string | null
   containers: readonly ContainerFacts[]
-  /** The areas are fixed at startup. A world recreated with different sites needs a new dashboard. */
-  readonly loads: Record<Area, LoadSeries>
+  members: readonly Member[]
+  clients: ClientHistory
+  /** By the ID of their link. */
+  readonly flows: Map<string, ServiceFlow>
   /** The status of each area's steering agent; null if it did not respond. */
   readonly steering: Record<Area, AgentStatus | null>
   links: LinksReply | null
@@ -40,11 +38,9 @@ export interface WorldObservations {
   dormant: readonly Target[]
   /** Bits per second by directed link; empty before the second poll. */
   traffic: ReadonlyMap<string, number>
-  readonly faults: Map<string, TrackedFault>
+  ledger: LedgerHistory
   readonly events: Map<string, TimelineEvent>
   drill: DashboardState['drill']
-  launch: LaunchState | null
-  watchdog: readonly string[]
   /** Wall time of this host minus the world's monotonic clock, ms. Null before the clock was read. */
   clockOffsetMs: number | null
 }
@@ -58,16 +54,16 @@ export function emptyObservations(world: string, topology: Topology): WorldObser
     unreachable: null,
     busyWith: null,
     containers: [],
-    loads: mapSites(areasOf(topology), () => new LoadSeries()),
+    members: [],
+    clients: new ClientHistory(null),
+    flows: new Map(),
     steering: {},
     links: null,
     dormant: [],
     traffic: new Map(),
-    faults: new Map(),
+    ledger: { entries: [], past: [] },
     events: new Map(),
     drill: null,
-    launch: null,
-    watchdog: [],
     clockOffsetMs: null,
   }
 }
@@ -80,9 +76,14 @@ export function stackContainersIn(
   const services = listServices(observed.topology).filter((each) => each.site === site && each.kind === 'stack')
   return observed.containers
     .filter((each) => includesTarget(services, each))
-    .map((each) => ({
-      service: each.service,
-      state:
-        ['exited', 'created'].includes(each.state) && includesTarget(observed.dormant, each) ? 'dormant' : each.state,
-    }))
+    .map((container) => ({ service: container.service, state: stateOfContainer(observed, container) }))
+}
+
+export function stateOfContainer({ dormant }: Pick<WorldObservations, 'dormant'>, container: ContainerFacts): string {
+  const isStopped = container.state === 'exited' || container.state === 'created'
+  return isStopped && includesTarget(dormant, container) ? 'dormant' : container.state
+}
+
+export function toWallMs({ clockOffsetMs }: WorldObservations, ns: string): number {
+  return Math.round(Number(ns) / 1e6 + (clockOffsetMs ?? 0))
 }

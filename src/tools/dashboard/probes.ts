@@ -1,11 +1,8 @@
 // The probes that the dashboard repeats. Each has its own timeout, so an unresponsive component does not delay the others.
-import type { Operation } from '#schema/operation.ts'
-import type { Area } from '#schema/sites.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
-import { counters, type LedgerEntry, ledgerReply, linksReply, type LinksReply } from '#schema/wan.ts'
+import { counters, ledgerHistory, type LedgerHistory, linksReply, type LinksReply } from '#schema/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { Target } from '#schema/service.ts'
-import { fetchOperations } from '#harness/drill/collect/load.ts'
 import { dormantTargets } from '#world/registry.ts'
 import { HostClocks } from '#world/host-clocks.ts'
 
@@ -14,7 +11,7 @@ export const probeTimeoutMs = 1500
 export interface WanObservation {
   readonly links: LinksReply
   readonly dormant: readonly Target[]
-  readonly ledger: readonly LedgerEntry[]
+  readonly ledger: LedgerHistory
   readonly bytes: ReadonlyMap<string, number>
   readonly nowNs: bigint
   /** This host's wall time minus the world's monotonic time, taken at the midpoint of the request. */
@@ -25,7 +22,7 @@ export async function probeWan(world: RunningWorld): Promise<WanObservation> {
   const get = { method: 'GET', timeoutMs: probeTimeoutMs } as const
   const [links, ledger, counted, clockOffsetMs, dormant] = await Promise.all([
     world.gateway.wan({ ...get, path: '/links', reply: linksReply }),
-    world.gateway.wan({ ...get, path: '/ledger', reply: ledgerReply }),
+    world.gateway.wan({ ...get, path: '/ledger', reply: ledgerHistory }),
     world.gateway.wan({ ...get, path: '/counters', reply: counters }),
     readClockOffsetMs(world),
     dormantTargets(world),
@@ -35,7 +32,7 @@ export async function probeWan(world: RunningWorld): Promise<WanObservation> {
     const key = `${each.from}>${each.to}`
     bytes.set(key, (bytes.get(key) ?? 0) + each.bytes)
   }
-  return { links, dormant, ledger: ledger.entries, bytes, nowNs: BigInt(counted.atNs), clockOffsetMs }
+  return { links, dormant, ledger, bytes, nowNs: BigInt(counted.atNs), clockOffsetMs }
 }
 
 async function readClockOffsetMs(world: RunningWorld): Promise<number> {
@@ -62,28 +59,5 @@ export class EventFollower {
     this.#pending.delete(source)
     this.#next.set(source, next < from ? 0 : next)
     return events
-  }
-}
-
-/** Polls a client's operations. Their numbers reset to 0 when the client restarts or gets a new load plan. */
-export class OperationFollower {
-  #next: number | null = null
-
-  /** Returns the operations completed since the last call. The first call only records the current position. */
-  async operations(world: RunningWorld, area: Area, port: number, done: number): Promise<readonly Operation[]> {
-    if (this.#next === null) {
-      this.#next = done
-      return []
-    }
-    if (done < this.#next) this.#next = 0
-    if (done === this.#next) return []
-    const { operations, next } = await fetchOperations(world, area, this.#next, port)
-    this.#next = next
-    return operations.filter(({ probe }) => !probe)
-  }
-
-  /** Skips the operations that completed while polling was paused. */
-  skip(): void {
-    this.#next = null
   }
 }

@@ -2,12 +2,12 @@
 import { randomBytes } from 'node:crypto'
 import { rmSync, writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
+import type { Engine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { dashboardFile, dashboardLockFile } from '#world/host/checkout.ts'
 import { tryLock } from '#world/host/process-lock.ts'
 import { findContainer, requireInventory } from '#world/docker/world-containers.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { type ActionsContext, DashboardActions } from './actions.ts'
 import type { DashboardAddress } from './address.ts'
 import { composeState } from './compose-state.ts'
 import { StateBroadcaster } from './live.ts'
@@ -16,11 +16,11 @@ import { createDashboardServer } from './server.ts'
 import { WorldWatcher } from './watch.ts'
 
 /** Changes within this interval are batched into one update. */
-const publishMs = 200
+const publishMs = 100
 
 export interface DashboardOptions {
   /** Docker, or the world of an external system, which the dashboard closes when it ends. */
-  readonly source: ActionsContext | RunningWorld
+  readonly source: Pick<Engine, 'docker'> | RunningWorld
   readonly onListening?: () => void
   readonly world: string
   readonly say: (line: string) => void
@@ -48,7 +48,6 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
   const server = await createDashboardServer({
     watch,
     live,
-    actions: new DashboardActions(watch, hasDocker ? source : null),
     metrics: async () => {
       // Imported lazily, because most dashboards are never scraped.
       const { renderWorldMetrics } = await import('../metrics/world-metrics.ts')

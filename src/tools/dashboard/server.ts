@@ -7,11 +7,11 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { bundle } from '#harness/report/bundle.ts'
+import { gameDayRequest } from '#schema/game-day.ts'
+import { expectShape, MalformedRequest } from '#util/malformed.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { checkAccess, type AccessPolicy, reportPath } from './access.ts'
-import { ActionRefused, approvalRequest, drillRequest, moveRequest, type DashboardActions } from './actions.ts'
-import { runbookCatalogue } from './catalogue.ts'
-import { faultForms } from './fault-form.ts'
+import { approvalRequest, approve, listOffers, sendStep } from './actions.ts'
 import type { StateBroadcaster } from './live.ts'
 import { Tickets } from './tickets.ts'
 import type { WorldWatcher } from './watch.ts'
@@ -55,7 +55,6 @@ const reportHeaders: FastifyHelmetOptions = {
 
 export interface ServerDependencies {
   readonly watch: WorldWatcher
-  readonly actions: DashboardActions
   readonly live: StateBroadcaster
   /** Renders the world's metrics in the Prometheus text format. */
   readonly metrics: () => Promise<string>
@@ -72,7 +71,7 @@ export async function createDashboardServer(parts: ServerDependencies): Promise<
   addAccessCheck(server, () => ({ ...parts.credentials(), pages, takeTicket: (ticket) => tickets.redeem(ticket) }))
   addPages(server, parts)
   addReport(server, tickets, parts.watch)
-  addActions(server, parts.actions)
+  addActions(server, parts.watch)
   server.setNotFoundHandler((incoming, reply) =>
     reply.code(404).send({ reason: `no route for ${incoming.method} ${incoming.url}` }),
   )
@@ -98,10 +97,6 @@ function addPages(server: FastifyInstance, { watch, live, metrics }: ServerDepen
     const { Registry } = await import('prom-client')
     return reply.type(Registry.PROMETHEUS_CONTENT_TYPE).send(await metrics())
   })
-  server.get('/api/catalogue', async () => ({
-    runbooks: await runbookCatalogue(watch.observed.topology),
-    faults: faultForms(watch.observed.topology),
-  }))
   server.get('/api/live', (_incoming, reply) => {
     reply.hijack()
     reply.raw.writeHead(200, { 'content-type': 'application/x-ndjson; charset=utf-8' })
@@ -120,31 +115,20 @@ function addReport(server: FastifyInstance, tickets: Tickets, watch: WorldWatche
   })
 }
 
-function addActions(server: FastifyInstance, actions: DashboardActions): void {
-  const faultValues = z.record(z.string(), z.string())
-  const did = async (work: Promise<string>): Promise<{ readonly done: string }> => ({ done: await work })
-  server.post('/api/faults', (incoming) => did(actions.inject(parseBody(faultValues, incoming.body))))
-  server.delete<{ Params: { id: string } }>('/api/faults/:id', (incoming) => did(actions.heal(incoming.params.id)))
-  server.post('/api/heal', () => did(actions.healAll()))
-  server.post('/api/moves', (incoming) => did(actions.move(parseBody(moveRequest, incoming.body))))
-  server.post('/api/drills', (incoming) => did(actions.startDrill(parseBody(drillRequest, incoming.body))))
-  server.post('/api/approval', (incoming) => did(actions.approve(parseBody(approvalRequest, incoming.body))))
+function addActions(server: FastifyInstance, { observed }: WorldWatcher): void {
+  server.get('/api/offers', async ({ query }) => ({
+    offers: await listOffers(observed, expectShape(z.object({ subject: z.string() }), query).subject),
+  }))
+  server.post('/api/steps', async ({ body }) => ({
+    done: await sendStep(observed.world, expectShape(gameDayRequest, body)),
+  }))
+  server.post('/api/approval', async ({ body }) => ({
+    done: await approve(observed.world, expectShape(approvalRequest, body)),
+  }))
 }
 
-/** @throws ActionRefused listing the invalid fields */
-function parseBody<Shape extends z.ZodType>(shape: Shape, body: unknown): z.infer<Shape> {
-  const parsed = shape.safeParse(body)
-  if (parsed.success) return parsed.data
-  throw new ActionRefused(
-    'the request is malformed',
-    parsed.error.issues.map((issue) => ({ field: issue.path.join('.'), message: issue.message })),
-  )
-}
-
-/** Responds with 422 for invalid fields, and with 409 if the world's state or lock prevents the action. */
-function sendError(error: FastifyError | Error, reply: FastifyReply): FastifyReply {
-  const problems = error instanceof ActionRefused ? error.problems : []
-  const own = 'statusCode' in error && error.statusCode !== undefined ? error.statusCode : null
-  const status = own ?? (problems.length > 0 ? 422 : 409)
-  return reply.code(status).send({ reason: error.message, problems })
+/** Responds with 409 if the state of the world or the drill prevents the action. */
+function sendError(error: FastifyError, reply: FastifyReply): FastifyReply {
+  const status = error.statusCode ?? (error instanceof MalformedRequest ? 400 : 409)
+  return reply.code(status).send({ reason: error.message })
 }

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { maxDockerOutageMs } from '#chaos/watchdog/watchdog.ts'
-import { mapSites, siteKeys, valueForSite } from '#schema/layout.ts'
+import { areasOf } from '#schema/layout.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import type { Area } from '#schema/sites.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
@@ -18,18 +18,20 @@ import { eventSourcesOf } from '#harness/drill/collect/event-reader.ts'
 import { listServices } from '#world/registry.ts'
 import { targetName } from '#schema/service.ts'
 import type { Topology } from '#schema/topology.ts'
-import { clientOf } from '#harness/drill/collect/load.ts'
+import { ClientFollower } from './client-follower.ts'
 import { DrillFiles } from './drill-files.ts'
 import { pollMs, slowPollMs, type WorldObservations } from './observed.ts'
-import { EventFollower, OperationFollower, probeWan, type WanObservation } from './probes.ts'
-import { cachingProbe, dataSetShownFor, pollProblems, pollStackState } from './stack-status.ts'
+import { EventFollower, probeWan, type WanObservation } from './probes.ts'
+import { readServiceFlows } from './service-traffic.ts'
+import { cachingProbe, pollProblems, pollStackState } from './stack-status.ts'
 
 const presenceMs = 2000
 /** The world counts as removed after this many consecutive polls that do not find it. */
 const maxAbsentPolls = 2
-/** How long a healed fault remains visible. */
-const healedShownMs = 30_000
-const maxEvents = 600
+/** The headline must change within a second. */
+const operationsMs = 200
+const routeMs = 1500
+const maxEvents = 100
 
 export class WorldWatcher {
   readonly observed: WorldObservations
@@ -39,7 +41,6 @@ export class WorldWatcher {
   readonly #events = new EventFollower()
   readonly #drillFiles: DrillFiles
   readonly #stopping = new AbortController()
-  readonly #operations: Readonly<Record<Area, OperationFollower>>
   #world: RunningWorld | null = null
   #wanId = ''
   #mustReopen = false
@@ -54,15 +55,7 @@ export class WorldWatcher {
     if ('gateway' in source) this.#world = source
     this.changed = onChange
     this.observed = observed
-    this.#operations = mapSites(siteKeys(observed.loads), () => new OperationFollower())
     this.#drillFiles = new DrillFiles(this.observed)
-  }
-
-  /** @throws Error with the reason if there is no connection to the world */
-  get world(): RunningWorld {
-    if (this.#world === null)
-      throw new Error(this.observed.unreachable ?? `world ${this.observed.world} is not connected yet`)
-    return this.#world
   }
 
   addViewer(): void {
@@ -72,30 +65,23 @@ export class WorldWatcher {
 
   removeViewer(): void {
     this.#viewers -= 1
-    if (this.#viewers > 0) return
-    for (const followed of Object.values(this.#operations)) followed.skip()
-    for (const series of Object.values(this.observed.loads)) series.forget()
-    this.#lastBytes = null
-  }
-
-  /** Adds a dashboard action to the timeline. */
-  note(kind: string, reason: string): void {
-    // The event cannot be timestamped until the world's clock has been read.
-    if (this.observed.clockOffsetMs === null) return
-    const nowNs = BigInt(Math.round((Date.now() - this.observed.clockOffsetMs) * 1e6))
-    this.#keep({ atNs: nowNs.toString(), source: 'harness', site: 'dashboard', kind, reason })
-    this.changed()
+    if (this.#viewers === 0) this.#lastBytes = null
   }
 
   /** Resolves when the world is removed or `stop` is called. */
   async run(): Promise<void> {
     const { signal } = this.#stopping
+    const { topology } = this.observed
+    const followers = dataSetsOf(topology).flatMap(({ areas, controlPort }) =>
+      areas.map((area) => new ClientFollower(area, controlPort)),
+    )
     const pollers = [
       this.#repeat(pollMs, (world) => this.#pollWan(world)),
       this.#repeat(pollMs, (world) => Promise.try(() => this.#pollEvents(world))),
       this.#repeat(pollMs, () => this.#drillFiles.read((event) => this.#keep(event))),
-      ...siteKeys(this.observed.loads).map((area) => this.#repeat(pollMs, (world) => this.#pollArea(world, area))),
-      ...siteKeys(this.observed.loads).map((area) => this.#repeat(slowPollMs, (world) => this.#pollRoute(world, area))),
+      ...followers.map((follower) => this.#repeat(operationsMs, (world) => follower.poll(world, this.observed))),
+      ...areasOf(topology).map((area) => this.#repeat(routeMs, (world) => this.#pollRoute(world, area))),
+      this.#repeat(slowPollMs, (world) => this.#pollFlows(world)),
       this.#repeat(pollMs, (world) => pollStackState(world, this.observed, this.#probe)),
       this.#repeat(slowPollMs, (world) => pollProblems(world, this.observed)),
     ]
@@ -214,15 +200,12 @@ export class WorldWatcher {
       void this.#events.fetch(world, host, port).then((events) => events.map((event) => this.#keep(event)))
   }
 
-  async #pollArea(world: RunningWorld, area: Area): Promise<void> {
-    const { loads, clockOffsetMs } = this.observed
-    const dataSets = dataSetsOf(world.topology)
-    const { controlPort } = dataSets.find(({ name }) => name === dataSetShownFor(this.observed, area)) ?? dataSets[0]
-    const status = await clientOf(world, area, controlPort).status()
-    const series = valueForSite(loads, area)
-    series.running = status.running
-    if (clockOffsetMs !== null) series.watchFrom(BigInt(Math.round((Date.now() - clockOffsetMs) * 1e6)))
-    series.add(await valueForSite(this.#operations, area).operations(world, area, controlPort, status.done))
+  async #pollFlows(world: RunningWorld): Promise<void> {
+    const current = await readServiceFlows(world)
+    const { flows } = this.observed
+    // A pod that was restarted has lost its counters, but its links stay in the picture.
+    for (const [id, flow] of flows) flows.set(id, { ...flow, messagesPerSecond: 0 })
+    for (const flow of current) flows.set(`${flow.from} -> ${flow.to}`, flow)
   }
 
   async #pollRoute(world: RunningWorld, area: Area): Promise<void> {
@@ -243,7 +226,7 @@ export class WorldWatcher {
       observed.traffic = traffic(this.#lastBytes, wan)
       this.#lastBytes = wan
       observed.unreachable = null
-      trackFaults(observed, ledger, Date.now())
+      observed.ledger = ledger
       if (world.topology.swarm) observed.hostEstimates = (await world.wan.readHostEstimates()).hosts
     } catch (error) {
       this.#mustReopen = true
@@ -270,21 +253,6 @@ function traffic(before: WanObservation | null, now: WanObservation): ReadonlyMa
       Math.max(0, ((bytes - (before.bytes.get(key) ?? bytes)) * 8) / seconds),
     ]),
   )
-}
-
-/** Updates the tracked faults from the ledger. Healed faults are kept briefly, so that the user notices the heal. */
-export function trackFaults(
-  observed: Pick<WorldObservations, 'faults'>,
-  ledger: WanObservation['ledger'],
-  nowMs: number,
-): void {
-  const { faults } = observed
-  for (const [id, { entry, healedMs }] of faults) {
-    if (ledger.some((each) => each.id === id)) continue
-    if (healedMs === null) faults.set(id, { entry, healedMs: nowMs })
-    else if (nowMs - healedMs > healedShownMs) faults.delete(id)
-  }
-  for (const entry of ledger) faults.set(entry.id, { entry, healedMs: null })
 }
 
 /** Identifies the sites, containers and data sets, for which the dashboard starts its polls only once. */

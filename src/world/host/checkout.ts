@@ -154,4 +154,3 @@ export const approvalFile = (world: string): string => join(liveFolder(world), '
 /** Address and token of the running game day. */
 export const gameDayFile = (world: string): string => join(liveFolder(world), 'game-day.json')
 /** Output of a drill started from the dashboard. */
-export const drillLogFile = (world: string): string => join(liveFolder(world), 'drill.log')

@@ -31,7 +31,7 @@ export interface ServiceState {
   /** The `name` of one of the regions; null for clients, and for services outside the regions. */
   readonly region: string | null
   readonly isClient: boolean
-  /** Docker's state, `unhealthy`, `unresponsive`, or `dormant` if it is stopped on purpose. For clients, their condition. */
+  /** Docker's state, `unhealthy`, `unresponsive`, `unknown`, or `dormant` if it is stopped on purpose. For clients, their condition. */
   readonly state: string
   /** Null unless it is a running member of a database. */
   readonly role: 'primary' | 'standby' | null
@@ -72,11 +72,13 @@ export interface FaultState {
   readonly endedMs: number | null
 }
 
-/** An outage that has ended, measured and explained as in the report. */
+/** An outage that has ended. */
 export interface OutageState {
   readonly sinceMs: number
   readonly durationMs: number
-  /** The fault or command that caused it; null if none explains it. */
+  /** False once a game day has measured and explained it as the report will, which takes a few seconds of service. */
+  readonly isEstimate: boolean
+  /** The title of its incident, which names the fault or command; null for an estimate. */
   readonly cause: string | null
   /** Sentences, the most important first. */
   readonly diagnosis: readonly string[]
@@ -96,6 +98,8 @@ export interface DashboardState {
   readonly label: string
   /** An external system has no picture, and no game day. */
   readonly isExternal: boolean
+  /** True while a blind game day hides its fault. */
+  readonly isBlind: boolean
   readonly clients: ClientsState
   /** The stack's own summary, such as `Region a is primary`; null if it has nothing to add. */
   readonly stack: StackState['headline'] | null
