@@ -53,11 +53,11 @@ export function casesTable(whole: Journal): ReportTable {
     const verdict = status === 'skipped' || status === 'not-selected' ? 'not tested' : { status }
     if (journal === undefined) return [name, verdict, '', '', describeCase(result)]
     const { restored, lost } = resultsOf(journal)
-    return [{ text: name, href: `#${caseAnchor(name)}` }, verdict, restored, lost, describeCase(result)]
+    return [name, verdict, restored, lost, describeCase(result)]
   })
   return {
     title: 'Cases',
-    note: `Each case started from a healthy state. The metrics and the timeline in this report are those of ${whole.case}.`,
+    note: `Each case started from a healthy state. The metrics in this report are those of ${whole.case}.`,
     columns: ['case', 'result', 'restored', 'lost', 'details'],
     rows,
   }

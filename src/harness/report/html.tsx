@@ -1,133 +1,86 @@
-// Renders report.html: the results, the diagnosis and the timeline on the first screen, and the other sections folded.
+// Renders the report.html of a drill, a game day or a map.
+import { gzipSync } from 'node:zlib'
 import type { ComponentChild } from 'preact'
-import type { Journal } from '#schema/journal.ts'
-import type { ResilienceMap } from '#schema/map.ts'
-import type { Section } from './content.ts'
-import { type Headline, rpoHeadline, rtoHeadline, scopeOf } from './headlines.ts'
-import { lossTables } from './losses.ts'
-import type { ReportInput } from './report-input.ts'
-import { describeFaults } from './results.ts'
+import type { CaseResult, Journal } from '#schema/journal.ts'
+import { formatCount } from '#schema/values.ts'
+import { caseAnchor, describeCase } from './cases.ts'
+import { mainResultsOf } from './lead.ts'
+import { changeFacts } from './measurement-warnings.ts'
+import type { CaseReport, ReportInput } from './report-input.ts'
 import { sectionsOf } from './sections.ts'
 import { testRecord } from './test-record.ts'
-import { timelineData } from './timeline-data.ts'
-import { foldView, sectionContent, statusView } from './ui/blocks.tsx'
-import { caseDialogView } from './ui/case-dialog.tsx'
+import { caseReport } from './timeline-data.ts'
+import { groupView } from './ui/blocks.tsx'
 import { renderDocument } from './ui/document.tsx'
-import { describeMap, mapView } from './ui/map.tsx'
-import { steeringViews } from './ui/recovery-curves.tsx'
-import { timelineView } from './ui/timeline.tsx'
+import { drillPanelView, sectionCard, setupSections } from './ui/drill-panel.tsx'
+import { headerView, type Panel, panelsView } from './ui/layout.tsx'
+import { describeMap, mapCasePanel, mapView } from './ui/map.tsx'
+import { inlineJson } from './ui/timeline.tsx'
 
-const maxIncidents = 200
-const firstScreen = ['diagnosis', 'fixes', 'cases', 'results', 'data-sets']
-
-function headerView(journal: Journal, subject: string): ComponentChild {
-  const { verdict, title, stack, startedAt } = journal
-  const date = new Date(startedAt).toISOString().slice(0, 16).replace('T', ' ')
+/** Holds the timeline's data, until browser/panels.ts draws the logs here. A map has too many cases for plain JSON. */
+function logsView(whole: Journal, { timeline }: CaseReport): ComponentChild {
+  const json = inlineJson(timeline)
+  const isPlain = whole.cases === undefined
+  const text = isPlain ? json : gzipSync(json).toString('base64')
   return (
-    <header>
-      {statusView(verdict, verdict.toUpperCase())}
-      <div>
-        <h1>{title}</h1>
-        <div class="soft">{`${subject} · ${stack.label} · ${date} UTC`}</div>
-      </div>
-    </header>
-  )
-}
-
-function headlinesView(journal: Journal): ComponentChild {
-  const scope = scopeOf(journal)
-  const item = (name: string, { value, detail }: Headline): ComponentChild => (
-    <div>
-      <dt>{name + scope}</dt>
-      <dd>
-        <b>{value}</b>
-        {detail}
-      </dd>
-    </div>
-  )
-  return (
-    <dl class="card headlines">
-      {item('RTO: time until service was restored', rtoHeadline(journal))}
-      {item('RPO: acknowledged writes', rpoHeadline(journal))}
-    </dl>
-  )
-}
-
-interface RenderedSection extends Section {
-  readonly content: readonly ComponentChild[]
-}
-
-function renderSections(
-  sections: readonly Section[],
-  additions: Record<string, readonly ComponentChild[]> = {},
-): readonly RenderedSection[] {
-  return sections
-    .map((section) => ({ ...section, content: [...sectionContent(section), ...(additions[section.id] ?? [])] }))
-    .filter(({ content }) => content.length > 0)
-}
-
-function cardView(sections: readonly RenderedSection[], id: string): ComponentChild {
-  const section = sections.find((candidate) => candidate.id === id)
-  if (section === undefined) return null
-  return (
-    <section id={id} class="card" aria-label={section.title}>
-      {!firstScreen.includes(id) && <h2>{section.title}</h2>}
-      {section.content}
+    <section class="card evidence">
+      <noscript>Enable scripts for zooming, plots and logs, or read logs.ndjson and timeline.ndjson.</noscript>
+      <script type={isPlain ? 'application/json' : 'application/gzip'} dangerouslySetInnerHTML={{ __html: text }} />
     </section>
   )
 }
 
-function detailsView(details: readonly RenderedSection[]): ComponentChild {
-  const links = details.map(({ id, title }) => <a href={`#${id}`}>{title}</a>)
-  return [
-    <nav aria-label="Details">{links}</nav>,
-    details.map(({ id, title, content }) => foldView(id, title, content)),
-  ]
+function casePanel({ journal: whole, cases = [] }: ReportInput, result: CaseResult): Panel {
+  const { name, status } = result
+  const id = caseAnchor(name)
+  const report = cases.find(({ journal }) => journal.case === name)
+  if (report === undefined)
+    return { id, name, status: status === 'unknown' ? status : 'not-applicable', summary: describeCase(result) }
+  const logs = logsView(whole, report)
+  if (whole.map?.rows.some((row) => row.name === name)) return mapCasePanel(whole, report.journal, logs)
+  const [summary] = mainResultsOf(report.journal)
+  return { id, name, status: report.journal.verdict, summary, content: drillPanelView(whole, report, logs) }
 }
 
-function drillPage(input: ReportInput): ComponentChild {
-  const { journal, integrity } = input
-  // Additions to the sections that need graphics or the raw files.
-  const additions: Record<string, readonly ComponentChild[]> = {
-    loss: sectionContent({ id: 'loss', title: 'Data loss', tables: lossTables(input) }),
-    steering: steeringViews(journal),
+function bodyView(input: ReportInput): ComponentChild {
+  const { journal, cases = [] } = input
+  const overview = { id: 'overview', name: 'Overview', status: journal.verdict }
+  if (journal.cases === undefined) {
+    const report = caseReport(input)
+    return panelsView(
+      [{ ...overview, content: drillPanelView(journal, report, logsView(journal, report)) }],
+      overview.id,
+    )
   }
-  const sections = renderSections(
-    [...sectionsOf(journal, integrity.changed, maxIncidents), testRecord(journal, integrity)],
-    additions,
-  )
-  const unfolded = [...firstScreen, ...sections.filter(({ isInSummary }) => isInSummary).map(({ id }) => id)]
-  const [diagnosis, ...results] = unfolded.map((id) => cardView(sections, id))
-  return [
-    headerView(journal, `Faults: ${describeFaults(journal)}`),
-    <div class="overview">
-      {headlinesView(journal)}
-      {diagnosis}
-    </div>,
-    results,
-    timelineView(timelineData(input)),
-    detailsView(sections.filter(({ id }) => !unfolded.includes(id))),
-  ]
+  const panels = journal.cases.filter(({ status }) => status !== 'not-selected').map((own) => casePanel(input, own))
+  if (journal.map === undefined) return panelsView(panels, caseAnchor(journal.case!))
+  return panelsView([{ ...overview, content: mapView(journal, journal.map, cases) }, ...panels], overview.id)
 }
 
-function mapPage({ journal, integrity }: ReportInput, map: ResilienceMap): ComponentChild {
-  const sections = renderSections(sectionsOf(journal, integrity.changed))
-  return [
-    headerView(journal, describeMap(journal, map)),
-    cardView(sections, 'results'),
-    mapView(journal, map),
-    cardView(sections, 'map-round-trips'),
-    detailsView(sections.filter(({ id }) => id !== 'results' && !id.startsWith('map-'))),
-  ]
+function scopeFacts(journal: Journal): readonly string[] {
+  const { map, cases, dataSets, dataSet } = journal
+  if (map !== undefined) return [describeMap(journal, map)]
+  const facts = dataSets === undefined ? [] : [`chart of the data set ${dataSet}`]
+  if (cases === undefined) return facts
+  const ran = cases.filter((own) => own.journal !== undefined)
+  return [...facts, `${ran.length} of ${formatCount(cases.length, 'case')} ran`]
 }
 
 export function renderHtml(input: ReportInput): string {
-  const { journal, cases = [] } = input
+  const { journal, integrity } = input
+  const { verdict, title, stack, startedAt } = journal
+  const sections = sectionsOf(journal, [])
+  const only = (...ids: readonly string[]) => sections.filter(({ id }) => ids.includes(id))
   const source = `Drill ${journal.drill}, runbook ${journal.runbook}, seed ${journal.seed}, world ${journal.world}.`
+  const record = <div id="record">{groupView('Test record', [testRecord(journal, integrity)])}</div>
   return renderDocument(
-    `${journal.verdict}: ${journal.title}`,
-    journal.map === undefined ? drillPage(input) : mapPage(input, journal.map),
-    cases.map((own) => caseDialogView(journal, own)),
+    `${verdict}: ${title}`,
+    headerView(verdict, title, [stack.label, ...scopeFacts(journal)], startedAt),
+    sectionCard({ id: 'changed', title: 'Modified files', facts: changeFacts(integrity.changed) }),
+    bodyView(input),
+    only('data-sets').map(sectionCard),
+    journal.map === undefined ? record : groupView('Rules', only('rules')),
+    groupView('Setup', only(...setupSections)),
     <footer class="soft">{source}</footer>,
   )
 }

@@ -1,5 +1,6 @@
 // Aggregates operations for the report in one streaming pass. An operation counts at its scheduled time, and times
 // are in seconds from the report's time origin.
+import type { EffectEvidence } from '#schema/effect.ts'
 import type { Journal } from '#schema/journal.ts'
 import { templateOf } from '#schema/log-template.ts'
 import type { Operation } from '#schema/operation.ts'
@@ -10,18 +11,19 @@ import { slowMs } from '#harness/measure/map/classify.ts'
 import { clockOf } from './clock.ts'
 import { truncate } from './format.ts'
 import type { Range } from './ui/plot.tsx'
+import { type Outcome, outcomes, type RequestCounts } from './request-counts.ts'
 import type { ErrorSeries } from './ui/timeline.tsx'
 
 /** Lanes and errors have a finer resolution than rates and percentiles, which need several operations. */
 const ticksPerSlice = 4
 const maxReasons = 30
+const minBinMs = 100
+const maxBins = 6000
 
 interface TimeSlice {
   /** Middle of the slice. */
   readonly atS: number
-  /** Null if no operation was scheduled in the slice. */
-  readonly successPercent: number | null
-  readonly p50Ms: number | null
+  /** Null if no operation succeeded. */
   readonly p99Ms: number | null
 }
 
@@ -51,6 +53,9 @@ export interface LoadStats {
   readonly series: readonly RequestSeries[]
   readonly errors: readonly ErrorSeries[]
   readonly throughput: readonly Throughput[]
+  readonly requests: RequestCounts
+  /** The worst outcome of the background work of each tick's writes. */
+  readonly effects: RequestSeries['states']
 }
 
 interface Bucket {
@@ -95,6 +100,16 @@ function slownessTest({ thresholds, mapRow, mapBasis, faults }: Journal): (opera
   }
 }
 
+/** An effect is `slow` if it appeared late, and `failed` if it never did. Undefined if the lookups do not show which. */
+function effectTest({ stack }: Journal, effects?: EffectEvidence): (write: Operation) => Outcome | undefined {
+  return ({ key, doneNs }) => {
+    const { absentNs, foundNs } = effects?.byKey[key] ?? {}
+    const isOverdue = absentNs != null && sinceMs(BigInt(doneNs), absentNs) > (stack.effect?.withinMs ?? Infinity)
+    if (isOverdue) return foundNs ? 'slow' : 'failed'
+    return foundNs ? 'ok' : undefined
+  }
+}
+
 /** Compact set of sequence numbers. */
 class BitSet {
   readonly #words = new Map<number, number>()
@@ -117,17 +132,26 @@ export class LoadTally {
   readonly #isSlow: (operation: Operation) => boolean
   readonly #requests: readonly string[]
   readonly #secondsAt: (tick: number) => number
+  readonly #zeroNs: bigint
+  readonly #binMs: number
+  readonly #bins = new Map<number, Record<Outcome | 'index', number>>()
+  readonly #effectOf: ReturnType<typeof effectTest>
+  /** A sparse array, indexed by tick. */
+  readonly #effects: Set<Outcome>[] = []
   readonly #tallies = new Map<string, Tally>()
   /** The first reason with each template. */
   readonly #reasons = new Map<string, string>()
 
   /** About 240 slices, none shorter than a second. */
-  constructor(journal: Journal) {
+  constructor(journal: Journal, effects?: EffectEvidence) {
     const { loadNs, collection } = journal
-    const { secondsOf } = clockOf(journal)
+    const { secondsOf, zeroNs } = clockOf(journal)
     this.#fromNs = BigInt(loadNs?.from ?? '0')
     this.#lengthMs = loadNs === null ? 0 : sinceMs(this.#fromNs, loadNs.to)
     this.#sliceMs = Math.max(1000, Math.ceil(this.#lengthMs / 240 / 500) * 500)
+    this.#zeroNs = zeroNs
+    this.#binMs = minBinMs * Math.max(1, Math.ceil(this.#lengthMs / maxBins / minBinMs))
+    this.#effectOf = effectTest(journal, effects)
     const names = (journal.topology.requests ?? []).map(({ name }) => name)
     this.#requests = names.some((name) => name !== 'write' && name !== 'read') ? names : []
     this.#isSlow = slownessTest(journal)
@@ -160,10 +184,22 @@ export class LoadTally {
     if (operation.region !== undefined) bucket.regions.push(operation.region)
     if (operation.outcome !== 'ok') {
       this.#countError(tally, tick, operation)
+      this.#countRequest(operation, 'failed')
       return
     }
-    bucket.hasSlow ||= this.#isSlow(operation)
+    const isSlow = this.#isSlow(operation)
+    this.#countRequest(operation, isSlow ? 'slow' : 'ok')
+    const effect = kind === 'write' ? this.#effectOf(operation) : undefined
+    if (effect !== undefined) (this.#effects[tick] ??= new Set()).add(effect)
+    bucket.hasSlow ||= isSlow
     bucket.latenciesMs.push(Math.round(10 * latencyOf(operation)) / 10)
+  }
+
+  #countRequest({ intendedNs }: Operation, outcome: Outcome): void {
+    const index = Math.floor(sinceMs(this.#zeroNs, intendedNs) / this.#binMs)
+    const bin = this.#bins.get(index) ?? { index, ok: 0, slow: 0, failed: 0 }
+    bin[outcome] += 1
+    this.#bins.set(index, bin)
   }
 
   #countError({ errors }: Tally, tick: number, operation: Operation): void {
@@ -190,6 +226,11 @@ export class LoadTally {
         }),
       ),
       throughput: this.#throughput(),
+      requests: { binS: this.#binMs / 1000, bins: [...this.#bins.values()] },
+      effects: this.#effects.flatMap((found, tick) => ({
+        range: [this.#secondsAt(tick), this.#secondsAt(tick + 1)] as const,
+        state: outcomes.find((outcome) => found.has(outcome))!,
+      })),
     }
   }
 
@@ -217,15 +258,8 @@ export class LoadTally {
 
   #series(tally: Tally): RequestSeries {
     const slices = Array.from({ length: Math.ceil(this.#lengthMs / this.#sliceMs) }, (_, index) => {
-      const buckets = bucketsIn(tally, index)
-      const all = buckets.reduce((sum, bucket) => sum + bucket.all, 0)
-      const latenciesMs = buckets.flatMap((bucket) => bucket.latenciesMs)
-      return {
-        atS: this.#secondsAt((index + 0.5) * ticksPerSlice),
-        successPercent: all === 0 ? null : Math.floor((1000 * latenciesMs.length) / all) / 10,
-        p50Ms: percentile(latenciesMs, 0.5),
-        p99Ms: percentile(latenciesMs, 0.99),
-      }
+      const latenciesMs = bucketsIn(tally, index).flatMap((bucket) => bucket.latenciesMs)
+      return { atS: this.#secondsAt((index + 0.5) * ticksPerSlice), p99Ms: percentile(latenciesMs, 0.99) }
     })
     const states = tally.buckets.flatMap((bucket, tick) => ({
       range: [this.#secondsAt(tick), this.#secondsAt(tick + 1)] as const,

@@ -45,16 +45,17 @@ function idList(title: string, ids: readonly string[]): ReportTable {
   }
 }
 
+/** Empty if no write is affected. */
 export function lossTables(input: ReportInput): readonly ReportTable[] {
   const { rejectedButPresent, stack, lost } = input.journal
   const derivedLosses = stack.stores.slice(1).map(({ name, label }) => {
     const writes = (lost[name] ?? []).map(({ region, id }) => `${region} ${id}`)
     return idList(`Writes that are missing from a region’s ${label}`, writes)
   })
-  return [
-    lossTable(input),
+  const lists = [
     lostWriteList(input),
     ...derivedLosses,
     idList('Writes that were rejected but applied', rejectedButPresent),
   ]
+  return lists.some(({ rows }) => rows.length > 0) ? [lossTable(input), ...lists] : []
 }

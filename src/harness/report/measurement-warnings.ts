@@ -156,6 +156,14 @@ export function describeNotes({ faults, steps, rpoIsLowerBound }: Journal): read
   ]
 }
 
+export function changeFacts(changed: readonly string[]): readonly Fact[] {
+  return changed.map((text) => ({
+    level: 'error',
+    label: 'changed',
+    text: `${text}. This report shows the files as they are now.`,
+  }))
+}
+
 /**
  * Everything that must be read with the verdict.
  * @param changed warnings about files that were modified after the drill
@@ -163,9 +171,8 @@ export function describeNotes({ faults, steps, rpoIsLowerBound }: Journal): read
 export function warningsOf(journal: Journal, changed: readonly string[]): readonly Fact[] {
   const facts = (level: 'warning' | 'error', label: string, texts: readonly (string | null)[]): Fact[] =>
     texts.filter((text) => text !== null).map((text) => ({ label, text, level }))
-  const changes = changed.map((text) => `${text}. This report shows the files as they are now.`)
   return [
-    ...facts('error', 'changed', changes),
+    ...changeFacts(changed),
     ...facts('error', 'ended early', [journal.interruption]),
     ...findingFacts(journal),
     ...facts('error', 'fault', journal.faults.map(describeEarlyEnd)),

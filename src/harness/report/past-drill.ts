@@ -2,12 +2,15 @@
 import { existsSync } from 'node:fs'
 import { readdir, readFile, realpath, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import { z } from 'zod'
 import { logLine } from '#schema/diagnosis.ts'
+import { evidence } from '#schema/evidence.ts'
 import { type Journal, journal as journalShape } from '#schema/journal.ts'
 import { operation, type Operation } from '#schema/operation.ts'
 import { sample } from '#schema/sample.ts'
 import { timelineEvent } from '#schema/timeline.ts'
 import { EnvironmentError, firstIssue } from '#util/errors.ts'
+import { parseJson } from '#util/parse-json.ts'
 import { journalText } from '#harness/record/drill-folder.ts'
 import { caseFolder, checkManifest, type IntegrityResult, writeManifest } from '#harness/record/drill-manifest.ts'
 import { sortByTime } from '#schema/nanoseconds.ts'
@@ -87,15 +90,21 @@ export async function readJournal(folder: string): Promise<Journal> {
   }
 }
 
+/** The manifest reports a missing or damaged record.json, which costs the timeline only some detail. */
+async function readRecorded(folder: string) {
+  const record = parseJson(await readFile(join(folder, 'record.json'), 'utf8').catch(() => ''))
+  return { ...(await readObservations(folder)), ...z.object({ evidence }).safeParse(record).data }
+}
+
 /** Reads one case at a time, because a map can have hundreds. */
 async function readCases(folder: string, { cases = [] }: Journal, integrity: IntegrityResult) {
-  const { timelineData } = await importJsx(() => import('./timeline-data.ts'))
+  const { caseReport } = await importJsx(() => import('./timeline-data.ts'))
   const journals = cases.flatMap(({ journal }) => journal ?? [])
   const reports: CaseReport[] = []
   for (const journal of journals) {
     const source = caseFolder(folder, journal.case!)
-    const raw = { journal, integrity, operations: operationsOf(source), ...(await readObservations(source)) }
-    reports.push({ journal, timeline: timelineData(await reportInput(raw), journals.length) })
+    const raw = { journal, integrity, operations: operationsOf(source), ...(await readRecorded(source)) }
+    reports.push(caseReport(await reportInput(raw), journals.length))
   }
   return reports
 }
@@ -105,7 +114,7 @@ async function rewriteReports(folder: string, journal: Journal, options: Summary
   const integrity = await checkManifest(folder)
   const source = journal.cases === undefined ? folder : caseFolder(folder, journal.case!)
   const cases = await readCases(folder, journal, integrity)
-  const data = { journal, integrity, cases, ...(await readObservations(source)) }
+  const data = { journal, integrity, cases, ...(await readRecorded(source)) }
   await writeReport(folder, data, () => operationsOf(source), options)
   return integrity
 }

@@ -1,5 +1,6 @@
 // Inputs of a report: the journal, aggregated operations, timeline events and samples.
 import type { LogLine } from '#schema/diagnosis.ts'
+import type { Evidence } from '#schema/evidence.ts'
 import type { Journal } from '#schema/journal.ts'
 import type { Operation } from '#schema/operation.ts'
 import type { Sample } from '#schema/sample.ts'
@@ -7,6 +8,7 @@ import type { TimelineEvent } from '#schema/timeline.ts'
 import { nameOfWrite } from '#harness/measure/history/operations.ts'
 import type { IntegrityResult } from '#harness/record/drill-manifest.ts'
 import { belongsTo } from '#schema/data-set.ts'
+import type { ReportTable } from './content.ts'
 import { lostIds } from './format-metrics.ts'
 import { type LoadStats, LoadTally } from './load-stats.ts'
 import type { TimelineData } from './ui/timeline.tsx'
@@ -14,6 +16,7 @@ import type { TimelineData } from './ui/timeline.tsx'
 export interface CaseReport {
   readonly journal: Journal
   readonly timeline: TimelineData
+  readonly losses: readonly ReportTable[]
 }
 
 export interface ReportData {
@@ -22,6 +25,8 @@ export interface ReportData {
   readonly events: readonly TimelineEvent[]
   readonly samples: readonly Sample[]
   readonly logs: readonly LogLine[]
+  /** Absent if record.json cannot be read. */
+  readonly evidence?: Evidence | undefined
   readonly integrity: IntegrityResult
   /** The cases that ran. */
   readonly cases?: readonly CaseReport[]
@@ -44,7 +49,7 @@ export async function reportInput({ operations, ...data }: RawReport): Promise<R
   const isOwn = belongsTo(journal.dataSet)
   const events = data.events.filter(isOwn)
   const samples = data.samples.filter(isOwn)
-  const tally = new LoadTally(journal)
+  const tally = new LoadTally(journal, data.evidence?.effects)
   const lostKeys = new Set(lostIds(journal))
   const lostWrites = new Map<string, Operation>()
   for await (const operation of operations) {

@@ -60,14 +60,12 @@ export function findingFacts(journal: Results): readonly Fact[] {
 }
 
 export function rulesTable({ rules }: Results): ReportTable {
-  const { idle = [], applied = [] } = Object.groupBy(rules, ({ status }) =>
-    status === 'not-applicable' ? 'idle' : 'applied',
-  )
+  const applied = rules.filter(({ status }) => status !== 'not-applicable')
   return {
     title: 'Rules',
-    note: 'Every rule is considered in every drill. The command "firedrill list rules ID" explains one.',
+    note: 'The rules that applied to this drill. The command "firedrill list rules ID" explains one.',
     columns: ['rule', 'kind', 'observed', 'result'],
-    rows: [...applied, ...idle].map(({ id, kind, reason, status }) => [id, kind, reason, { status }]),
+    rows: applied.map(({ id, kind, reason, status }) => [id, kind, reason, { status }]),
   }
 }
 

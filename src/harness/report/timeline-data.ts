@@ -1,42 +1,43 @@
 // Collects the data that a report embeds for its timeline.
-import type { Incident } from '#schema/journal.ts'
+import { percentile } from '#harness/measure/incidents/service.ts'
+import type { Incident, Journal } from '#schema/journal.ts'
 import { clockOf } from './clock.ts'
-import { type RequestSeries, seriesName } from './load-stats.ts'
-import type { ReportInput } from './report-input.ts'
+import { lostIds } from './format-metrics.ts'
+import { busyMachineWarning } from './format.ts'
+import { seriesName } from './load-stats.ts'
+import { lossTables } from './losses.ts'
+import type { CaseReport, ReportInput } from './report-input.ts'
 import { lagBytes } from './replication-lag.ts'
+import { isAppDrill, rootProblemsOf } from './statements.ts'
 import { faultBars, lanesOf } from './timeline-lanes.ts'
-import { colorAt, type Line, type Plot, type Range } from './ui/plot.tsx'
-import { type Entry, inlineJson, type TimelineData } from './ui/timeline.tsx'
+import { marksOf, phasesOf } from './timeline-marks.ts'
+import type { Line, Plot, Range } from './ui/plot.tsx'
+import { type Bar, type Entry, inlineJson, type TimelineData } from './ui/timeline.tsx'
 
 /** Leaves room for the lanes and plots in a report of 5 MB. */
 const maxEntryBytes = 2e6
 /** For all cases together, before compression. */
 const maxCaseEntryBytes = 6e6
 
-const loadMetrics = [
-  ['successPercent', 'success rate (%)'],
-  ['p50Ms', 'median latency (ms)'],
-  ['p99Ms', 'p99 latency (ms)'],
-] as const
+/** A plot with fewer points shows no trend. */
+const minPoints = 10
+const notableLatencyMs = 100
 
-function plotSubject({ kind, request }: RequestSeries): string {
-  if (request !== undefined) return 'Requests'
-  return kind === 'write' ? 'Writes' : 'Reads'
+/** Whether a line rose to twice its low values, and by more than `minRise`. */
+function hasRise(lines: readonly Line[], minRise: number): boolean {
+  return lines.some(({ points }) => {
+    const values = points.flatMap(([, y]) => y ?? [])
+    return values.length >= minPoints && percentile(values, 1)! > 2 * percentile(values, 0.1)! + minRise
+  })
 }
 
+/** Only the plots in which something happened that the chart does not show. */
 function plotsOf({ journal, load, samples }: ReportInput): Plot[] {
   const { secondsOf } = clockOf(journal)
-  const names = [...new Set(load.series.map((series) => seriesName(series, load)))]
-  const requests = [...Map.groupBy(load.series, plotSubject)].flatMap(([subject, series]) =>
-    loadMetrics.map(([metric, name]): Plot => ({
-      title: `${subject}: ${name}`,
-      lines: series.map((own) => ({
-        label: seriesName(own, load),
-        color: colorAt(names.indexOf(seriesName(own, load))),
-        points: own.slices.map((slice) => [slice.atS, slice[metric]]),
-      })),
-    })),
-  )
+  const latency = load.series.map((series): Line => ({
+    label: series.request === undefined ? `${series.kind}s from ${series.area}` : seriesName(series, load),
+    points: series.slices.map(({ atS, p99Ms }) => [atS, p99Ms]),
+  }))
   const traffic = journal.topology.regions.map((region): Line => ({
     label: region,
     points: load.throughput.map(({ atS, byRegion }) => [atS, byRegion && Math.round(100 * (byRegion[region] ?? 0))]),
@@ -49,12 +50,15 @@ function plotsOf({ journal, load, samples }: ReportInput): Plot[] {
     ({ atNs, machine: { cpuUtilization } }) =>
       [secondsOf(atNs), cpuUtilization && Math.round(100 * cpuUtilization)] as const,
   )
-  return [
-    ...requests,
-    { title: 'Traffic by region (%)', lines: traffic, maxY: 100 },
-    { title: 'Replication lag (bytes)', lines: lag },
-    { title: 'CPU utilization (%)', lines: [{ label: 'machine', points: cpu }], maxY: 100 },
-  ]
+  const doesLagMatter = lostIds(journal).length > 0 || Boolean(journal.staleReads)
+  const plots: Plot[] = []
+  if (hasRise(latency, notableLatencyMs))
+    plots.push({ title: 'p99 latency of successful requests (ms)', lines: latency })
+  if (hasRise(traffic, 10)) plots.push({ title: 'Traffic by region (%)', lines: traffic, maxY: 100 })
+  if (doesLagMatter && hasRise(lag, 0)) plots.push({ title: 'Replication lag (bytes)', lines: lag })
+  if (busyMachineWarning(journal) !== null)
+    plots.push({ title: 'CPU utilization (%)', lines: [{ label: 'machine', points: cpu }], maxY: 100 })
+  return plots
 }
 
 /** Fits the entries into the size limit. The services take turns, each starting with the entries nearest to `focus`. */
@@ -82,8 +86,22 @@ function outageRange({ journal }: ReportInput): Range | null {
   const worst = outages.find(({ id }) => id === journal.rto.incident) ?? outages[0]
   if (worst === undefined) return null
   const { secondsOf } = clockOf(journal)
-  const marginMs = Math.max(1000, lengthMs(worst) / 10)
+  const marginMs = Math.max(1000, lengthMs(worst) / 5)
   return [Math.floor(secondsOf(worst.t0.ns, -marginMs)), Math.ceil(secondsOf(worst.t0.ns, lengthMs(worst) + marginMs))]
+}
+
+/** If not, zooming in on the outage would hide a fault, a note or the reason for the verdict. */
+function isAboutOneOutage(journal: Journal, marks: readonly Bar[]): boolean {
+  const events = marks.filter(({ kind }) => ['fault', 'crash', 'note'].includes(kind))
+  return events.length <= 1 && !isAppDrill(journal) && rootProblemsOf(journal).every(({ id }) => id.startsWith('rto'))
+}
+
+/** Omits the cleanup after the load. */
+function loadRange(journal: Journal, marks: readonly Bar[], whole: Range): Range {
+  if (journal.loadNs === null) return whole
+  const times = marks.flatMap(({ kind, range }) => (kind === 'step' ? [] : range[0]))
+  const endS = Math.max(1, clockOf(journal).secondsOf(journal.loadNs.to), ...times)
+  return [whole[0], Math.ceil(10 * endS + 1) / 10]
 }
 
 /** @param caseCount the number of timelines that share the report */
@@ -111,7 +129,26 @@ export function timelineData(input: ReportInput, caseCount = 1): TimelineData {
     omissions.unshift(
       `This timeline is limited to ${Number((maxBytes / 1e6).toPrecision(2))} MB of logs and events. ${all.length - entries.length} more lines are in logs.ndjson and timeline.ndjson.`,
     )
-  const shaded = faultBars(journal, whole[1]).map(({ range }) => range)
-  const plots = plotsOf(input).map((plot) => ({ ...plot, shaded }))
-  return { zero, whole, outage, lanes: lanesOf(input, whole), plots, errors: load.errors, entries, omissions }
+  const faults = faultBars(journal, whole[1]).filter(({ kind }) => kind === 'fault')
+  const shaded = faults.map(({ range }) => range)
+  const marks = marksOf(input)
+  return {
+    zero,
+    whole,
+    outage,
+    opening: outage !== null && isAboutOneOutage(journal, marks) ? outage : loadRange(journal, marks, whole),
+    requests: load.requests,
+    marks,
+    faults,
+    phases: phasesOf(journal),
+    lanes: lanesOf(input, whole),
+    plots: plotsOf(input).map((plot) => ({ ...plot, shaded, range: whole })),
+    errors: load.errors,
+    entries,
+    omissions,
+  }
+}
+
+export function caseReport(input: ReportInput, caseCount = 1): CaseReport {
+  return { journal: input.journal, timeline: timelineData(input, caseCount), losses: lossTables(input) }
 }

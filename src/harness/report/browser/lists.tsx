@@ -1,6 +1,7 @@
 // The client errors, log lines and events in the selected time range.
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
+import { parseLogLine } from '../structured-log.ts'
 import type { Range } from '../ui/plot.tsx'
 import type { TimelineData } from '../ui/timeline.tsx'
 
@@ -9,7 +10,7 @@ const pageSize = 300
 const contains = ([from, to]: Range, atS: number): boolean => atS >= from && atS <= to
 const valueOf = ({ target }: Event): string => (target as HTMLInputElement).value
 
-function rowView(number: string, source: string, text: string): ComponentChild {
+function rowView(number: string, source: string, text: ComponentChild): ComponentChild {
   return (
     <li>
       <span class="number">{number}</span>
@@ -17,6 +18,17 @@ function rowView(number: string, source: string, text: string): ComponentChild {
       <samp>{text}</samp>
     </li>
   )
+}
+
+function lineView(text: string): ComponentChild {
+  const { level, message, fields } = parseLogLine(text)
+  const pairs = fields.map(([name, value]) => (
+    <span class="field">
+      {' '}
+      <i>{name}</i> {value}
+    </span>
+  ))
+  return [level !== '' && <b data-level={level}>{level} </b>, message, pairs]
 }
 
 export function errorsView({ errors }: TimelineData, view: Range): ComponentChild {
@@ -30,7 +42,7 @@ export function errorsView({ errors }: TimelineData, view: Range): ComponentChil
     const period = `${group[0]!.atS.toFixed(1)} s to ${group.at(-1)!.atS.toFixed(1)} s`
     return rowView(`${total} ×`, period, `${reason} (from ${areas})`)
   })
-  if (rows.length === 0) return <h3>No client errors were recorded in this range</h3>
+  if (rows.length === 0) return null
   return (
     <>
       <div class="controls">
@@ -52,7 +64,9 @@ export function Logs({ data, view }: { readonly data: TimelineData; readonly vie
     ([atS, source, text]) =>
       contains(view, atS) && (service === '' || source === service) && text.toLowerCase().includes(search),
   )
-  const rows = matches.slice(0, limit).map(([atS, source, text]) => rowView(`${atS.toFixed(3)} s`, source, text))
+  const rows = matches
+    .slice(0, limit)
+    .map(([atS, source, text]) => rowView(`${atS.toFixed(3)} s`, source, lineView(text)))
   const services = [...new Set(data.entries.map(([, source]) => source))].sort()
   const options = ['', ...services].map((value) => <option value={value}>{value || 'all'}</option>)
   const onInput = (event: Event): void => setSearch(valueOf(event).toLowerCase())

@@ -1,14 +1,6 @@
-// The script of a report: draws the plots, makes the timeline interactive, and opens the cases.
-import { render } from 'preact'
-import type { TimelineData } from '../ui/timeline.tsx'
-import { enableCaseLinks } from './cases.tsx'
-import { Timeline } from './timeline.tsx'
+// The script of a report: draws the plots, and makes the timelines interactive.
+import { activatePanel } from './panels.ts'
 import './plot-element.ts'
 
-const section = document.getElementById('timeline')
-if (section !== null) {
-  const data = JSON.parse(section.querySelector('script')!.text) as TimelineData
-  section.replaceChildren()
-  render(<Timeline data={data} />, section)
-}
-enableCaseLinks()
+addEventListener('hashchange', () => void activatePanel())
+void activatePanel()

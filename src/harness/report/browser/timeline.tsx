@@ -1,8 +1,8 @@
 // A timeline with a selectable time range.
-import type { ComponentChild } from 'preact'
+import { type ComponentChild, render } from 'preact'
 import { useState } from 'preact/hooks'
 import { plotView, type Range } from '../ui/plot.tsx'
-import { lanesView, placement, type TimelineData } from '../ui/timeline.tsx'
+import { printedTrackPx, type TimelineData, timelineView } from '../ui/timeline.tsx'
 import { errorsView, Logs } from './lists.tsx'
 
 interface Selection {
@@ -11,7 +11,7 @@ interface Selection {
   readonly select: (range: Range) => void
 }
 
-function SelectableLanes({ data, view, select }: Selection): ComponentChild {
+function SelectableLanes({ data, view, select, trackPx }: Selection & { readonly trackPx: number }): ComponentChild {
   const [drag, setDrag] = useState<Range | null>(null)
   const lengthS = view[1] - view[0]
   const timeOf = ({ clientX, currentTarget }: PointerEvent): number => {
@@ -21,7 +21,7 @@ function SelectableLanes({ data, view, select }: Selection): ComponentChild {
   const ordered = (range: Range): Range => [Math.min(...range), Math.max(...range)]
   const handlers = {
     onPointerDown(event: PointerEvent) {
-      if (event.button !== 0) return
+      if (event.button !== 0 || (event.target as Element).closest('summary')) return
       const element = event.currentTarget as Element
       element.setPointerCapture(event.pointerId)
       setDrag([timeOf(event), timeOf(event)])
@@ -34,10 +34,9 @@ function SelectableLanes({ data, view, select }: Selection): ComponentChild {
       setDrag(null)
     },
   }
-  const overlay = <div class="overlay">{drag && <div style={placement(ordered(drag), view)} />}</div>
   return (
     <div class="selectable" {...handlers}>
-      {lanesView(data, view, overlay)}
+      {timelineView(data, view, trackPx, drag ? ordered(drag) : undefined)}
     </div>
   )
 }
@@ -56,8 +55,7 @@ function controlsView({ data, view: [from, to], select }: Selection): ComponentC
   const button = (label: string, range: Range): ComponentChild => <button onClick={() => select(range)}>{label}</button>
   return (
     <div class="controls">
-      <h2>Timeline</h2>
-      <span class="soft">Drag across the lanes to zoom and to filter the errors and logs.</span>
+      <span class="soft">Drag to zoom and to filter the logs.</span>
       {field('From (s)', from, (value) => [value, value < to ? to : value + lengthS])}
       {field('To (s)', to, (value) => [value > from ? from : value - lengthS, value])}
       {button('Zoom out', [from - lengthS / 2, to + lengthS / 2])}
@@ -67,19 +65,26 @@ function controlsView({ data, view: [from, to], select }: Selection): ComponentC
   )
 }
 
-export function Timeline({ data }: { readonly data: TimelineData }): ComponentChild {
-  const [view, setView] = useState(data.outage ?? data.whole)
-  const select = ([from, to]: Range): void => {
-    if (to - from > 0.002) setView([Number(from.toFixed(3)), Number(to.toFixed(3))])
+/** The cause and the fix stand between the two elements, which share one time range. */
+export function mountTimeline(data: TimelineData, chart: Element, evidence: Element): void {
+  let view = data.opening
+  const measureTrack = (): number => chart.querySelector('.overlay')?.clientWidth || printedTrackPx
+  function draw(trackPx = measureTrack()): void {
+    const selection = { data, view, select }
+    render([controlsView(selection), <SelectableLanes {...selection} trackPx={trackPx} />], chart)
+    const plots = <div class="plots">{data.plots.map((plot) => plotView(plot))}</div>
+    render([errorsView(data, view), <Logs data={data} view={view} />, plots], evidence)
   }
-  const plots = data.plots.map((plot) => plotView({ ...plot, range: view }))
-  return (
-    <>
-      {controlsView({ data, view, select })}
-      <SelectableLanes data={data} view={view} select={select} />
-      {errorsView(data, view)}
-      <Logs data={data} view={view} />
-      <div class="plots">{plots}</div>
-    </>
-  )
+  function select([from, to]: Range): void {
+    if (to - from > 0.002) view = [Number(from.toFixed(3)), Number(to.toFixed(3))]
+    draw()
+  }
+  chart.replaceChildren()
+  evidence.replaceChildren()
+  // A track can be measured only once it has been drawn.
+  draw(printedTrackPx)
+  draw()
+  for (const event of ['resize', 'hashchange', 'afterprint'])
+    addEventListener(event, () => chart.checkVisibility() && draw())
+  addEventListener('beforeprint', () => draw(printedTrackPx))
 }

@@ -6,8 +6,10 @@ import type { Fix } from '../fixes.ts'
 
 const marks = { pass: '✓', fail: '✕', unknown: '?', 'not-applicable': '–', warning: '!', error: '!' } as const
 
+export type Status = keyof typeof marks
+
 /** Includes a symbol, so that the status does not depend on color alone. */
-export function statusView(status: keyof typeof marks, text: string = status): ComponentChild {
+export function statusView(status: Status, text: string = status): ComponentChild {
   return <span class={`state ${status}`}>{`${marks[status]} ${text}`}</span>
 }
 
@@ -61,7 +63,7 @@ function factView({ label, text, level, isCommand, file, link, lines }: Fact): C
   return (
     <>
       <dt>{level ? statusView(level, label) : label}</dt>
-      <dd>
+      <dd class={level}>
         {value}
         {lines && <pre>{lines.join('\n')}</pre>}
       </dd>
@@ -71,7 +73,7 @@ function factView({ label, text, level, isCommand, file, link, lines }: Fact): C
 
 export const factsView = (facts: readonly Fact[]): ComponentChild => <dl class="facts">{facts.map(factView)}</dl>
 
-/** Only the first one and those of missed objectives are unfolded, to leave room for the timeline. */
+/** Only the first one and those of missed objectives are unfolded. */
 export function diagnosisView(
   { heading, rows, sentences, explainsMiss }: DiagnosisSummary,
   index: number,
@@ -100,8 +102,9 @@ export function diagnosisView(
       <summary>
         <h2>{heading}</h2>
       </summary>
+      {notes.filter((_, position) => sentences[position]!.isCause)}
       <ol>{phases}</ol>
-      {notes}
+      {notes.filter((_, position) => !sentences[position]!.isCause)}
     </details>
   )
 }
@@ -115,14 +118,22 @@ export function sectionContent({ title, facts = [], diagnoses = [], tables = [] 
   return content
 }
 
-/** The ID is on the content, because a browser unfolds the section when a link points inside it. */
-export function foldView(id: string, title: string, content: ComponentChild, open = false): ComponentChild {
+export function foldView(title: string, content: ComponentChild): ComponentChild {
   return (
-    <details class="card fold" open={open}>
+    <details class="card fold">
       <summary>
         <h2>{title}</h2>
       </summary>
-      <div id={id}>{content}</div>
+      <div>{content}</div>
     </details>
   )
+}
+
+/** Folds several sections under one title, unless all are empty. */
+export function groupView(title: string, sections: readonly Section[]): ComponentChild {
+  const parts = sections.flatMap((section) => {
+    const content = sectionContent(section)
+    return content.length === 0 ? [] : [section.title !== title && <h3>{section.title}</h3>, content]
+  })
+  return parts.length > 0 && foldView(title, parts)
 }

@@ -15,8 +15,8 @@ const faultLabels: Readonly<Record<MapFault, string>> = {
   startup: 'down at startup',
   'rolling-restart': 'rolling restart',
 }
-/** This many columns fit into a window of 1200 px. */
-const maxNarrowColumns = 8
+/** This many columns fit into a window of 1200 px, beside the list of cases. */
+const maxNarrowColumns = 6
 
 function cellView(row: MapRow, cell: MapCell): ComponentChild {
   const { request, behavior, flags, reason } = cell

@@ -1,14 +1,20 @@
-// The results of a map: its weaknesses beside the picture, and then the table.
+// The panels of a map. The overview has the worst weakness with its chart, the picture, and then the table.
 import type { ComponentChild } from 'preact'
 import type { Journal } from '#schema/journal.ts'
-import type { ResilienceMap, Weakness } from '#schema/map.ts'
+import { effectColumn, type MapRow, type ResilienceMap, type Weakness } from '#schema/map.ts'
 import { resultOf } from '#schema/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { caseAnchor, caseJournals } from '../cases.ts'
-import { fixesOfWeakness, remarkFacts, verdictFacts } from '../map-sections.ts'
-import { factsView, fixView, statusView } from './blocks.tsx'
+import { fixesOfWeakness, mapSections, remarkFacts, verdictFacts } from '../map-sections.ts'
+import { formatCase, formatCell, formatRecovery, whyUnmeasured } from '../map-text.ts'
+import type { CaseReport } from '../report-input.ts'
+import { resultFacts } from '../rules.ts'
+import { factsView, statusView } from './blocks.tsx'
+import { fixesView, remarksView, sectionCard } from './drill-panel.tsx'
+import { cardView, leadView, type Panel } from './layout.tsx'
 import { pictureView } from './map-picture.tsx'
-import { matrixView } from './map-table.tsx'
+import { evidenceView, matrixView } from './map-table.tsx'
+import { timelineView } from './timeline.tsx'
 
 /** Longer lists are folded, to leave room for the table on the first screen. */
 const maxUnfolded = 3
@@ -27,43 +33,58 @@ function shortList<Item>(items: readonly Item[], view: (items: readonly Item[]) 
   )
 }
 
-function adviceView(journal: Journal, weakness: Weakness): ComponentChild {
-  const fixes = fixesOfWeakness(journal, weakness).map((fix) => <p>{fixView(fix)}</p>)
-  const links = weakness.cases.map((name) => <a href={`#${caseAnchor(name)}`}>{name}</a>)
+function weaknessView(journal: Journal, weakness: Weakness): ComponentChild {
   return (
-    <>
-      <div class="fix">
-        <b>Fix</b>
-        <div>{fixes}</div>
-      </div>
-      <p class="case-links soft">Timeline and logs:{links}</p>
-    </>
+    <div class="weakness">
+      <a href={`#${caseAnchor(weakness.cases[0]!)}`}>{weakness.summary}</a>
+      {fixesView(fixesOfWeakness(journal, weakness))}
+    </div>
   )
 }
 
-function weaknessesView(journal: Journal, [worst, ...others]: readonly Weakness[]): ComponentChild {
-  if (worst === undefined)
-    return (
-      <>
-        <h2>No weakness was found</h2>
-        <p class="soft">This holds only for the cells below that have a result.</p>
-      </>
-    )
-  const otherView = (weakness: Weakness): ComponentChild => (
-    <details class="fold">
-      <summary>{weakness.summary}</summary>
-      {adviceView(journal, weakness)}
-    </details>
-  )
+/** The chart has no column for background work, so that keeps its lane. */
+function previewView({ journal, timeline }: CaseReport): ComponentChild {
+  const lanes = timeline.lanes.filter(({ name }) => name === effectColumn)
   return (
+    <section class="card timeline preview">
+      <div class="controls">
+        <span class="soft">{journal.mapRow && `Recovery after the heal: ${formatRecovery(journal.mapRow)}`}</span>
+        <a href={`#${caseAnchor(journal.case!)}`}>{`Timeline and logs of ${journal.case}`}</a>
+      </div>
+      {timelineView({ ...timeline, lanes }, timeline.opening)}
+    </section>
+  )
+}
+
+function describeCells(row: MapRow): string {
+  const affected = row.cells.filter(({ behavior }) => behavior !== 'ok')
+  const parts = [...Map.groupBy(affected, formatCell)].map(
+    ([result, cells]) => `${result} (${cells.map(({ request }) => request).join(', ')})`,
+  )
+  return whyUnmeasured(row) ?? (parts.join('; ') || 'every request works')
+}
+
+/** The script draws its timeline, because a map can have hundreds. */
+export function mapCasePanel(whole: Journal, own: Journal, logs: ComponentChild): Panel {
+  const row = whole.map!.rows.find(({ name }) => name === own.case)!
+  const weaknesses = whole.map!.weaknesses.filter(({ cases }) => cases.includes(row.name))
+  const status = own.verdict === 'pass' && weaknesses.length > 0 ? 'warning' : own.verdict
+  const causes = weaknesses.map(({ summary }) => <p class="cause">{summary}</p>)
+  const results = resultFacts(own).filter(({ level }) => level !== 'not-applicable')
+  const content = (
     <>
-      <h2>{statusView('error', 'Worst weakness')}</h2>
-      <p class="worst">{worst.summary}</p>
-      {adviceView(journal, worst)}
-      {others.length > 0 && <h3>Other weaknesses</h3>}
-      {shortList(others, (weaknesses) => weaknesses.map(otherView))}
+      {leadView({ event: `${formatCase(row)}:`, outcome: `${describeCells(row)}.` }, status)}
+      <section class="card timeline" />
+      <div class="beside">
+        {causes.length > 0 && cardView('why', 'Weakness', causes)}
+        {fixesView(weaknesses.flatMap((weakness) => fixesOfWeakness(whole, weakness)))}
+      </div>
+      {cardView('results', 'Results', [factsView(results), evidenceView(row)])}
+      {remarksView(own)}
+      {logs}
     </>
   )
+  return { id: caseAnchor(row.name), name: formatCase(row), status, content }
 }
 
 /** Explains why a map with weaknesses can pass. */
@@ -74,29 +95,34 @@ export function describeMap(journal: Journal, { rows }: ResilienceMap): string {
   return `${count} · ${isGated ? 'no worse than the saved map' : 'every request recovered; not compared with a saved map'}`
 }
 
-export function mapView(journal: Journal, map: ResilienceMap): ComponentChild {
+export function mapView(journal: Journal, map: ResilienceMap, cases: readonly CaseReport[]): ComponentChild {
+  const [worst, ...others] = map.weaknesses
+  const lead = worst
+    ? { event: 'Worst weakness:', outcome: worst.summary }
+    : { event: 'No weakness was found', outcome: 'in the cells that have a result.' }
+  const shown = cases.find((own) => own.journal.case === (worst?.cases[0] ?? journal.case))
   const problems = verdictFacts(journal)
-  const remarks = remarkFacts(journal)
+  const list = shortList(others, (weaknesses) => weaknesses.map((weakness) => weaknessView(journal, weakness)))
   const notPassed = caseJournals(journal).filter(({ verdict }) => verdict !== 'pass')
   return (
     <>
-      {problems.length > 0 && (
-        <section id="verdict" class="card" aria-label="Verdict">
-          {shortList(problems, factsView)}
-        </section>
-      )}
-      <div class="map-overview">
-        <section id="weaknesses" class="card" aria-label="Weaknesses">
-          {weaknessesView(journal, map.weaknesses)}
-        </section>
+      {leadView(lead, worst && journal.verdict === 'pass' ? 'warning' : journal.verdict)}
+      {shown && previewView(shown)}
+      <div class="beside">
+        <div id="weaknesses" class="stack">
+          {worst && fixesView(fixesOfWeakness(journal, worst))}
+          {problems.length > 0 && cardView('results', 'Verdict', shortList(problems, factsView))}
+          {others.length > 0 && cardView('others', 'Other weaknesses', list)}
+        </div>
         {pictureView(map)}
       </div>
-      {remarks.length > 0 && (
-        <section id="remarks" class="card" aria-label="Remarks">
-          {factsView(remarks)}
-        </section>
-      )}
       {matrixView(map, new Map(notPassed.map((own) => [own.case!, statusView(own.verdict)])))}
+      <section id="remarks" class="card">
+        {factsView(remarkFacts(journal))}
+      </section>
+      {mapSections(journal)
+        .filter(({ id }) => id === 'map-round-trips')
+        .map(sectionCard)}
     </>
   )
 }

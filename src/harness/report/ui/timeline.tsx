@@ -1,14 +1,13 @@
-// The timeline's data and its lanes, which need no script. browser/timeline.tsx adds zooming, logs and plots.
-// All times are in seconds from the report's time origin.
+// The timeline: marks, the chart of requests and the lanes, on one time axis. It needs no script; browser/timeline.tsx
+// adds zooming, logs and plots. All times are in seconds from the report's time origin.
 import type { ComponentChild } from 'preact'
+import { countRequests, type RequestCounts } from '../request-counts.ts'
+import { fractionOf, placement, ticksOf } from './axis.ts'
+import { estimateWidthPx, type Label, labelsView } from './labels.tsx'
 import type { Plot, Range } from './plot.tsx'
+import { requestChartView } from './request-chart.tsx'
 
-export interface Bar {
-  readonly range: Range
-  /** CSS classes. */
-  readonly kind: string
-  readonly text: string
-}
+export type Bar = Label
 
 export interface Lane {
   readonly name: string
@@ -32,6 +31,13 @@ export interface TimelineData {
   readonly whole: Range
   /** The worst outage with a margin; null if there was none. */
   readonly outage: Range | null
+  /** The range that is shown first. */
+  readonly opening: Range
+  readonly requests: RequestCounts
+  readonly marks: readonly Label[]
+  readonly faults: readonly Bar[]
+  readonly phases: readonly Bar[]
+  /** The most important first. */
   readonly lanes: readonly Lane[]
   readonly plots: readonly Plot[]
   readonly errors: readonly ErrorSeries[]
@@ -41,71 +47,94 @@ export interface TimelineData {
   readonly omissions: readonly string[]
 }
 
-/** Returns the CSS that places the visible part of a period in a track that shows `view`. */
-export function placement([from, to]: Range, view: Range): string {
-  const percent = (atS: number): number => 100 * Math.min(1, Math.max(0, (atS - view[0]) / (view[1] - view[0])))
-  return `left:${percent(from).toFixed(2)}%;width:${(percent(to) - percent(from)).toFixed(2)}%`
-}
+/** The width of a track on paper, which also suits a page without scripts. */
+export const printedTrackPx = 560
+/** Further lanes are folded, to leave room for the cause and the fix on the first screen. */
+const maxLanes = 9
+/** A narrower bar shows its text in full or not at all. */
+const minTruncatedPx = 160
 
-function ticksOf([from, to]: Range): number[] {
-  const minStep = (to - from) / 10
-  const unit = 10 ** Math.floor(Math.log10(minStep))
-  const step = unit * ([1, 2, 5].find((factor) => factor * unit >= minStep) ?? 10)
-  const first = Math.ceil(from / step)
-  return Array.from({ length: Math.floor(to / step) - first + 1 }, (_, index) => (first + index) * step)
-}
-
-/** @param overlay covers the tracks */
-export function lanesView({ lanes, zero }: TimelineData, view: Range, overlay?: ComponentChild): ComponentChild {
-  const rowView = (name: string, content: ComponentChild): ComponentChild => (
-    <div class="lane">
+function rowView(kind: string, name: string, content: ComponentChild): ComponentChild {
+  return (
+    <div class={`row ${kind}`}>
       <span title={name}>{name}</span>
       <div class="track">{content}</div>
     </div>
   )
-  const barView = ({ range, kind, text }: Bar): ComponentChild => {
-    const title = `${text || kind}: ${range[0]} s to ${range[1]} s`
-    return (
-      <div class={`bar ${kind}`} style={placement(range, view)} title={title}>
-        {text}
-      </div>
-    )
-  }
-  const rows = lanes.map(({ name, bars }) => {
-    const visible = bars.filter(({ range }) => range[1] >= view[0] && range[0] <= view[1])
-    return visible.length > 0 && rowView(name, visible.map(barView))
-  })
-  const ticks = ticksOf(view).map((atS) => (
-    <span class="tick" style={placement([atS, atS], view)}>{`${Number(atS.toFixed(4))} s`}</span>
-  ))
-  const keys = ['ok', 'slow', 'mixed', 'failed'].map((state) => [<i class={state} />, state])
-  const hasReads = lanes.some(({ bars }) => bars.some(({ kind }) => kind.startsWith('reads')))
-  const caption = `Seconds from ${zero}. Requests by scheduled time${hasReads ? ', writes above reads' : ''}:`
+}
+
+function barView({ range, kind, text }: Bar, view: Range, trackPx: number): ComponentChild {
+  const widthPx = trackPx * (fractionOf(range[1], view) - fractionOf(range[0], view))
+  const title = `${text || kind}: ${[...new Set(range)].join(' s to ')} s`
+  return (
+    <div class={`bar ${kind}`} style={placement(range, view)} title={title}>
+      {widthPx >= Math.min(estimateWidthPx(text), minTruncatedPx) && text}
+    </div>
+  )
+}
+
+function foldedLanes(rows: readonly ComponentChild[]): ComponentChild {
+  if (rows.length <= maxLanes + 1) return rows
+  return [
+    rows.slice(0, maxLanes),
+    <details class="fold">
+      <summary class="soft more">{`${rows.length - maxLanes} more lanes`}</summary>
+      {rows.slice(maxLanes)}
+    </details>,
+  ]
+}
+
+function legendView({ requests, lanes, zero }: TimelineData, view: Range): ComponentChild {
+  const { ok, slow, failed } = countRequests(requests, view)
+  const has = (prefix: string): boolean => lanes.some(({ bars }) => bars.some(({ kind }) => kind.startsWith(prefix)))
+  const key = (kind: string, text: string): ComponentChild => (
+    <span>
+      <i class={kind} />
+      {text}
+    </span>
+  )
+  return (
+    <figcaption>
+      {key('ok', `${ok} succeeded`)}
+      {key('slow', `${slow} slow`)}
+      {key('failed', `${failed} failed`)}
+      {has('logged') && key('logged', 'logged error')}
+      {has('quoted') && key('quoted', 'evidence')}
+      <span>{`By start time, from ${zero}${has('reads') && has('writes') ? '; writes above reads' : ''}`}</span>
+    </figcaption>
+  )
+}
+
+/** @param selection the range that is being dragged */
+export function timelineView(
+  data: TimelineData,
+  view: Range,
+  trackPx = printedTrackPx,
+  selection?: Range,
+): ComponentChild {
+  const isVisible = ({ range }: Bar): boolean => range[1] >= view[0] && range[0] <= view[1]
+  const barsView = (bars: readonly Bar[], roomPx = 0) => bars.filter(isVisible).map((bar) => barView(bar, view, roomPx))
+  const lanes = data.lanes
+    .filter(({ bars }) => bars.some(isVisible))
+    .map(({ name, bars }) => rowView('lane', name, barsView(bars, trackPx)))
+  const ticks = ticksOf(view, Math.max(4, trackPx / 70))
+    .filter((atS) => trackPx * (1 - fractionOf(atS, view)) > 30)
+    .map((atS) => <span class="tick" style={placement([atS, atS], view)}>{`${atS} s`}</span>)
+  const phases = data.phases.filter(({ range }) => fractionOf(range[1], view) - fractionOf(range[0], view) > 0.015)
   return (
     <figure>
       <div class="lanes">
-        {rowView('', ticks)}
-        {rows}
-        {overlay}
+        {rowView('marks', '', labelsView(data.marks.filter(isVisible), view, trackPx))}
+        {rowView('chart', 'Requests per second', [barsView(data.faults), requestChartView(data.requests, view)])}
+        {rowView('axis', '', ticks)}
+        {phases.length > 0 && rowView('phases', 'Outage', [barsView(data.phases), labelsView(phases, view, trackPx)])}
+        {foldedLanes(lanes)}
+        <div class="overlay">{selection && <div style={placement(selection, view)} />}</div>
       </div>
-      <figcaption>
-        {caption}
-        {keys}
-      </figcaption>
+      {legendView(data, view)}
     </figure>
   )
 }
 
 /** Escapes `<`, so that no text can end the script element. */
 export const inlineJson = (value: unknown): string => JSON.stringify(value).replaceAll('<', '\\u003c')
-
-export function timelineView(data: TimelineData): ComponentChild {
-  return (
-    <section id="timeline" class="card timeline" aria-label="Timeline">
-      <h2>Timeline</h2>
-      {lanesView(data, data.outage ?? data.whole)}
-      <p class="soft">Enable scripts for zooming, plots and logs, or read logs.ndjson and timeline.ndjson.</p>
-      <script type="application/json" dangerouslySetInnerHTML={{ __html: inlineJson(data) }} />
-    </section>
-  )
-}

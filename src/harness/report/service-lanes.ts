@@ -1,0 +1,193 @@
+// A lane for each service that mattered: its roles, when it was down, and what went wrong in it.
+import { exitsOf } from '#harness/measure/history/exits.ts'
+import type { RoleChange } from '#schema/diagnosis.ts'
+import {
+  allRegions,
+  linkEndpointsOf,
+  parseFaultTarget,
+  regionInTarget,
+  servicesInTarget,
+} from '#schema/fault-target.ts'
+import { type FaultRecord, isUnproven, type Journal } from '#schema/journal.ts'
+import { formatCount } from '#schema/values.ts'
+import { clockOf } from './clock.ts'
+import { truncate } from './format.ts'
+import type { ReportInput } from './report-input.ts'
+import { isAppDrill } from './statements.ts'
+import type { Range } from './ui/plot.tsx'
+import type { Bar, Lane } from './ui/timeline.tsx'
+
+interface Service {
+  readonly service: string
+  readonly site: string
+}
+
+/** The faults that stop their targets at once, which a role probe notices only later. */
+const stoppedStates: Readonly<Record<string, string>> = {
+  'power-loss': 'no power',
+  'host-loss': 'host lost',
+  'region-freeze': 'frozen',
+  'container-pause': 'frozen',
+  'container-kill': 'down',
+  'docker-kill': 'down',
+  'disk-loss': 'down',
+  'etcd-loss': 'down',
+  'kafka-loss': 'down',
+  'process-crash': 'process killed',
+  'postgres-crash': 'process killed',
+  'database-failover': 'failing over',
+}
+/** Roles are sampled about once a second. */
+const sampleErrorS = 2
+/** The last lines of a container can have later timestamps than its exit. */
+const logDelayS = 0.1
+const maxErrorTicks = 200
+
+/** Targets and exits always name the site. Logs and roles do so only where the name would be ambiguous. */
+function hasName({ service, site }: Service, name: string): boolean {
+  return [service, `${service}.${site}`, `${service.split('.')[0]}.*`].includes(name)
+}
+
+function isTarget(own: Service, { target, regions = [] }: FaultRecord): boolean {
+  if (target === allRegions) return own.site !== ''
+  const isInRegion = [regionInTarget(target), ...regions].includes(own.site)
+  return isInRegion || servicesInTarget(target).some(({ name }) => hasName(own, name))
+}
+
+/** The most important first. */
+function namesThatMattered({ journal, events }: ReportInput): readonly string[] {
+  const { faults, roles, advice = [], incidents, logSources, unexercised = [] } = journal
+  const findings = incidents.flatMap(({ diagnosis }) => (diagnosis ? [...diagnosis.causes, ...diagnosis.phases] : []))
+  const exercised = logSources.map(({ service }) => service).filter((name) => !unexercised.includes(name))
+  return [
+    ...exitsOf({ events }).map(({ container }) => container),
+    ...advice.flatMap(({ services }) => services),
+    ...(journal.mapRow ? [] : roles.map(({ service }) => service).toSorted()),
+    ...faults.flatMap(({ target }) => servicesInTarget(target).map(({ name }) => name)),
+    ...faults.flatMap(({ target }) => linkEndpointsOf(parseFaultTarget(target))),
+    ...findings.flatMap(({ evidence }) => evidence?.service ?? []),
+    ...(isAppDrill(journal) || (journal.topology.regions.length === 1 && !journal.mapRow) ? exercised : []),
+  ]
+}
+
+/** The diagnosis has the exact time of a promotion that a sample showed later. */
+function timeOfChange(journal: Journal, { atNs, service, role }: RoleChange): number {
+  const { secondsOf } = clockOf(journal)
+  const sampledS = secondsOf(atNs)
+  const promotions = journal.incidents.flatMap(({ t0, diagnosis }) =>
+    role === 'primary' && diagnosis?.newPrimary?.service === service ? secondsOf(t0.ns, diagnosis.newPrimary.atMs) : [],
+  )
+  return promotions.find((atS) => atS < sampledS && sampledS - atS < sampleErrorS) ?? sampledS
+}
+
+function roleBars(journal: Journal, { service }: Service, whole: Range): Bar[] {
+  const changes = journal.roles.filter((change) => change.service === service)
+  if (changes.length === 0) return [{ range: whole, kind: 'member', text: '' }]
+  return changes.map((change) => {
+    const { role } = change
+    const kind = role === 'primary' || role === 'unreachable' ? role : 'member'
+    return { range: [timeOfChange(journal, change), whole[1]], kind, text: role }
+  })
+}
+
+function stoppedBars(journal: Journal, own: Service, endS: number): Bar[] {
+  const { secondsOf } = clockOf(journal)
+  const answers = journal.roles
+    .filter(({ service, role }) => service === own.service && role !== 'unreachable')
+    .map(({ atNs }) => secondsOf(atNs))
+  return journal.faults.flatMap((fault): Bar | [] => {
+    const text = stoppedStates[fault.kind]
+    if (text === undefined || isUnproven(fault) || !isTarget(own, fault)) return []
+    const healedNs = fault.notRestarted?.some((name) => hasName(own, name)) ? null : fault.healedNs
+    const endNs = fault.momentary ? (fault.recoveredNs ?? fault.lastNs) : (fault.endedNs ?? healedNs)
+    const backNs = fault.databaseBackNs ?? endNs
+    const answeredS = answers.find((atS) => atS > secondsOf(fault.lastNs)) ?? endS
+    const toS = Math.min(backNs === null ? endS : secondsOf(backNs), answeredS)
+    return { range: [secondsOf(fault.firstNs), toS], kind: 'down', text }
+  })
+}
+
+const observationsOf = ({ evidence }: ReportInput, own: Service) =>
+  evidence?.services?.services.find(({ name }) => hasName(own, name))
+
+/** Only the latest restart is recorded. A log line shows an earlier one. */
+function exitBars(input: ReportInput, own: Service, endS: number): Bar[] {
+  const { journal, logs } = input
+  const { secondsOf } = clockOf(journal)
+  const aliveAt = logs.filter(({ service }) => service === own.service).map(({ atNs }) => secondsOf(atNs))
+  const restartedMs = observationsOf(input, own)?.exits?.restartedMs
+  if (restartedMs != null) aliveAt.push(secondsOf(journal.originNs ?? '0', restartedMs))
+  aliveAt.sort((a, b) => a - b)
+  return exitsOf(input)
+    .filter(({ container }) => hasName(own, container))
+    .map(({ atNs, exitCode }) => ({
+      range: [secondsOf(atNs), aliveAt.find((atS) => atS > secondsOf(atNs) + logDelayS) ?? endS],
+      kind: 'down',
+      text: `exited with code ${exitCode ?? 'unknown'}`,
+    }))
+}
+
+function hungBars(journal: Journal, own: Service): Bar[] {
+  const { secondsOf } = clockOf(journal)
+  return journal.faults.flatMap(({ connections, databaseBackNs, healBeganNs }): Bar | [] => {
+    const { length } = (connections?.owners ?? []).filter(
+      ({ service, state }) => hasName(own, service) && (state === 'hung' || state === 'connecting'),
+    )
+    if (length === 0 || databaseBackNs === undefined || healBeganNs === null) return []
+    const text = `${formatCount(length, 'connection')} hung`
+    return { range: [secondsOf(databaseBackNs), secondsOf(healBeganNs)], kind: 'impaired', text }
+  })
+}
+
+/** The lines that the diagnosis quotes, and the errors in the log. */
+function lineTicks(input: ReportInput, own: Service): Bar[] {
+  const { incidents, originNs = '0' } = input.journal
+  const { secondsOf } = clockOf(input.journal)
+  const tick = (kind: string, atS: number, text: string): Bar => ({ range: [atS, atS], kind, text: truncate(text, 80) })
+  const errors = (observationsOf(input, own)?.errors ?? []).flatMap(({ text, bursts }) =>
+    bursts.map(([atMs]) => tick('logged', secondsOf(originNs, atMs), text)),
+  )
+  const quoted = incidents.flatMap(({ t0, diagnosis }) =>
+    [...(diagnosis?.phases ?? []), ...(diagnosis?.causes ?? [])].flatMap(({ evidence }) =>
+      evidence && hasName(own, evidence.service) ? tick('quoted', secondsOf(t0.ns, evidence.atMs), evidence.text) : [],
+    ),
+  )
+  const stride = Math.ceil(errors.length / maxErrorTicks)
+  return [...errors.filter((_, index) => index % stride === 0), ...quoted]
+}
+
+/** Adds a bar, and removes what it covers. */
+function cover(bars: readonly Bar[], top: Bar): Bar[] {
+  const rests = bars.flatMap((bar): Bar[] => [
+    { ...bar, range: [bar.range[0], Math.min(bar.range[1], top.range[0])] },
+    { ...bar, range: [Math.max(bar.range[0], top.range[1]), bar.range[1]] },
+  ])
+  return [...rests.filter(({ range }) => range[0] < range[1]), top].sort((a, b) => a.range[0] - b.range[0])
+}
+
+function knownServices(input: ReportInput): readonly Service[] {
+  const { roles, logSources } = input.journal
+  const all = [
+    ...logSources.filter(({ isTestbed }) => !isTestbed),
+    ...roles.map(({ service, region }) => ({ service, site: region })),
+  ]
+  return [...new Map(all.map((own) => [own.service, own])).values()]
+}
+
+export function serviceLanes(input: ReportInput, whole: Range): Lane[] {
+  const { journal } = input
+  const known = knownServices(input)
+  const services = new Set(namesThatMattered(input).flatMap((name) => known.filter((own) => hasName(own, name))))
+  return [...services].map((own) => {
+    const { service, site } = own
+    const states = [
+      ...roleBars(journal, own, whole),
+      ...hungBars(journal, own),
+      ...exitBars(input, own, whole[1]),
+      ...stoppedBars(journal, own, whole[1]),
+    ]
+    const isSiteClear = journal.topology.regions.length === 1 || site === '' || service.endsWith(`.${site}`)
+    const name = isSiteClear ? service : `${service} (${site})`
+    return { name, bars: [...states.reduce(cover, []), ...lineTicks(input, own)] }
+  })
+}

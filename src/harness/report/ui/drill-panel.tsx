@@ -1,0 +1,113 @@
+// One drill, or one of its cases: what happened, the chart, why, what to change, and then the evidence.
+import type { ComponentChild } from 'preact'
+import type { Journal } from '#schema/journal.ts'
+import { caseCommand, caseJournals } from '../cases.ts'
+import { doubtsOf, untestedIn } from '../caveats.ts'
+import type { Fact, Section } from '../content.ts'
+import { diagnosesOf, type DiagnosisSummary } from '../diagnosis.ts'
+import { type Fix, fixesOf } from '../fixes.ts'
+import { leadOf, withoutImplicitRegion } from '../lead.ts'
+import { warningsOf } from '../measurement-warnings.ts'
+import { objectiveSourceFacts } from '../objective-sources.ts'
+import type { CaseReport } from '../report-input.ts'
+import { findingsOf, passedChecksFacts } from '../rules.ts'
+import { sectionsOf } from '../sections.ts'
+import { isAppDrill, statementsOf } from '../statements.ts'
+import { diagnosisView, factsView, fixView, foldView, groupView, sectionContent } from './blocks.tsx'
+import { cardView, leadView } from './layout.tsx'
+import { steeringViews } from './recovery-curves.tsx'
+import { timelineView } from './timeline.tsx'
+
+const maxIncidents = 200
+/** The sections that describe all cases at once. */
+export const setupSections = ['topology', 'environment', 'drill']
+const ruleSections = ['incident-results', 'rules']
+const shownElsewhere = ['results', 'cases', 'diagnosis', 'fixes', 'data-sets', 'loss', 'steering', 'reveal']
+
+export function fixesView(fixes: readonly Fix[]): ComponentChild {
+  const paragraphs = fixes.map((fix) => <p>{fixView(fix)}</p>)
+  return fixes.length > 0 && cardView('fix', 'What to change', paragraphs)
+}
+
+function adviceOf(journal: Journal): readonly Fix[] {
+  const fixes = fixesOf(journal)
+  if (fixes.length > 0 || journal.verdict !== 'pass') return fixes
+  const longest = diagnosesOf(journal).main[0]?.rows.find(({ isLongest }) => isLongest)
+  const hint = longest?.setting ? ` For a shorter outage, start with the setting \`${longest.setting}\`.` : ''
+  return [{ text: `No objective requires a change.${hint}` }]
+}
+
+/** An app's recovery counts from the database's return, so the heading and the phases would give a second duration. */
+function explanationsOf(journal: Journal): readonly DiagnosisSummary[] {
+  return diagnosesOf(journal).main.map((summary) => {
+    const hasCause = summary.topic === 'outage' && summary.sentences.some(({ isCause }) => isCause)
+    const isOnlyOutage = isAppDrill(journal) && journal.incidents.length === 1
+    return hasCause && isOnlyOutage ? { ...summary, heading: 'Why?', rows: [] } : summary
+  })
+}
+
+function resultsView(journal: Journal): ComponentChild {
+  const { problems, others } = statementsOf(journal)
+  const facts = [...problems, ...others].map(({ id, status, text, limit = '' }): Fact => ({
+    label: id,
+    level: status,
+    text: `${withoutImplicitRegion(text)} ${limit}`,
+  }))
+  return cardView('results', 'Results', factsView([...facts, ...passedChecksFacts(journal)]))
+}
+
+/** Omits the findings that only name something untested, or repeat a result. */
+export function remarksView(journal: Journal, further: readonly Fact[] = []): ComponentChild {
+  const routine = findingsOf(journal).filter((finding) => !doubtsOf(journal).includes(finding))
+  const warnings = warningsOf(journal, []).filter(({ label }) => routine.every(({ id }) => id !== label))
+  const command = journal.case === undefined ? journal.command : caseCommand(journal)
+  const facts = [...warnings, ...further, { label: 'Repeat', text: command ?? '', isCommand: true }]
+  const stated = facts.filter(({ text }) => text !== '')
+  return stated.length > 0 && <section class="card">{factsView(stated)}</section>
+}
+
+export function sectionCard(section: Section): ComponentChild {
+  const content = sectionContent(section)
+  return content.length > 0 && cardView(section.id, section.title, content)
+}
+
+function detailsView({ journal, losses }: CaseReport, sections: readonly Section[]): ComponentChild {
+  const elsewhere = new Set([...shownElsewhere, ...setupSections, ...ruleSections])
+  const measurements = sections.filter(({ id, isInSummary }) => !elsewhere.has(id) && !isInSummary)
+  const rules = sections.filter(({ id }) => ruleSections.includes(id))
+  const steering = sections.filter(({ id }) => id === 'steering').flatMap(sectionContent)
+  return [
+    groupView('Data loss', [{ id: 'loss', title: 'Data loss', tables: losses }]),
+    steering.length > 0 && foldView('Steering', [steering, steeringViews(journal)]),
+    groupView('Measurements', measurements),
+    groupView('Rules', rules),
+  ]
+}
+
+/** @param logs the element that holds the timeline's data */
+export function drillPanelView(whole: Journal, report: CaseReport, logs: ComponentChild): ComponentChild {
+  const { journal, timeline } = report
+  const sections = sectionsOf(journal, [], maxIncidents)
+  const diagnoses = explanationsOf(journal)
+  const untested = { label: 'Not tested', text: [...new Set(untestedIn(journal, caseJournals(whole)))].join('; ') }
+  return (
+    <>
+      {leadView(leadOf(journal), journal.verdict)}
+      <div class="beside">
+        <section class="card timeline">{timelineView(timeline, timeline.opening)}</section>
+        {sections.filter(({ id }) => id === 'reveal').map(sectionCard)}
+      </div>
+      <div class="beside">
+        {diagnoses.length > 0 && <section class="card why">{diagnoses.map(diagnosisView)}</section>}
+        <div class="stack">
+          {fixesView(adviceOf(journal))}
+          {resultsView(journal)}
+        </div>
+      </div>
+      {remarksView(journal, [untested, ...objectiveSourceFacts(journal.objectiveSources)])}
+      {sections.filter(({ id, isInSummary }) => isInSummary && id !== 'reveal').map(sectionCard)}
+      {logs}
+      {detailsView(report, sections)}
+    </>
+  )
+}

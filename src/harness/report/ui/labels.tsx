@@ -1,0 +1,41 @@
+// Labels moments on a track, in as many rows as it takes to keep the labels apart.
+import type { ComponentChild } from 'preact'
+import { fractionOf } from './axis.ts'
+import type { Range } from './plot.tsx'
+
+export interface Label {
+  readonly range: Range
+  /** CSS classes. */
+  readonly kind: string
+  readonly text: string
+}
+
+const maxRows = 4
+const maxLabelPx = 340
+
+/** Errs on the wide side, because the font is the reader's. */
+export const estimateWidthPx = (text: string): number => 6.9 * text.length + 14
+
+/** A label for which no row has room is left to its line's tooltip. */
+export function labelsView(labels: readonly Label[], view: Range, trackPx: number): ComponentChild {
+  const rows = Array.from({ length: maxRows }, (): Range[] => [])
+  const items = labels.map(({ range: [atS], kind, text }) => {
+    const x = trackPx * fractionOf(atS, view)
+    const widthPx = Math.min(estimateWidthPx(text), maxLabelPx, Math.max(x, trackPx - x))
+    const isFlipped = widthPx > trackPx - x
+    const span: Range = isFlipped ? [x - widthPx, x] : [x, x + widthPx]
+    const row = rows.findIndex((taken) => taken.every(([from, to]) => to <= span[0] || from >= span[1]))
+    rows[row]?.push(span)
+    const style = `left:${((100 * x) / trackPx).toFixed(2)}%;--row:${row < 0 ? maxRows : row};--width:${Math.ceil(widthPx)}px`
+    return (
+      <div class={`mark ${kind}`} style={style} title={`${text}, at ${atS} s`}>
+        {row >= 0 && <span class={isFlipped ? 'flipped' : undefined}>{text}</span>}
+      </div>
+    )
+  })
+  return (
+    <div class="labels" style={`--rows:${rows.filter((row) => row.length > 0).length}`}>
+      {items}
+    </div>
+  )
+}
