@@ -41,22 +41,22 @@ const open = async (html: string, options: BrowserContextOptions = {}): Promise<
 const hangingCell = (page: Page): Locator => page.getByRole('link', { name: 'ping, app → cache silent: hangs' })
 
 async function shownCase(page: Page): Promise<Locator> {
-  const dialog = page.locator('dialog[open]')
-  await dialog.locator('.lanes').waitFor()
-  return dialog
+  const panel = page.locator('.panel:visible')
+  await panel.locator('.logs').waitFor()
+  return panel
 }
 
 async function assertOnScreen(page: Page, ...selectors: readonly string[]): Promise<void> {
   for (const selector of selectors) {
-    const { y, height } = (await page.locator(selector).first().boundingBox())!
+    const { y, height } = (await page.locator(`${selector}:visible`).first().boundingBox())!
     assert.ok(y >= 0 && y + height <= 900, `${selector} is at ${y} px`)
   }
 }
 
-void test('the first screen has the worst weakness, the picture and the cells, even without scripts', async () => {
+void test('the first screen has the worst weakness, its chart, its fix and the picture, even without scripts', async () => {
   await using page = await open(shop, { javaScriptEnabled: false })
-  await assertOnScreen(page, '.worst', '.fix', '.service-graph', '#remarks', '.hangs')
-  assert.match(await page.innerText('#weaknesses'), /cache is silent.*Fix.*timeout/s)
+  await assertOnScreen(page, '.lead', '.chart', '.fix', '.service-graph')
+  assert.match(await page.innerText('#overview'), /^Worst weakness: [^\n]*cache is silent.*What to change.*timeout/s)
   assert.match(await page.innerText('#map'), /product makes 1 round trip: an estimated \d+ ms/)
   assert.match(await page.innerText('#remarks'), /worker.*reached by no request/)
   const services = await page.locator('.node').allTextContents()
@@ -69,32 +69,30 @@ void test('the first screen has the worst weakness, the picture and the cells, e
 void test('a cell opens the evidence, command, timeline and logs of its own case', async () => {
   await using page = await open(shop)
   await hangingCell(page).click()
-  const dialog = await shownCase(page)
-  assert.match(await dialog.locator('tr:target').innerText(), /^ping\s+hangs/)
+  const panel = await shownCase(page)
+  assert.match(await panel.locator('tr:target').innerText(), /^ping\s+hangs/)
   assert.match(
-    await dialog.innerText(),
+    await panel.innerText(),
     /firedrill map .*--case app-cache-silent\n[^]*ping: timeout[^]*fault: partition/,
   )
-  const fault = (await dialog.locator('.bar.fault').boundingBox())!
-  const recovered = (await dialog.locator('.lane:has([title=ping]) .ok').last().boundingBox())!
+  const fault = (await panel.locator('.bar.fault').boundingBox())!
+  const recovered = (await panel.locator('.lane:has([title=ping]) .ok').last().boundingBox())!
   assert.ok(recovered.x > fault.x + 0.93 * fault.width, 'requests that waited for the heal are drawn as ok')
 
   await page.goBack()
   await page.getByRole('link', { name: 'ping, app → cache refused: ok' }).click()
   await page.reload()
-  assert.match(await (await shownCase(page)).innerText(), /No client errors.*fault: connection-refused/s)
+  assert.match(await (await shownCase(page)).innerText(), /\b0 failed.*fault: connection-refused/s)
 })
 
-void test('the keyboard opens a cell, returns to it, and opens it again', async () => {
+void test('the keyboard opens a cell, and selects another case at the side', async () => {
   await using page = await open(shop)
-  await hangingCell(page).focus()
-  for (const key of ['Escape', 'Enter']) {
-    await page.keyboard.press('Enter')
-    await shownCase(page)
-    await page.keyboard.press(key)
-    await page.waitForURL(({ hash }) => hash === '')
-    await hangingCell(page).and(page.locator(':focus')).waitFor()
-  }
+  await hangingCell(page).press('Enter')
+  await shownCase(page)
+  await assertOnScreen(page, '.lead', '.chart', '.why', '.fix')
+  await page.locator('nav a', { hasText: 'cache refused' }).press('Enter')
+  await page.locator('nav [aria-current=true]', { hasText: 'cache refused' }).waitFor()
+  assert.match(await (await shownCase(page)).innerText(), /^app → cache refused: every request works/)
 })
 
 for (const [width, colorScheme] of [
@@ -114,21 +112,24 @@ void test('a drill that is not a map also embeds its cases', async () => {
   const cases = journal.cases!.map((own) => ({ ...own, journal: { ...own.journal!, command, mapRow: undefined } }))
   await using page = await open(await reportOf({ ...journal, cases, map: undefined }))
   await page.getByRole('link', { name: 'app-cache-refused' }).click()
-  const dialog = await shownCase(page)
-  assert.match(await dialog.innerText(), /run outages --seed 1 --case app-cache-refused\n.*fault: connection-refused/s)
+  const panel = await shownCase(page)
+  assert.match(await panel.innerText(), /run outages --seed 1 --case app-cache-refused\n.*fault: connection-refused/s)
+  assert.deepEqual(await auditPage(page), [])
+  await page.emulateMedia({ media: 'print' })
+  assert.equal(await page.locator('.chart:visible').count(), cases.length)
 })
 
 void test('with 30 services, the file is small, an arrow leads to its rows, and hostile text stays text', async () => {
   const html = renderHtml(await inventedMap(30))
   assert.ok(html.length < 2e6, `${html.length} bytes`)
   await using page = await open(html)
-  await assertOnScreen(page, '.worst', '.service-graph', '#map thead')
+  await assertOnScreen(page, '.lead', '.chart', '.fix', '#dependencies h2')
   await page.locator('.service-graph [aria-label^="app9 → cache"]').press('Enter')
   await assertOnScreen(page, 'tbody:target')
   await page.keyboard.press('Tab')
   await page.keyboard.press('Enter')
-  const dialog = await shownCase(page)
-  assert.match(await dialog.innerText(), /^app9 → cache refused/)
-  assert.deepEqual(await dialog.locator('.logs samp').allTextContents(), [hostileText])
+  const panel = await shownCase(page)
+  assert.match(await panel.innerText(), /^app9 → cache refused/)
+  assert.deepEqual(await panel.locator('.logs samp').allTextContents(), [hostileText])
   assert.equal(await page.locator('img').count(), 0)
 })

@@ -11,7 +11,7 @@ import { slowMs } from '#harness/measure/map/classify.ts'
 import { clockOf } from './clock.ts'
 import { truncate } from './format.ts'
 import type { Range } from './ui/plot.tsx'
-import { type Outcome, outcomes, type RequestCounts } from './request-counts.ts'
+import type { Outcome, RequestCounts } from './request-counts.ts'
 import type { ErrorSeries } from './ui/timeline.tsx'
 
 /** Lanes and errors have a finer resolution than rates and percentiles, which need several operations. */
@@ -48,14 +48,20 @@ interface Throughput {
   readonly byRegion: Readonly<Record<Region, number>> | null
 }
 
+/** The background work of one write, at the time of its ack. A late one lasts until it was found. */
+interface EffectWait {
+  readonly state: 'in time' | 'late' | 'missing'
+  readonly range: Range
+}
+
 export interface LoadStats {
   /** Writes first. Omits series without collected operations. */
   readonly series: readonly RequestSeries[]
   readonly errors: readonly ErrorSeries[]
   readonly throughput: readonly Throughput[]
   readonly requests: RequestCounts
-  /** The worst outcome of the background work of each tick's writes. */
-  readonly effects: RequestSeries['states']
+  /** In chronological order. Omits the writes whose lookups show nothing. */
+  readonly effects: readonly EffectWait[]
 }
 
 interface Bucket {
@@ -100,13 +106,15 @@ function slownessTest({ thresholds, mapRow, mapBasis, faults }: Journal): (opera
   }
 }
 
-/** An effect is `slow` if it appeared late, and `failed` if it never did. Undefined if the lookups do not show which. */
-function effectTest({ stack }: Journal, effects?: EffectEvidence): (write: Operation) => Outcome | undefined {
+function effectTest(journal: Journal, effects?: EffectEvidence): (write: Operation) => EffectWait | undefined {
+  const { secondsOf } = clockOf(journal)
+  const withinMs = journal.stack.effect?.withinMs ?? Infinity
   return ({ key, doneNs }) => {
     const { absentNs, foundNs } = effects?.byKey[key] ?? {}
-    const isOverdue = absentNs != null && sinceMs(BigInt(doneNs), absentNs) > (stack.effect?.withinMs ?? Infinity)
-    if (isOverdue) return foundNs ? 'slow' : 'failed'
-    return foundNs ? 'ok' : undefined
+    const ackS = secondsOf(doneNs)
+    if (absentNs == null || sinceMs(BigInt(doneNs), absentNs) <= withinMs)
+      return foundNs ? { state: 'in time', range: [ackS, ackS] } : undefined
+    return foundNs ? { state: 'late', range: [ackS, secondsOf(foundNs)] } : { state: 'missing', range: [ackS, ackS] }
   }
 }
 
@@ -136,8 +144,7 @@ export class LoadTally {
   readonly #binMs: number
   readonly #bins = new Map<number, Record<Outcome | 'index', number>>()
   readonly #effectOf: ReturnType<typeof effectTest>
-  /** A sparse array, indexed by tick. */
-  readonly #effects: Set<Outcome>[] = []
+  readonly #effects: EffectWait[] = []
   readonly #tallies = new Map<string, Tally>()
   /** The first reason with each template. */
   readonly #reasons = new Map<string, string>()
@@ -190,7 +197,7 @@ export class LoadTally {
     const isSlow = this.#isSlow(operation)
     this.#countRequest(operation, isSlow ? 'slow' : 'ok')
     const effect = kind === 'write' ? this.#effectOf(operation) : undefined
-    if (effect !== undefined) (this.#effects[tick] ??= new Set()).add(effect)
+    if (effect !== undefined) this.#effects.push(effect)
     bucket.hasSlow ||= isSlow
     bucket.latenciesMs.push(Math.round(10 * latencyOf(operation)) / 10)
   }
@@ -227,10 +234,7 @@ export class LoadTally {
       ),
       throughput: this.#throughput(),
       requests: { binS: this.#binMs / 1000, bins: [...this.#bins.values()] },
-      effects: this.#effects.flatMap((found, tick) => ({
-        range: [this.#secondsAt(tick), this.#secondsAt(tick + 1)] as const,
-        state: outcomes.find((outcome) => found.has(outcome))!,
-      })),
+      effects: this.#effects.toSorted((a, b) => a.range[0] - b.range[0]),
     }
   }
 

@@ -30,9 +30,7 @@ async function reports(of: Journal): Promise<readonly [string, string, string]> 
 }
 
 void test('reports show the phases and isolated areas, and nothing that does not apply', async () => {
-  // The appendix lists every rule, including those that do not apply.
-  const rules = journal.rules.filter(({ status }) => status !== 'not-applicable')
-  for (const text of await reports({ ...journal, rules })) {
+  for (const text of await reports(journal)) {
     assert.match(text, /clients in us-east-1 were isolated/)
     assert.doesNotMatch(
       text,
@@ -43,7 +41,7 @@ void test('reports show the phases and isolated areas, and nothing that does not
 
 void test('lost writes are listed with their key, area, node and ack time', async () => {
   const [html, markdown] = await reports(journal)
-  assert.match(html, /RPO: acknowledged writes 320 writes lost/)
+  assert.match(html, /320 acknowledged writes lost[^]*Requests per second/)
   const key = journal.lost['database']?.[0]?.id
   assert.match(html, new RegExp(`Lost writes: 320 [^]* ${key} us-east-1 db1 \\d+ ms`))
   assert.ok(markdown.includes(`lost writes:** ${key},`))

@@ -123,7 +123,7 @@ void test('all incidents are listed, and the RTO names the worst', async () => {
   assert.match(renderMarkdown(three), /\| two \(fault: power-loss of region a\) \| 7\.00 s \|/)
   const html = await renderHtml(three)
   assert.match(html, /<th>two<small> fault: power-loss of region a</)
-  assert.match(html, /<b>1\.90 s<\/b>range 1\.86-1\.94 s; worst of 2 incidents, excluding failbacks: two</)
+  assert.match(html, />1\.90 s \(range 1\.86-1\.94 s; worst of 2 incidents, excluding failbacks: two\)</)
   assert.equal(renderJunit(three).match(/name="objective rto: \w+"/g)?.length, 3)
 })
 
@@ -140,7 +140,7 @@ void test('an unfinished outage is reported as not recovered', async () => {
   assert.match(screen, /longest gap +4\.9-5\.0 s without an ack, still ongoing when the load ended/)
   assert.match(renderMarkdown(journal), /restored:\*\* not recovered when the load ended, after 5\.00 s/)
   const html = await renderHtml(journal)
-  assert.match(html, /<b>not recovered after 5\.00 s</)
+  assert.match(html, /<strong>service was still down after 5\.00 s/)
 })
 
 void test('every report gives the reason for an unknown metric, and the terminal lists each reason once', async () => {
@@ -159,7 +159,7 @@ void test('every report gives the reason for an unknown metric, and the terminal
     /\*\*requests:\*\* unknown\n[^]*\*\*unknown:\*\* .*, requests: 160 operations of na are missing/,
   )
   const html = await renderHtml(journal)
-  assert.match(html, new RegExp(`<b>at least 3 writes lost</b>[^<]*Kafka unknown[^<]*${killedClientReason}`))
+  assert.match(html, new RegExp(`>at least 3 writes lost[^<]*Kafka unknown[^<]*${killedClientReason}`))
   assert.match(html, />unknown<small> operations of na are missing from 7\.00 s on</)
   for (const text of [screen, renderMarkdown(journal), html.replaceAll(/<script[^]*?<\/script>/g, '')])
     assert.doesNotMatch(text, /not measured|\bnull\b|NaN/)

@@ -1,6 +1,6 @@
 // A lane for each service that mattered: its roles, when it was down, and what went wrong in it.
 import { exitsOf } from '#harness/measure/history/exits.ts'
-import type { RoleChange } from '#schema/diagnosis.ts'
+import type { Evidence, RoleChange } from '#schema/diagnosis.ts'
 import {
   allRegions,
   linkEndpointsOf,
@@ -8,7 +8,7 @@ import {
   regionInTarget,
   servicesInTarget,
 } from '#schema/fault-target.ts'
-import { type FaultRecord, isUnproven, type Journal } from '#schema/journal.ts'
+import { type FaultRecord, type Incident, isUnproven, type Journal } from '#schema/journal.ts'
 import { formatCount } from '#schema/values.ts'
 import { clockOf } from './clock.ts'
 import { truncate } from './format.ts'
@@ -54,10 +54,15 @@ function isTarget(own: Service, { target, regions = [] }: FaultRecord): boolean 
   return isInRegion || servicesInTarget(target).some(({ name }) => hasName(own, name))
 }
 
+/** The topic `logs` has errors that need not explain anything. */
+function quotedLines({ diagnosis }: Incident): readonly Evidence[] {
+  const causes = diagnosis?.causes.filter(({ topic }) => topic !== 'logs') ?? []
+  return [...causes, ...(diagnosis?.phases ?? [])].flatMap(({ evidence }) => evidence ?? [])
+}
+
 /** The most important first. */
 function namesThatMattered({ journal, events }: ReportInput): readonly string[] {
   const { faults, roles, advice = [], incidents, logSources, unexercised = [] } = journal
-  const findings = incidents.flatMap(({ diagnosis }) => (diagnosis ? [...diagnosis.causes, ...diagnosis.phases] : []))
   const exercised = logSources.map(({ service }) => service).filter((name) => !unexercised.includes(name))
   return [
     ...exitsOf({ events }).map(({ container }) => container),
@@ -65,7 +70,7 @@ function namesThatMattered({ journal, events }: ReportInput): readonly string[] 
     ...(journal.mapRow ? [] : roles.map(({ service }) => service).toSorted()),
     ...faults.flatMap(({ target }) => servicesInTarget(target).map(({ name }) => name)),
     ...faults.flatMap(({ target }) => linkEndpointsOf(parseFaultTarget(target))),
-    ...findings.flatMap(({ evidence }) => evidence?.service ?? []),
+    ...incidents.flatMap(quotedLines).map(({ service }) => service),
     ...(isAppDrill(journal) || (journal.topology.regions.length === 1 && !journal.mapRow) ? exercised : []),
   ]
 }
@@ -139,18 +144,19 @@ function hungBars(journal: Journal, own: Service): Bar[] {
   })
 }
 
-/** The lines that the diagnosis quotes, and the errors in the log. */
+/** The lines that the diagnosis quotes, and the errors that were not logged before the fault. */
 function lineTicks(input: ReportInput, own: Service): Bar[] {
   const { incidents, originNs = '0' } = input.journal
   const { secondsOf } = clockOf(input.journal)
   const tick = (kind: string, atS: number, text: string): Bar => ({ range: [atS, atS], kind, text: truncate(text, 80) })
-  const errors = (observationsOf(input, own)?.errors ?? []).flatMap(({ text, bursts }) =>
-    bursts.map(([atMs]) => tick('logged', secondsOf(originNs, atMs), text)),
-  )
-  const quoted = incidents.flatMap(({ t0, diagnosis }) =>
-    [...(diagnosis?.phases ?? []), ...(diagnosis?.causes ?? [])].flatMap(({ evidence }) =>
-      evidence && hasName(own, evidence.service) ? tick('quoted', secondsOf(t0.ns, evidence.atMs), evidence.text) : [],
-    ),
+  const errors = (observationsOf(input, own)?.errors ?? [])
+    .map(({ text, bursts }) => bursts.map(([atMs]) => tick('logged', secondsOf(originNs, atMs), text)))
+    .filter((ticks) => ticks.every(({ range }) => range[0] >= 0))
+    .flat()
+  const quoted = incidents.flatMap((incident) =>
+    quotedLines(incident)
+      .filter(({ service }) => hasName(own, service))
+      .map(({ atMs, text }) => tick('quoted', secondsOf(incident.t0.ns, atMs), text)),
   )
   const stride = Math.ceil(errors.length / maxErrorTicks)
   return [...errors.filter((_, index) => index % stride === 0), ...quoted]

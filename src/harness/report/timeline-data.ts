@@ -100,8 +100,10 @@ function isAboutOneOutage(journal: Journal, marks: readonly Bar[]): boolean {
 function loadRange(journal: Journal, marks: readonly Bar[], whole: Range): Range {
   if (journal.loadNs === null) return whole
   const times = marks.flatMap(({ kind, range }) => (kind === 'step' ? [] : range[0]))
-  const endS = Math.max(1, clockOf(journal).secondsOf(journal.loadNs.to), ...times)
-  return [whole[0], Math.ceil(10 * endS + 1) / 10]
+  const { secondsOf } = clockOf(journal)
+  const startS = Math.min(secondsOf(journal.loadNs.from), ...times)
+  const endS = Math.max(1, secondsOf(journal.loadNs.to), ...times)
+  return [Math.floor(10 * startS) / 10, Math.ceil(10 * endS) / 10]
 }
 
 /** @param caseCount the number of timelines that share the report */

@@ -27,16 +27,33 @@ export function faultBars(journal: Journal, endS: number): Bar[] {
   })
 }
 
-function stateBars(shape: string, states: RequestSeries['states']): Bar[] {
+/** Joins consecutive bars of one kind. */
+function joined(parts: readonly Bar[]): Bar[] {
   const bars: Bar[] = []
-  for (const { range, state } of states) {
-    const kind = `${shape} ${state}`
+  for (const part of parts) {
     const last = bars.at(-1)
-    const continues = last?.kind === kind && range[0] - last.range[1] <= maxPauseS
+    const continues = last?.kind === part.kind && part.range[0] - last.range[1] <= maxPauseS
     if (continues) bars.pop()
-    bars.push({ range: continues ? [last.range[0], range[1]] : range, kind, text: '' })
+    bars.push(continues ? { ...part, range: [last.range[0], Math.max(last.range[1], part.range[1])] } : part)
   }
   return bars
+}
+
+function stateBars(shape: string, states: RequestSeries['states']): Bar[] {
+  return joined(states.map(({ range, state }) => ({ range, kind: `${shape} ${state}`, text: '' })))
+}
+
+/** The worse ones are drawn over the others. */
+const effectStyles = [
+  ['in time', 'requests ok', ''],
+  ['late', 'impaired', 'background work is late'],
+  ['missing', 'down', 'background work was not done'],
+] as const
+
+function effectBars({ load }: ReportInput): Bar[] {
+  return effectStyles.flatMap(([wanted, kind, text]) =>
+    joined(load.effects.filter(({ state }) => state === wanted).map(({ range }) => ({ range, kind, text }))),
+  )
 }
 
 /** Reads and writes share a lane, and each named request has its own. */
@@ -61,7 +78,7 @@ export function lanesOf(input: ReportInput, whole: Range): Lane[] {
   const conditions = faultBars(journal, whole[1]).filter(({ kind }) => kind === 'background')
   return [
     ...serviceLanes(input, whole),
-    { name: effectColumn, bars: stateBars('requests', load.effects) },
+    { name: effectColumn, bars: effectBars(input) },
     ...[...areas].flatMap((area) => clientLanes(input, area)),
     ...conditions.map((bar) => ({ name: 'Condition', bars: [bar] })),
   ]

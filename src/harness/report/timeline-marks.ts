@@ -4,21 +4,21 @@ import type { FaultRecord, Journal } from '#schema/journal.ts'
 import { commandKinds } from '#schema/runbook.ts'
 import { formatMs } from '#schema/values.ts'
 import { clockOf } from './clock.ts'
-import { faultClause, withoutImplicitRegion } from './lead.ts'
+import { faultClause, shortName } from './lead.ts'
 import { faultEndNs } from './measurement-warnings.ts'
 import type { ReportInput } from './report-input.ts'
 import { isAppDrill } from './statements.ts'
 import type { Bar } from './ui/timeline.tsx'
 
-const markedSteps = new Set<string>([...commandKinds, 'manual', 'start', 'note', 'repair'])
+const markedSteps = new Set<string>([...commandKinds, 'manual', 'start', 'note'])
 
 const markAt = (atS: number, kind: string, text: string): Bar => ({ range: [atS, atS], kind, text })
 
 function faultMarks(journal: Journal, fault: FaultRecord): Bar[] {
   const { secondsOf } = clockOf(journal)
-  const start = markAt(secondsOf(fault.firstNs), 'fault', faultClause(fault))
+  const start = markAt(secondsOf(fault.firstNs), 'fault', faultClause(journal, fault))
   if (fault.databaseBackNs !== undefined)
-    return [start, markAt(secondsOf(fault.databaseBackNs), 'step', `${withoutImplicitRegion(fault.target)} returned`)]
+    return [start, markAt(secondsOf(fault.databaseBackNs), 'step', `${shortName(journal, fault.target)} returned`)]
   const endNs = faultEndNs(fault)
   if (endNs === null || fault.momentary) return [start]
   return [start, markAt(secondsOf(endNs), 'step', fault.endedNs === null ? 'heal' : 'fault ended')]
@@ -41,7 +41,7 @@ export function marksOf(input: ReportInput): Bar[] {
   const { journal } = input
   const { secondsOf } = clockOf(journal)
   const exits = exitsOf(input).map(({ atNs, container, exitCode }) =>
-    markAt(secondsOf(atNs), 'crash', `${withoutImplicitRegion(container)} ${exitCode === 0 ? 'exited' : 'crashed'}`),
+    markAt(secondsOf(atNs), 'crash', `${shortName(journal, container)} ${exitCode === 0 ? 'exited' : 'crashed'}`),
   )
   const steps = journal.steps
     .filter(({ kind, skipped }) => markedSteps.has(kind) && skipped === undefined)

@@ -22,10 +22,18 @@ import type { Result, Series } from './result.ts'
 /** Positions are fractions of the axis. A run without an upper bound is open. */
 export interface DotPlot {
   readonly caption: string
+  /** The value at the end of the axis. */
+  readonly max: number
   readonly rows: readonly {
     readonly name: string
     readonly median: number | undefined
-    readonly dots: readonly { position: number; isOpen: boolean; label: string; drill: string | undefined }[]
+    readonly dots: readonly {
+      position: number
+      isOpen: boolean
+      hasFailed: boolean
+      label: string
+      drill: string | undefined
+    }[]
   }[]
 }
 
@@ -63,13 +71,14 @@ function dotPlot(rows: readonly Series[], metric: string): DotPlot | undefined {
       ranked([measurementOf(run, metric)]).map((value) => ({
         position: value.status === 'not recovered' ? 1 : valueOf(value) / max,
         isOpen: value.high === undefined,
+        hasFailed: run.verdict === 'fail',
         label: formatMeasurement(value, unit),
         drill: run.drill,
       })),
     )
     return { name: series.variant, dots, median: median?.status === 'measured' ? valueOf(median) / max : undefined }
   })
-  return { caption: `${title} of each run, from 0 to ${formats[unit](max)}`, rows: lines }
+  return { caption: `${title} of each run, from 0 to ${formats[unit](max)}`, max, rows: lines }
 }
 
 /** @param footnotes receives the caveats of the cells */

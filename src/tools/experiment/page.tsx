@@ -1,25 +1,38 @@
 // Renders an experiment as an HTML page. Its links are relative to the folder of the drills.
-import { distribution } from '#harness/report/distribution.ts'
+import { distribution, sum } from '#harness/report/distribution.ts'
 import type { ComponentChild } from 'preact'
-import { foldView, tableView } from '#harness/report/ui/blocks.tsx'
+import type { Lead } from '#harness/report/lead.ts'
+import { ticksOf } from '#harness/report/ui/axis.ts'
+import { factsView, foldView, tableView } from '#harness/report/ui/blocks.tsx'
 import { renderDocument } from '#harness/report/ui/document.tsx'
+import { cardView, headerView, leadView, type Panel, panelsView } from '#harness/report/ui/layout.tsx'
 import { plotView } from '#harness/report/ui/plot.tsx'
 import { curvesView } from '#harness/report/ui/recovery-curves.tsx'
-import { measurementOf } from './conclusions.ts'
-import { contentOf, type DotPlot, rowsOf } from './content.ts'
-import { medianOf, valueOf } from './measurement.ts'
+import { worstVerdict } from '#schema/journal.ts'
+import { formatCount } from '#schema/values.ts'
+import { judgedSeries, measurementOf, verdictOfExperiment, verdictOfSeries } from './conclusions.ts'
+import { contentOf, type DotPlot, problemsOf, rowsOf, type Section } from './content.ts'
+import { byRank, formatMeasurement, formats, medianOf, ranked, valueOf } from './measurement.ts'
 import { metrics } from './metrics.ts'
-import type { Result } from './result.ts'
+import type { Result, Series } from './result.ts'
 
 const paragraph = (text: string): ComponentChild => <p>{text}</p>
 const reportHref = (drill: string): string => `${encodeURIComponent(drill)}/report.html`
 
-function renderDots(plot: DotPlot): ComponentChild {
+function renderDots(plot: DotPlot, metric: string): ComponentChild {
   const at = (position: number): string => `${(100 * position).toFixed(1)}%`
+  const { title, unit } = metrics[metric]!
+  const ticks = ticksOf([0, plot.max], 8)
+  const grid = ticks.map((tick) => <line class="grid" x1={at(tick / plot.max)} x2={at(tick / plot.max)} y2="100%" />)
+  const labels = ticks.map((tick) => (
+    <text x={at(tick / plot.max)} y={18}>
+      {tick === 0 ? 0 : formats[unit](tick)}
+    </text>
+  ))
   const rows = plot.rows.map(({ name, dots, median }) => {
-    const marks = dots.map(({ position, isOpen, label, drill }) => {
+    const marks = dots.map(({ position, isOpen, hasFailed, label, drill }) => {
       const dot = (
-        <circle cx={at(position)} cy={12} r={6} class={isOpen ? 'open' : ''}>
+        <circle cx={at(position)} cy="50%" r={6} class={`${isOpen ? 'open' : ''} ${hasFailed ? 'missed' : ''}`}>
           <title>{label}</title>
         </circle>
       )
@@ -31,22 +44,32 @@ function renderDots(plot: DotPlot): ComponentChild {
         </a>
       )
     })
-    const line = median !== undefined && <line x1={at(median)} x2={at(median)} y2={24} />
+    const line = median !== undefined && <line x1={at(median)} x2={at(median)} y1="12%" y2="88%" />
     return (
       <div>
         {name}
         <svg role="group">
+          {grid}
           {line}
           {marks}
         </svg>
       </div>
     )
   })
-  const caption = `${plot.caption}. The line is the median, and a ring is a lower bound.`
+  const caption = `${title} of each run. The line is the median, a red dot a failed run, and a ring a lower bound.`
   return (
     <figure class="dots">
-      <figcaption>{caption}</figcaption>
       {rows}
+      <div>
+        <span />
+        <svg>
+          <line x2="100%" />
+          {labels}
+        </svg>
+      </div>
+      <figcaption>
+        <span>{caption}</span>
+      </figcaption>
     </figure>
   )
 }
@@ -65,9 +88,9 @@ function renderScatter(result: Result): ComponentChild {
     const points = [...new Set([seconds.min, seconds.median, seconds.max])].map((atS) => [atS, value] as const)
     return { label: variant, points, markedX: seconds.median }
   })
-  const axes = `${metrics[y]!.title}${isRatio ? ' (%)' : ''} against ${metrics[x]!.title} (log scale)`
-  const title = `${axes}: medians, with the range of the runs. A variant is omitted if one of its times was not measured.`
-  return plotView({ title, lines, isLogX: true, height: 360 })
+  const axisLabels = [`${metrics[x]!.title} (log scale)`, `${metrics[y]!.title}${isRatio ? ' (%)' : ''}`] as const
+  const title = 'Medians, with the range of the runs. A variant is omitted if one of its times was not measured.'
+  return <section class="card">{plotView({ title, lines, axisLabels, isLogX: true, height: 360 })}</section>
 }
 
 function listRuns({ series }: Result): ComponentChild {
@@ -87,24 +110,63 @@ function listRuns({ series }: Result): ComponentChild {
   })
 }
 
-export function renderPage(result: Result): string {
-  const { heading, lead, sections, notes } = contentOf(result)
-  const parts = sections.map(({ table, plot, curves, conclusions }, index) => {
-    const content = [
-      tableView(table),
-      plot && renderDots(plot),
-      conclusions.map(paragraph),
-      curvesView('First run', curves),
-    ]
-    return table.rows.length > 0 && foldView(`table-${index}`, table.title, content, true)
+function countPassed(rows: readonly Series[]): string {
+  const passed = rows.flatMap(({ runs }) => runs.filter(({ verdict }) => verdict === 'pass'))
+  return `${passed.length} of ${formatCount(sum(rows.map(({ planned }) => planned)), 'run')} passed`
+}
+
+/** States the extremes, and leaves it to the conclusions whether they differ by more than chance. */
+function describeMedians(rows: readonly Series[], metric: string): readonly string[] {
+  const { title, unit } = metrics[metric]!
+  const medians = rows.flatMap(({ variant, runs }) => {
+    const median = medianOf(ranked(runs.map((run) => measurementOf(run, metric))))
+    return median === undefined ? [] : { variant, median, text: formatMeasurement(median, unit) }
   })
+  const lowest = medians.sort((left, right) => byRank(left.median, right.median))[0]
+  if (lowest === undefined) return []
+  const highest = medians.at(-1)!
+  if (medians.length === rows.length && lowest.text === highest.text) return [`the median ${title} was ${lowest.text}`]
+  return [`the median ${title} ranged from ${lowest.text} (${lowest.variant}) to ${highest.text} (${highest.variant})`]
+}
+
+function tablePanel(result: Result, { table, plot, curves, conclusions }: Section, index: number): Panel {
+  const rows = rowsOf(result, result.tables[index]!)
+  const metric = result.tables[index]!.columns[0]!
+  const judged = judgedSeries(result).filter((own) => rows.includes(own))
+  const status = worstVerdict(judged.map(verdictOfSeries))
+  const lead: Lead = { event: table.title, results: [countPassed(rows), ...describeMedians(rows, metric)] }
+  const problems = rows
+    .filter((own) => verdictOfSeries(own) !== 'pass')
+    .map((own) => ({ level: verdictOfSeries(own), label: own.variant, text: problemsOf(own)[0] ?? 'runs are missing' }))
+  const content = [
+    leadView(lead, status),
+    <section class="card">{[plot && renderDots(plot, metric), conclusions.map(paragraph)]}</section>,
+    cardView('medians', 'Results', [tableView(table), curvesView('First run', curves)]),
+    problems.length > 0 && cardView('problems', 'Why did runs not pass?', factsView(problems)),
+    index === 0 && renderScatter(result),
+  ]
+  return { id: `table-${index}`, name: table.title, status, summary: countPassed(rows), content }
+}
+
+export function renderPage(result: Result): string {
+  const { lead, sections, notes } = contentOf(result)
+  const { title, series, tables, startedAt } = result
+  const verdict = verdictOfExperiment(result)
+  const panels = sections
+    .slice(0, tables.length)
+    .flatMap((section, index) => (section.table.rows.length > 0 ? tablePanel(result, section, index) : []))
+  const first = panels.find(({ status }) => status === verdict) ?? panels[0]!
   return renderDocument(
-    heading,
-    <h1>{heading}</h1>,
-    lead.map(paragraph),
-    renderScatter(result),
-    parts,
-    foldView('notes', 'Notes', notes.map(paragraph), true),
-    foldView('runs', 'Runs', listRuns(result)),
+    `${verdict}: ${title}`,
+    headerView(verdict, title, ['experiment', countPassed(series)], startedAt),
+    lead.map((sentence) => (
+      <p class={`lead ${verdict}`}>
+        <strong>{sentence}</strong>
+      </p>
+    )),
+    panelsView(panels, first.id),
+    sections.slice(tables.length).map(({ table }) => cardView('properties', table.title, tableView(table))),
+    cardView('notes', 'Notes', notes.map(paragraph)),
+    foldView('Runs', listRuns(result)),
   )
 }

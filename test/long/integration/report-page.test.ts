@@ -9,9 +9,13 @@ import type { DrillRecord } from '#harness/measure/record.ts'
 import { renderHtml } from '#test/fixtures/html.ts'
 import { journalWithMissingOperations, threeIncidents, unrecoveredJournal } from '#test/fixtures/planted-journals.ts'
 import { reportInput } from '#harness/report/report-input.ts'
+import { importJsx } from '#harness/report/bundle.ts'
+import { readResult } from '#tools/experiment/result.ts'
+import { checkout } from '#world/host/checkout.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
 import { auditPage } from '#test/rigs/audit-page.ts'
 
+const { renderPage } = await importJsx(() => import('#tools/experiment/page.tsx'))
 const good = goodRecord()
 const ids = new Set([...(good.finalReads.primary?.ids ?? [])].slice(40))
 const keys = good.finalReads.primary?.keys ?? new Set<string>()
@@ -73,26 +77,35 @@ describe('report.html', { skip }, () => {
         assert.deepEqual(await audit(await pageOf(drill), width, scheme), [])
       })
 
-  test('without scripts, the results are on the first screen, and details unfold by link and in print', async () => {
+  test('without scripts, the results are on the first screen, and details unfold by click and in print', async () => {
     await using page = await browser.newPage({ viewport: { width: 1280, height: 900 }, javaScriptEnabled: false })
     await page.setContent(await pageOf(drills['with lost writes']!))
-    for (const selector of ['header', '.headlines', '#diagnosis', '#results']) {
+    for (const selector of ['.lead', '.chart path.failed', '.why', '.fix']) {
       const { y, height } = (await page.locator(selector).boundingBox())!
-      assert.ok(y + height < 600, `${selector} leaves no room for the timeline`)
+      assert.ok(y + height <= 900, `${selector} is not on the first screen`)
     }
-    const visibility = () => Promise.all(['#faults', '#rules'].map((id) => page.locator(id).isVisible()))
+    const visibility = () =>
+      Promise.all(
+        ['Evidence that each fault', 'The rules that applied'].map((text) => page.getByText(text).isVisible()),
+      )
     assert.deepEqual(await visibility(), [false, false])
-    await page.getByRole('link', { name: 'Faults' }).click()
+    await page.getByRole('heading', { name: 'Measurements' }).click()
     assert.deepEqual(await visibility(), [true, false])
     await page.emulateMedia({ media: 'print' })
     assert.deepEqual(await visibility(), [true, true])
+  })
+
+  test('of an experiment has a verdict and an axis, and is accessible', async () => {
+    const html = renderPage(await readResult(`${checkout}/docs/results/patterns.json`))
+    assert.match(html, /<header><span class="state \w+">[^]*class="dots"[^]*<text[^>]*>[\d.]+ s</)
+    assert.deepEqual([await audit(html, 1280, 'light'), await audit(html, 390, 'dark')], [[], []])
   })
 
   test('only the script of the report runs', async () => {
     await using page = await browser.newPage()
     const html = await pageOf(drills['passed']!)
     await page.setContent(html.replace('<main>', '<main><script>document.title = "injected"</script>'))
-    await page.locator('canvas').first().waitFor({ state: 'attached' })
+    await page.locator('.logs').waitFor()
     assert.match(await page.title(), /^pass/)
   })
 

@@ -6,7 +6,11 @@ import { renderHtml } from '#test/fixtures/html.ts'
 import { hostileText, inputWith, logAt, requestAt } from '#test/fixtures/logged-report.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
 
-const logs = [logAt(-3, 'db', 'ready'), logAt(0.5, 'proxy', hostileText), logAt(1.5, 'db', 'Promoted')]
+const logs = [
+  logAt(-3, 'db', '{"msg":"ready","port":5432}'),
+  logAt(0.5, 'proxy', hostileText),
+  logAt(1.5, 'db', 'Promoted'),
+]
 const operations = [0.3, 0.6, 1.6].map((atS) => requestAt(atS, { reason: 'timeout' }))
 const html = renderHtml(await inputWith({ logs, operations }))
 const browser = await openChromium()
@@ -22,10 +26,10 @@ const open = async (javaScriptEnabled = true): Promise<Page> => {
 const linesOf = (page: Page): Promise<string[]> => page.locator('.logs samp').allTextContents()
 const errorsOf = (page: Page): Promise<string[]> => page.locator('.errors .number').allTextContents()
 
-void test('dragging zooms the lanes and plots, and filters the logs and errors', async () => {
+void test('dragging zooms the chart and the lanes, and filters the logs and errors', async () => {
   await using page = await open()
   assert.deepEqual([await linesOf(page), await errorsOf(page)], [[hostileText, 'Promoted'], ['3 ×']])
-  const picture = () => page.evaluate('document.querySelector("canvas").toDataURL()')
+  const picture = () => page.locator('.chart path.failed').getAttribute('d')
   const before = await picture()
   // The track shows -1 s to 3 s. Drag backwards, from 2 s to 1 s.
   const { x, y, width } = (await page.locator('.track').first().boundingBox())!
@@ -47,7 +51,7 @@ void test('the keyboard selects a range, a service and a text', async () => {
   assert.deepEqual([await linesOf(page), await errorsOf(page)], [[hostileText], ['2 ×']])
   await page.getByRole('button', { name: 'Whole drill' }).press('Enter')
   await page.getByRole('combobox').selectOption('db')
-  assert.deepEqual(await linesOf(page), ['ready', 'Promoted'])
+  assert.deepEqual(await linesOf(page), ['ready port 5432', 'Promoted'])
   await page.getByLabel('Search').fill('pROM')
   assert.deepEqual(await linesOf(page), ['Promoted'])
 })

@@ -77,6 +77,8 @@ function draw(element: PlotElement): uPlot {
   if (plot.range) x.range = () => [...element.plot.range!]
   const y: uPlot.Scale = { range: (_chart, _min, max) => [0, plot.maxY ?? (1.1 * max || 1)] }
   const xAxis = axisOf(' s', 24, 60)
+  const yAxis = axisOf('', 42, 24)
+  if (plot.axisLabels) [xAxis.label, yAxis.label] = plot.axisLabels
   if (plot.isLogX)
     xAxis.filter = (_, ticks) => ticks.map((tick) => (/^[125]/.test(tick.toExponential(0)) ? tick : null))
   const options: uPlot.Options = {
@@ -84,7 +86,7 @@ function draw(element: PlotElement): uPlot {
     width: element.clientWidth || 700,
     height: plot.height ?? 140,
     scales: { x, y },
-    axes: [xAxis, axisOf('', 42, 24)],
+    axes: [xAxis, yAxis],
     series: [{ label: 'seconds' }, ...plot.lines.map(seriesOf)],
     cursor: { y: false, drag: { x: false } },
     hooks: { drawAxes: [(chart) => shade(chart, element.plot)], draw: [(chart) => drawMarks(chart, element.plot)] },

@@ -89,6 +89,7 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
   const { journal, timeline } = report
   const sections = sectionsOf(journal, [], maxIncidents)
   const diagnoses = explanationsOf(journal)
+  const isWhyTall = (diagnoses[0]?.rows.length ?? 0) > 1
   const untested = { label: 'Not tested', text: [...new Set(untestedIn(journal, caseJournals(whole)))].join('; ') }
   return (
     <>
@@ -101,9 +102,10 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
         {diagnoses.length > 0 && <section class="card why">{diagnoses.map(diagnosisView)}</section>}
         <div class="stack">
           {fixesView(adviceOf(journal))}
-          {resultsView(journal)}
+          {isWhyTall && resultsView(journal)}
         </div>
       </div>
+      {!isWhyTall && resultsView(journal)}
       {remarksView(journal, [untested, ...objectiveSourceFacts(journal.objectiveSources)])}
       {sections.filter(({ id, isInSummary }) => isInSummary && id !== 'reveal').map(sectionCard)}
       {logs}

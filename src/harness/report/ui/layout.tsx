@@ -30,10 +30,14 @@ export function headerView(
   )
 }
 
-export function leadView({ event, outcome }: Lead, status: Status): ComponentChild {
+export function leadView(
+  { event, results: [main = 'nothing was measured', ...others] }: Lead,
+  status: Status,
+): ComponentChild {
   return (
     <p class={`lead ${status}`}>
-      {event} <strong>{outcome}</strong>
+      {event}: <strong>{main}</strong>
+      {others.map((result) => `; ${result}`)}.
     </p>
   )
 }

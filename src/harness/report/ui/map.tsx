@@ -42,14 +42,16 @@ function weaknessView(journal: Journal, weakness: Weakness): ComponentChild {
   )
 }
 
-/** The chart has no column for background work, so that keeps its lane. */
+/** The chart has no column for background work, so that keeps its lane if it went wrong. */
 function previewView({ journal, timeline }: CaseReport): ComponentChild {
-  const lanes = timeline.lanes.filter(({ name }) => name === effectColumn)
+  const lanes = timeline.lanes.filter(({ name, bars }) => name === effectColumn && bars.some(({ text }) => text !== ''))
   return (
     <section class="card timeline preview">
       <div class="controls">
-        <span class="soft">{journal.mapRow && `Recovery after the heal: ${formatRecovery(journal.mapRow)}`}</span>
-        <a href={`#${caseAnchor(journal.case!)}`}>{`Timeline and logs of ${journal.case}`}</a>
+        <span class="soft">
+          {journal.mapRow && `${formatCase(journal.mapRow)}; ${describeRecovery(journal.mapRow)}`}
+        </span>
+        <a href={`#${caseAnchor(journal.case!)}`}>Timeline and logs</a>
       </div>
       {timelineView({ ...timeline, lanes }, timeline.opening)}
     </section>
@@ -58,11 +60,11 @@ function previewView({ journal, timeline }: CaseReport): ComponentChild {
 
 function describeCells(row: MapRow): string {
   const affected = row.cells.filter(({ behavior }) => behavior !== 'ok')
-  const parts = [...Map.groupBy(affected, formatCell)].map(
-    ([result, cells]) => `${result} (${cells.map(({ request }) => request).join(', ')})`,
-  )
-  return whyUnmeasured(row) ?? (parts.join('; ') || 'every request works')
+  const parts = affected.map((cell) => `${cell.request} ${formatCell(cell)}`)
+  return whyUnmeasured(row) ?? (parts.join(', ') || 'every request works')
 }
+
+const describeRecovery = (row: MapRow): string => `recovery after the heal: ${formatRecovery(row)}`
 
 /** The script draws its timeline, because a map can have hundreds. */
 export function mapCasePanel(whole: Journal, own: Journal, logs: ComponentChild): Panel {
@@ -73,7 +75,7 @@ export function mapCasePanel(whole: Journal, own: Journal, logs: ComponentChild)
   const results = resultFacts(own).filter(({ level }) => level !== 'not-applicable')
   const content = (
     <>
-      {leadView({ event: `${formatCase(row)}:`, outcome: `${describeCells(row)}.` }, status)}
+      {leadView({ event: formatCase(row), results: [describeCells(row), describeRecovery(row)] }, status)}
       <section class="card timeline" />
       <div class="beside">
         {causes.length > 0 && cardView('why', 'Weakness', causes)}
@@ -98,8 +100,8 @@ export function describeMap(journal: Journal, { rows }: ResilienceMap): string {
 export function mapView(journal: Journal, map: ResilienceMap, cases: readonly CaseReport[]): ComponentChild {
   const [worst, ...others] = map.weaknesses
   const lead = worst
-    ? { event: 'Worst weakness:', outcome: worst.summary }
-    : { event: 'No weakness was found', outcome: 'in the cells that have a result.' }
+    ? { event: 'Worst weakness', results: [worst.summary.replace(/\.$/, '')] }
+    : { event: 'In the cells that have a result', results: ['no weakness was found'] }
   const shown = cases.find((own) => own.journal.case === (worst?.cases[0] ?? journal.case))
   const problems = verdictFacts(journal)
   const list = shortList(others, (weaknesses) => weaknesses.map((weakness) => weaknessView(journal, weakness)))

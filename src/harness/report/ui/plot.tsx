@@ -48,6 +48,7 @@ export interface Plot {
   readonly lines: readonly Line[]
   /** In seconds, like all x values. */
   readonly range?: Range
+  readonly axisLabels?: readonly [x: string, y: string]
   readonly isLogX?: boolean
   readonly maxY?: number
   /** The periods of faults. */

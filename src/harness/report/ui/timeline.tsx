@@ -98,8 +98,8 @@ function legendView({ requests, lanes, zero }: TimelineData, view: Range): Compo
       {key('ok', `${ok} succeeded`)}
       {key('slow', `${slow} slow`)}
       {key('failed', `${failed} failed`)}
-      {has('logged') && key('logged', 'logged error')}
-      {has('quoted') && key('quoted', 'evidence')}
+      {has('logged') && key('logged', 'new error in the log')}
+      {has('quoted') && key('quoted', 'quoted in the diagnosis')}
       <span>{`By start time, from ${zero}${has('reads') && has('writes') ? '; writes above reads' : ''}`}</span>
     </figcaption>
   )
