@@ -66,14 +66,17 @@ async function takeDashboardAndReport(browser: Browser): Promise<void> {
   await takeAll(page, 'report', 900)
 }
 
-async function takeMap(browser: Browser): Promise<void> {
-  const map = await firedrill('map', '--topology', 'examples/apps/shop/topology.yaml', '--world', world)
+async function takeReport(browser: Browser, name: string, verdict: string, command: readonly string[]): Promise<void> {
+  const { stdout, stderr } = await firedrill(...command, '--world', world)
   const drill = await readLiveDrill(world)
-  assert.ok(drill?.verdict === 'pass' || drill?.verdict === 'fail', map.stdout + map.stderr)
+  assert.ok(drill?.verdict === verdict, stdout + stderr)
   const page = await browser.newPage()
   await page.goto(pathToFileURL(join(drill.folder, 'report.html')).href)
-  await takeAll(page, 'map', 900)
+  await takeAll(page, name, 900)
 }
+
+const mapOfShop = ['map', '--topology', 'examples/apps/shop/topology.yaml']
+const failoverOfApp = ['run', 'database-failover', '--topology', 'examples/apps/node-postgres/topology.yaml']
 
 /** Records a short drill as an animated SVG. */
 async function recordDrill(): Promise<void> {
@@ -100,7 +103,8 @@ async function recordDrill(): Promise<void> {
 
 const takers: Record<string, (browser: Browser) => Promise<void>> = {
   recording: recordDrill,
-  map: takeMap,
+  map: (browser) => takeReport(browser, 'map', 'pass', mapOfShop),
+  report: (browser) => takeReport(browser, 'report', 'fail', failoverOfApp),
   default: takeDashboardAndReport,
 }
 

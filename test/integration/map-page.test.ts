@@ -60,7 +60,15 @@ void test('the first screen has the worst weakness, its chart, its fix and the p
   assert.match(await page.innerText('#map'), /product makes 1 round trip: an estimated \d+ ms/)
   assert.match(await page.innerText('#remarks'), /worker.*reached by no request/)
   const services = await page.locator('.node').allTextContents()
-  assert.deepEqual(services.toSorted(), ['app', 'broker', 'cache', 'clients', 'db', 'rates', 'worker'])
+  assert.deepEqual(services.map((name) => name.trim()).toSorted(), [
+    'app',
+    'broker',
+    'cache',
+    'clients',
+    'db',
+    'rates',
+    'worker',
+  ])
   assert.deepEqual(await page.locator('.edge.bad title').allTextContents(), ['app → cache (6379/tcp): looks optional'])
   await hangingCell(page).click()
   assert.ok(await page.getByText('--case app-cache-silent').isVisible())

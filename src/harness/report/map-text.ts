@@ -20,12 +20,17 @@ export function formatCell({ request, behavior, status, latencyMs }: MapCell): s
 }
 
 /** The recovery of the slowest request. An effect counts only if the fault delayed it, because it always takes time. */
-export function formatRecovery({ cells }: MapRow): string {
+export function recoveryOf({ cells }: MapRow): number | 'never' | 'unknown' {
   if (cells.some(({ flags }) => flags.includes('not-recovered'))) return 'never'
   if (cells.some(({ recoveryMs }) => recoveryMs === null)) return 'unknown'
   const counted = cells.filter(({ request, behavior }) => request !== effectColumn || behavior !== 'ok')
-  const longestMs = Math.max(0, ...counted.map(({ recoveryMs }) => recoveryMs!))
-  return longestMs === 0 ? 'at once' : formatMs(longestMs)
+  return Math.max(0, ...counted.map(({ recoveryMs }) => recoveryMs!))
+}
+
+export function formatRecovery(row: MapRow): string {
+  const recovery = recoveryOf(row)
+  if (typeof recovery === 'string') return recovery
+  return recovery === 0 ? 'at once' : formatMs(recovery)
 }
 
 /** The estimated latency of a request if the dependency were in another region. */

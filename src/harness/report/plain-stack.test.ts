@@ -131,7 +131,7 @@ void test('every report shows the diagnosis with its setting, and escapes its ev
   for (const text of [html, markdown, screen])
     assert.match(
       text,
-      /Why [^]*5\.00 s +detection\W+db2: lease expired[^]*setting\W+lease-time\W+No quorum\W+setting\W+voters/,
+      /Why (?=[^]*No quorum\W+setting\W+voters)[^]*5\.00 s +detection\W+db2: lease expired[^]*setting\W+lease-time/,
     )
   assert.match(html, /expired &lt;img/)
   assert.doesNotMatch(markdown, /<img>/)

@@ -75,14 +75,14 @@ function namesThatMattered({ journal, events }: ReportInput): readonly string[] 
   ]
 }
 
-/** The diagnosis has the exact time of a promotion that a sample showed later. */
+/** The diagnosis has the exact time of a promotion, and a sample does not. */
 function timeOfChange(journal: Journal, { atNs, service, role }: RoleChange): number {
   const { secondsOf } = clockOf(journal)
   const sampledS = secondsOf(atNs)
   const promotions = journal.incidents.flatMap(({ t0, diagnosis }) =>
     role === 'primary' && diagnosis?.newPrimary?.service === service ? secondsOf(t0.ns, diagnosis.newPrimary.atMs) : [],
   )
-  return promotions.find((atS) => atS < sampledS && sampledS - atS < sampleErrorS) ?? sampledS
+  return promotions.find((atS) => Math.abs(sampledS - atS) < sampleErrorS) ?? sampledS
 }
 
 function roleBars(journal: Journal, { service }: Service, whole: Range): Bar[] {

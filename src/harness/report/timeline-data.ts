@@ -4,6 +4,7 @@ import type { Incident, Journal } from '#schema/journal.ts'
 import { clockOf } from './clock.ts'
 import { lostIds } from './format-metrics.ts'
 import { busyMachineWarning } from './format.ts'
+import { shortName } from './lead.ts'
 import { seriesName } from './load-stats.ts'
 import { lossTables } from './losses.ts'
 import type { CaseReport, ReportInput } from './report-input.ts'
@@ -59,6 +60,20 @@ function plotsOf({ journal, load, samples }: ReportInput): Plot[] {
   if (busyMachineWarning(journal) !== null)
     plots.push({ title: 'CPU utilization (%)', lines: [{ label: 'machine', points: cpu }], maxY: 100 })
   return plots
+}
+
+/** Omits the events that their service also logged at that time. */
+function eventEntries({ journal, events, logs }: ReportInput): Entry[] {
+  const { secondsOf } = clockOf(journal)
+  const byService = Map.groupBy(logs, ({ service }) => service)
+  return events.flatMap(({ atNs, source, site, kind, reason }): Entry[] => {
+    const service = site === source ? source : shortName(journal, `${source}.${site}`)
+    const atS = secondsOf(atNs)
+    const isLogged = byService
+      .get(service)
+      ?.some((line) => line.text.includes(reason) && Math.abs(secondsOf(line.atNs) - atS) < 1)
+    return isLogged ? [] : [[atS, service, `${kind}: ${reason}`]]
+  })
 }
 
 /** Fits the entries into the size limit. The services take turns, each starting with the entries nearest to `focus`. */
@@ -121,8 +136,7 @@ export function timelineData(input: ReportInput, caseCount = 1): TimelineData {
   const all = logs
     .filter(({ service }) => !hidden.includes(service))
     .map(({ atNs, service, text }): Entry => [secondsOf(atNs), service, text])
-  for (const { atNs, source, site, kind, reason } of events)
-    all.push([secondsOf(atNs), site === source ? source : `${source} ${site}`, `${kind}: ${reason}`])
+    .concat(eventEntries(input))
   const entries = limitEntries(all, outage ?? whole, maxBytes)
   const omissions = journal.logSources.flatMap(({ service, omitted }) =>
     omitted === null ? [] : `${service}: ${omitted}`,

@@ -1,10 +1,12 @@
 // The moments that the chart marks, and the phases of each outage.
 import { exitsOf } from '#harness/measure/history/exits.ts'
 import type { FaultRecord, Journal } from '#schema/journal.ts'
+import type { MapRow } from '#schema/map.ts'
 import { commandKinds } from '#schema/runbook.ts'
 import { formatMs } from '#schema/values.ts'
 import { clockOf } from './clock.ts'
 import { faultClause, shortName } from './lead.ts'
+import { recoveryOf } from './map-text.ts'
 import { faultEndNs } from './measurement-warnings.ts'
 import type { ReportInput } from './report-input.ts'
 import { isAppDrill } from './statements.ts'
@@ -24,14 +26,23 @@ function faultMarks(journal: Journal, fault: FaultRecord): Bar[] {
   return [start, markAt(secondsOf(endNs), 'step', fault.endedNs === null ? 'heal' : 'fault ended')]
 }
 
+/** A map has its own limits, so the incidents could contradict its cells. */
+function mapRecoveryMarks(journal: Journal, row: MapRow): Bar[] {
+  const recovery = recoveryOf(row)
+  const [fault] = journal.faults
+  const healNs = fault?.recoveredNs ?? fault?.healBeganNs
+  if (typeof recovery === 'string' || recovery === 0 || healNs == null) return []
+  return [markAt(clockOf(journal).secondsOf(healNs, recovery), 'recovery', 'recovered')]
+}
+
 /** An app's recovery counts from the return of its dependency, so the outage would get a second duration. */
 function recoveryMarks(journal: Journal): Bar[] {
   const { secondsOf } = clockOf(journal)
-  const hasOwnOrigin = isAppDrill(journal) || journal.mapRow !== undefined
+  if (journal.mapRow !== undefined) return mapRecoveryMarks(journal, journal.mapRow)
   return journal.incidents.flatMap(({ t0, restoredMs, restoredRange, ongoingOutageMs }) => {
     if (ongoingOutageMs !== null) return markAt(secondsOf(t0.ns, ongoingOutageMs), 'crash', 'still down')
     if (!restoredMs) return []
-    const duration = hasOwnOrigin || restoredRange?.highMs === null ? '' : ` after ${formatMs(restoredMs)}`
+    const duration = isAppDrill(journal) || restoredRange?.highMs === null ? '' : ` after ${formatMs(restoredMs)}`
     return markAt(secondsOf(t0.ns, restoredMs), 'recovery', `serving again${duration}`)
   })
 }

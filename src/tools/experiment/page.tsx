@@ -129,6 +129,12 @@ function describeMedians(rows: readonly Series[], metric: string): readonly stri
   return [`the median ${title} ranged from ${lowest.text} (${lowest.variant}) to ${highest.text} (${highest.variant})`]
 }
 
+function withVerdicts(table: Section['table'], series: readonly Series[]): Section['table'] {
+  const verdicts = series.map(verdictOfSeries).map((status) => (status === 'error' ? status : { status }))
+  const rows = table.rows.map((row, index) => row.toSpliced(1, 0, verdicts[index]!))
+  return { ...table, columns: table.columns.toSpliced(1, 0, 'verdict'), rows }
+}
+
 function tablePanel(result: Result, { table, plot, curves, conclusions }: Section, index: number): Panel {
   const rows = rowsOf(result, result.tables[index]!)
   const metric = result.tables[index]!.columns[0]!
@@ -141,7 +147,7 @@ function tablePanel(result: Result, { table, plot, curves, conclusions }: Sectio
   const content = [
     leadView(lead, status),
     <section class="card">{[plot && renderDots(plot, metric), conclusions.map(paragraph)]}</section>,
-    cardView('medians', 'Results', [tableView(table), curvesView('First run', curves)]),
+    cardView('medians', 'Results', [tableView(withVerdicts(table, rows)), curvesView('First run', curves)]),
     problems.length > 0 && cardView('problems', 'Why did runs not pass?', factsView(problems)),
     index === 0 && renderScatter(result),
   ]

@@ -16,7 +16,7 @@ import { pictureView } from './map-picture.tsx'
 import { evidenceView, matrixView } from './map-table.tsx'
 import { timelineView } from './timeline.tsx'
 
-/** Longer lists are folded, to leave room for the table on the first screen. */
+/** Longer lists are folded, to leave room for the picture on the first screen. */
 const maxUnfolded = 3
 
 function shortList<Item>(items: readonly Item[], view: (items: readonly Item[]) => ComponentChild): ComponentChild {
@@ -108,12 +108,16 @@ export function mapView(journal: Journal, map: ResilienceMap, cases: readonly Ca
   const notPassed = caseJournals(journal).filter(({ verdict }) => verdict !== 'pass')
   return (
     <>
-      {leadView(lead, worst && journal.verdict === 'pass' ? 'warning' : journal.verdict)}
+      {problems.length > 0 && (
+        <section class="card" aria-label="Verdict">
+          {shortList(problems, factsView)}
+        </section>
+      )}
+      {leadView(lead, shown?.journal.verdict ?? journal.verdict)}
       {shown && previewView(shown)}
       <div class="beside">
         <div id="weaknesses" class="stack">
           {worst && fixesView(fixesOfWeakness(journal, worst))}
-          {problems.length > 0 && cardView('results', 'Verdict', shortList(problems, factsView))}
           {others.length > 0 && cardView('others', 'Other weaknesses', list)}
         </div>
         {pictureView(map)}

@@ -5,7 +5,7 @@ import { fractionOf, roundStep, ticksOf } from './axis.ts'
 import type { Range } from './plot.tsx'
 
 const maxColumns = 150
-const minColumns = 40
+const minColumns = 32
 /** Random arrivals make columns with fewer requests look like outages. */
 const wantedPerColumn = 8
 
