@@ -6,7 +6,6 @@ import { test, type TestContext } from 'node:test'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 import { writeProject } from '#test/fixtures/compose-project.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
-import { runbookCatalogue } from '#tools/dashboard/catalogue.ts'
 import { commandOf } from './run-settings.ts'
 import { topologyFromOptions } from './topology-options.ts'
 
@@ -72,12 +71,10 @@ test('a drill selects cases, and --case replaces that selection', async (context
   assert.deepEqual(await selected('run --dry-run --case read-only'), ['read-only'])
 })
 
-test('list, the dashboard and the command that repeats a drill know its name', async (context) => {
+test('list and the command that repeats a drill know its name', async (context) => {
   enterProject(context, twoDrills)
   assert.match(await output('list'), /^database-failover .*\nstrict .*\(drills.strict in firedrill.yaml\)\n/)
   const topology = await topologyFromOptions({ topology: 'firedrill.yaml', set: [] })
-  const entry = (await runbookCatalogue(topology)).find(({ name }) => name === 'strict')
-  assert.equal(entry?.parameters.find(({ name }) => name === 'downtime')?.initial, '7s')
   const loaded = await loadRunbook('strict', { topology, set: [], canApprove: true })
   assert.equal(commandOf(loaded, { set: [] }, 1)[2], 'strict')
 })

@@ -7,7 +7,6 @@ import { test, type TestContext } from 'node:test'
 import { describeAppliedSources, describeUnapplied } from '#harness/report/objective-sources.ts'
 import { loadTopology, parseTopology, withCurrentDefaults } from '#harness/runbook/topology-file.ts'
 import { loadRunbook, loadRunbooks } from '#harness/runbook/validate.ts'
-import { runbookCatalogue } from '#tools/dashboard/catalogue.ts'
 import { objectives } from '#schema/runbook.ts'
 import { threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
@@ -239,7 +238,6 @@ test("a project's runbook hides the built-in one in every command", async (conte
   ] as const)
     assert.match((await firedrillInProcess(...command.split(' '))).stdout, expected, command)
   const topology = await topologyFromOptions({ topology: 'firedrill.yaml', set: [] })
-  assert.equal((await runbookCatalogue(topology)).find(({ name }) => name === 'region-loss')?.title, 'Our outage')
   const builtIn = await loadRunbook('runbooks/region-loss.yaml', { topology, set: [], canApprove: true })
   assert.equal(commandOf(builtIn, { set: [] }, 1)[2], 'runbooks/region-loss.yaml')
 })

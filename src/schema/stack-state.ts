@@ -12,11 +12,9 @@ export type Fact = readonly [name: string, value: string, isBad: boolean]
 export interface RegionState {
   readonly role: 'primary' | 'standby' | 'down' | 'no data' | 'unknown'
   readonly containers: readonly ContainerState[]
-  /** Short texts for the map: one beside the role, and up to two below it. */
+  /** A short text beside the role. */
   readonly caption: string
-  readonly lines: readonly string[]
   readonly facts: readonly Fact[]
-  readonly warning?: string
   readonly fenced?: boolean
 }
 
@@ -57,7 +55,6 @@ export interface StackState {
   readonly regions: Readonly<Record<Region, RegionState>>
   /** Data sets by name. Empty in a world with a single data set. */
   readonly dataSets: Readonly<Record<string, DataSetState>>
-  readonly mapNote?: string | null
   /** Whether a failover may need the operator's consent to lose data. */
   readonly mayLoseData?: boolean
   readonly details?: StackDetails

@@ -67,8 +67,8 @@ void test('the read-only mode works on a standby without confirmation, and its d
   await using run = await ExternalRun.start(definition, 5, { interrupted: confirmed.interrupted, dashboard: true })
   const { origin, hash } = new URL(await ensureDashboard(run.world.name, {}))
   const headers = { origin, authorization: `Bearer ${hash.replace('#token=', '')}`, 'content-type': 'application/json' }
-  const response = await fetch(`${origin}/api/heal`, { method: 'POST', headers, body: '{}' })
-  assert.match(await response.text(), /the topology is an external system/)
+  const response = await fetch(`${origin}/api/steps`, { method: 'POST', headers, body: '{"id":"1","step":"finish"}' })
+  assert.match(await response.text(), /no game day is running/)
 })
 
 // This test is last, because it promotes the standby.

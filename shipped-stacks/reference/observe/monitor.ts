@@ -42,7 +42,6 @@ export function referenceState(observed: Observations): StackState {
     epoch: status.epoch?.epoch ?? null,
     regions: mapSites(regions, (region) => regionState(status, region)),
     dataSets: status.dataSets,
-    mapNote: witnessLine(status),
     mayLoseData: commit === 'async' || hasLostDisk,
   }
 }
@@ -52,31 +51,26 @@ function regionState(status: WorldStatus, region: Region): RegionState {
   const primary = status.epoch?.primary ?? null
   let role: RegionState['role'] = region === primary ? 'primary' : 'standby'
   if (primary === null) role = 'unknown'
-  // Postgres and app status cover only the first data set, so they would be misleading if there are several.
-  const labels =
-    Object.keys(status.dataSets).length > 0
-      ? { caption: '', lines: dataSetLines(status, region) }
-      : { caption: epochLabel(status, region), lines: [postgresLabel(status, region), appLabel(status, region)] }
+  // The epoch is that of the first data set, so it would be misleading if there are several.
+  const hasDataSets = Object.keys(status.dataSets).length > 0
+  const caption = hasDataSets ? dataSetLabel(status, region) : epochLabel(status, region)
   const facts = [
     ...controllerFacts(status, region),
     ...postgresFacts(status, region),
     ...appFacts(status, region),
     containersFact(containers),
   ]
-  const state = { role, containers, fenced: isFenced(status, region), facts, ...labels }
   const suspects = status.controllers[region]?.suspects.map(({ region: other, why }) => `${other}: ${why}`) ?? []
-  return suspects.length === 0 ? state : { ...state, warning: `suspects ${suspects.join('; ')}` }
+  if (suspects.length > 0) facts.push(['suspects', suspects.join('; '), true])
+  if (Object.values(status.dataSets).some((dataSet) => dataSet.primary === region)) role = 'primary'
+  return { role, containers, fenced: isFenced(status, region), facts, caption }
 }
 
-/** Returns two label lines: the data sets for which the region is primary, and whether they accept writes. */
-function dataSetLines(state: WorldStatus, region: string): readonly [string, string] {
-  const own = Object.entries(state.dataSets).filter(([, { primary }]) => primary === region)
-  if (own.length === 0) return ['standby only', '']
-  const writing = own.filter(([, { takesWrites }]) => takesWrites).length
-  return [
-    own.length === 1 ? `of ${own[0]![0]}` : `of ${own.length} data sets`,
-    writing === own.length ? 'accepts writes' : writing === 0 ? 'accepts no writes' : 'accepts some writes',
-  ]
+/** Names the data sets for which the region is primary. */
+function dataSetLabel({ dataSets }: WorldStatus, region: Region): string {
+  const names = Object.keys(dataSets).filter((name) => dataSets[name]!.primary === region)
+  if (names.length === 0) return ''
+  return names.length === 1 ? `of ${names[0]}` : `of ${names.length} data sets`
 }
 
 function leadsEpoch({ controllers, epoch }: WorldStatus, site: Region): boolean {
@@ -91,25 +85,11 @@ function epochLabel(status: WorldStatus, region: Region): string {
   return region === status.topology.home ? 'home' : ''
 }
 
-function postgresLabel(status: WorldStatus, region: Region): string {
-  const [state, lagBytes] = [postgresState(status, region), lagBytesOf(status, region)]
-  if (isCold(status, region)) return 'backups only'
-  if (!status.agents[region]) return 'Postgres unreachable'
-  if (state !== 'standby' || lagBytes === null) return `Postgres ${state}`
-  return lagBytes < 16_384 ? 'Postgres in sync' : `Postgres lags ${formatBytes(lagBytes)}`
-}
-
 /** By the status of the gate's readiness check. */
 const readLabels: Readonly<Record<number, string>> = { 200: 'reads', 203: 'stale reads' }
 
 function describeApp({ reads, writes }: AppObservation): string {
   return writes.status === 200 ? 'writes, reads' : (readLabels[reads.status] ?? 'serves nothing')
-}
-
-function appLabel({ apps, containersIn }: WorldStatus, region: Region): string {
-  const app = apps[region]
-  if (containersIn(region).some(isDormant)) return 'app is dormant'
-  return app ? `${describeApp(app)} · ${app.isPermitted ? 'permit' : 'no permit'}` : 'app unreachable'
 }
 
 function etcdState({ controllers }: WorldStatus, site: Region): string {
@@ -118,19 +98,6 @@ function etcdState({ controllers }: WorldStatus, site: Region): string {
   if (!own.etcd.reachable) return 'unreachable'
   const [leader] = Object.values(controllers).flatMap((controller) => controller?.etcd.leader ?? [])
   return leader === site ? 'leader' : 'member'
-}
-
-/** The witness is described below the map instead of on it, because it serves no clients. */
-function witnessLine(status: WorldStatus): string | null {
-  const { witness } = status.topology
-  if (witness === null) return null
-  const controller = status.controllers[witness]
-  const dead = status.containersIn(witness).flatMap(({ service, state }) => (state === 'running' ? [] : service))
-  let text =
-    controller?.move?.kind ?? (leadsEpoch(status, witness) ? 'epoch leader' : `etcd ${etcdState(status, witness)}`)
-  if (!controller) text = 'not responding'
-  if (dead.length > 0) text = `${dead.join(' and ')} down`
-  return `Witness ${witness} votes and holds no data: ${text}.`
 }
 
 /** Whether the region's Postgres is dormant, so that the region stores only backups. */

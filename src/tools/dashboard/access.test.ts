@@ -11,7 +11,7 @@ const policy = {
 const host = '127.0.0.1:4711'
 const authorization = 'Bearer right-token'
 
-function request(headers: AccessRequest['headers'], method = 'GET', url = '/api/catalogue'): Access {
+function request(headers: AccessRequest['headers'], method = 'GET', url = '/api/offers'): Access {
   return checkAccess({ method, url, headers: { host, ...headers } }, policy)
 }
 
@@ -21,15 +21,7 @@ function reasonOf(access: Access): string {
 }
 
 void test('a missing or wrong token is refused for every non-static path', () => {
-  for (const url of [
-    '//',
-    '/x',
-    '/client/../api/catalogue',
-    '/api/live',
-    '/api/catalogue',
-    '/metrics',
-    '/report.html',
-  ]) {
+  for (const url of ['//', '/x', '/client/../api/offers', '/api/live', '/api/offers', '/metrics', '/report.html']) {
     assert.match(reasonOf(request({}, 'GET', url)), /token is missing/)
     assert.match(reasonOf(request({ authorization: 'Bearer wrong' }, 'GET', url)), /token is invalid/)
   }
@@ -40,7 +32,7 @@ void test('the token is accepted only in the Authorization header, not in a cook
   assert.deepEqual(request({ authorization, host: 'localhost:4711' }), { allowed: true })
   for (const name of ['firedrill-4711', 'token'])
     assert.match(reasonOf(request({ cookie: `${name}=right-token` })), /token is missing/)
-  assert.match(reasonOf(request({}, 'GET', '/api/catalogue?token=right-token')), /token is missing/)
+  assert.match(reasonOf(request({}, 'GET', '/api/offers?token=right-token')), /token is missing/)
 })
 
 void test('static files can be read without a token, but only with the right host and origin', () => {
@@ -54,7 +46,7 @@ void test('static files can be read without a token, but only with the right hos
 void test('a ticket opens the report, and nothing else', () => {
   assert.deepEqual(request({}, 'GET', '/report.html?ticket=right-ticket'), { allowed: true })
   assert.match(reasonOf(request({}, 'GET', '/report.html?ticket=another')), /token is missing/)
-  assert.match(reasonOf(request({}, 'GET', '/api/catalogue?ticket=right-ticket')), /token is missing/)
+  assert.match(reasonOf(request({}, 'GET', '/api/offers?ticket=right-ticket')), /token is missing/)
   assert.match(
     reasonOf(request({ origin: `http://${host}` }, 'POST', '/report.html?ticket=right-ticket')),
     /token is missing/,
@@ -63,7 +55,7 @@ void test('a ticket opens the report, and nothing else', () => {
 
 void test('a mutating request must be same-origin, even with a valid token', () => {
   for (const method of ['POST', 'PUT', 'DELETE', 'PATCH', 'OPTIONS']) {
-    assert.match(reasonOf(request({ authorization }, method, '/api/heal')), /Origin header must be .* is missing/)
+    assert.match(reasonOf(request({ authorization }, method, '/api/steps')), /Origin header must be .* is missing/)
     for (const origin of [
       'null',
       'http://evil.example',
@@ -71,11 +63,11 @@ void test('a mutating request must be same-origin, even with a valid token', () 
       'https://127.0.0.1:4711',
       `http://${host}.evil`,
     ])
-      assert.match(reasonOf(request({ authorization, origin }, method, '/api/heal')), /Origin header must be/, origin)
-    assert.deepEqual(request({ authorization, origin: `http://${host}` }, method, '/api/heal'), { allowed: true })
+      assert.match(reasonOf(request({ authorization, origin }, method, '/api/steps')), /Origin header must be/, origin)
+    assert.deepEqual(request({ authorization, origin: `http://${host}` }, method, '/api/steps'), { allowed: true })
   }
   const other = { authorization, origin: 'http://localhost:4711' }
-  assert.match(reasonOf(request(other, 'POST', '/api/heal')), /Origin header must be/)
+  assert.match(reasonOf(request(other, 'POST', '/api/steps')), /Origin header must be/)
 })
 
 void test('a cross-origin read is refused', () => {

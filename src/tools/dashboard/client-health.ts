@@ -81,6 +81,7 @@ class RequestHealth {
 export class ClientHealth {
   readonly #requests = new Map<string, RequestHealth>()
   #lastDoneMs = Infinity
+  #isTotal = false
 
   /** Call it in order of completion. */
   add(outcome: Outcome): void {
@@ -98,11 +99,14 @@ export class ClientHealth {
     const failing = requests.filter(
       (request) => isDown(request) || request.failedWithin(request.isIntermittent ? windowMs : holdMs, nowMs),
     )
+    if (failing.length === 0) this.#isTotal = false
     if (failing.length > 0) {
-      const isTotal = requests.every(({ isFailing, isIntermittent }) => isFailing && !isIntermittent)
+      // A recovery does not pass through "partly down" unless failures continue after it.
+      const isRecovering = this.#isTotal && !requests.some((request) => isDown(request) || request.isIntermittent)
+      this.#isTotal = isRecovering || requests.every(({ isFailing, isIntermittent }) => isFailing && !isIntermittent)
       const names = failing.map(({ failure }) => failure!.request).join(', ')
       const { error } = failing[0]!.failure!
-      if (isTotal) return { condition: 'down', detail: `Every request fails: ${error}` }
+      if (this.#isTotal) return { condition: 'down', detail: `Every request fails: ${error}` }
       return { condition: 'partly-down', detail: `Some requests fail (${names}): ${error}` }
     }
     if (inFlight > 2 && nowMs - this.#lastDoneMs > silentAfterMs)

@@ -16,7 +16,7 @@ void test('every response has the security and no-store headers, including error
     ['/', '', 200],
     ['/client/main.js', '', 200],
     ['/client/style.css', '', 200],
-    ['/api/catalogue', '', 403],
+    ['/api/offers', '', 403],
     ['/nowhere', 'Bearer secret', 404],
     ['/api/live', 'Bearer secret', 200],
   ] as const) {
@@ -31,4 +31,16 @@ void test('every response has the security and no-store headers, including error
     assert.equal(headers['cross-origin-opener-policy'], 'same-origin', url)
     assert.equal(headers['cache-control'], 'no-store', url)
   }
+})
+
+test('without a game day, nothing is offered and a step is refused with the way to start one', async () => {
+  const parts = { credentials: () => ({ port: 7, token: 'secret' }), watch: { observed: { world: 'no-game-day' } } }
+  await using server = await createDashboardServer(parts as ServerDependencies)
+  const headers = { host: 'localhost:7', origin: 'http://localhost:7', authorization: 'Bearer secret' }
+  const send = (body: object) => server.inject({ method: 'POST', url: '/api/steps', headers, body })
+  assert.deepEqual((await server.inject({ url: '/api/offers?subject=db.a', headers })).json(), { offers: [] })
+  assert.equal((await send({ step: 'finish' })).statusCode, 400)
+  const refused = await send({ id: '1', step: 'finish' })
+  assert.equal(refused.statusCode, 409)
+  assert.match(refused.body, /firedrill gameday/)
 })

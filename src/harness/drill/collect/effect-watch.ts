@@ -47,6 +47,9 @@ export class EffectWatch implements Disposable {
   /** The error of the latest lookup; null if it succeeded. */
   #problem: string | null = null
   #spare = spareLookups
+  /** The pending writes among the first `#polledCount` operations. A poll during the load scans only the later ones. */
+  #awaited: readonly Operation[] = []
+  #polledCount = 0
 
   constructor(source: Source, facts: EffectFacts) {
     this.#source = source
@@ -68,7 +71,7 @@ export class EffectWatch implements Disposable {
     const [problem] = await waitUntil(poll, withinMs, signal)
     if (problem !== undefined)
       throw new Interrupted(`before any fault, writes had no effect within ${formatMs(withinMs)}: ${problem}`)
-    this.#polling = repeat({ everyMs: intervalMs, signal }, () => this.#poll())
+    this.#polling = repeat({ everyMs: intervalMs, signal }, () => this.#poll(this.#updateAwaited()))
   }
 
   /**
@@ -88,7 +91,7 @@ export class EffectWatch implements Disposable {
     let progressMs = performance.now()
     const poll = async (): Promise<readonly string[]> => {
       backlog = await this.#countJobs()
-      if (!isListed) await this.#poll()
+      if (!isListed) await this.#poll(this.#pending())
       const batch = isListed ? writes : unconfirmed.slice(0, 8 * batchSize.single)
       unconfirmed.splice(0, await this.#lookUp(batch))
       const { length } = this.#pending()
@@ -119,8 +122,14 @@ export class EffectWatch implements Disposable {
     )
   }
 
-  async #poll(): Promise<void> {
-    const pending = this.#pending()
+  #updateAwaited(): readonly Operation[] {
+    const { operations } = this.#source.load
+    this.#awaited = this.#pending([...this.#awaited, ...operations.slice(this.#polledCount)])
+    this.#polledCount = operations.length
+    return this.#awaited
+  }
+
+  async #poll(pending: readonly Operation[]): Promise<void> {
     if (this.#facts.isListed) return void (await this.#lookUp(pending))
     const { atNs } = await this.#source.clock.now()
     const { due = [], others = [] } = Object.groupBy(pending, (write) => (this.#isDue(write, atNs) ? 'due' : 'others'))

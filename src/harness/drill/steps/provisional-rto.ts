@@ -1,8 +1,10 @@
 // Announces the RTO of a fault as soon as service is back, long before the final reads. For display only.
 import type { FaultRecord } from '#schema/journal.ts'
+import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
 import { repeat } from '#util/repeat.ts'
 import type { CountedAreas } from './isolation.ts'
-import { provisionalRtoMs } from './steadiness.ts'
+import { provisionalRtoMs, type SteadyStateInput, unmetSteadyStateConditions } from './steadiness.ts'
 import type { StepsContext } from './steps-context.ts'
 
 /** Runs until the result is disposed. */
@@ -24,14 +26,18 @@ export function announceRecoveries(
     const disturbedNs = BigInt(first.firstNs)
     const areas = counted(load.runbook.load.from, disturbedNs)
     const unreadMs = load.readAgoMs(areas)
-    const rtoMs = provisionalRtoMs({
+    const input: SteadyStateInput = {
       endedSince: (ns) => load.endedSince(ns),
       hangingIn: (...span) => load.hangingIn(...span),
       areas,
       runbook: load.runbook,
       nowNs: estimateNs - BigInt(Math.ceil(unreadMs * 1e6)),
       disturbedNs,
-    })
+    }
+    const rtoMs = provisionalRtoMs(input)
+    // Otherwise every operation since a harmless fault would be analyzed again each second.
+    const isSettled = sinceMs(BigInt(own.at(-1)!.firstNs), input.nowNs) > stableRecoveryMs
+    if (isSettled && unmetSteadyStateConditions(input).length === 0) announced = own.length
     if (rtoMs === null) return
     announced = own.length
     progress.announce(`service is back about ${(rtoMs / 1000).toFixed(1)} s after fault ${first.id} (provisional RTO)`)
