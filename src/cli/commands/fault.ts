@@ -76,7 +76,7 @@ async function inject(kind: string, target: readonly string[], options: InjectOp
  * Ensures that a watchdog is running and that no other command is about to heal the new fault.
  * @throws EnvironmentError if the watchdog cannot start, or the world is being started, removed or healed
  */
-export async function beforeManualFault(engine: Engine, name: string): Promise<void> {
+async function beforeManualFault(engine: Engine, name: string): Promise<void> {
   await ensureWatchdog(engine, name, { injects: null })
   await using world = await openWorldOn(engine.docker, name)
   await checkLockOwner(engine.docker, world)

@@ -6,7 +6,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { LiveGameDay } from '#schema/game-day.ts'
 import type { Verdict } from '#schema/journal.ts'
-import { approvalAnswer, type ApprovalAnswer, liveDrill, type LiveDrill } from '#schema/live-drill.ts'
+import {
+  approvalAnswer,
+  type ApprovalAnswer,
+  liveDrill,
+  type LiveDrill,
+  type LiveOutage,
+  maxLiveOutages,
+} from '#schema/live-drill.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { approvalFile, liveDrillFile, liveFolder } from '#world/host/checkout.ts'
 import { type LeafStep, methodLeaves, rollbackLeaves } from '#schema/runbook-steps.ts'
@@ -84,6 +91,14 @@ export class LiveDrillFile {
   showGameDay(gameDay: LiveGameDay): Promise<void> {
     if (!isDeepStrictEqual(gameDay, this.#drill.gameDay)) this.#publish({ gameDay })
     return this.#written
+  }
+
+  /** Replaces an earlier measurement of the same incident, which a relapse can extend. */
+  showOutage(outage: LiveOutage): void {
+    const others = (this.#drill.outages ?? []).filter(
+      ({ t0Ns, cause }) => t0Ns !== outage.t0Ns || cause !== outage.cause,
+    )
+    this.#publish({ outages: [...others, outage].slice(-maxLiveOutages) })
   }
 
   noteOf(at: string): string | null {

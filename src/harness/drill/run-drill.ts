@@ -4,19 +4,18 @@ import { hasContainers } from '#world/running-world.ts'
 import {
   type DataSetRecord,
   type DrillRecord,
-  emptyFinalReads,
   recordOfDataSet,
   type SharedRecord,
   splitByDataSet,
   wasOverloaded,
 } from '#harness/measure/record.ts'
 import type { AppSpeed } from '#schema/calibration.ts'
-import type { AppRestart, Evidence, Failure } from '#schema/evidence.ts'
+import type { AppRestart, Failure } from '#schema/evidence.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
-import type { FaultRecord, Journal, Stall } from '#schema/journal.ts'
+import type { Journal, Stall } from '#schema/journal.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { expectedOperations } from '#schema/runbook-load.ts'
-import { lostRegionsOf, regionsAffectedBy } from '#chaos/affected-regions.ts'
+import { lostRegionsOf } from '#chaos/affected-regions.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import type { Redact } from '#util/secrets.ts'
 import { userName } from '#world/host/checkout.ts'
@@ -39,24 +38,23 @@ import { sharedEvidence } from '#harness/workloads/workloads.ts'
 import { saveResults } from '#harness/report/write-report.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { Interrupted, throwIfInterrupted } from '#util/wait.ts'
-import { belongsTo, type DataSet, loadFromAreas } from '#schema/data-set.ts'
-import { withStackFacts } from '#harness/record/stack-facts.ts'
+import { type DataSet, loadFromAreas } from '#schema/data-set.ts'
 import { stackOf } from '#harness/registry.ts'
 import { mapSteps } from '#schema/runbook-steps.ts'
-import { parseOrDefault } from '#schema/fault-target.ts'
 import { durationOf } from '#harness/runbook/duration.ts'
 import { type InspectedState, inspectFinalState } from './final-state/final-state.ts'
-import { type DataSetBaseline, DrillRefused, readWanTraffic, runPreflight } from './reset/preflight.ts'
+import { DrillRefused, readWanTraffic, runPreflight } from './reset/preflight.ts'
 import { withClientFacts } from './collect/client-facts.ts'
 import { Collector } from './collect/collector.ts'
 import {
   describeInterruption,
   executeDrill,
-  type ExecutionContext,
   type ExecutionResult,
   returnLostRegions,
   type StepProvider,
 } from './conduct.ts'
+import { dataSetRecordsOf, type RecordedRun, unread } from './data-set-records.ts'
+import { watchOutages } from './monitors/outage-watch.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
 import { emptyDnsCaches, mayBeDamaged, type Repair, repairApps } from './reset/repair-apps.ts'
 import { restartAffectedServices, type RestartContext } from './reset/restart-apps.ts'
@@ -149,11 +147,9 @@ const recordBaseBytes = 64 * 2 ** 20
 /** One line of ops.ndjson, plus the write's entry in the final reads. */
 const operationBytes = 600
 
-interface Run extends ExecutionContext {
+interface Run extends RecordedRun {
   readonly options: DrillOptions
   readonly folder: DrillFolder
-  /** One per data set. */
-  readonly baselines: readonly DataSetBaseline[]
   readonly hosts: HostWatch
 }
 
@@ -191,7 +187,8 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const run = prepare({ options, drill, folder, live, parts, baselines: before.dataSets, redact, services })
   const { collector } = run
   options.gameDay?.attach(run, [runbook, ...parts.map((part) => part.runbook)])
-  collector.start(originNs, (runbook['abort-when'] ?? runbook.map) !== undefined)
+  collector.start(originNs, (runbook['abort-when'] ?? runbook.map ?? options.gameDay) !== undefined)
+  using _outages = options.gameDay && watchOutages(run, { redact, originNs, originWallMs })
   const outcome = await performOnHosts(run).catch(async (error: unknown) => {
     await live.close(null, describeInterruption(error))
     throw error
@@ -231,7 +228,12 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const appExits = options.exits
     ?.take()
     .map((exit) => ({ container: targetName(exit), atMs: exit.wallMs - originWallMs }))
-  const dataSets = dataSetRecordsOf(run, outcome, { clocks: before.clocks, restarts, appExits })
+  const dataSets = dataSetRecordsOf(run, outcome.finalStates, {
+    ...outcome.evidence,
+    clocks: before.clocks,
+    restarts,
+    appExits,
+  })
   const journal = await progress
     .step('Write the report', (note) => writeResults(run, shared, dataSets, before.porcupine, note))
     .catch(async (error: unknown) => {
@@ -335,12 +337,6 @@ function loadPartOf(dataSet: DataSet, index: number, runbook: Runbook, seed: num
   return { dataSet, seed: (seed + index) % 2 ** 31, runbook: own }
 }
 
-/** A background fault for the first data set is a foreground fault for one whose home region it affects. */
-function faultForDataSet({ topology }: DataSet, fault: FaultRecord): FaultRecord {
-  const isHome = parseOrDefault(() => regionsAffectedBy(topology, fault), []).some((region) => region === topology.home)
-  return fault.background && isHome ? { ...fault, background: false } : fault
-}
-
 function abortWatchOptions(
   collector: Collector,
   load: DataSetLoad,
@@ -378,36 +374,6 @@ interface Outcome extends ExecutionResult, Pick<Repair, 'hasReconnected'> {
   readonly finalStates: readonly InspectedState[]
 }
 
-function dataSetRecordsOf(run: Run, outcome: Outcome, evidence: Evidence): readonly DataSetRecord[] {
-  const { collector, steps, baselines, abortWatches } = run
-  return collector.loads.map(({ dataSet, runbook, seed, result, markers }, index) => {
-    const finalState = outcome.finalStates[index] ?? unread
-    return withStackFacts({
-      dataSet: dataSet.name,
-      runbook: { ...runbook, topology: finalState.topology ?? runbook.topology },
-      seed,
-      load: result,
-      epochBefore: baselines[index]!.epoch,
-      exports: finalState.exports ?? [],
-      faults: index === 0 ? steps.faults : steps.faults.map((fault) => faultForDataSet(dataSet, fault)),
-      steps: steps.takenFor(dataSet.name),
-      markers,
-      survivorReads: steps.survivors.resultsOf(dataSet.name),
-      finalReads: finalState.finalReads,
-      tables: finalState.tables,
-      stackEvidence: finalState.stackEvidence,
-      eventErrors: collector.eventErrors.filter(belongsTo(dataSet.name)).map(({ reason }) => reason),
-      evidence: {
-        ...outcome.evidence,
-        ...evidence,
-        abort: abortWatches[index]!.evidence,
-        world: finalState.world,
-        readFailures: finalState.readFailures,
-      },
-    })
-  })
-}
-
 async function writeResults(
   { folder, options: { world } }: Run,
   shared: SharedRecord,
@@ -441,9 +407,6 @@ async function writeResults(
   await saveResults(folder.path, record, journal, world)
   return journal
 }
-
-/** Used when the final reads are skipped, e.g. after Ctrl-C. */
-const unread: InspectedState = { finalReads: emptyFinalReads }
 
 /** If a host was lost, discards the state of the world and any incomplete final reads, which would look like damage. */
 async function performOnHosts(run: Run): Promise<Outcome> {

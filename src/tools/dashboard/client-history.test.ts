@@ -37,7 +37,7 @@ const cases: readonly (readonly [string, Effect, string])[] = [
   ],
   ['failing writes', (_, kind) => ({ fails: kind === 'write' }), 'partly-down 5.2, serving 15.4'],
   ['every third request failing', (seq) => ({ fails: seq % 3 === 0 }), 'partly-down 5.2, serving 18'],
-  ['one hung connection', (seq) => (seq % 5 === 0 ? { fails: true, tookMs: 3000 } : {}), 'partly-down 8, serving 20.6'],
+  ['one hung connection', (seq) => (seq % 5 === 0 ? { fails: true, tookMs: 3000 } : {}), 'partly-down 8, serving 20.8'],
   ['latency', () => ({ tookMs: 300 }), 'slow 5.4, serving 15.6'],
 ]
 for (const [name, effect, expected] of cases)

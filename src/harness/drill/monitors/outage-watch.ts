@@ -1,24 +1,21 @@
 // Measures and explains each outage of a game day as soon as it has ended. It computes the journal of a short part of
-// the record, so the result is that of the report, and its cost does not grow with the drill. For display only.
+// the record, so the result is that of the report, and a long drill does not delay it. For display only.
 import { computeJournal } from '#harness/journal/journal.ts'
 import { commandKind } from '#harness/measure/incidents/causes.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
-import type { AreaLoad, DrillRecord } from '#harness/measure/record.ts'
+import { type AreaLoad, type DrillRecord, recordOfDataSet } from '#harness/measure/record.ts'
 import { diagnoseWithProducts } from '#harness/products/products.ts'
 import { collectLogs } from '#harness/record/collect-logs.ts'
 import { stackOf } from '#harness/registry.ts'
 import { summarizeDiagnosis } from '#harness/report/diagnosis.ts'
 import type { Incident, Journal } from '#schema/journal.ts'
-import type { LiveOutage } from '#schema/live-drill.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { Operation } from '#schema/operation.ts'
 import type { Area } from '#schema/sites.ts'
 import { repeat } from '#util/repeat.ts'
 import type { Redact } from '#util/secrets.ts'
-import type { RunningWorld } from '#world/running-world.ts'
 import type { DataSetLoad } from '../collect/data-set-load.ts'
-import type { WorldClock } from '../collect/world-clock.ts'
-import type { CountedAreas } from '../steps/isolation.ts'
+import { dataSetRecordsOf, type RecordedRun } from '../data-set-records.ts'
 import { hangThresholdMs, unmetSteadyStateConditions } from '../steps/steadiness.ts'
 
 const toNs = (ms: number): bigint => BigInt(Math.ceil(ms * 1e6))
@@ -32,28 +29,34 @@ const maxCauseAgeNs = toNs(180_000)
 const noticeNs = toNs(10_000)
 const maxAttempts = 5
 
-export interface OutageSource {
-  readonly world: RunningWorld
+interface WatchScope {
   readonly redact: Redact
-  readonly clock: WorldClock
-  readonly load: DataSetLoad
-  readonly counted: CountedAreas
+  readonly originNs: bigint
+  /** The hub's wall clock at `originNs`. */
   readonly originWallMs: number
-  /** The data set's record so far, without logs and final reads. */
-  readonly record: (endNs: bigint) => DrillRecord
-  readonly publish: (outage: LiveOutage) => void
 }
 
-/** Runs until the result is disposed. */
-export function watchOutages(source: OutageSource): Disposable {
-  const { load, clock, counted } = source
+interface OutageSource extends WatchScope {
+  readonly run: RecordedRun
+  readonly load: DataSetLoad
+}
+
+/** Runs until the load ends or the result is disposed. */
+export function watchOutages(run: RecordedRun, scope: WatchScope): Disposable {
+  const watches = new DisposableStack()
+  for (const load of run.collector.loads) watches.use(watchDataSet({ ...scope, run, load }))
+  return watches
+}
+
+function watchDataSet(source: OutageSource): Disposable {
+  const { run, load } = source
   const { runbook } = load
   let unsteadyNs: bigint | null = null
   let attempts = 0
   return repeat({ everyMs: pollMs, fixedDelay: true, unref: true }, async () => {
-    const estimateNs = clock.estimate()
+    const estimateNs = run.collector.clock.estimate()
     if (!estimateNs || !load.hasStarted || load.result !== null) return
-    const areas = counted(runbook.load.from, unsteadyNs ?? estimateNs)
+    const areas = run.steps.countedAreas(runbook.load.from, unsteadyNs ?? estimateNs)
     const nowNs = estimateNs - toNs(load.readAgoMs(areas))
     const queries = { endedSince: load.endedSince.bind(load), hangingIn: load.hangingIn.bind(load) }
     if (unmetSteadyStateConditions({ ...queries, areas, runbook, nowNs, disturbedNs: null }).length > 0) {
@@ -71,26 +74,43 @@ export function watchOutages(source: OutageSource): Disposable {
 
 /** Returns false if more operations are needed. */
 async function measure(source: OutageSource, { unsteadyNs, nowNs }: Record<'unsteadyNs' | 'nowNs', bigint>) {
-  const whole = source.record(nowNs)
+  const {
+    options: { world },
+    collector,
+    live,
+  } = source.run
+  const whole = recordUntil(source, nowNs)
   const earliestNs = latestCauseNs(whole, unsteadyNs) - leadNs
   const fromNs = earliestNs > source.load.fromNs ? earliestNs : source.load.fromNs
   const part = sliceRecord(whole, fromNs)
   const logs = await collectLogs({
-    ...source,
+    world,
+    redact: source.redact,
     originNs: fromNs,
     originWallMs: source.originWallMs + sinceMs(whole.originNs, fromNs),
     endNs: nowNs,
     changesNs: part.faults.map(({ firstNs }) => firstNs).filter((ns) => BigInt(ns) >= fromNs),
   })
-  const journal = computeJournal({ ...part, ...logs }, stackOf(source.world.topology), diagnoseWithProducts)
+  const journal = computeJournal({ ...part, ...logs }, stackOf(world.topology), diagnoseWithProducts)
   const incidents = journal.incidents.filter(({ t0 }) => BigInt(t0.ns) >= fromNs)
   for (const incident of incidents) {
     const { t0, restoredMs, title } = incident
     // An earlier outage may be only partly in the slice.
     if (!restoredMs || BigInt(t0.ns) + toNs(restoredMs) < unsteadyNs - noticeNs) continue
-    source.publish({ t0Ns: t0.ns, durationMs: restoredMs, cause: title, diagnosis: explain(journal, incident) })
+    const cause = collector.loads.length === 1 ? title : `${title} (data set ${whole.dataSet})`
+    live.showOutage({ t0Ns: t0.ns, durationMs: restoredMs, cause, diagnosis: explain(journal, incident) })
   }
   return incidents.every(({ restoredMs }) => restoredMs !== null)
+}
+
+/** Lacks the logs, the final reads and the description of the drill. */
+function recordUntil({ run, load, originNs }: OutageSource, endNs: bigint): DrillRecord {
+  const { collector, drill, options } = run
+  const { events, samples } = collector
+  const observed = { drill, world: options.world.name, originNs, endNs, operations: load.operations, events, samples }
+  const undescribed = { runbookName: '', startedAt: '', command: null, environment: null, wanBytes: null }
+  const shared = { ...observed, ...undescribed, logs: [], logSources: [], stalls: [], interruption: null }
+  return recordOfDataSet(shared, dataSetRecordsOf(run, [], {})[collector.loads.indexOf(load)]!)
 }
 
 function latestCauseNs({ faults, steps }: DrillRecord, untilNs: bigint): bigint {

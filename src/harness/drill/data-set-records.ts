@@ -1,0 +1,58 @@
+// Assembles the record of each data set from the components of a drill.
+import { regionsAffectedBy } from '#chaos/affected-regions.ts'
+import { type DataSetRecord, emptyFinalReads } from '#harness/measure/record.ts'
+import { withStackFacts } from '#harness/record/stack-facts.ts'
+import { belongsTo, type DataSet } from '#schema/data-set.ts'
+import type { Evidence } from '#schema/evidence.ts'
+import { parseOrDefault } from '#schema/fault-target.ts'
+import type { FaultRecord } from '#schema/journal.ts'
+import type { ExecutionContext } from './conduct.ts'
+import type { InspectedState } from './final-state/final-state.ts'
+import type { DataSetBaseline } from './reset/preflight.ts'
+
+export interface RecordedRun extends ExecutionContext {
+  /** One per data set. */
+  readonly baselines: readonly DataSetBaseline[]
+}
+
+/** Used when the final reads are skipped, e.g. after Ctrl-C. */
+export const unread: InspectedState = { finalReads: emptyFinalReads }
+
+/** A background fault for the first data set is a foreground fault for one whose home region it affects. */
+function faultForDataSet({ topology }: DataSet, fault: FaultRecord): FaultRecord {
+  const isHome = parseOrDefault(() => regionsAffectedBy(topology, fault), []).some((region) => region === topology.home)
+  return fault.background && isHome ? { ...fault, background: false } : fault
+}
+
+export function dataSetRecordsOf(
+  run: RecordedRun,
+  finalStates: readonly InspectedState[],
+  evidence: Evidence,
+): readonly DataSetRecord[] {
+  const { collector, steps, baselines, abortWatches } = run
+  return collector.loads.map(({ dataSet, runbook, seed, result, markers }, index) => {
+    const finalState = finalStates[index] ?? unread
+    return withStackFacts({
+      dataSet: dataSet.name,
+      runbook: { ...runbook, topology: finalState.topology ?? runbook.topology },
+      seed,
+      load: result,
+      epochBefore: baselines[index]!.epoch,
+      exports: finalState.exports ?? [],
+      faults: index === 0 ? steps.faults : steps.faults.map((fault) => faultForDataSet(dataSet, fault)),
+      steps: steps.takenFor(dataSet.name),
+      markers,
+      survivorReads: steps.survivors.resultsOf(dataSet.name),
+      finalReads: finalState.finalReads,
+      tables: finalState.tables,
+      stackEvidence: finalState.stackEvidence,
+      eventErrors: collector.eventErrors.filter(belongsTo(dataSet.name)).map(({ reason }) => reason),
+      evidence: {
+        ...evidence,
+        abort: abortWatches[index]!.evidence,
+        world: finalState.world,
+        readFailures: finalState.readFailures,
+      },
+    })
+  })
+}
