@@ -153,6 +153,7 @@ export const diskError: Fault = {
 export const diskLoss: Fault = {
   ...containerKill,
   ...diskFault('disk-loss'),
+  offers: () => ({ 'Erase the disk': {} }),
   options: {},
   summary: 'kill a service and erase its disks; healing restarts it with empty volumes',
   describe: (_, { target }) => `${target}: killed immediately; it restarts with empty volumes`,

@@ -81,6 +81,7 @@ class RequestHealth {
 export class ClientHealth {
   readonly #requests = new Map<string, RequestHealth>()
   #lastDoneMs = Infinity
+  #lastSuccessMs = -Infinity
   #isTotal = false
 
   /** Call it in order of completion. */
@@ -88,6 +89,7 @@ export class ClientHealth {
     if (!this.#requests.has(outcome.request)) this.#requests.set(outcome.request, new RequestHealth())
     this.#requests.get(outcome.request)!.add(outcome)
     this.#lastDoneMs = outcome.doneMs
+    if (outcome.error === null) this.#lastSuccessMs = outcome.doneMs
   }
 
   /** @param inFlight the number of requests that await a response */
@@ -95,7 +97,8 @@ export class ClientHealth {
     const requests = [...this.#requests.values()]
     const recoveredMs = Math.max(...requests.map((request) => request.recoveredMs))
     // A rare request is presumed to have recovered with the others, until it fails again.
-    const isDown = ({ isFailing, failure }: RequestHealth): boolean => isFailing && failure!.doneMs > recoveredMs
+    const isDown = ({ isFailing, failure }: RequestHealth): boolean =>
+      failure !== null && failure.doneMs > (isFailing ? recoveredMs : this.#lastSuccessMs)
     const failing = requests.filter(
       (request) => isDown(request) || request.failedWithin(request.isIntermittent ? windowMs : holdMs, nowMs),
     )

@@ -43,11 +43,11 @@ const cases: readonly (readonly [string, Effect, string])[] = [
 for (const [name, effect, expected] of cases)
   test(`the headline follows ${name} without flickering`, () => assert.equal(replay(effect).changes, expected))
 
-test('an outage is estimated from its first to its last failed request', () => {
+test('an outage is estimated from its first failed request to the next success', () => {
   const outages = replay(() => ({ fails: true, tookMs: 3000 })).history.endedOutagesAt(25_000)
   assert.deepEqual(
     outages.map(({ sinceMs, durationMs }) => [sinceMs, durationMs]),
-    [[5000, 9950]],
+    [[5000, 10_005]],
   )
 })
 
@@ -60,4 +60,9 @@ test('a client that cannot be read is not serving, and one that is down is named
   client.readAtMs = 25_000
   const expected = { condition: 'partly-down', sinceMs: 24_000, detail: 'In eu: Every request fails: refused' }
   assert.deepEqual(history.headlineAt(25_000), expected)
+})
+
+test('silence after a failure is no recovery, even if a later request had succeeded before it', () => {
+  const { changes } = replay((seq) => (seq === 101 ? {} : { fails: true, tookMs: seq === 100 ? 500 : 3000 }))
+  assert.match(changes, /^partly-down 5.6, down 8.2, serving/)
 })

@@ -11,7 +11,8 @@ import type { ClientsState, OutageState } from './model/state.ts'
 /** A client whose operations were last read longer ago is in an unknown state. */
 const staleAfterMs = 4000
 const maxErrorLength = 120
-const ratePoints = 5
+const ratePoints = 3
+const unread = { condition: 'unknown', detail: 'Waiting for the load clients' } as const
 
 /** One area's client of one data set. */
 interface Client {
@@ -29,6 +30,8 @@ interface FailureRun {
   fromMs: number
   toMs: number
   count: number
+  /** The first success of a later request. */
+  recovery?: Outcome | undefined
   readonly error: string
 }
 
@@ -50,7 +53,6 @@ export class ClientHistory {
   readonly series = new LoadSeries()
   readonly #clients = new Map<string, Client>()
   #runs: FailureRun[] = []
-  #lastSuccessMs = -Infinity
   #latest: Omit<ClientsState, 'detail'> = { condition: 'idle', sinceMs: null }
 
   constructor(drill: string | null) {
@@ -75,7 +77,7 @@ export class ClientHistory {
       if (operation.shed) continue
       health.add(outcome)
       if (error !== null) this.#addFailure(intendedMs, error)
-      else this.#lastSuccessMs = Math.max(this.#lastSuccessMs, intendedMs)
+      else this.#addSuccess(outcome)
     }
   }
 
@@ -83,6 +85,7 @@ export class ClientHistory {
   healthAt(nowMs: number, area?: Area): Omit<ClientsState, 'sinceMs'> {
     const running = [...this.#clients.values()].filter(({ status }) => status.running)
     const clients = running.filter((client) => area === undefined || client.area === area)
+    if (this.#clients.size === 0) return unread
     if (clients.length === 0) return { condition: 'idle', detail: '' }
     const known = clients.filter(({ readAtMs }) => nowMs - readAtMs < staleAfterMs)
     const states = known.map((client) => ({ ...client.health.at(client.readAtMs, client.status.inFlight), client }))
@@ -95,7 +98,7 @@ export class ClientHistory {
     if (states.some(isFailing)) return { condition: 'partly-down', detail: describe(states.filter(isFailing)) }
     const slow = states.filter(({ condition }) => condition === 'slow')
     if (slow.length > 0) return { condition: 'slow', detail: describe(slow) }
-    if (known.length < clients.length) return { condition: 'unknown', detail: 'Waiting for the load clients' }
+    if (known.length < clients.length) return unread
     return { condition: 'serving', detail: this.#describeRate() }
   }
 
@@ -107,15 +110,15 @@ export class ClientHistory {
     return { ...health, sinceMs: isFailing(health) && run !== undefined ? run.fromMs : this.#latest.sinceMs }
   }
 
-  /** Estimates from the first and the last failed request. They are known before a drill can measure the outages. */
+  /** Estimates from the first failure to the next success. They are known before a drill can measure the outages. */
   endedOutagesAt(nowMs: number): readonly OutageState[] {
     const health = this.healthAt(nowMs)
     const mayContinue = isFailing(health) || health.condition === 'unknown'
     return (mayContinue ? this.#runs.slice(0, -1) : this.#runs)
-      .filter(({ count }) => count >= minFailures)
-      .map(({ fromMs, toMs, error }) => ({
+      .filter(({ count, recovery }) => count >= minFailures && recovery !== undefined)
+      .map(({ fromMs, recovery, error }) => ({
         sinceMs: fromMs,
-        durationMs: Math.round(toMs - fromMs),
+        durationMs: Math.round(recovery!.doneMs - fromMs),
         isEstimate: true,
         cause: null,
         diagnosis: [`Clients saw "${error}".`],
@@ -124,7 +127,7 @@ export class ClientHistory {
 
   #addFailure(atMs: number, error: string): void {
     // At a low rate, or while the client backs off, the failures of one outage are far apart.
-    const continues = ({ toMs }: FailureRun): boolean => atMs < toMs + windowMs || this.#lastSuccessMs < toMs
+    const continues = ({ toMs, recovery }: FailureRun): boolean => atMs < toMs + windowMs || recovery === undefined
     const run = this.#runs.findLast((earlier) => atMs > earlier.fromMs - windowMs && continues(earlier))
     if (run === undefined) {
       const runs = [...this.#runs, { fromMs: atMs, toMs: atMs, count: 1, error }]
@@ -134,12 +137,20 @@ export class ClientHistory {
     run.fromMs = Math.min(run.fromMs, atMs)
     run.toMs = Math.max(run.toMs, atMs)
     run.count += 1
+    // A request that was in flight at the recovery may still time out.
+    if (run.recovery !== undefined && atMs > run.recovery.doneMs) run.recovery = undefined
+  }
+
+  #addSuccess(success: Outcome): void {
+    const run = this.#runs.findLast(({ toMs }) => toMs < success.intendedMs)
+    if (run !== undefined) run.recovery ??= success
   }
 
   #describeRate(): string {
-    const { ok, p50Ms } = this.series.view()
+    const { ok, failed, p50Ms } = this.series.view()
     const medianMs = p50Ms.at(-1) ?? null
-    if (medianMs === null) return ''
+    // Just after a recovery, the latest points still describe the outage.
+    if (medianMs === null || failed.slice(-ratePoints).some((rate) => rate > 0)) return ''
     const rates = ok.slice(-ratePoints)
     const rate = rates.reduce((sum, value) => sum + value, 0) / rates.length
     return `${Math.round(rate)} requests/s, median ${formatMs(medianMs)}`

@@ -12,6 +12,7 @@ import type { Incident, Journal } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { Operation } from '#schema/operation.ts'
 import type { Area } from '#schema/sites.ts'
+import { formatMs } from '#schema/values.ts'
 import { repeat } from '#util/repeat.ts'
 import type { Redact } from '#util/secrets.ts'
 import type { DataSetLoad } from '../collect/data-set-load.ts'
@@ -74,11 +75,8 @@ function watchDataSet(source: OutageSource): Disposable {
 
 /** Returns false if more operations are needed. */
 async function measure(source: OutageSource, { unsteadyNs, nowNs }: Record<'unsteadyNs' | 'nowNs', bigint>) {
-  const {
-    options: { world },
-    collector,
-    live,
-  } = source.run
+  const { options, collector, live } = source.run
+  const { world, progress } = options
   const whole = recordUntil(source, nowNs)
   const earliestNs = latestCauseNs(whole, unsteadyNs) - leadNs
   const fromNs = earliestNs > source.load.fromNs ? earliestNs : source.load.fromNs
@@ -98,7 +96,9 @@ async function measure(source: OutageSource, { unsteadyNs, nowNs }: Record<'unst
     // An earlier outage may be only partly in the slice.
     if (!restoredMs || BigInt(t0.ns) + toNs(restoredMs) < unsteadyNs - noticeNs) continue
     const cause = collector.loads.length === 1 ? title : `${title} (data set ${whole.dataSet})`
-    live.showOutage({ t0Ns: t0.ns, durationMs: restoredMs, cause, diagnosis: explain(journal, incident) })
+    const isNew = live.showOutage({ t0Ns: t0.ns, durationMs: restoredMs, cause, diagnosis: explain(journal, incident) })
+    // Without the cause, which a blind game day hides.
+    if (isNew) progress.announce?.(`service is back after an outage of ${formatMs(restoredMs)}`)
   }
   return incidents.every(({ restoredMs }) => restoredMs !== null)
 }

@@ -16,6 +16,8 @@ export function announceRecoveries(
   const [load] = collector.loads
   let announced = 0
   return repeat({ everyMs: 1000, unref: true }, () => {
+    // monitors/outage-watch.ts announces the exact durations.
+    if (load.runbook.isGameDay) return
     // An app's recovery counts from the database's return, so an RTO would be a second duration for the same outage.
     const own = faults().filter(
       ({ background, outside, kind }) => !background && !outside && kind !== 'database-failover',
