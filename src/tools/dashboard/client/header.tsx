@@ -33,7 +33,9 @@ export function Header(view: View & { readonly headline: Headline }): ComponentC
           <span aria-live="polite">{headline.text}</span>
           {headline.duration}
         </h1>
-        <p title={headline.detail}>{headline.detail}</p>
+        <p class="one-line" title={headline.detail}>
+          {headline.detail}
+        </p>
       </div>
       <div class="session">
         <p class="soft">

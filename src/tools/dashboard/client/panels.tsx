@@ -115,10 +115,13 @@ export function Outages({ state: { outages, series } }: View): ComponentChild {
     <Panel id="outages" title="Past outages">
       <div class="scrolls" tabIndex={0} role="log" aria-label="Past outages">
         {outages.length === 0 && <p class="soft">None</p>}
-        {outages.toReversed().map(({ sinceMs, durationMs, cause, diagnosis }) => (
+        {outages.toReversed().map(({ sinceMs, durationMs, isEstimate, cause, diagnosis }) => (
           <article key={sinceMs}>
             <p>
-              <strong>{formatMs(durationMs)}</strong>{' '}
+              <strong>
+                {isEstimate && 'about '}
+                {formatMs(durationMs)}
+              </strong>{' '}
               <span class="soft">at {formatElapsed(sinceMs - series.startMs)}</span>
             </p>
             <b>{cause}</b>

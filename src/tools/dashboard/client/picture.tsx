@@ -72,11 +72,16 @@ export function Picture(view: View): ComponentChild {
   return (
     <section id="picture" class="card" aria-label="Services">
       <div class="row">
-        <h2 title={state.stack?.detail}>{state.stack?.text ?? 'Services'}</h2>
+        <h2>{state.stack?.text ?? 'Services'}</h2>
         {state.isBlind && <p class="soft">Their state is hidden</p>}
         {canAct && !state.isBlind && <p class="soft">Select {choices} to inject a fault</p>}
       </div>
       {serviceGraphView(graph, placement)}
+      {state.stack !== null && (
+        <small class="one-line" title={state.stack.detail}>
+          {state.stack.detail}
+        </small>
+      )}
       {subject !== null && <Menu {...view} subject={subject} select={select} />}
     </section>
   )

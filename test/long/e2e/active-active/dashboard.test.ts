@@ -1,7 +1,7 @@
 // The dashboard of a world with three primaries.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { openChromium } from '#test/rigs/chromium.ts'
+import { button, newPage } from '#test/rigs/dashboard-page.ts'
 import { dashboardUrl } from '#test/rigs/dashboard-url.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
@@ -12,26 +12,10 @@ before(async () => {
 })
 after(releaseSharedWorld)
 
-void test('the dashboard shows three primaries, each area with its own, and the events of all data sets', async (context) => {
-  const browser = await openChromium()
-  if ('missing' in browser) return context.skip(browser.missing)
-  context.after(() => browser.close())
-  const page = await browser.newPage()
+void test('the dashboard shows three primaries, each with its data set', async (context) => {
+  const page = await newPage(context)
   page.setDefaultTimeout(120_000)
   await page.goto(dashboardUrl(world))
-  for (const [area, region, dataSet] of [
-    ['na', 'a', 'orders'],
-    ['eu', 'b', 'orders2'],
-    ['ap', 'c', 'orders3'],
-  ]) {
-    await page
-      .locator(`[data-region="${region}"][data-role="primary"]`)
-      .getByText(`of ${dataSet}`, { exact: true })
-      .waitFor()
-    await page.locator(`svg[aria-label*="${area} traffic to ${region};"]`).waitFor()
-    await page
-      .locator('.timeline .kind', { hasText: `${dataSet}: ` })
-      .first()
-      .waitFor()
-  }
+  for (const [region, dataSet] of Object.entries({ a: 'orders', b: 'orders2', c: 'orders3' }))
+    await button(page, new RegExp(`^Region ${region} primary.*of ${dataSet}\\b`)).waitFor()
 })

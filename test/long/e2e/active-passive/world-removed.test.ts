@@ -10,6 +10,7 @@ import { dashboardAddress, type DashboardAddress, urlOf } from '#tools/dashboard
 import { isAlive } from '#world/host/process-lock.ts'
 import { dashboardFile } from '#world/host/checkout.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
+import { button } from '#test/rigs/dashboard-page.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { countLeftoverResources, countStuckNetworks } from '#test/rigs/left-on-machine.ts'
 import { eventually } from '#test/rigs/rig.ts'
@@ -43,7 +44,7 @@ describe('a world that is removed', () => {
     if ('missing' in opened) return
     page = await opened.newPage()
     await page.goto(urlOf(address))
-    await page.locator('[data-region="a"][data-role="primary"]').waitFor({ timeout: slowMs })
+    await button(page, /^Region a primary/).waitFor({ timeout: slowMs })
   })
   after(async () => {
     if (!('missing' in opened)) await opened.close()
@@ -66,6 +67,10 @@ describe('a world that is removed', () => {
 
   test('is shown as removed on the dashboard page', async (context) => {
     if (page === null) context.skip('missing' in opened ? opened.missing : '')
-    else await page.locator('.connection.ended').waitFor({ timeout: slowMs })
+    else
+      await page
+        .locator('header')
+        .getByText(/removed/)
+        .waitFor({ timeout: slowMs })
   })
 })
