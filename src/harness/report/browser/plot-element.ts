@@ -94,6 +94,7 @@ function draw(element: PlotElement): uPlot {
   if (plot.isLive) {
     xAxis.incrs = clockStepsS
     xAxis.values = (_, ticks) => ticks.map((seconds) => formatElapsed(1000 * seconds))
+    options.axes![1]!.values = (_, ticks) => ticks.map(String)
     options.padding = [() => 8 + labelHeightOf(element.plot), 18, 0, 0]
   }
   return new uPlot(options, dataOf(plot), element)

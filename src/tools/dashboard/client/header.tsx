@@ -4,10 +4,11 @@ import { formatSpan } from '../model/format.ts'
 import type { Headline } from '../model/headline.ts'
 import { moveFocus, type View } from './view.ts'
 
-function describeProgress({ state: { drill, isExternal }, nowMs }: View): ComponentChild {
+function describeProgress({ state: { drill, isExternal, busyWith }, nowMs }: View): ComponentChild {
   if (drill === null || drill.state === 'ended' || !drill.isAlive)
     return (
-      !isExternal && (
+      !isExternal &&
+      busyWith === null && (
         <>
           To start a game day, run <code>firedrill gameday</code>
         </>
@@ -20,7 +21,7 @@ function describeProgress({ state: { drill, isExternal }, nowMs }: View): Compon
 }
 
 export function Header(view: View & { readonly headline: Headline }): ComponentChild {
-  const { state, canAct, actions, headline } = view
+  const { state, isConnected, canAct, actions, headline } = view
   const appUrl = state.drill?.gameDay?.appUrl
   function finish(): void {
     moveFocus('headline')
@@ -53,7 +54,7 @@ export function Header(view: View & { readonly headline: Headline }): ComponentC
               {state.isBlind ? 'Finish and reveal' : 'Finish'}
             </button>
           )}
-          {state.drill?.hasReport && (
+          {isConnected && state.drill?.hasReport && (
             <button class="primary" onClick={() => void actions.openReport()}>
               Open the report
             </button>

@@ -5,7 +5,7 @@ import type { DashboardState } from '../model/state.ts'
 import { useActions } from './actions.ts'
 import { connect } from './connection.ts'
 import { Header } from './header.tsx'
-import { Approval, Exercise, Faults, Outages, Results } from './panels.tsx'
+import { Approval, Exercise, Faults, Outages, Panel, Results } from './panels.tsx'
 import { Picture } from './picture.tsx'
 import { Plots } from './plots.tsx'
 import { Events, Steps } from './steps.tsx'
@@ -22,10 +22,13 @@ let nowMs = Date.now()
 function Dashboard({ state }: { readonly state: DashboardState }): ComponentChild {
   const actions = useActions()
   const { drill } = state
-  const canAct = disconnection === null && drill?.gameDay?.isOpen === true && drill.isAlive
-  const view = { state, nowMs, canAct, actions }
+  const isConnected = disconnection === null
+  const canAct = isConnected && drill?.gameDay?.isOpen === true && drill.isAlive
+  const view = { state, nowMs, isConnected, canAct, actions }
   let headline = headlineOf(state, nowMs)
-  if (disconnection !== null) headline = { tone: 'plain', text: 'Disconnected', detail: disconnection }
+  // A verdict stays true after its world has been removed.
+  if (disconnection !== null && !drill?.verdict)
+    headline = { tone: 'plain', text: 'Disconnected', detail: disconnection }
   document.title = `${drill?.approval ? 'Waiting for you' : headline.text} · ${state.world} · firedrill`
   return (
     <>
@@ -33,13 +36,18 @@ function Dashboard({ state }: { readonly state: DashboardState }): ComponentChil
         Skip the picture
       </a>
       <Header {...view} headline={headline} />
-      <main class={disconnection === null ? '' : 'stale'}>
+      <main class={isConnected || drill?.verdict ? '' : 'stale'}>
         <div class="column">
           {!state.isExternal && <Picture {...view} />}
           <Plots {...view} />
         </div>
         <div class="column" id="panels" tabIndex={-1}>
           <Approval {...view} />
+          {drill?.reveal && (
+            <Panel id="reveal" title="The hidden fault">
+              {drill.reveal}
+            </Panel>
+          )}
           <Results {...view} />
           {state.isBlind ? <Exercise {...view} /> : <Faults {...view} />}
           <Outages {...view} />

@@ -33,8 +33,8 @@ function Offers({ subject, choose }: { subject: string; choose: (offer: Offer) =
       <h3>{title}</h3>
       <div class="choices">
         {members.map((offer) => (
-          <button onClick={() => choose(offer)}>
-            <b>{offer.label}</b> <small>{offer.summary}</small>
+          <button title={offer.summary} onClick={() => choose(offer)}>
+            {offer.label}
           </button>
         ))}
       </div>
@@ -84,7 +84,7 @@ export function Menu({ state, canAct, actions, subject, select }: MenuView): Com
           ))}
         </div>
         {facts.length > 0 && <h3>State</h3>}
-        <dl class="choices">
+        <dl class="facts">
           {facts.map(([fact, value, isBad]) => (
             <div class="row">
               <dt class="soft">{fact}</dt>

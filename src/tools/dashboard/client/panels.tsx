@@ -43,8 +43,8 @@ export function Approval({ state: { drill }, actions }: View): ComponentChild {
 }
 
 export function Results({ state: { drill } }: View): ComponentChild {
-  const results = drill?.results ?? []
-  if (results.length === 0) return null
+  if (!drill?.hasReport) return null
+  const { results = [], folder } = drill
   return (
     <Panel id="results" title="Results">
       {results.map(({ name, restored, lost }) => (
@@ -64,6 +64,7 @@ export function Results({ state: { drill } }: View): ComponentChild {
           </dl>
         </>
       ))}
+      <small>Saved in {folder}</small>
     </Panel>
   )
 }

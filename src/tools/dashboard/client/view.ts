@@ -5,6 +5,7 @@ import type { Actions } from './actions.ts'
 export interface View {
   readonly state: DashboardState
   readonly nowMs: number
+  readonly isConnected: boolean
   /** Whether a game day accepts steps. */
   readonly canAct: boolean
   readonly actions: Actions

@@ -29,10 +29,8 @@ function describeClients({ condition, sinceMs, detail }: ClientsState, nowMs: nu
 
 export function headlineOf({ clients, drill, busyWith }: DashboardState, nowMs: number): Headline {
   if (clients.condition !== 'idle' && drill?.state !== 'ended') return describeClients(clients, nowMs)
-  if (drill === null) {
-    const detail = busyWith === null ? 'No drill is running.' : `Waiting for firedrill ${busyWith}`
-    return { ...conditions.idle, detail }
-  }
+  if (busyWith !== null && !drill?.isAlive) return { tone: 'plain', text: 'Preparing', detail: `firedrill ${busyWith}` }
+  if (drill === null) return { ...conditions.idle, detail: 'No drill is running.' }
   const { verdict, state, isAlive } = drill
   const detail = drill.interruption ?? drill.title
   if (verdict !== null) return { tone: verdictTones[verdict], text: verdict.toUpperCase(), detail }
