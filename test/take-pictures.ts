@@ -9,13 +9,13 @@ import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { checkout, stateFolder } from '#world/host/checkout.ts'
+import { cutPrimaryRegion, playGameDay } from './rigs/browser-game-day.ts'
 import { openChromium } from './rigs/chromium.ts'
-import { dashboardUrl } from './rigs/dashboard-url.ts'
+import { button } from './rigs/dashboard-page.ts'
 import { firedrill } from './rigs/firedrill.ts'
 
 const world = 'pictures'
 const folder = join(checkout, 'docs', 'pictures')
-const slowMs = 300_000
 const variants = [
   { name: '1280-light', width: 1280, colorScheme: 'light' },
   { name: '1280-dark', width: 1280, colorScheme: 'dark' },
@@ -26,44 +26,20 @@ async function takeAll(page: Page, baseName: string, height: number): Promise<vo
   for (const { name, width, colorScheme } of variants) {
     await page.setViewportSize({ width, height })
     await page.emulateMedia({ colorScheme })
+    await page.mouse.move(0, 0)
     await page.screenshot({ path: join(folder, `${baseName}-${name}.png`) })
   }
 }
 
-/** The dashboard of a new world. */
-async function openDashboard(browser: Browser): Promise<Page> {
+async function takeDashboard(browser: Browser): Promise<void> {
   const up = await firedrill('up', '--world', world)
   assert.equal(up.exitCode, 0, up.stderr)
-  const page = await browser.newPage({ viewport: { width: 1280, height: 1250 } })
-  await page.goto(dashboardUrl(world))
-  await page.locator('[data-region="a"][data-role="primary"]').waitFor({ timeout: slowMs })
-  return page
-}
-
-/** Waits until region a is down, another region is primary, and no client area still writes to a. */
-async function untilMoved(page: Page): Promise<void> {
-  await page.locator('[data-fault].active').waitFor({ timeout: slowMs })
-  await page.locator('[data-region][data-role="primary"]:not([data-region="a"])').waitFor({ timeout: slowMs })
-  await page.locator('[data-region="a"][data-role="down"]').waitFor({ timeout: slowMs })
-  await page.locator('body', { hasNotText: /(writes|reads) → [a?]/ }).waitFor({ timeout: slowMs })
-}
-
-/** Shows the report of the drill once it has passed. */
-async function openReport(page: Page): Promise<void> {
-  await page.locator('[data-verdict]').waitFor({ timeout: slowMs })
-  const drill = await readLiveDrill(world)
-  assert.equal(drill?.verdict, 'pass')
-  await page.goto(pathToFileURL(join(drill.folder, 'report.html')).href)
-}
-
-async function takeDashboardAndReport(browser: Browser): Promise<void> {
-  const page = await openDashboard(browser)
-  await page.keyboard.press('d')
-  await page.locator('dialog[open] button[type=submit]').click()
-  await untilMoved(page)
-  await takeAll(page, 'dashboard', 1250)
-  await openReport(page)
-  await takeAll(page, 'report', 900)
+  const page = await browser.newPage()
+  await playGameDay(page, world, ['--rate', '30/s'], async () => {
+    await cutPrimaryRegion(page)
+    await takeAll(page, 'dashboard', 900)
+    await button(page, 'Finish').click()
+  })
 }
 
 async function takeReport(browser: Browser, name: string, verdict: string, command: readonly string[]): Promise<void> {
@@ -105,7 +81,7 @@ const takers: Record<string, (browser: Browser) => Promise<void>> = {
   recording: recordDrill,
   map: (browser) => takeReport(browser, 'map', 'pass', mapOfShop),
   report: (browser) => takeReport(browser, 'report', 'fail', failoverOfApp),
-  default: takeDashboardAndReport,
+  dashboard: takeDashboard,
 }
 
 const [only] = process.argv.slice(2)
