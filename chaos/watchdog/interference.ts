@@ -16,7 +16,7 @@ import { faultOf } from '../library.ts'
 import { faultSchema } from '../fault-schema.ts'
 
 /** INT, QUIT, KILL and TERM. Any other signal is recorded as an instantaneous event. */
-const stopSignals: readonly string[] = ['2', '3', '9', '15']
+export const stopSignals: readonly string[] = ['2', '3', '9', '15']
 /** The Docker events that a claim explains. `power-loss` freezes its containers before it kills them. */
 const actionsByClaim: Readonly<Record<string, readonly string[]>> = {
   dead: ['kill', 'pause'],
@@ -43,6 +43,8 @@ interface KnownFault {
 export interface InterferenceListener {
   /** Called when a container exits without a Docker command or a fault to explain it. */
   onDied(event: ContainerEvent): void
+  /** Called first, for every event. If it returns true, the event is one of the drill's steps. */
+  claim?(event: ContainerEvent, isExplained: boolean): boolean
   /** Called once for each new entry in `faults`. */
   onFound(fault: FaultRecord): void
 }
@@ -133,6 +135,7 @@ export class InterferenceDetector {
   #process(event: ContainerEvent): void {
     const { name, action, signal, atNs } = event
     const isExplained = this.#isExplained(event)
+    if (this.#listener.claim?.(event, isExplained)) return
     const isStop = action === 'kill' && stopSignals.includes(signal ?? '9')
     if (action !== 'update' || !isExplained) this.#end(name, action, atNs)
     if (isStop) this.#stopping.add(name)

@@ -131,7 +131,10 @@ export class WorldManager implements AsyncDisposable {
   }
 
   /** Prepares the world and runs one drill in it. */
-  async drill(options: Omit<CasesOptions, 'world' | 'progress' | 'signal' | 'lost'>): Promise<DrillResult> {
+  async drill(
+    options: Omit<CasesOptions, 'world' | 'progress' | 'signal' | 'lost'>,
+    progress = drillProgress,
+  ): Promise<DrillResult> {
     const { runbook } = options.loaded
     const world = await this.ready(runbook.topology, runbook)
     // Dry runs and invalid runbooks do not need the database clients.
@@ -143,7 +146,7 @@ export class WorldManager implements AsyncDisposable {
       world,
       resetWorld,
       recreateWorld: (why) => this.recreate(why, runbook.topology),
-      progress: drillProgress,
+      progress,
       signal: this.signal,
       lost: this.lock.lost,
     })

@@ -43,7 +43,9 @@ export const execSpec = z.strictObject({
 export type ExecSpec = z.infer<typeof execSpec>
 
 export const startSpec = z.strictObject({
-  service: nonEmptyText.meta({ description: 'A service that the topology lists under `dormant`.' }),
+  service: nonEmptyText.meta({
+    description: 'A service that the topology lists under `dormant`, or that has crashed.',
+  }),
   within: positiveDurationText.prefault('2m').meta({ description: 'Timeout for its health check, if it has one.' }),
 })
 export type StartSpec = z.infer<typeof startSpec>

@@ -28,6 +28,8 @@ export type GameDayAddress = z.infer<typeof gameDayAddress>
 export const liveGameDay = z.object({
   /** False while the baseline is measured, when steps are queued, and after `finish`, when they are refused. */
   isOpen: z.boolean(),
+  /** Set if it has a hidden fault, which `steps` and `activeFaults` omit. */
+  isBlind: z.boolean().optional(),
   /** The game day finishes automatically at this time. */
   endsAtMs: z.number(),
   /** The faults that a `heal` step can name. */

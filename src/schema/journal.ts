@@ -6,6 +6,7 @@ import { objectiveSource } from './objective-source.ts'
 import { failoverEvidence } from './database-failover.ts'
 import { diagnosis, logSource, roleChange } from './diagnosis.ts'
 import { appRestart } from './evidence.ts'
+import { exercise } from './exercise.ts'
 import { discovery, mapRow, resilienceMap } from './map.ts'
 import { entryName, operatorCommands } from './names.ts'
 import { consistency, resultTable } from './consistency.ts'
@@ -404,6 +405,8 @@ const dataSetJournal = z.object({
   /** Both are present in a case of a map. `rate` is in requests per second. */
   mapRow: mapRow.optional(),
   mapBasis: z.object({ discovery, rate: z.number(), timeoutMs: z.number() }).optional(),
+  /** Present after a blind game day. */
+  exercise: exercise.optional(),
   logSources: z.array(logSource).readonly(),
   /** Absent if no client was steered. */
   steering: steeringResults.optional(),

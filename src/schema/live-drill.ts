@@ -49,6 +49,8 @@ export const liveDrill = z.object({
   verdict: z.enum(verdicts).nullable(),
   /** RTO and RPO of each data set, once there is a verdict. */
   results: z.array(z.object({ name: z.string(), firstWrite: metric, restored: metric, lost: metric })).optional(),
+  /** The hidden fault of a blind game day, once there is a verdict. */
+  reveal: z.string().optional(),
   interruption: z.string().nullable(),
 })
 export type LiveDrill = z.infer<typeof liveDrill>

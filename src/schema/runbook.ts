@@ -162,7 +162,7 @@ const rollbackKeys = {
 const singleKeys = {
   ...rollbackKeys,
   fault: anyFault.optional(),
-  start: startSpec.optional().meta({ description: 'Start a dormant service, and wait until it is healthy.' }),
+  start: startSpec.optional().meta({ description: 'Start a stopped service, and wait until it is healthy.' }),
   until: z.literal('recovered').optional().meta({
     description:
       "End a `hold` early once service has recovered, or once it is certain that an app has missed `app-recovery`. After an emulated failover, it lasts longer than stated if that limit needs it. Unless one or a cluster's `failover-complete` precedes it, it lasts at least as long as `app-recovery` allows.",

@@ -1,5 +1,7 @@
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { Argument, type Command } from 'commander'
+import { isFaultHidden, sendToGameDay } from '#harness/drill/game-day/client.ts'
 import { keepFile } from '#harness/drill/reset/leftover-state.ts'
 import { writeContainerFile } from '#world/docker/docker-files.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
@@ -43,10 +45,17 @@ export function registerConnect(program: Command): void {
         )
       const wan = (await listContainers(engine.docker, options.world)).find(({ service }) => service === 'wan')
       if (wan !== undefined) await writeContainerFile(engine.docker.getContainer(wan.id), keepFile, '')
+      await reportToBlindGameDay(options.world, name, command)
       const client = findService(topology, target)?.connectCommand
       if (port !== null) await forwardPort(engine, options.world, targetName(target), port)
       else process.exitCode = await runInteractively(docker, id, command.length > 0 ? command : (client ?? ['sh']))
     })
+}
+
+/** Omits the program's arguments, which may contain a password that firedrill does not know. */
+async function reportToBlindGameDay(world: string, target: string, [program = '']: readonly string[]): Promise<void> {
+  const step = { repair: `firedrill connect ${target} ${program}`.trim() }
+  if (await isFaultHidden(world)) await sendToGameDay(world, { id: randomUUID(), step })
 }
 
 async function forwardPort({ docker }: Engine, name: string, host: string, port: number): Promise<void> {

@@ -2,6 +2,7 @@ import { Argument, type Command, Option } from 'commander'
 import { healFault } from '#chaos/inject.ts'
 import { readGameDay } from '#harness/drill/game-day/client.ts'
 import { healWorld } from '#harness/drill/reset/heal-world.ts'
+import { hiddenFaultId } from '#schema/exercise.ts'
 import { manualDrill } from '#schema/wan.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
 import { EnvironmentError, environmentExitCode, messageOf } from '#util/errors.ts'
@@ -110,6 +111,7 @@ async function heal(fault: string | undefined, options: HealOptions, command: Co
 
 async function healInGameDay(fault: string | undefined, options: StepOptions): Promise<void> {
   const { drill, gameDay } = await readGameDay(options.world)
+  if (gameDay.isBlind) return sendStep(options, { heal: hiddenFaultId })
   // `status` lists the IDs of the ledger, which begin with the drill's name.
   const ids = fault === undefined ? gameDay.activeFaults.map(({ id }) => id) : [fault.replace(`${drill}.`, '')]
   if (ids.length === 0) printNotice('the game day has no fault to heal')

@@ -28,6 +28,12 @@ export function registerControls(parent: Command): void {
   add('note', 'add a note to the timeline')
     .argument('<text...>', 'the note')
     .action((words: readonly string[]) => sendStep(options(), { note: words.join(' ') }))
+  add('notice', 'with --blind: record that you have noticed a problem').action(() =>
+    sendStep(options(), { notice: true }),
+  )
+  add('suspect', 'with --blind: record the cause that you suspect')
+    .argument('<text...>', 'the suspicion')
+    .action((words: readonly string[]) => sendStep(options(), { suspect: words.join(' ') }))
   add('wait', 'wait until the game day has begun, and then for an event')
     .addArgument(new Argument('[event]', 'as in a wait-for step').choices(awaitedEvents).default('steady'))
     .option('--within <time>', "time limit for the event (default: the topology's)")

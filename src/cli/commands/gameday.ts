@@ -8,7 +8,9 @@ import type { LiveGameDay } from '#schema/game-day.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { maxSeed } from '#schema/values.ts'
 import { EnvironmentError, refuseExternal } from '#util/errors.ts'
+import { worldLabel } from '#world/docker/world-containers.ts'
 import { listSteps } from '#world/host/progress.ts'
+import { drillProgress } from '../drill-progress.ts'
 import { checkIntendedStack } from '../intended-stack.ts'
 import { addOutputOptions, type OutputOptions, prepareOutput } from '../output-options.ts'
 import { commandOf, rateOption, type RunSettings, settingsOf } from '../run-settings.ts'
@@ -28,6 +30,7 @@ import { findInheritedTopology } from './run.ts'
 interface GameDayOptions extends RunSettings, OutputOptions, RecreateOptions {
   readonly world: string
   readonly for: number
+  readonly blind?: true
   readonly seed?: number
   readonly operator?: string
 }
@@ -47,6 +50,7 @@ export function registerGameDay(program: Command): void {
         .argParser(parseTimeLimit)
         .default(hourMs, '60m'),
     )
+    .option('--blind', 'inject a hidden fault for your team to find and repair')
     .addOption(runbookSettingOption())
     .addOption(steeringModeOption())
     .addOption(rateOption())
@@ -88,10 +92,13 @@ async function conduct(
 ): Promise<DrillResult> {
   // The subcommands need neither the drill nor a server.
   const { GameDay } = await import('#harness/drill/game-day/session.ts')
+  const { BlindExercise } = await import('#harness/drill/game-day/blind.ts')
   const { listenForSteps } = await import('#harness/drill/game-day/listener.ts')
   const seed = options.seed ?? randomInt(maxSeed)
+  const blind = options.blind && new BlindExercise(drillProgress, { seed, durationMs: options.for })
   const gameDay = new GameDay({
     ...settings,
+    blind,
     onOpen: (state) => announce(state, options.world),
     replayCommand: (file, runbook) => commandOf({ ...loaded, file, runbook }, replaySettings(options, runbook), seed),
   })
@@ -109,7 +116,7 @@ async function conduct(
     gameDay.close({ outcome: 'failed', message: 'the game day ended without a verdict; see its output' }),
   )
   const { out: drillsFolder, operator } = options
-  const result = await manager.drill({ loaded, seed, drillsFolder, operator, approve: null, gameDay })
+  const result = await manager.drill({ loaded, seed, drillsFolder, operator, approve: null, gameDay }, blind?.progress)
   gameDay.close({ outcome: 'done', message: `the verdict is ${result.journal.verdict}` })
   return result
 }
@@ -123,6 +130,12 @@ function replaySettings({ rate: _rate, ...options }: RunSettings, { objectiveSou
 
 function announce(state: LiveGameDay, world: string): void {
   for (const line of describeGameDay(state)) printNotice(line)
-  printNotice(`inject a fault in the dashboard, or with ./firedrill fault inject${formatWorldFlag(world)}`)
+  if (state.isBlind) {
+    printNotice('a hidden fault will begin at a random time; find it and repair it with your own tools')
+    printNotice(`containers: docker ps --all --filter label=${worldLabel}=${world}`)
+    printNotice(
+      `record your progress in the dashboard, or with ./firedrill gameday notice|suspect${formatWorldFlag(world)}`,
+    )
+  } else printNotice(`inject a fault in the dashboard, or with ./firedrill fault inject${formatWorldFlag(world)}`)
   printNotice('press Ctrl-C to finish and get the verdict')
 }

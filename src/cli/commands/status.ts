@@ -1,10 +1,12 @@
 import { type Command, Option } from 'commander'
+import { isFaultHidden } from '#harness/drill/game-day/client.ts'
+import { EnvironmentError } from '#util/errors.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { ensureDashboard } from '#tools/dashboard/address.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { readStatus } from '../read-status.ts'
 import { ensureWatchdog } from '../watchdog.ts'
-import { hostConfig, print, worldOption } from '../shared.ts'
+import { formatWorldFlag, hostConfig, print, worldOption } from '../shared.ts'
 import { formatStatus, hasProblem } from '../status-screen.ts'
 import { outOption, type OutOptions } from '../out-option.ts'
 
@@ -46,6 +48,10 @@ async function showStatus(options: StatusOptions): Promise<void> {
     const { renderWorldMetrics } = await import('#tools/metrics/world-metrics.ts')
     return print(await renderWorldMetrics(world, options.out))
   }
+  if (await isFaultHidden(options.world))
+    throw new EnvironmentError(
+      `the status would reveal the fault of the blind game day; use your own tools, or ./firedrill gameday finish${formatWorldFlag(options.world)}`,
+    )
   await ensureWatchdog(engine, options.world)
   const status = await readStatus(engine.docker, options.world)
   print(options.json === true ? JSON.stringify(status, null, 2) : formatStatus(status))

@@ -139,11 +139,16 @@ export class LiveDrillFile {
   }
 
   /** Publishes the final state. The file is kept so that the verdict remains readable. */
-  async close(verdict: Verdict | null, interruption: string | null, results: LiveDrill['results'] = []): Promise<void> {
+  async close(
+    verdict: Verdict | null,
+    interruption: string | null,
+    results: LiveDrill['results'] = [],
+    reveal?: string,
+  ): Promise<void> {
     const steps = this.#drill.steps.map((step): LiveStep =>
       step.state === 'waiting' ? { ...step, state: 'skipped' } : step,
     )
-    this.#publish({ state: 'ended', steps, approval: null, verdict, results, interruption })
+    this.#publish({ state: 'ended', steps, approval: null, verdict, results, reveal, interruption })
     await this.#written
     await rm(this.#approvalFile, { force: true }).catch(() => {})
   }

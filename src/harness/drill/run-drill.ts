@@ -244,7 +244,7 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
         { cause: error },
       )
     })
-  await live.close(journal.verdict, journal.interruption, allDataSetRows(journal))
+  await live.close(journal.verdict, journal.interruption, allDataSetRows(journal), journal.exercise?.summary)
   const survivors = sampleSurvivors({ ...shared, ...dataSets[0]! })
   const needsRestart = mayBeDamaged(journal, outcome.hasReconnected === true)
   return { journal, folder: folder.path, survivors, needsRestart, wasOverloaded: wasOverloaded(shared) }

@@ -9,6 +9,7 @@ import { applyRules } from '#harness/rules/table.ts'
 import type { Diagnosis } from '#schema/diagnosis.ts'
 import { exitCodes, type Journal } from '#schema/journal.ts'
 import { withDataSets } from './data-sets.ts'
+import { exerciseOf } from './exercise.ts'
 import { internalMetrics, journalMetrics, reportDetails } from './metrics.ts'
 import { Reasons } from './reasons.ts'
 import { effectTables, queueTables, trafficTables } from './tables.ts'
@@ -66,6 +67,8 @@ function journalOf(drill: Drill, stack: StackJudgment): Journal {
     atLeast: reasons.atLeast,
     ...reportDetails(drill, reasons),
   }
+  const exercise = exerciseOf(drill)
+  if (exercise !== undefined) journal.exercise = exercise
   if (drill.map === undefined) return journal
   const { map, load } = record.runbook
   return {

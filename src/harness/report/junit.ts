@@ -4,6 +4,7 @@ import type { CaseResult, Journal } from '#schema/journal.ts'
 import type { RuleResult } from '#schema/rules.ts'
 import { caseJournals, describeCase } from './cases.ts'
 import { resultLines } from './consistency.ts'
+import { exerciseFacts } from './exercise.ts'
 import { fixesOf } from './fixes.ts'
 import { describeContainerExits } from './measurement-warnings.ts'
 import { checksOf, findingsOf, objectivesOf, separatePartsOf } from './rules.ts'
@@ -74,7 +75,8 @@ function outputOf(journal: Journal): readonly string[] {
     ...lines.map((line) => `| ${line}`),
   ])
   const fixes = fixesOf(journal).map(({ text, link = '' }) => `Fix: ${text} ${link}`.trim())
-  return [...fixes, ...exits, ...resultLines(journal)]
+  const revealed = exerciseFacts(journal).map(({ label, text }) => `${label}: ${text}`)
+  return [...revealed, ...fixes, ...exits, ...resultLines(journal)]
 }
 
 export function suiteOf(whole: Journal, options: SummaryOptions): Suite {

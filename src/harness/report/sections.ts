@@ -7,6 +7,7 @@ import type { Fact, ReportTable, Section } from './content.ts'
 import { dataSetsTable } from './data-set-rows.ts'
 import { diagnosesOf } from './diagnosis.ts'
 import { environmentFacts } from './environment.ts'
+import { exerciseFacts } from './exercise.ts'
 import { fixFacts } from './fixes.ts'
 import { lostIds } from './format-metrics.ts'
 import { describeOwnership } from './format.ts'
@@ -51,6 +52,7 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     { id: 'environment', title: 'Environment', facts: environmentFacts(journal) },
   ]
   const sections: readonly Section[] = [
+    { id: 'reveal', title: 'The hidden fault', facts: exerciseFacts(journal), isInSummary: true },
     {
       id: 'results',
       title: 'Objectives and findings',

@@ -10,6 +10,7 @@ import { caseJournals, suspectOf } from './cases.ts'
 import { doubtsOf, untestedIn } from './caveats.ts'
 import { summarizeConsistency, summarizeTables } from './consistency.ts'
 import { diagnosesOf, type DiagnosisSummary, totalMs } from './diagnosis.ts'
+import { exerciseFacts } from './exercise.ts'
 import { formatRestored } from './format-metrics.ts'
 import { fixesOf } from './fixes.ts'
 import { busyMachineWarning, truncate } from './format.ts'
@@ -159,6 +160,7 @@ function otherRows(journal: Journal, form: Form): readonly Row[] {
 function drillRows(journal: Journal, form: Form): readonly Row[] {
   const fixes = fixesOf(journal).map(({ text, link }): Row => ({ label: '', text, aside: link, style: 'cyan' }))
   return [
+    ...exerciseFacts(journal),
     ...problemRows(journal),
     ...labelFirst('Why', causeRows(journal)),
     ...labelFirst('Fix', fixes),
@@ -332,7 +334,7 @@ export function renderTerminalSummary(journal: Journal, context: SummaryContext)
     return render(listRows(oneCaseForEachStore(cases)), {}, scope).join('\n')
   }
   const full = render(drillRows(journal, 'full'))
-  if (verdict !== 'pass' || full.length <= maxPassRows) return full.join('\n')
+  if (verdict !== 'pass' || journal.exercise || full.length <= maxPassRows) return full.join('\n')
   const compact = drillRows(journal, 'compact')
   return render(compact, render(compact).length > maxPassRows ? { isOneLine: true } : {}).join('\n')
 }

@@ -5,8 +5,9 @@ import { claimOn } from '#schema/claims.ts'
 import { isPermanent } from '#schema/faults.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { allLeaves, type LeafStep, precedes } from '#schema/runbook-steps.ts'
+import { targetName } from '#schema/service.ts'
 import type { Topology } from '#schema/topology.ts'
-import { dormantServicesOf } from '#world/registry.ts'
+import { dormantServicesOf, listServices } from '#world/registry.ts'
 import type { Problem } from './problems.ts'
 import { nominalRoles, nominalTarget } from './role-targets.ts'
 
@@ -43,6 +44,15 @@ function execProblem(runbook: Runbook, leaves: readonly LeafStep[], leaf: LeafSt
   return `the data of ${intact.join(', ')} still exists, so the backup would not be tested. First add a disk-loss or a permanent power-loss.`
 }
 
+/** Whether a `start` step names a service that normally runs, but may have exited because of an earlier fault. */
+function mayHaveCrashed(runbook: Runbook, leaf: LeafStep): boolean {
+  const names = listServices(runbook.topology)
+    .filter(({ kind, isDormant }) => kind === 'stack' && !isDormant)
+    .flatMap((service) => [service.hostname, targetName(service)])
+  const followsFault = allLeaves(runbook).some((other) => other.step.fault !== undefined && precedes(other, leaf))
+  return followsFault && names.includes(leaf.step.start!.service)
+}
+
 export function* restoreProblems(runbook: Runbook): Generator<Problem> {
   const leaves = allLeaves(runbook)
   const dormant = new Set(dormantServicesOf(runbook.topology).map(({ service }) => service))
@@ -50,7 +60,7 @@ export function* restoreProblems(runbook: Runbook): Generator<Problem> {
     const { exec, start } = leaf.step
     const problem = exec && execProblem(runbook, leaves, leaf)
     if (problem) yield { path: [...leaf.path, 'exec'], message: problem }
-    if (start === undefined || dormant.delete(start.service)) continue
+    if (start === undefined || dormant.delete(start.service) || mayHaveCrashed(runbook, leaf)) continue
     const message = `${start.service} is not dormant at this step. List it under "dormant" in the topology, and start it once.`
     yield { path: [...leaf.path, 'start', 'service'], message }
   }

@@ -2,7 +2,7 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { z } from 'zod'
-import { findGameDay, sendToGameDay } from '#harness/drill/game-day/client.ts'
+import { findGameDay, isFaultHidden, sendToGameDay } from '#harness/drill/game-day/client.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { offersFor } from '#harness/runbook/offers.ts'
 import type { GameDayRequest } from '#schema/game-day.ts'
@@ -17,6 +17,8 @@ export const approvalRequest = z.strictObject({ id: z.string(), approved: z.bool
 
 export async function listOffers(observed: WorldObservations, subject: string): Promise<readonly Offer[]> {
   if ((await findGameDay(observed.world)) === null) return []
+  if (await isFaultHidden(observed.world))
+    return offersFor(observed.topology, subject).filter(({ step }) => !('fault' in step))
   return offersFor(observed.topology, subject, { mayLoseData: observed.stack?.mayLoseData === true })
 }
 

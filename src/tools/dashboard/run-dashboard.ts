@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { rmSync, writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
+import { isFaultHidden } from '#harness/drill/game-day/client.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { dashboardFile, dashboardLockFile } from '#world/host/checkout.ts'
@@ -10,6 +11,7 @@ import { findContainer, requireInventory } from '#world/docker/world-containers.
 import type { RunningWorld } from '#world/running-world.ts'
 import type { DashboardAddress } from './address.ts'
 import { composeState } from './compose-state.ts'
+import { concealState } from './conceal.ts'
 import { StateBroadcaster } from './live.ts'
 import { emptyObservations } from './observed.ts'
 import { createDashboardServer } from './server.ts'
@@ -39,7 +41,13 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
   if (!attempt.taken) return say(`world ${world} already has a dashboard: process ${attempt.holder.pid}`)
   await using _lock = attempt.lock
   const live = new StateBroadcaster()
-  const publishing = debounced(publishMs, () => live.publish(composeState(observed, Date.now())))
+  const publish = async (): Promise<void> => {
+    // `observed.drill` would not do, because a first viewer can get the containers' state before it.
+    const isHidden = await isFaultHidden(world)
+    const state = composeState(observed, Date.now())
+    live.publish(isHidden ? concealState(state) : state)
+  }
+  const publishing = debounced(publishMs, () => void publish())
   const { topology } = hasDocker ? await requireInventory(source.docker, world) : source
   const observed = emptyObservations(world, topology)
   const watch = new WorldWatcher(hasDocker ? source.docker : source, observed, publishing)

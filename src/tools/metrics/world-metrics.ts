@@ -4,6 +4,7 @@ import { Registry } from 'prom-client'
 import { z } from 'zod'
 import { registerGauges } from '#util/metrics.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { isFaultHidden } from '#harness/drill/game-day/client.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { areasOf } from '#schema/layout.ts'
 import { ports } from '#schema/sites.ts'
@@ -32,6 +33,7 @@ async function scrapeTargets(world: RunningWorld): Promise<readonly MetricSource
   const clients = dataSetsOf(world.topology).flatMap(({ name, controlPort: port }) =>
     areasOf(world.topology).map((site) => ({ service: 'client', site, dataSet: name, port })),
   )
+  if (await isFaultHidden(world.name)) return clients
   const wan = { service: 'wan', site: null, dataSet: '', port: ports.control }
   return [wan, ...own, ...clients].filter((each) => !includesTarget(dormant, each))
 }

@@ -62,3 +62,9 @@ export async function sendToGameDay(world: string, request: GameDayRequest): Pro
     await connections.destroy()
   }
 }
+
+/** Whether a blind game day is running, so that only the clients' view of the world may be shown. */
+export async function isFaultHidden(world: string): Promise<boolean> {
+  const drill = await readLiveDrill(world)
+  return drill?.gameDay?.isBlind === true && drill.state === 'running' && isAlive(drill.pid)
+}

@@ -5,6 +5,7 @@ import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { isMapping } from '#harness/runbook/read-yaml.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
 import { belongsTo, type Member } from '#schema/data-set.ts'
+import { hiddenFaultId } from '#schema/exercise.ts'
 import { faultName } from '#schema/faults.ts'
 import type { GameDayReply, LiveGameDay } from '#schema/game-day.ts'
 import type { FaultRecord } from '#schema/journal.ts'
@@ -157,7 +158,7 @@ export class StepExecutor {
     const leaf = this.#transcript.add(entry)
     const previous = this.#latest
     if ((step.note ?? step.hold) === undefined) this.#latest = { leaf, primary: this.#primary }
-    if (entry.source !== null) live.add(leaf)
+    if (entry.source !== null && step.fault?.id !== hiddenFaultId) live.add(leaf)
     this.#runningCount += 1
     try {
       await steps.perform(leaf)
@@ -176,6 +177,20 @@ export class StepExecutor {
       this.#runningCount -= 1
       this.#idleSinceMs = performance.now()
     }
+  }
+
+  /** Transcribes a step that a person has already taken. @param shown its text in the dashboard, if any */
+  observe(entry: Entry, atNs: bigint, shown: string | undefined): void {
+    const { steps, live } = this.#run
+    this.#transcribePause()
+    this.#idleSinceMs = performance.now()
+    const leaf = this.#transcript.add(entry)
+    if (entry.step.note === undefined) this.#latest = { leaf, primary: this.#primary }
+    steps.observe(leaf, atNs)
+    if (shown === undefined) return
+    live.add({ ...leaf, step: { note: shown } })
+    live.began(leaf.at)
+    live.ended(leaf.at, null)
   }
 
   /** A finished failover would be blamed for the next fault's effects, and a process that has restarted is still claimed. */

@@ -8,6 +8,7 @@ import { readRoles } from '#harness/registry.ts'
 import { disturbs } from '#harness/runbook/applicability.ts'
 import { gameDayName, type GameDaySettings, type StepSource } from '#harness/runbook/game-day-runbook.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
+import type { Member } from '#schema/data-set.ts'
 import type { GameDayReply, GameDayRequest, LiveGameDay } from '#schema/game-day.ts'
 import { maxSteps, type Runbook } from '#schema/runbook.ts'
 import { methodLeaves } from '#schema/runbook-steps.ts'
@@ -20,10 +21,12 @@ import type { ExecutionContext, StepProvider } from '../conduct.ts'
 import { wallTimeIn } from '../live-drill.ts'
 import { StepFailed } from '../steps/branch.ts'
 import { forwardApp } from './app-port.ts'
+import type { BlindExercise } from './blind.ts'
 import { refusal, StepExecutor } from './executor.ts'
 import { type Entry, Transcript } from './transcript.ts'
 
 export interface GameDayOptions extends GameDaySettings {
+  readonly blind?: BlindExercise | undefined
   /** Called once steps are accepted. */
   readonly onOpen: (state: LiveGameDay) => void
   /** Returns the command line that runs the saved runbook. */
@@ -87,7 +90,13 @@ export class GameDay implements StepProvider {
   attach(run: ExecutionContext, copies: readonly Runbook[]): void {
     this.#drill = { run, transcript: new Transcript([run.options.loaded.runbook, ...copies], this.#options) }
     const endsAtMs = wallTimeIn(this.#options.durationMs)
-    void run.live.showGameDay({ isOpen: false, endsAtMs, activeFaults: [], appUrl: null })
+    void run.live.showGameDay({
+      isOpen: false,
+      isBlind: this.#options.blind && true,
+      endsAtMs,
+      activeFaults: [],
+      appUrl: null,
+    })
   }
 
   async conduct(signal: AbortSignal): Promise<void> {
@@ -95,27 +104,52 @@ export class GameDay implements StepProvider {
     const { world, progress, loaded } = run.options
     const finishing = AbortSignal.any([signal, this.#finishing.signal])
     await progress.step('Measure the baseline', (note) => run.steps.waitForBaseline(note))
-    const executor = new StepExecutor(run, transcript, (await readRoles(world)).members, finishing)
+    const { blind } = this.#options
+    const { members } = await readRoles(world)
+    const executor = new StepExecutor(run, transcript, members, finishing)
     await using app = await forwardApp(world)
-    const fixed = { endsAtMs: wallTimeIn(this.#options.durationMs), appUrl: app?.url ?? null }
-    const readState = (): LiveGameDay => ({ ...fixed, isOpen: !finishing.aborted, activeFaults: executor.activeFaults })
+    await blind?.open(run, executor)
+    const fixed = { isBlind: blind && true, endsAtMs: wallTimeIn(this.#options.durationMs), appUrl: app?.url ?? null }
+    const readState = (): LiveGameDay => ({
+      ...fixed,
+      isOpen: !finishing.aborted,
+      activeFaults: blind ? [] : executor.activeFaults,
+    })
     this.#publish = () => run.live.showGameDay(readState())
     using _publishing = repeat({ everyMs: publishMs, immediate: true }, this.#publish)
     using _timeLimit = setTimeout(() => {
-      progress.announce?.('the time limit has been reached, so the game day finishes')
+      this.#announce('the time limit has been reached, so the game day finishes')
       this.finish()
     }, this.#options.durationMs)
     this.#hasOpened = true
     this.#opened.resolve(executor)
     this.#options.onOpen(readState())
 
+    const hiding = blind && this.#injectHiddenFault(blind, members, finishing)
     if (!finishing.aborted) await once(finishing, 'abort')
     this.finish()
-    await Promise.all([this.#publish(), this.#queue, this.#overtaking])
+    await Promise.all([this.#publish(), this.#queue, this.#overtaking, hiding])
+    await blind?.close()
     throwIfInterrupted(signal)
+    if (blind) await executor.followFailover()
     await executor.finish()
     if (!methodLeaves(loaded.runbook).some(disturbs))
       throw new StepFailed('the game day tested nothing, because no fault was injected')
+  }
+
+  /** Never rejects. */
+  async #injectHiddenFault(blind: BlindExercise, members: readonly Member[], finishing: AbortSignal): Promise<void> {
+    try {
+      await blind.injectLater(members, finishing)
+    } catch (error) {
+      if (!finishing.aborted) this.#announce(`the hidden fault could not be injected: ${messageOf(error)}`)
+      this.finish()
+    }
+  }
+
+  #announce(text: string): void {
+    const terminal = this.#options.blind ?? this.#drill!.run.options.progress
+    terminal.announce?.(text)
   }
 
   async save(folder: string): Promise<readonly string[] | undefined> {
@@ -134,6 +168,8 @@ export class GameDay implements StepProvider {
     }
     const executor = await this.#opened.promise
     if (executor === null || this.#finishing.signal.aborted) return { reply: refusal('the game day has finished') }
+    const answer = await this.#options.blind?.answer(step)
+    if (answer) return { reply: answer }
     const problem = this.#findProblem(executor, step)
     if (problem !== null) return { reply: refusal(problem) }
     try {
@@ -147,6 +183,7 @@ export class GameDay implements StepProvider {
 
   #findProblem(executor: StepExecutor, step: StepSource): string | null {
     const [kind = '', ...others] = Object.keys(step)
+    if (kind === 'notice' || kind === 'suspect') return `${kind} needs a game day with --blind; add a note instead`
     if (!acceptedKinds.includes(kind) || others.length > 0)
       return `a step of a game day must have exactly one of the keys ${acceptedKinds.join(', ')}`
     if (kind === 'heal') return executor.whyNotHealable(String(step['heal']))
@@ -187,14 +224,14 @@ export class GameDay implements StepProvider {
 
   /** Publishes the state before the reply, so that a script's next command sees it. Never rejects. */
   async #report({ step }: Entry, result: Promise<GameDayReply>): Promise<GameDayReply> {
-    const { world, progress } = this.#drill!.run.options
+    const { world } = this.#drill!.run.options
     const reply = await result.catch((error: unknown): GameDayReply => ({
       outcome: 'failed',
       message: messageOf(error),
     }))
     const message = world.redact(reply.message)
     if (step['wait-for'] === undefined)
-      progress.announce?.(reply.outcome === 'done' ? titleOf(step) : `${reply.outcome}: ${message}`)
+      this.#announce(reply.outcome === 'done' ? titleOf(step) : `${reply.outcome}: ${message}`)
     await this.#publish()
     return { ...reply, message }
   }

@@ -12,9 +12,9 @@ import { type FaultEffect, type FaultStep, InjectionFailed, isMomentary, Nothing
 import { undoFaultWithRetry } from '#chaos/heal.ts'
 import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
 import { recordFailedHeal } from '#chaos/unhealed.ts'
-import { renewIntervalMs } from '#schema/fault-lease.ts'
+import { leaseMs, renewIntervalMs } from '#schema/fault-lease.ts'
 import type { ContainerEvent } from '#schema/fault-status.ts'
-import { InterferenceDetector } from '#chaos/watchdog/interference.ts'
+import { InterferenceDetector, type InterferenceListener } from '#chaos/watchdog/interference.ts'
 import { FaultMonitor } from '#chaos/watchdog/fault-monitor.ts'
 import { messageOf } from '#util/errors.ts'
 import type { Redact } from '#util/secrets.ts'
@@ -35,6 +35,10 @@ interface LiveFault {
   healing: Promise<string> | null
   readonly healsInBackground: boolean
   hasFinalEvidence?: true
+  /** Set if a person caused it. It enters the ledger only if the drill has to heal it. */
+  readonly isAdopted?: true
+  /** Set if a person ended it. */
+  isRepaired?: true
 }
 
 type FaultIdentity = Pick<
@@ -55,6 +59,8 @@ export interface LiveFaultsContext {
 }
 
 export class LiveFaults {
+  /** Set while a team's Docker commands count as steps. */
+  claimEvent: InterferenceListener['claim']
   readonly #context: LiveFaultsContext
   readonly #faults: LiveFault[] = []
   /** Faults whose injection failed partway. Their partial effect may explain client errors. */
@@ -62,7 +68,7 @@ export class LiveFaults {
   readonly #injecting = new Set<FaultIdentity>()
   readonly #watch: FaultMonitor
   readonly #outside: InterferenceDetector
-  readonly #exitRecordings: Promise<void>[] = []
+  readonly #background: Promise<unknown>[] = []
   readonly #healFailed = new AbortController()
   #renewing: NodeJS.Timeout | undefined
   #stopped = false
@@ -70,13 +76,15 @@ export class LiveFaults {
   constructor(context: LiveFaultsContext) {
     this.#context = context
     this.#outside = new InterferenceDetector(context.world.topology, context.drill, {
-      onDied: (event) => void this.#exitRecordings.push(this.#recordExit(event)),
+      claim: (event, isExplained) => this.claimEvent?.(event, isExplained) ?? false,
+      onDied: (event) => void this.#background.push(this.#recordExit(event)),
       onFound: ({ id, kind, target, firstNs }) =>
         this.#recordEvent('fault-outside', `${kind} of ${target}, not caused by this drill (${id})`, BigInt(firstNs)),
     })
     this.#watch = new FaultMonitor(context.world, {
       nowMs: () => performance.now(),
       onEnded: (id, { atNs, why }) => {
+        if (this.claimEvent !== undefined) return
         const fault = this.#faults.find((each) => each.entry.id === id)
         const reason = `${fault?.record.kind} of ${fault?.record.target} ended before it was healed: ${why}`
         this.#recordEvent('fault-ended', reason, atNs, { id: fault?.record.id })
@@ -115,6 +123,41 @@ export class LiveFaults {
     return this.#watch.start()
   }
 
+  /** Processes Docker's latest events. Never rejects. */
+  poll(): Promise<void> {
+    return this.#watch.poll()
+  }
+
+  /** Records a fault that a person has caused with Docker as one of the drill's own. */
+  adopt({ id, kind, target, background }: FaultSpec, atNs: bigint): void {
+    const { drill } = this.#context
+    const entry = { id: `${drill}.${id}`, drill, kind, target, detail: {}, ...leaseFrom(atNs) }
+    const record = newRecord({ id, kind, target, background, isolatedAreas: [] }, { firstNs: atNs, lastNs: atNs })
+    record.proof = 'reported by Docker'
+    this.#faults.push({ entry, record, healing: null, healsInBackground: false, isAdopted: true })
+  }
+
+  /** Asks the fault's target. */
+  async hasEnded(id: string): Promise<boolean> {
+    const { world } = this.#context
+    const { entry } = this.#faults.find(({ record }) => record.id === id)!
+    return typeof (await faultOfWorld(world, entry.kind).probeEnded?.(world, entry)) === 'string'
+  }
+
+  /** Records a person's repair as the fault's heal. */
+  acceptRepair(id: string, atNs: bigint): void {
+    const { world } = this.#context
+    const fault = this.#faults.find(({ record }) => record.id === id)!
+    const { entry, record } = fault
+    fault.record = { ...record, healBeganNs: `${atNs}`, healedNs: `${atNs}`, healProof: 'the team repaired it' }
+    fault.isRepaired = true
+    if (fault.isAdopted) return
+    // The original limit must be restored. Any other heal could undo the person's next command.
+    const release = entry.kind === 'cpu-starvation' ? undoFault(world, entry) : world.wan.deleteLedgerEntry(entry.id)
+    // After a failure, the watchdog heals the entry when its lease expires.
+    this.#background.push(Promise.allSettled([release, this.#watch.end(entry.id)]))
+  }
+
   /** Polls a last time and returns the longest gap in the monitoring, in ms. External faults are listed in `records`. */
   async stop(): Promise<number> {
     this.#stopped = true
@@ -122,7 +165,7 @@ export class LiveFaults {
     await this.#watch.poll()
     this.#watch.stop()
     this.#outside.finish()
-    await Promise.all(this.#exitRecordings)
+    await Promise.all(this.#background)
     return this.#outside.unmonitoredMs
   }
 
@@ -321,6 +364,7 @@ export class LiveFaults {
     const beganNs = fault.record.healBeganNs ?? (await world.wan.clockNs().catch(() => null))?.toString() ?? null
     fault.record = { ...fault.record, healBeganNs: beganNs }
     try {
+      if (fault.isAdopted) await world.wan.writeLedgerEntry({ ...fault.entry, ...leaseFrom(await world.wan.clockNs()) })
       const { proof, atNs } = await (retries && !hosts.signal.aborted
         ? undoFaultWithRetry(world, fault.entry)
         : undoFault(world, fault.entry, undefined, hosts.signal))
@@ -333,9 +377,9 @@ export class LiveFaults {
     }
   }
 
-  #currentRecord({ entry, record }: LiveFault): FaultRecord {
+  #currentRecord({ entry, record, isRepaired }: LiveFault): FaultRecord {
     const { momentary, ended, unmonitoredMs } = this.#watch.observed(entry.id)
-    if (record.endedNs !== null || ended === null) return { ...record, momentary, unmonitoredMs }
+    if (isRepaired || record.endedNs !== null || ended === null) return { ...record, momentary, unmonitoredMs }
     return {
       ...record,
       momentary,
@@ -367,6 +411,10 @@ function excerptOf(log: string): readonly string[] {
     .filter((_, index) => index === lines.length - 1 || !isIndented(index) || !isIndented(index - 1))
     .slice(-exitLog.maxLines)
     .map((line) => sanitizeLine(truncate(line.trimEnd(), exitLog.maxLineLength)))
+}
+
+function leaseFrom(atNs: bigint): Pick<LedgerEntry, 'injectedNs' | 'expiresNs'> {
+  return { injectedNs: `${atNs}`, expiresNs: `${atNs + BigInt(leaseMs) * 1_000_000n}` }
 }
 
 function newRecord(identity: FaultIdentity, { firstNs, lastNs }: FaultEffect): FaultRecord {

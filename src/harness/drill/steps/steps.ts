@@ -157,6 +157,17 @@ export class StepRunner {
     return mayHaveMoved(this.#commandProgress.get(at), error as Error)
   }
 
+  /** Records a step that a person has taken with their own tools. */
+  observe({ at, step }: LeafStep, atNs: bigint): void {
+    const times = { fromNs: `${atNs}`, toNs: `${atNs}` }
+    this.#taken.set(at, { at, title: titleOf(step), kind: kindOf(step), ...times, failed: null, action: null })
+    if (step.fault !== undefined) this.liveFaults.adopt(step.fault, atNs)
+    if (step.heal !== undefined) this.liveFaults.acceptRepair(step.heal, atNs)
+    if ((step.fault ?? step.start) === undefined) return
+    this.#firstDisturbedNs ??= atNs
+    this.#main.disturbedNs = atNs
+  }
+
   wasTaken({ at }: LeafStep): boolean {
     return this.#taken.has(at)
   }

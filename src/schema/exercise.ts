@@ -1,0 +1,25 @@
+// The result of a blind game day, in which a team finds and repairs a hidden fault.
+import { z } from 'zod'
+
+export const hiddenFaultId = 'hidden'
+
+/** The kinds of the harness's events that record what the team did. */
+export const teamEvents = ['notice', 'suspect', 'repair', 'finish'] as const
+export type TeamEvent = (typeof teamEvents)[number]
+
+const moment = z.object({
+  atNs: z.string(),
+  kind: z.enum(['fault', 'impact', 'restored', ...teamEvents]),
+  text: z.string(),
+})
+export type ExerciseMoment = z.infer<typeof moment>
+
+export const exercise = z.object({
+  /** The ID of the hidden fault; null if the game day ended before it. */
+  fault: z.string().nullable(),
+  /** Reveals the fault, and states how long the team took. */
+  summary: z.string(),
+  /** In chronological order. */
+  timeline: z.array(moment).readonly(),
+})
+export type Exercise = z.infer<typeof exercise>

@@ -1,0 +1,32 @@
+// Reduces the state to what clients see, for a blind game day. Every field is listed, so that a new one cannot leak.
+import type { DashboardState, ServiceState } from './model/state.ts'
+
+export function concealState(state: DashboardState): DashboardState {
+  const { world, label, isExternal, clients, series, drill, busyWith } = state
+  return {
+    world,
+    label,
+    isExternal,
+    isBlind: true,
+    clients,
+    series,
+    busyWith,
+    // The game day publishes only the team's own steps.
+    drill,
+    stack: null,
+    warnings: [],
+    regions: state.regions.map(({ id, name }) => ({ id, name, role: 'unknown', caption: '', facts: [] })),
+    services: state.services.map(concealService),
+    // Even the appearance of a link can show a failover.
+    links: [],
+    faults: [],
+    outages: state.outages.map(({ sinceMs, durationMs, isEstimate }) => {
+      return { sinceMs, durationMs, isEstimate, cause: null, diagnosis: [] }
+    }),
+    timeline: [],
+  }
+}
+
+function concealService({ id, label, region, isClient, state }: ServiceState): ServiceState {
+  return { id, label, region, isClient, state: isClient ? state : 'unknown', role: null }
+}

@@ -1,0 +1,124 @@
+// A team repairs a hidden fault with Docker. Until the end, nothing that a page can load or a command prints names it.
+import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { after, test } from 'node:test'
+import { readLiveDrill } from '#harness/drill/live-drill.ts'
+import { journal as journalShape } from '#schema/journal.ts'
+import { serviceLabel } from '#schema/labels.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { cliEntryPoint, firedrill } from '#test/rigs/firedrill.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
+import type { DashboardState } from '#tools/dashboard/model/state.ts'
+import { runProcess } from '#util/child-process.ts'
+import { onLines } from '#util/lines.ts'
+import { pollFor } from '#util/wait.ts'
+import { worldLabel } from '#world/docker/world-containers.ts'
+import { checkout } from '#world/host/checkout.ts'
+
+const world = testWorldName('blind')
+const stack = ['--topology', 'examples/apps/node-postgres/topology.yaml']
+/** This seed kills the app after a few seconds. */
+const exercise = ['--blind', '--seed', '53', '--for', '4m', '--rate', '20/s']
+const telltale = /kill|exited|unresponsive|"hidden"|[.(]hidden|heal hidden|not running/i
+
+const command = (...argv: string[]) => firedrill(...argv, '--world', world)
+after(() => command('down'))
+
+async function docker(...argv: string[]): Promise<string> {
+  const { exitCode, stdout, stderr } = await runProcess(['docker', ...argv], { cwd: checkout })
+  assert.equal(exitCode, 0, stderr)
+  return stdout.trim()
+}
+
+const containerOf = (service: string): Promise<string> =>
+  docker('ps', '-aq', '--filter', `label=${worldLabel}=${world}`, '--filter', `label=${serviceLabel}=${service}`)
+
+async function until(what: string, isMet: () => unknown): Promise<void> {
+  assert.ok(await pollFor(async () => Boolean(await isMet()), 300_000, 250), `timed out waiting for ${what}`)
+}
+
+/** Makes the requests of a page, and keeps every response. */
+async function openDashboard(seen: string[]) {
+  const { origin, hash } = new URL((await command('status', '--dashboard')).stdout.trim())
+  const headers = { authorization: `Bearer ${hash.replace('#token=', '')}`, origin, 'content-type': 'application/json' }
+  const load = async (path: string, status = 200, body?: object): Promise<string> => {
+    const response = await fetch(origin + path, { headers, method: body ? 'POST' : 'GET', body: JSON.stringify(body) })
+    const text = await response.text()
+    assert.equal(response.status, status, `${path}: ${text}`)
+    seen.push(text)
+    return text
+  }
+  const states: DashboardState[] = []
+  const stream = Readable.fromWeb((await fetch(`${origin}/api/live`, { headers })).body!)
+  onLines(stream, (line) => {
+    seen.push(line)
+    if (line.trim() !== '') states.push((JSON.parse(line) as { state: DashboardState }).state)
+  })
+  const send = (step: object, status = 200) => load('/api/steps', status, { id: randomUUID(), step })
+  return { load, send, states, [Symbol.dispose]: () => void stream.destroy() }
+}
+
+/** The parts of the state that do not describe the clients or the team. They must be the same before and after a repair. */
+function backgroundOf(state: DashboardState): string {
+  const { clients: _clients, series: _series, outages: _outages, busyWith: _busy, drill: _drill, ...rest } = state
+  return JSON.stringify({ ...rest, label: null, services: state.services.filter(({ isClient }) => !isClient) })
+}
+
+void test('a blind game day reveals its fault only at the end, and records the repairs as steps', async (context) => {
+  const seen: string[] = []
+  const argv = ['gameday', ...exercise, ...stack, '--world', world, '--verbose', '--no-dashboard']
+  const gameDay = runProcess([process.execPath, cliEntryPoint, ...argv], {
+    cwd: checkout,
+    onLine: (line) => seen.push(line),
+  })
+  context.after(() => command('gameday', 'finish').then(() => gameDay))
+  assert.equal((await command('gameday', 'wait')).exitCode, 0, seen.join('\n'))
+  const app = await containerOf('app')
+  await until('the fault', async () => (await docker('inspect', '-f', '{{.State.Status}}', app)) === 'exited')
+
+  // A dashboard that starts now learns the state of the containers first.
+  using page = await openDashboard(seen)
+  await until('the outage', () => page.states.at(-1)?.clients.condition === 'down')
+  await page.send({ notice: true })
+  await page.send({ heal: 'any' }, 409)
+  await page.send({ fault: { kind: 'container-pause', target: 'app' } }, 409)
+  await page.send({ 'wait-for': { event: 'resynced', within: '1s' } }, 409)
+  await page.send({ 'wait-for': { event: 'steady', within: '1s' } }, 409)
+  for (const subject of ['app.local', 'db.local', 'region local']) await page.load(`/api/offers?subject=${subject}`)
+  assert.doesNotMatch(await page.load('/metrics'), /service="(?!client)/)
+  await page.load((JSON.parse(await page.load('/api/report-ticket', 200, {})) as { done: string }).done, 404)
+  for (const line of ['gameday suspect the database', 'gameday status --json', 'status', 'fault heal']) {
+    const { stdout, stderr, exitCode } = await command(...line.split(' '))
+    seen.push(stdout, stderr)
+    assert.equal(exitCode, line.startsWith('gameday') ? 0 : 3, stdout + stderr)
+  }
+
+  await docker('restart', await containerOf('db'))
+  await docker('start', app)
+  await until('the diagnosis', () => page.states.at(-1)?.outages.some(({ isEstimate }) => !isEstimate))
+  assert.deepEqual(seen.filter((text) => telltale.test(text)).slice(0, 1), [])
+  assert.equal(new Set(page.states.map(backgroundOf)).size, 1)
+
+  const { stdout, stderr, exitCode } = await command('gameday', 'finish', '--json')
+  assert.equal(exitCode, 0, stderr + (await gameDay).stdout)
+  const journal = journalShape.parse(JSON.parse(stdout))
+  const { summary, timeline } = journal.exercise!
+  assert.match(summary, /was container-kill of app\.local\. The team noticed after .+, and service returned after/)
+  assert.deepEqual(
+    timeline.map(({ kind, text }) => (kind === 'repair' ? text : kind)).join(', '),
+    'fault, impact, notice, suspect, docker stop db.local, docker start db.local, docker start app.local, restored, finish',
+  )
+  const { firstNs, healedNs } = journal.faults[0]!
+  assert.ok(journal.rto.restoredMs! >= sinceMs(BigInt(firstNs), healedNs!), "the RTO must include the team's time")
+  assert.match((await gameDay).stdout, /hidden fault was container-kill/)
+
+  const { folder, reveal } = (await readLiveDrill(world))!
+  assert.equal(reveal, summary)
+  assert.ok(readFileSync(join(folder, 'report.html'), 'utf8').includes(summary))
+  const runbook = join(folder, 'game-day.yaml')
+  assert.match(readFileSync(runbook, 'utf8'), /id: hidden.*id: team-stop-1.*heal: team-stop-1.*heal: hidden/s)
+  assert.equal((await firedrill('validate', runbook, ...stack)).exitCode, 0)
+})
