@@ -111,7 +111,7 @@ void test('the summaries state the worst weakness first, and fit the screen', ()
     /cache is silent, every request hangs, although ping and write never use it.*only looks optional/,
   )
   assert.match(second!, /worker is stuck/)
-  assert.match(third!, /product takes up to 1.00 s; product makes 12 round trips/)
+  assert.match(third!, /product takes about 1.00 s; product makes 12 round trips/)
   const text = renderTerminalSummary(journal, { report: 'report', screen: { columns: 60, hasColor: false } })
   assert.deepEqual(
     text.split('\n').filter((line) => line.length > 60),
@@ -127,7 +127,10 @@ void test('the summaries state the worst weakness first, and fit the screen', ()
 void test("a hang states the client's timeout, and a long wait without a hang is a weakness too", () => {
   const worstOf = (app: App): string => mapOf(modelledCase(app)).map!.weaknesses[0]!.summary
   assert.match(worstOf(hang), /product hangs for at least 3.00 s/)
-  assert.match(worstOf(product({ ms: 2000 })), /is silent, product takes up to 2.00 s/)
+  const withOutlier: App = (request) => product({ ms: request.index % 30 === 12 ? Infinity : 2000 })(request)
+  assert.equal(cellsOf(measure(modelledCase(withOutlier))), 'ok, hangs, ok')
+  assert.match(worstOf(withOutlier), /product takes about 2.00 s/)
+  assert.match(worstOf(product({ ms: 2000 })), /is silent, product takes about 2.00 s/)
 })
 
 void test('a recomputed map must have the same cells', () => {

@@ -106,6 +106,10 @@ const cell = z.object({
 })
 export type MapCell = z.infer<typeof cell>
 
+/** Whether the request was slow, and only one or two of its samples timed out. */
+export const isMostlySlow = ({ behavior, range }: Pick<MapCell, 'behavior' | 'range'>): boolean =>
+  behavior === 'hangs' && range?.[0] === 'slow'
+
 export const mapRow = mapCase.extend({
   cells: z.array(cell).readonly(),
   /** Only for the fault `startup`. */

@@ -5,6 +5,7 @@ import {
   type Discovery,
   effectColumn,
   isFailure,
+  isMostlySlow,
   type MapCell,
   type MapFault,
   type MapRow,
@@ -71,7 +72,7 @@ const crash: Finder = ({ row: { exited } }) =>
 /** The app may have a timeout of its own, which is longer than the client's. */
 const hang: Finder = ({ row, requests, journal }) => {
   const timeout = formatMs(journal.mapBasis!.timeoutMs)
-  const hanging = requests.filter(({ behavior }) => behavior === 'hangs')
+  const hanging = requests.filter((cell) => cell.behavior === 'hangs' && !isMostlySlow(cell))
   if (hanging.length === 0 || row.fault === 'slow' || row.caller === null) return null
   const collateral = flagged(hanging, 'collateral')
   const isDeceptive = flagged(hanging, 'optional-until-silent').length > 0
@@ -137,11 +138,11 @@ const slowRecovery: Finder = ({ row }) => {
 }
 
 const slowWithout: Finder = ({ row, requests }) => {
-  const slow = requests.filter(({ behavior }) => behavior === 'slow')
-  if (slow.length === 0 || !['refused', 'silent'].includes(row.fault)) return null
+  const slow = requests.filter((cell) => cell.behavior === 'slow' || isMostlySlow(cell))
+  if (slow.length === 0 || row.fault === 'slow' || row.caller === null) return null
   const weight = Math.max(...slow.map(({ latencyMs }) => latencyMs!))
   return {
-    text: `${clause(slow, 'take')} up to ${formatMs(weight)}`,
+    text: `${clause(slow, 'take')} about ${formatMs(weight)}`,
     fix: `Shorten the timeouts and retries, or stop calling ${row.callee} for a while after an error.`,
     weight,
   }
@@ -153,7 +154,7 @@ const manyRoundTrips: Finder = ({ row, requests, discovery }) => {
   if (row.fault !== 'slow' || failing.length + slow.length === 0) return null
   const longestMs = Math.max(...slow.map(({ latencyMs }) => latencyMs!))
   const verb = failing.every(({ behavior }) => behavior === 'hangs') ? 'hang' : 'fail'
-  let text = failing.length > 0 ? clause(failing, verb) : `${clause(slow, 'take')} up to ${formatMs(longestMs)}`
+  let text = failing.length > 0 ? clause(failing, verb) : `${clause(slow, 'take')} about ${formatMs(longestMs)}`
   const [most] = usesOf(discovery, row).toSorted((left, right) => right.roundTrips - left.roundTrips)
   if (most !== undefined) text += `; ${most.request} makes ${formatCount(Math.round(most.roundTrips), 'round trip')}`
   return { text, fix: `Batch the calls, or keep ${row.callee} in the region of ${row.caller}.`, weight: failing.length }

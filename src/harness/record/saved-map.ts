@@ -7,6 +7,7 @@ import { readSourceFile } from '#harness/runbook/source-file.ts'
 import type { CaseResult, Journal } from '#schema/journal.ts'
 import {
   formatDependency,
+  isMostlySlow,
   isWorse,
   type MapCell,
   type MapRow,
@@ -38,6 +39,8 @@ export async function readSavedMap(path: string): Promise<SavedMap | undefined> 
 function savedCell({ behavior, range }: MapCell, previous: string | undefined): string | undefined {
   if (behavior === 'unknown') return previous
   if (behavior === 'untested') return undefined
+  // Outliers must not permit a real hang.
+  if (isMostlySlow({ behavior, range })) return 'slow'
   const worst = range![1]
   if (previous?.split(' or ').includes(behavior) && !isWorse(worstAllowed(previous), worst)) return previous
   return worst === behavior ? behavior : `${behavior} or ${worst}`

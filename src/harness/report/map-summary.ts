@@ -113,7 +113,8 @@ export function renderMapSummary(journal: Journal, closing: readonly Row[], scre
   const { rows, weaknesses } = journal.map!
   const found = weaknesses.length === 1 ? '1 weakness' : `${weaknesses.length || 'no'} weaknesses`
   const asides = [formatCount(rows.length, 'case'), `${found} found`]
-  if (resultOf(journal, 'no-worse-cell').status === 'pass') asides.push('no worse than the saved map')
+  if (journal.verdict === 'pass' && resultOf(journal, 'no-worse-cell').status === 'pass')
+    asides.push('no worse than the saved map')
   return [
     ...tableLines(journal.map!, screen),
     '',

@@ -84,7 +84,10 @@ const mapRecovery = mapRule({
     const problems: Outcome[] = []
     if (requests.length > 0) {
       const defects = requests.map(({ request }) => `request ${request} does not recover`)
-      problems.push({ ...failure(`${namesOf(requests)} still did not work ${formatMs(latencyOf(period))}`), defects })
+      problems.push({
+        ...failure(`${namesOf(requests)} still did not work normally ${formatMs(latencyOf(period))}`),
+        defects,
+      })
     }
     if (requests.length < down.length)
       problems.push(defect('jobs do not resume', failure(`${workersOf(planOf(drill).discovery, row)} stayed stuck`)))

@@ -4,6 +4,7 @@ import {
   type Behavior,
   effectColumn,
   isFailure,
+  isMostlySlow,
   isOfWorker,
   isWorse,
   neededToStart,
@@ -153,19 +154,31 @@ function commonStatusOf(samples: readonly Sample[]): number | null {
   return groups.toSorted(([, left], [, right]) => right.length - left.length)[0]?.[0] ?? null
 }
 
+/** A busy machine does not prolong a recovery that was observed. */
+function findOwnRecoveryMs(column: Column, { span, drill }: Scene): number | null {
+  const observedMs = findRecoveryMs(column, span.toMs)
+  if (observedMs === null) return null
+  const isExcused = (sample: Sample): boolean =>
+    sample.result === 'ok' && isBad(sample, column) && isDueToMachine(sample, drill)
+  const after = column.after.map((sample) => (isExcused(sample) ? { ...sample, toMs: sample.fromMs } : sample))
+  return findRecoveryMs({ ...column, after }, span.toMs) ?? observedMs
+}
+
 function requestCell(column: Column, scene: Scene): MapCell {
   const finding = findObstacle(scene) ?? judgeRequest(column, scene)
   const { behavior } = finding
   const failures = column.during.filter(hasFailed)
   const status = behavior === 'fails' ? commonStatusOf(failures) : null
   const overdue = column.after.filter((sample) => sample.fromMs > scene.dueMs && isBad(sample, column))
-  const recoveryMs = findRecoveryMs(column, scene.span.toMs)
+  const recoveryMs = findOwnRecoveryMs(column, scene)
   const flags: MapCell['flags'][number][] = []
   if (isFailure(behavior) && scene.mapCase.caller !== null && !isUser(column, scene)) flags.push('collateral')
   if (status !== null && status < 500 && !honestClientErrors.has(status)) flags.push('misleading-status')
   const isStillBad = overdue.some(hasFailed) || overdue.length >= certainFailures
   if (wasHealthy(column) && recoveryMs === null && isStillBad) flags.push('not-recovered')
-  const latencyMs = finding.range ? typicalLatencyOf(isFailure(behavior) ? failures : column.during) : null
+  const latencyMs = finding.range
+    ? typicalLatencyOf(isFailure(behavior) && !isMostlySlow(finding) ? failures : column.during)
+    : null
   return { request: column.name, ...finding, status, latencyMs, recoveryMs, flags }
 }
 
