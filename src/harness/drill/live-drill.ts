@@ -87,6 +87,18 @@ export class LiveDrillFile {
     this.#publish({ steps: [...this.#drill.steps, waitingStep(leaf)] })
   }
 
+  /** Lists a step of a game day that waits for its turn, until the returned function is called. */
+  showQueued(step: LeafStep['step']): () => void {
+    const at = randomUUID()
+    this.add({ at, step, path: [], before: null })
+    return () => {
+      const index = this.#places.indexOf(at)
+      if (index < 0) return
+      this.#places.splice(index, 1)
+      this.#publish({ steps: this.#drill.steps.toSpliced(index, 1) })
+    }
+  }
+
   /** Resolves once the state has been written. */
   showGameDay(gameDay: LiveGameDay): Promise<void> {
     if (!isDeepStrictEqual(gameDay, this.#drill.gameDay)) this.#publish({ gameDay })

@@ -128,7 +128,10 @@ function* trafficProblems(runbook: Runbook): Generator<Problem> {
   }
 }
 
-export function capabilityProblems(runbook: Runbook): readonly Problem[] {
+export function capabilityProblems(
+  runbook: Runbook,
+  { isGameDay }: Pick<Runbook, 'isGameDay'> = {},
+): readonly Problem[] {
   const { topology, load } = runbook
   const { workloads: writable, hasEpochs, isAvailabilityOnly } = describeStack(topology)
   const workloads = isAvailabilityOnly ? ['set'] : writable
@@ -138,11 +141,10 @@ export function capabilityProblems(runbook: Runbook): readonly Problem[] {
       'this runbook needs an app with a managed database. Set "database" in a compose topology, or run firedrill init beside your compose file.'
     return [{ path: failover.path, message }]
   }
+  const remedy = isGameDay ? '' : ' Remove the step, or mark it "optional: true".'
   const problems = allLeaves(runbook).flatMap(({ path, step }): Problem[] => {
     const found = step.skipped === undefined ? unsupportedInStep(topology, step) : null
-    return found === null
-      ? []
-      : [{ path: [...path, ...found.path], message: `${found.message}. Remove the step, or mark it "optional: true".` }]
+    return found === null ? [] : [{ path: [...path, ...found.path], message: `${found.message}.${remedy}` }]
   })
   const { external } = topology
   if (external && Math.max(load.rate, load.ramp?.from ?? 0) > external.maxLoad)

@@ -3,6 +3,7 @@ import { stringify } from 'yaml'
 import { isRateLowered } from '#schema/calibration.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import type { TopologySettings } from '#schema/topology.ts'
+import { parseDuration } from '#schema/values.ts'
 import { isWholeTopology } from './topology-file.ts'
 import { setsTopology } from './topology-overrides.ts'
 import { loadBuiltInContent, type LoadedRunbook, parseRunbook } from './validate.ts'
@@ -44,7 +45,9 @@ function loadSettingsOf(runbook: Runbook): object {
 export function renderGameDay(running: Runbook, steps: readonly StepSource[]): string {
   const { rate, from } = running.load
   const seconds = Math.max(finalHold.minSeconds, Math.ceil((finalHold.operationsPerArea * from.length) / rate))
-  const method = [...steps, { hold: `${seconds}s` }]
+  const lastHold = steps.at(-1)?.['hold']
+  const endsWithHold = typeof lastHold === 'string' && parseDuration(lastHold) >= 1000 * seconds
+  const method = endsWithHold ? steps : [...steps, { hold: `${seconds}s` }]
   return stringify({ ...common, ...loadSettingsOf(running), method }, { aliasDuplicateObjects: false })
 }
 

@@ -381,7 +381,7 @@ function checkRunbook(
   if (incomplete.length > 0) return { runbook: null, problems: incomplete }
   const completed = completeRunbook(parsed.data, topology, stated, limits)
   const { runbook, pathInFile } = completed
-  const unsupported = [...completed.problems, ...capabilityProblems(runbook)]
+  const unsupported = [...completed.problems, ...capabilityProblems(runbook, options)]
   const problems = unsupported.length > 0 ? unsupported : semanticProblems(runbook, options)
   // Report a repeated step only for the first round in which it is wrong.
   const byOrigin = [...Map.groupBy(problems, ({ path }) => formatPath(pathInFile(path))).values()]

@@ -6,6 +6,7 @@ import { canEmulateFailover, memberUrl, parseDatabaseUrl } from '#databases/url.
 import { databaseUrlOf, type DriverSettings, requestsOf } from '#schema/driver.ts'
 import type { DatabaseHost } from '#schema/database-url.ts'
 import { splitUrl } from '#schema/http-template.ts'
+import { targetName } from '#schema/service.ts'
 import { areasOf, type Layout, mapSites, nearestRegion } from '#schema/layout.ts'
 import type { Area, Region } from '#schema/sites.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
@@ -321,7 +322,9 @@ function findAppOrigin({ outline, instances }: Context, driver: DriverSettings):
   const [request] = Object.values(requestsOf(driver)).flat()
   if (request === undefined) return {}
   const url = new URL(splitUrl(request.url)[0])
-  url.hostname = findInstances(outline, instances, url.hostname)[0]?.networkOwner ?? url.hostname
+  const [instance] = findInstances(outline, instances, url.hostname)
+  if (instance === undefined) return {}
+  url.hostname = targetName(instance)
   return { appOrigin: url.origin }
 }
 

@@ -101,8 +101,8 @@ export class StepExecutor {
     return this.perform({ step: { heal: id }, source: { heal: id } }).finally(() => this.#healing.delete(id))
   }
 
-  /** Injects a fault, or sends a command. */
-  async disturb(requested: Entry): Promise<GameDayReply> {
+  /** Injects a fault, or sends a command. @param onStart called after any waits */
+  async disturb(requested: Entry, onStart?: () => void): Promise<GameDayReply> {
     const { fault, action } = requested.step
     if (fault !== undefined) await this.#healSpentFaults()
     // The stack refuses a planned move to a region that has just returned.
@@ -113,6 +113,7 @@ export class StepExecutor {
     // Other steps may have run since this one was accepted.
     const entry = this.#transcript.parse(requested.source!)
     const [source] = await Promise.all([this.#withRole(entry), this.#transcribeEvents(hasResynced ? ['resynced'] : [])])
+    onStart?.()
     const reply = await this.perform({ ...entry, source })
     if (fault === undefined || reply.outcome === 'refused') return reply
     // Part of an unverified fault may be in effect.
@@ -245,6 +246,7 @@ export class StepExecutor {
   #transcribePause(): void {
     if (this.#runningCount > 0) return
     const maxMs = this.#latest === undefined ? maxPauseMs.first : maxPauseMs.later
-    this.#transcript.addPause(performance.now() - this.#idleSinceMs, this.#unhealed.length > 0 ? Infinity : maxMs)
+    const isUnderFault = this.#active.some(({ kind }) => kind !== 'database-failover')
+    this.#transcript.addPause(performance.now() - this.#idleSinceMs, isUnderFault ? Infinity : maxMs)
   }
 }

@@ -206,7 +206,11 @@ export class GameDay implements StepProvider {
     }
     this.#queued.add(request)
     if (fault !== undefined) this.#injected.set(fault.id, request)
-    const result = this.#enqueue(() => executor.disturb(entry).finally(() => this.#queued.delete(request)))
+    const hide = this.#drill!.run.live.showQueued(entry.step)
+    const result = this.#enqueue(() => executor.disturb(entry, hide)).finally(() => {
+      hide()
+      this.#queued.delete(request)
+    })
     if (fault?.kind === 'database-failover') void this.#enqueue(() => executor.followFailover())
     return result
   }
@@ -230,8 +234,9 @@ export class GameDay implements StepProvider {
       message: messageOf(error),
     }))
     const message = world.redact(reply.message)
+    const title = step.note === undefined ? titleOf(step) : `Note: ${step.note}`
     if (step['wait-for'] === undefined)
-      this.#announce(reply.outcome === 'done' ? titleOf(step) : `${reply.outcome}: ${message}`)
+      this.#announce(reply.outcome === 'done' ? title : `${reply.outcome}: ${message}`)
     await this.#publish()
     return { ...reply, message }
   }

@@ -219,7 +219,8 @@ export class StepRunner {
     const [load] = collector.loads
     const latestSample = () => collector.samples.findLast(belongsTo(load.dataSet.name))
     const leaves = branch.rollingBack ? rollbackLeaves(runbook) : methodLeaves(runbook)
-    const position = `step ${leaves.findIndex((other) => other.at === at) + 1}/${leaves.length}`
+    const number = leaves.findIndex((other) => other.at === at) + 1
+    const position = runbook.isGameDay ? 'game day' : `step ${number}/${leaves.length}`
     const readStatus = trackStepStatus(step, position, load, collector.clock, latestSample, this.countedAreas)
     if (step.notes !== undefined && skipped === undefined) progress.announce?.(`${title}: ${step.notes}`)
     try {
