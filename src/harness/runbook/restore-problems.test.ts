@@ -31,11 +31,17 @@ void test('a restore drill first waits for the rpo objective, or for backup-with
   }
 })
 
+void test('a service may be started after a fault, which can have crashed it', async (context) => {
+  const pause = { fault: { id: 'pause', kind: 'container-pause', target: 'db1' } }
+  assert.deepEqual((await load(context, [pause, { heal: 'pause' }, { start: { service: 'db1' } }])).problems, [])
+})
+
 const refusals = [
   ['a restore while the data exists', [exec()], /data of db1 still exists/],
   ['an unmarked restore', [lose, exec({})], /every member has lost its data/],
   ['a restore without an rpo objective', [lose, exec()], /needs an rpo objective/, {}],
   ['a second start', [start, start], /db2 is not dormant/],
+  ['a start of a service that cannot have crashed', [{ start: { service: 'db1' } }], /db1 is not dormant/],
   ['a fault on a dormant service', [kill, start], /dormant until a step starts it/],
 ] as const
 

@@ -33,17 +33,18 @@ async function scrapeTargets(world: RunningWorld): Promise<readonly MetricSource
   const clients = dataSetsOf(world.topology).flatMap(({ name, controlPort: port }) =>
     areasOf(world.topology).map((site) => ({ service: 'client', site, dataSet: name, port })),
   )
-  if (await isFaultHidden(world.name)) return clients
   const wan = { service: 'wan', site: null, dataSet: '', port: ports.control }
   return [wan, ...own, ...clients].filter((each) => !includesTarget(dormant, each))
 }
 
 /** Never rejects. A service that does not respond in time is omitted, and its `firedrill_scrape_up` is 0. */
 export async function renderWorldMetrics(world: RunningWorld, drillsFolder: string): Promise<string> {
-  const targets = await scrapeTargets(world)
+  // A blind game day shows only what clients see.
+  const isHidden = await isFaultHidden(world.name)
+  const targets = (await scrapeTargets(world)).filter(({ service }) => !isHidden || service === 'client')
   const [responses, drills, live] = await Promise.all([
     Promise.all(targets.map(async (each) => ({ ...each, text: await scrape(world, each).catch(() => null) }))),
-    readPastDrills(drillsFolder),
+    isHidden ? [] : readPastDrills(drillsFolder),
     readLiveDrill(world.name),
   ])
   const services = responses.flatMap(({ text, ...each }): readonly ExpositionSource[] =>

@@ -40,6 +40,12 @@ async function until(what: string, isMet: () => unknown): Promise<void> {
   assert.ok(await pollFor(async () => Boolean(await isMet()), 300_000, 250), `timed out waiting for ${what}`)
 }
 
+function assertNoLeak(seen: readonly string[]): void {
+  const text = seen.join('\n')
+  const index = text.search(telltale)
+  assert.ok(index < 0, `the fault has leaked: ${text.slice(Math.max(0, index - 100), index + 100)}`)
+}
+
 /** Makes the requests of a page, and keeps every response. */
 async function openDashboard(seen: string[]) {
   const { origin, hash } = new URL((await command('status', '--dashboard')).stdout.trim())
@@ -82,6 +88,7 @@ void test('a blind game day reveals its fault only at the end, and records the r
   // A dashboard that starts now learns the state of the containers first.
   using page = await openDashboard(seen)
   await until('the outage', () => page.states.at(-1)?.clients.condition === 'down')
+  assertNoLeak(seen)
   await page.send({ notice: true })
   await page.send({ heal: 'any' }, 409)
   await page.send({ fault: { kind: 'container-pause', target: 'app' } }, 409)
@@ -99,7 +106,7 @@ void test('a blind game day reveals its fault only at the end, and records the r
   await docker('restart', await containerOf('db'))
   await docker('start', app)
   await until('the diagnosis', () => page.states.at(-1)?.outages.some(({ isEstimate }) => !isEstimate))
-  assert.deepEqual(seen.filter((text) => telltale.test(text)).slice(0, 1), [])
+  assertNoLeak(seen)
   assert.equal(new Set(page.states.map(backgroundOf)).size, 1)
 
   const { stdout, stderr, exitCode } = await command('gameday', 'finish', '--json')
