@@ -21,7 +21,7 @@ import { checkout } from '#world/host/checkout.ts'
 const world = testWorldName('blind')
 const stack = ['--topology', 'examples/apps/node-postgres/topology.yaml']
 /** This seed kills the app after a few seconds. */
-const exercise = ['--blind', '--seed', '53', '--for', '4m', '--rate', '20/s']
+const exercise = ['--blind', '--seed', '53', '--for', '4m', '--rate', '20/s', '--set', 'objectives.rto=4m']
 const telltale = /kill|exited|unresponsive|"hidden"|[.(]hidden|heal hidden|not running/i
 
 const command = (...argv: string[]) => firedrill(...argv, '--world', world)
@@ -97,11 +97,12 @@ void test('a blind game day reveals its fault only at the end, and records the r
   for (const subject of ['app.local', 'db.local', 'region local']) await page.load(`/api/offers?subject=${subject}`)
   assert.doesNotMatch(await page.load('/metrics'), /service="(?!client)/)
   await page.load((JSON.parse(await page.load('/api/report-ticket', 200, {})) as { done: string }).done, 404)
-  for (const line of ['gameday suspect the database', 'gameday status --json', 'status', 'fault heal']) {
+  const tryCommand = async (line: string): Promise<void> => {
     const { stdout, stderr, exitCode } = await command(...line.split(' '))
     seen.push(stdout, stderr)
     assert.equal(exitCode, line.startsWith('gameday') ? 0 : 3, stdout + stderr)
   }
+  await Promise.all(['gameday suspect the database', 'gameday status --json', 'status', 'fault heal'].map(tryCommand))
 
   await docker('restart', await containerOf('db'))
   await docker('start', app)
