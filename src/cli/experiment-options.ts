@@ -117,13 +117,15 @@ export async function planFromRunOptions(
   if (baseline !== undefined && stored === undefined) variants.push({ name: 'baseline', topology: baseline, set: [] })
   if (baseline !== undefined) variants.push({ name: 'candidate', set: [] })
   const name = runbooks.map((runbook) => parse(runbook).name).join(', ')
-  const title = [name, topology && `on ${topology}`, baseline && `against ${baseline}`].filter(Boolean).join(' ')
   const tables = runbooks.map((runbook) => ({ runbook, columns: [...new Set([metric, ...defaultColumns])] }))
   const runs = isGate ? defaultGateRuns : 1
-  const plan = await planWithOptions(
-    { name, title, runs, topology, set: [], variants, vary: {}, tables, notes: [] },
+  const planned = await planWithOptions(
+    { name, title: name, runs, topology, set: [], variants, vary: {}, tables, notes: [] },
     options,
     world,
   )
+  const subject = [...new Set(planned.trials.map(({ loaded }) => loaded.runbook.title))].join(', ')
+  const title = baseline === undefined ? subject : `${subject}, compared with ${baseline}`
+  const plan = { ...planned, result: { ...planned.result, title } }
   return isGate ? withGate(plan, { metric, margin }, stored) : plan
 }

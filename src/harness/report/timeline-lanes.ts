@@ -67,7 +67,7 @@ function clientLanes({ journal, load }: ReportInput, area: Area): Lane[] {
     bars.push({ range: [secondsOf(fromNs), secondsOf(toNs)], kind, text: `${count} ${kind}` })
   const named = own.filter(({ request }) => request !== undefined)
   return [
-    { name: area === implicitRegion ? 'Clients' : `Clients in ${area}`, bars },
+    { name: String(area) === implicitRegion ? 'Clients' : `Clients in ${area}`, bars },
     ...named.map((series) => ({ name: seriesName(series, load), bars: stateBars('requests', series.states) })),
   ]
 }
