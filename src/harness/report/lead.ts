@@ -1,4 +1,5 @@
 // The sentence that opens a report: what broke, and what that did to the clients and the data.
+import { countsTowardsRto } from '#harness/measure/incidents/causes.ts'
 import { type FailoverMode, isOfOptionalStores } from '#schema/database-failover.ts'
 import { parseFaultTarget } from '#schema/fault-target.ts'
 import { faultName } from '#schema/faults.ts'
@@ -9,7 +10,7 @@ import { formatMs } from '#schema/values.ts'
 import { storeLosses } from './format-metrics.ts'
 import { truncate } from './format.ts'
 import { objectivesOf } from './rules.ts'
-import { type Statement, statementsOf } from './statements.ts'
+import { describeDowntime, isAppDrill, type Statement, statementsOf } from './statements.ts'
 
 const maxNamedEvents = 2
 const maxResultLength = 150
@@ -77,10 +78,15 @@ function detailedClause(journal: Journal, fault: FaultRecord): string {
   return `${clause} in ${formatMs(sinceMs(BigInt(firstNs), databaseBackNs))} ${failoverManners[mode]}`
 }
 
+/** Omits background conditions, and what the team of a blind game day did to repair the hidden fault. */
+export function plannedFaults({ faults, exercise }: Journal): readonly FaultRecord[] {
+  return faults.filter(({ id, background }) => (exercise === undefined ? !background : id === exercise.fault))
+}
+
 function describeEvents(journal: Journal): string {
   const { faults, incidents, rto } = journal
   const clausesOf = (some: readonly FaultRecord[]): string[] => some.map((fault) => faultClause(journal, fault))
-  const injected = faults.filter(({ background }) => !background)
+  const injected = plannedFaults(journal)
   if (injected.length === 1) return detailedClause(journal, injected[0]!)
   const events = injected.length > 0 ? clausesOf(injected) : incidents.map(({ title }) => title)
   if (events.length === 0) return listOf(clausesOf(faults)) || 'No fault was injected'
@@ -90,13 +96,16 @@ function describeEvents(journal: Journal): string {
   return worst.length === 0 ? count : `In a series of ${count}, ${listOf(clausesOf(worst))}`
 }
 
-/** The words that a statement needs before it, away from the label of its rule. */
-function prefixOf(journal: Journal, { id, status }: Statement): string {
-  const { rto, dataSets } = journal
-  if (status === 'unknown' && id !== 'rpo') return `${id} is undecided: `
-  if (id === 'rto') return dataSets === undefined && (rto.restoredMs || rto.ongoingOutageMs) ? 'service was ' : ''
-  if (id === 'app-recovery') return status === 'pass' && !isOfOptionalStores(journal) ? 'requests ' : ''
-  return id !== 'rpo' && objectivesOf(journal).some((objective) => objective.id === id) ? `${id} ` : ''
+/** Rewords a statement so that it needs neither the label of its rule nor the ID of its incident. */
+function clauseOf(journal: Journal, { id, status, text }: Statement): string {
+  const { rto, dataSets, incidents } = journal
+  if (id === 'rto' && dataSets === undefined && (rto.restoredMs || rto.ongoingOutageMs)) {
+    const outages = incidents.filter(({ cause, restoredMs }) => countsTowardsRto(cause) && restoredMs !== 0)
+    return `service was ${describeDowntime(journal)}${outages.length > 1 ? ' in the longest outage' : ''}`
+  }
+  if (id === 'app-recovery' && status === 'pass' && !isOfOptionalStores(journal)) return `requests ${text}`
+  if (['app-recovery', 'rto', 'rpo'].includes(id)) return text
+  return objectivesOf(journal).some((objective) => objective.id === id) ? `${id} ${text}` : text
 }
 
 /** The reason for the verdict comes first, followed by the downtime and any loss. */
@@ -105,14 +114,15 @@ export function mainResultsOf(journal: Journal): readonly string[] {
     return [`no verdict (${truncate(journal.interruption, maxResultLength)})`]
   const { problems, others } = statementsOf(journal)
   const hasLoss = storeLosses(journal).some(({ lostCount }) => lostCount)
-  const ids = ['app-recovery', 'rto']
+  const ids = [isAppDrill(journal) ? 'app-recovery' : 'rto']
   if (hasLoss || problems.length === 0) ids.push('rpo')
   const always = [...problems, ...others].filter(({ id, status }) => ids.includes(id) && status !== 'not-applicable')
   return [...new Set([...problems.slice(0, 1), ...always])].map((statement) => {
-    const { id, status, text, limit } = statement
-    const short = truncate(withoutImplicitRegion(text).replace(/\.$/, ''), maxResultLength)
+    const { id, status, limit } = statement
+    if (status === 'unknown' && !(id === 'rpo' && hasLoss)) return `the drill could not decide ${id}`
+    const short = truncate(withoutImplicitRegion(clauseOf(journal, statement)).replace(/\.$/, ''), maxResultLength)
     const isLimitMissed = status === 'fail' && limit !== undefined && id !== 'app-recovery'
-    return `${prefixOf(journal, statement)}${short}${isLimitMissed ? ` ${limit}` : ''}`
+    return isLimitMissed ? `${short} ${limit}` : short
   })
 }
 
@@ -125,5 +135,6 @@ export interface Lead {
 export function leadOf(journal: Journal): Lead {
   // The name of a service keeps its case.
   const event = describeEvents(journal).replace(/^(?=(?:the|region|every|all) )./, (first) => first.toUpperCase())
-  return { event, results: mainResultsOf(journal) }
+  const hasRepairs = journal.exercise?.timeline.some(({ kind }) => kind === 'repair')
+  return { event: hasRepairs ? `${event}, and the team intervened` : event, results: mainResultsOf(journal) }
 }

@@ -51,14 +51,15 @@ function describeLoadDeviations(journal: Journal): readonly string[] {
   return [`${totals.join(', ')}; times from ${clockOf(journal).zero}`, ...problems]
 }
 
-/** Has no rows if there was no load. */
+/** Has no rows if the load ran as planned. */
 export function collectionTable(journal: Journal): ReportTable {
   const clock = clockOf(journal)
+  const areas = areaProblems(journal).length === 0 ? [] : Object.entries(journal.collection)
   return {
     title: 'Operations',
     note: `Planned and collected operations by client area. Late and shed operations are caused by the load client; times are from ${clock.zero}.`,
     columns: ['area', 'planned', 'sent', 'collected', ...loadDeviationKinds, 'duplicates', 'reason'],
-    rows: Object.entries(journal.collection).map(([area, counts]) => [
+    rows: areas.map(([area, counts]) => [
       area,
       counts.planned,
       counts.sent ?? { text: 'unknown', why: counts.reason ?? 'not reported by the client' },

@@ -60,7 +60,9 @@ export function findingFacts(journal: Results): readonly Fact[] {
 }
 
 export function rulesTable({ rules }: Results): ReportTable {
-  const applied = rules.filter(({ status }) => status !== 'not-applicable')
+  const applied = rules.filter(
+    ({ kind, status }) => status !== 'not-applicable' && (kind !== 'finding' || status !== 'pass'),
+  )
   return {
     title: 'Rules',
     note: 'The rules that applied to this drill. The command "firedrill list rules ID" explains one.',

@@ -43,7 +43,7 @@ function byDataSet(journal: Journal, describe: (own: Journal) => string | null):
   return parts.map(({ name, text }) => `${name}: ${text}`).join('; ')
 }
 
-function describeDowntime(journal: Journal): string {
+export function describeDowntime(journal: Journal): string {
   const { restoredMs, restoredRange, ongoingOutageMs } = journal.rto
   if (ongoingOutageMs !== null) return `still down after ${formatMs(ongoingOutageMs)}`
   if (restoredRange?.highMs === null) return `down for at least ${formatMs(restoredRange.lowMs)}`

@@ -53,6 +53,17 @@ void test('a crashed app has a lane until its restart, a bystander has none, and
   assert.ok(data.opening[1] >= 9)
 })
 
+void test("a blind game day marks the team's commands as repairs, not as faults", async () => {
+  const [hidden] = journal.faults
+  const faults = [hidden!, { ...hidden!, id: 'team-stop-1', kind: 'container-kill', target: 'app.b' }]
+  const timeline = [{ atNs: nsAt(0.7), kind: 'repair', text: 'docker stop app.b' }] as const
+  const blind = { ...journal, faults, exercise: { fault: hidden!.id, summary: '', timeline } }
+  const { marks } = timelineData(await inputWith({ journal: blind }))
+  assert.equal(marks.filter(({ kind }) => kind === 'fault').length, 1)
+  assert.deepEqual(marks.at(-1), { range: [0.7, 0.7], kind: 'step', text: 'docker stop app.b' })
+  assert.equal(leadOf(blind).event, 'Region a lost power, and the team intervened')
+})
+
 void test('an effect is late until it is found, and one that was not yet due is not missing', async () => {
   const lookups = [
     [-3, -2.5, -2],

@@ -5,7 +5,7 @@ import type { MapRow } from '#schema/map.ts'
 import { commandKinds } from '#schema/runbook.ts'
 import { formatMs } from '#schema/values.ts'
 import { clockOf } from './clock.ts'
-import { faultClause, shortName } from './lead.ts'
+import { faultClause, plannedFaults, shortName, withoutImplicitRegion } from './lead.ts'
 import { recoveryOf } from './map-text.ts'
 import { faultEndNs } from './measurement-warnings.ts'
 import type { ReportInput } from './report-input.ts'
@@ -22,7 +22,7 @@ function faultMarks(journal: Journal, fault: FaultRecord): Bar[] {
   if (fault.databaseBackNs !== undefined)
     return [start, markAt(secondsOf(fault.databaseBackNs), 'step', `${shortName(journal, fault.target)} returned`)]
   const endNs = faultEndNs(fault)
-  if (endNs === null || fault.momentary) return [start]
+  if (endNs === null || fault.momentary || journal.exercise !== undefined) return [start]
   return [start, markAt(secondsOf(endNs), 'step', fault.endedNs === null ? 'heal' : 'fault ended')]
 }
 
@@ -30,7 +30,7 @@ function faultMarks(journal: Journal, fault: FaultRecord): Bar[] {
 function mapRecoveryMarks(journal: Journal, row: MapRow): Bar[] {
   const recovery = recoveryOf(row)
   const [fault] = journal.faults
-  const healNs = fault?.recoveredNs ?? fault?.healBeganNs
+  const healNs = fault?.momentary ? fault.lastNs : fault && faultEndNs(fault)
   if (typeof recovery === 'string' || recovery === 0 || healNs == null) return []
   return [markAt(clockOf(journal).secondsOf(healNs, recovery), 'recovery', 'recovered')]
 }
@@ -39,11 +39,14 @@ function mapRecoveryMarks(journal: Journal, row: MapRow): Bar[] {
 function recoveryMarks(journal: Journal): Bar[] {
   const { secondsOf } = clockOf(journal)
   if (journal.mapRow !== undefined) return mapRecoveryMarks(journal, journal.mapRow)
-  return journal.incidents.flatMap(({ t0, restoredMs, restoredRange, ongoingOutageMs }) => {
+  return journal.incidents.flatMap(({ id, t0, restoredMs, restoredRange, ongoingOutageMs }) => {
     if (ongoingOutageMs !== null) return markAt(secondsOf(t0.ns, ongoingOutageMs), 'crash', 'still down')
     if (!restoredMs) return []
     const duration = isAppDrill(journal) || restoredRange?.highMs === null ? '' : ` after ${formatMs(restoredMs)}`
-    return markAt(secondsOf(t0.ns, restoredMs), 'recovery', `serving again${duration}`)
+    // Requests that began before the database's return can succeed by waiting for it.
+    const backNs = journal.faults.find((fault) => fault.id === id && !fault.store?.isOptional)?.databaseBackNs
+    const earliestS = isAppDrill(journal) && backNs !== undefined ? secondsOf(backNs) : -Infinity
+    return markAt(Math.max(secondsOf(t0.ns, restoredMs), earliestS), 'recovery', `serving again${duration}`)
   })
 }
 
@@ -57,9 +60,16 @@ export function marksOf(input: ReportInput): Bar[] {
   const steps = journal.steps
     .filter(({ kind, skipped }) => markedSteps.has(kind) && skipped === undefined)
     .map(({ kind, fromNs, title }) => markAt(secondsOf(fromNs), kind === 'note' ? 'note' : 'step', title))
-  const faults = journal.faults.filter(({ background }) => !background).flatMap((fault) => faultMarks(journal, fault))
+  const faults = plannedFaults(journal).flatMap((fault) => faultMarks(journal, fault))
+  const repairs = (journal.exercise?.timeline ?? [])
+    .filter(({ kind, text }) => kind === 'repair' && steps.every((step) => step.text !== text))
+    .map(({ atNs, text }) => markAt(secondsOf(atNs), 'step', withoutImplicitRegion(text)))
+  // Overlapping incidents end together, and the first is the longest.
+  const recoveries = recoveryMarks(journal).filter(({ range }, index, all) =>
+    all.slice(0, index).every((earlier) => Math.abs(earlier.range[0] - range[0]) > 0.05),
+  )
   const order = ['fault', 'recovery', 'crash', 'note', 'step']
-  const marks = [...faults, ...recoveryMarks(journal), ...exits, ...steps]
+  const marks = [...faults, ...recoveries, ...exits, ...steps, ...repairs]
   return marks.sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind))
 }
 

@@ -11,7 +11,7 @@ import { curvesView } from '#harness/report/ui/recovery-curves.tsx'
 import { worstVerdict } from '#schema/journal.ts'
 import { formatCount } from '#schema/values.ts'
 import { judgedSeries, measurementOf, verdictOfExperiment, verdictOfSeries } from './conclusions.ts'
-import { contentOf, type DotPlot, problemsOf, rowsOf, type Section } from './content.ts'
+import { contentOf, type DotPlot, rowsOf, type Section } from './content.ts'
 import { byRank, formatMeasurement, formats, medianOf, ranked, valueOf } from './measurement.ts'
 import { metrics } from './metrics.ts'
 import type { Result, Series } from './result.ts'
@@ -129,6 +129,12 @@ function describeMedians(rows: readonly Series[], metric: string): readonly stri
   return [`the median ${title} ranged from ${lowest.text} (${lowest.variant}) to ${highest.text} (${highest.variant})`]
 }
 
+/** A run lists the reasons for its verdict before its findings. */
+function reasonForVerdict(series: Series): string {
+  const run = series.runs.find(({ verdict }) => verdict === verdictOfSeries(series))
+  return run === undefined ? 'Runs are missing.' : (Object.values(run.problems)[0] ?? '')
+}
+
 function withVerdicts(table: Section['table'], series: readonly Series[]): Section['table'] {
   const verdicts = series.map(verdictOfSeries).map((status) => (status === 'error' ? status : { status }))
   const rows = table.rows.map((row, index) => row.toSpliced(1, 0, verdicts[index]!))
@@ -143,7 +149,7 @@ function tablePanel(result: Result, { table, plot, curves, conclusions }: Sectio
   const lead: Lead = { event: table.title, results: [countPassed(rows), ...describeMedians(rows, metric)] }
   const problems = rows
     .filter((own) => verdictOfSeries(own) !== 'pass')
-    .map((own) => ({ level: verdictOfSeries(own), label: own.variant, text: problemsOf(own)[0] ?? 'runs are missing' }))
+    .map((own) => ({ level: verdictOfSeries(own), label: own.variant, text: reasonForVerdict(own) }))
   const content = [
     leadView(lead, status),
     <section class="card">{[plot && renderDots(plot, metric), conclusions.map(paragraph)]}</section>,

@@ -14,6 +14,7 @@ export async function activatePanel(): Promise<void> {
   const panel = linked ?? document.querySelector('.panel.first')!
   for (const link of document.querySelectorAll<HTMLAnchorElement>('nav a'))
     link.ariaCurrent = String(link.hash === `#${panel.id}`)
+  document.querySelector('nav [aria-current=true]')?.scrollIntoView({ block: 'nearest' })
   const script = panel.querySelector('script')
   if (script === null) return
   script.remove()

@@ -13,10 +13,11 @@ import type { CaseReport } from '../report-input.ts'
 import { findingsOf, passedChecksFacts } from '../rules.ts'
 import { sectionsOf } from '../sections.ts'
 import { isAppDrill, statementsOf } from '../statements.ts'
+import { summarizeSteering } from '../steering.ts'
 import { diagnosisView, factsView, fixView, foldView, groupView, sectionContent } from './blocks.tsx'
 import { cardView, leadView } from './layout.tsx'
 import { steeringViews } from './recovery-curves.tsx'
-import { timelineView } from './timeline.tsx'
+import { type TimelineData, timelineView } from './timeline.tsx'
 
 const maxIncidents = 200
 /** The sections that describe all cases at once. */
@@ -44,6 +45,18 @@ function explanationsOf(journal: Journal): readonly DiagnosisSummary[] {
     const isOnlyOutage = isAppDrill(journal) && journal.incidents.length === 1
     return hasCause && isOnlyOutage ? { ...summary, heading: 'Why?', rows: [] } : summary
   })
+}
+
+function doubtView(journal: Journal): ComponentChild {
+  const reason = journal.interruption ?? statementsOf(journal).problems[0]?.text
+  return journal.verdict === 'unknown' && cardView('doubt', 'Why is there no verdict?', <p class="cause">{reason}</p>)
+}
+
+/** The chart has no room for long notes. */
+function notesView({ marks }: TimelineData): ComponentChild {
+  const notes = marks.filter(({ kind }) => kind === 'note')
+  const facts = notes.map(({ range, text }) => ({ label: `${range[0].toFixed(1)} s`, text }))
+  return sectionCard({ id: 'notes', title: 'Notes', facts })
 }
 
 function resultsView(journal: Journal): ComponentChild {
@@ -78,7 +91,7 @@ function detailsView({ journal, losses }: CaseReport, sections: readonly Section
   const steering = sections.filter(({ id }) => id === 'steering').flatMap(sectionContent)
   return [
     groupView('Data loss', [{ id: 'loss', title: 'Data loss', tables: losses }]),
-    steering.length > 0 && foldView('Steering', [steering, steeringViews(journal)]),
+    summarizeSteering(journal).length > 0 && foldView('Steering', [steering, steeringViews(journal)]),
     groupView('Measurements', measurements),
     groupView('Rules', rules),
   ]
@@ -89,23 +102,27 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
   const { journal, timeline } = report
   const sections = sectionsOf(journal, [], maxIncidents)
   const diagnoses = explanationsOf(journal)
-  const isWhyTall = (diagnoses[0]?.rows.length ?? 0) > 1
+  const hasRoomBeside = (diagnoses[0]?.rows.length ?? 0) > 2 || journal.verdict === 'pass'
   const untested = { label: 'Not tested', text: [...new Set(untestedIn(journal, caseJournals(whole)))].join('; ') }
   return (
     <>
       {leadView(leadOf(journal), journal.verdict)}
       <div class="beside">
-        <section class="card timeline">{timelineView(timeline, timeline.opening)}</section>
+        <div class="stack answers">
+          <section class="card timeline">{timelineView(timeline, timeline.opening)}</section>
+          <div class="beside">
+            {diagnoses.length > 0 && <section class="card why">{diagnoses.map(diagnosisView)}</section>}
+            <div class="stack">
+              {doubtView(journal)}
+              {fixesView(adviceOf(journal))}
+              {hasRoomBeside && resultsView(journal)}
+            </div>
+          </div>
+        </div>
         {sections.filter(({ id }) => id === 'reveal').map(sectionCard)}
       </div>
-      <div class="beside">
-        {diagnoses.length > 0 && <section class="card why">{diagnoses.map(diagnosisView)}</section>}
-        <div class="stack">
-          {fixesView(adviceOf(journal))}
-          {isWhyTall && resultsView(journal)}
-        </div>
-      </div>
-      {!isWhyTall && resultsView(journal)}
+      {!hasRoomBeside && resultsView(journal)}
+      {notesView(timeline)}
       {remarksView(journal, [untested, ...objectiveSourceFacts(journal.objectiveSources)])}
       {sections.filter(({ id, isInSummary }) => isInSummary && id !== 'reveal').map(sectionCard)}
       {logs}

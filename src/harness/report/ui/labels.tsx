@@ -19,14 +19,18 @@ export const estimateWidthPx = (text: string): number => 6.9 * text.length + 14
 /** A label for which no row has room is left to its line's tooltip. */
 export function labelsView(labels: readonly Label[], view: Range, trackPx: number): ComponentChild {
   const rows = Array.from({ length: maxRows }, (): Range[] => [])
+  const freeRow = (span: Range): number =>
+    rows.findIndex((taken) => taken.every(([from, to]) => to <= span[0] || from >= span[1]))
   const items = labels.map(({ range: [atS], kind, text }) => {
     const x = trackPx * fractionOf(atS, view)
     const widthPx = Math.min(estimateWidthPx(text), maxLabelPx, Math.max(x, trackPx - x))
-    const isFlipped = widthPx > trackPx - x
-    const span: Range = isFlipped ? [x - widthPx, x] : [x, x + widthPx]
-    const row = rows.findIndex((taken) => taken.every(([from, to]) => to <= span[0] || from >= span[1]))
+    const right: Range = [x, x + widthPx]
+    const left: Range = [x - widthPx, x]
+    const isFlipped = widthPx > trackPx - x || (freeRow(right) < 0 && widthPx <= x)
+    const span = isFlipped ? left : right
+    const row = freeRow(span)
     rows[row]?.push(span)
-    const style = `left:${((100 * x) / trackPx).toFixed(2)}%;--row:${row < 0 ? maxRows : row};--width:${Math.ceil(widthPx)}px`
+    const style = `left:${((100 * x) / trackPx).toFixed(2)}%;--row:${row < 0 ? maxRows : row};--width:${((100 * widthPx) / trackPx).toFixed(1)}cqw`
     return (
       <div class={`mark ${kind}`} style={style} title={`${text}, at ${atS} s`}>
         {row >= 0 && <span class={isFlipped ? 'flipped' : undefined}>{text}</span>}

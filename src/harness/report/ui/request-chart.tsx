@@ -7,7 +7,7 @@ import type { Range } from './plot.tsx'
 const maxColumns = 150
 const minColumns = 32
 /** Random arrivals make columns with fewer requests look like outages. */
-const wantedPerColumn = 8
+const wantedPerColumn = 12
 
 function binsPerColumn(requests: RequestCounts, view: Range): number {
   const columns = totalOf(countRequests(requests, view)) / wantedPerColumn

@@ -48,7 +48,7 @@ export interface TimelineData {
 }
 
 /** The width of a track on paper, which also suits a page without scripts. */
-export const printedTrackPx = 560
+export const printedTrackPx = 460
 /** Further lanes are folded, to leave room for the cause and the fix on the first screen. */
 const maxLanes = 9
 /** A narrower bar shows its text in full or not at all. */
