@@ -52,9 +52,11 @@ function doubtView(journal: Journal): ComponentChild {
   return journal.verdict === 'unknown' && cardView('doubt', 'Why is there no verdict?', <p class="cause">{reason}</p>)
 }
 
-/** The chart has no room for long notes. */
-function notesView({ marks }: TimelineData): ComponentChild {
-  const notes = marks.filter(({ kind }) => kind === 'note')
+/** The chart has no room for long notes. Omits those that the reveal of a blind game day lists. */
+function notesView({ exercise }: Journal, { marks }: TimelineData): ComponentChild {
+  const notes = marks.filter(
+    ({ kind, text }) => kind === 'note' && !exercise?.timeline.some((moment) => moment.text === text),
+  )
   const facts = notes.map(({ range, text }) => ({ label: `${range[0].toFixed(1)} s`, text }))
   return sectionCard({ id: 'notes', title: 'Notes', facts })
 }
@@ -122,7 +124,7 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
         {sections.filter(({ id }) => id === 'reveal').map(sectionCard)}
       </div>
       {!hasRoomBeside && resultsView(journal)}
-      {notesView(timeline)}
+      {notesView(journal, timeline)}
       {remarksView(journal, [untested, ...objectiveSourceFacts(journal.objectiveSources)])}
       {sections.filter(({ id, isInSummary }) => isInSummary && id !== 'reveal').map(sectionCard)}
       {logs}
