@@ -60,6 +60,8 @@ export class WorldWatcher {
 
   addViewer(): void {
     this.#viewers += 1
+    // Replaces the headline that was published before the polls paused.
+    this.changed()
     this.#idling.abort()
   }
 
