@@ -41,7 +41,7 @@ void test('reports show the phases and isolated areas, and nothing that does not
 
 void test('lost writes are listed with their key, area, node and ack time', async () => {
   const [html, markdown] = await reports(journal)
-  assert.match(html, /320 acknowledged writes lost[^]*Requests per second/)
+  assert.match(html, /320 acknowledged writes lost[^]*Requests per second[^]*Lost writes lost /)
   const key = journal.lost['database']?.[0]?.id
   assert.match(html, new RegExp(`Lost writes: 320 [^]* ${key} us-east-1 db1 \\d+ ms`))
   assert.ok(markdown.includes(`lost writes:** ${key},`))

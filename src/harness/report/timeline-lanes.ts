@@ -56,6 +56,13 @@ function effectBars({ load }: ReportInput): Bar[] {
   )
 }
 
+/** At the times of their acks, where the chart shows successes. */
+function lostWriteBars({ journal, lostWrites }: ReportInput): Bar[] {
+  const { secondsOf } = clockOf(journal)
+  const times = [...lostWrites.values()].map(({ doneNs }) => secondsOf(doneNs)).sort((a, b) => a - b)
+  return joined(times.map((atS) => ({ range: [atS, atS], kind: 'down', text: 'lost' })))
+}
+
 /** Reads and writes share a lane, and each named request has its own. */
 function clientLanes({ journal, load }: ReportInput, area: Area): Lane[] {
   const { secondsOf } = clockOf(journal)
@@ -77,6 +84,7 @@ export function lanesOf(input: ReportInput, whole: Range): Lane[] {
   const areas = new Set([...siteKeys(journal.collection), ...load.series.map(({ area }) => area)])
   const conditions = faultBars(journal, whole[1]).filter(({ kind }) => kind === 'background')
   return [
+    { name: 'Lost writes', bars: lostWriteBars(input) },
     ...serviceLanes(input, whole),
     { name: effectColumn, bars: effectBars(input) },
     ...[...areas].flatMap((area) => clientLanes(input, area)),
