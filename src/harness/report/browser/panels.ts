@@ -9,12 +9,21 @@ async function readData({ type, text }: HTMLScriptElement): Promise<TimelineData
   return (await new Response(stream).json()) as TimelineData
 }
 
+function markInList({ id }: Element): void {
+  const list = document.querySelector('nav')
+  if (list === null) return
+  for (const link of list.querySelectorAll('a')) {
+    const isCurrent = link.hash === `#${id}`
+    link.ariaCurrent = String(isCurrent)
+    // scrollIntoView would also move the point from which the Tab key continues.
+    if (isCurrent) list.scrollTo(link.offsetLeft - list.clientWidth / 4, link.offsetTop - list.clientHeight / 2)
+  }
+}
+
 export async function activatePanel(): Promise<void> {
   const linked = document.getElementById(location.hash.slice(1))?.closest('.panel')
   const panel = linked ?? document.querySelector('.panel.first')!
-  for (const link of document.querySelectorAll<HTMLAnchorElement>('nav a'))
-    link.ariaCurrent = String(link.hash === `#${panel.id}`)
-  document.querySelector('nav [aria-current=true]')?.scrollIntoView({ block: 'nearest' })
+  markInList(panel)
   const script = panel.querySelector('script')
   if (script === null) return
   script.remove()
