@@ -64,7 +64,10 @@ export class Transcript {
       [...sources, source],
       this.#settings,
     )
-    return { step: method[sources.length]!, source, limits: { objectives, objectiveSources } }
+    const step = method[sources.length]!
+    // These may overtake a step that is then refused, whose objectives must not remain.
+    if ((step.note ?? step.heal) !== undefined) return { step, source }
+    return { step, source, limits: { objectives, objectiveSources } }
   }
 
   add(entry: Entry): LeafStep {
