@@ -1,5 +1,5 @@
-import type { AwaitedEvent } from '#schema/runbook.ts'
-import type { LeafStep } from '#schema/runbook-steps.ts'
+import type { AwaitedEvent, Runbook, SingleStep } from '#schema/runbook.ts'
+import { type LeafStep, methodLeaves } from '#schema/runbook-steps.ts'
 import { messageOf } from '#util/errors.ts'
 import { Interrupted, throwIfInterrupted } from '#util/wait.ts'
 import type { Baseline } from './awaited-events.ts'
@@ -70,4 +70,10 @@ export async function runParallel(
   const interrupted = failures.find((each) => each instanceof Interrupted)
   if (interrupted !== undefined) throw interrupted
   if (failures.length > 0) throw new StepFailed(failures.map(messageOf).join('; '))
+}
+
+/** A heal is skipped together with its fault. */
+export function whySkipped({ skipped, heal }: SingleStep, runbook: Runbook): string | undefined {
+  if (skipped !== undefined || heal === undefined) return skipped
+  return methodLeaves(runbook).find(({ step }) => step.fault?.id === heal)?.step.skipped
 }

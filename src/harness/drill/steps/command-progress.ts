@@ -16,3 +16,14 @@ export function mayHaveMoved(progress: ReadonlyMap<string, CommandProgress> | un
   const isRefused = cause instanceof CommandFailed && cause.outcome === 'refused'
   return progress !== undefined && progress.size > 0 && !isRefused
 }
+
+/** A step with the times and the result for one of several data sets. */
+export function asTakenBy(
+  dataSet: string,
+  step: ExecutedStep,
+  progress: ReadonlyMap<string, CommandProgress> | undefined,
+): ExecutedStep {
+  if (progress === undefined || progress.size === 0) return step
+  // Without an entry, the command and any failure concern other data sets.
+  return { ...step, failed: null, ...(progress.get(dataSet) ?? { action: null }) }
+}

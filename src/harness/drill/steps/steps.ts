@@ -16,7 +16,7 @@ import { kindOf, titleOf } from '#harness/runbook/titles.ts'
 import { dataSetsOf, readRoles, stackOfWorld } from '#harness/registry.ts'
 import type { FaultSpec } from '#schema/faults.ts'
 import type { FaultRecord } from '#schema/journal.ts'
-import type { ActionSpec, AwaitedEvent, SingleStep } from '#schema/runbook.ts'
+import type { ActionSpec, AwaitedEvent } from '#schema/runbook.ts'
 import type { Overrides, TrafficCommand } from '#schema/steering/commands.ts'
 import { isRegion } from '#schema/layout.ts'
 import type { Evidence, Failure } from '#schema/evidence.ts'
@@ -30,9 +30,9 @@ import { belongsTo } from '#schema/data-set.ts'
 import { FailoverWaits } from './app-failover.ts'
 import { AwaitedEvents } from './awaited-events.ts'
 import { waitForBaseline } from './baseline.ts'
-import { type Branch, requiresDisturbance, runParallel, settling, StepFailed } from './branch.ts'
+import { type Branch, requiresDisturbance, runParallel, settling, StepFailed, whySkipped } from './branch.ts'
 import { type Changes, completionTimes, lastChangeOf } from './changes.ts'
-import { type CommandProgress, mayHaveMoved, type PendingCommand } from './command-progress.ts'
+import { asTakenBy, type CommandProgress, mayHaveMoved, type PendingCommand } from './command-progress.ts'
 import {
   createTargetScopes,
   type CustomStep,
@@ -103,16 +103,10 @@ export class StepRunner {
 
   /** The executed steps for one data set, by start time. A command that did not apply to it has `action: null`. */
   takenFor(dataSet: string): readonly ExecutedStep[] {
+    const isOnlyOne = this.#context.collector.loads.length === 1
     return [...this.#taken.values()]
-      .map((each) => this.#takenBy(each, dataSet))
+      .map((step) => (isOnlyOne ? step : asTakenBy(dataSet, step, this.#commandProgress.get(step.at))))
       .toSorted((left, right) => (BigInt(left.fromNs) < BigInt(right.fromNs) ? -1 : 1))
-  }
-
-  #takenBy(step: ExecutedStep, dataSet: string): ExecutedStep {
-    const progress = this.#commandProgress.get(step.at)
-    if (progress === undefined || progress.size === 0 || this.#context.collector.loads.length === 1) return step
-    // Without an entry, the command and any failure concern other data sets.
-    return { ...step, failed: null, ...(progress.get(dataSet) ?? { action: null }) }
   }
 
   /** @throws StepFailed, Interrupted */
@@ -209,7 +203,7 @@ export class StepRunner {
     const { watcher, collector, redact, progress, runbook } = this.#context
     const { at } = leaf
     const step = redactStep(leaf.step, redact)
-    const skipped = step.skipped ?? this.#skippedHeal(step)
+    const skipped = whySkipped(step, runbook)
     throwIfInterrupted(branch.signal)
     const title = branch.rollingBack ? `Rollback: ${titleOf(step)}` : titleOf(step)
     const fromNs = (await collector.clock.now()).atNs
@@ -257,11 +251,6 @@ export class StepRunner {
       })
       watcher.ended(at, failed, skipped !== undefined)
     }
-  }
-
-  #skippedHeal({ heal }: SingleStep): string | undefined {
-    if (heal === undefined) return undefined
-    return methodLeaves(this.#context.runbook).find(({ step }) => step.fault?.id === heal)?.step.skipped
   }
 
   /** Whether to skip a command whose target is already primary. Applies to rollbacks and single-region failbacks. */
