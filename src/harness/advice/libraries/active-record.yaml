@@ -16,3 +16,6 @@ advice:
     code: 'Call `connection.disconnect!` after `PG::ReadOnlySqlTransaction`. From Rails 8.1, try the setting max_age instead'
     docs: https://api.rubyonrails.org/classes/ActiveRecord/ConnectionAdapters/PostgreSQLAdapter.html#method-i-disconnect-21
     tested: true
+  blocking:
+    set: '`connect_timeout: 2` and `tcp_user_timeout: 1000` in database.yml'
+    docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS

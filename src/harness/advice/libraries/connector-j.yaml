@@ -11,3 +11,6 @@ advice:
   old-address:
     set: '`connectTimeout=3000` in the URL, and the JVM option `-Dsun.net.inetaddr.ttl=1`'
     docs: https://dev.mysql.com/doc/connector-j/en/connector-j-connp-props-networking.html
+  blocking:
+    set: '`connectTimeout=1000&socketTimeout=2000` in the URL, or more than your slowest query'
+    docs: https://dev.mysql.com/doc/connector-j/en/connector-j-connp-props-networking.html

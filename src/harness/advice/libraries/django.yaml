@@ -19,3 +19,6 @@ advice:
   stays-down:
     set: '`"pool": {"reconnect_timeout": 5}` if `OPTIONS` has a pool. Code outside a request must call `close_old_connections()` after an error'
     docs: https://docs.djangoproject.com/en/stable/ref/databases/#persistent-connections
+  blocking:
+    set: '`"connect_timeout": 2, "tcp_user_timeout": 1000` in `OPTIONS`'
+    docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS

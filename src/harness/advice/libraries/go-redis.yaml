@@ -14,3 +14,6 @@ advice:
   duplicates:
     set: '`MaxRetries: -1`, or `max_retries=-1` in the URL'
     docs: https://pkg.go.dev/github.com/redis/go-redis/v9#Options
+  blocking:
+    set: '`dial_timeout=200ms&read_timeout=200ms&max_retries=-1` in the URL'
+    docs: https://pkg.go.dev/github.com/redis/go-redis/v9#Options

@@ -17,3 +17,6 @@ advice:
     set: '`rejectReadOnly=true` in the DSN'
     docs: https://github.com/go-sql-driver/mysql#rejectreadonly
     tested: true
+  blocking:
+    set: '`timeout=1s&readTimeout=2s&writeTimeout=2s` in the DSN, or more than your slowest query'
+    docs: https://github.com/go-sql-driver/mysql#readtimeout

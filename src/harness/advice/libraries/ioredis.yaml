@@ -24,3 +24,6 @@ advice:
     set: '`autoResendUnfulfilledCommands: false`'
     docs: https://github.com/redis/ioredis#auto-reconnect
     tested: true
+  blocking:
+    set: '`commandTimeout: 200`. Blocking commands need a client of their own'
+    docs: https://redis.github.io/ioredis/interfaces/CommonRedisOptions.html

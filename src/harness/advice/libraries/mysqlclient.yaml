@@ -11,3 +11,6 @@ advice:
   old-address:
     set: 'the connection argument `connect_timeout=3`'
     docs: https://pymysql.readthedocs.io/en/latest/modules/connections.html
+  blocking:
+    set: 'the connection arguments `connect_timeout=1, read_timeout=1`, or more than your slowest query'
+    docs: https://pymysql.readthedocs.io/en/latest/modules/connections.html

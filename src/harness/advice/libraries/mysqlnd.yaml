@@ -21,3 +21,6 @@ advice:
   duplicates:
     code: Do not repeat a write after error 2006, as WordPress's `wpdb` does, unless it has a unique key
     docs: https://dev.mysql.com/doc/refman/8.4/en/gone-away.html
+  blocking:
+    set: '`MYSQLI_OPT_CONNECT_TIMEOUT` or `PDO::ATTR_TIMEOUT` to 1, and `mysqlnd.net_read_timeout = 2`, or more than your slowest query'
+    docs: https://www.php.net/manual/en/mysqlnd.config.php#ini.mysqlnd.net-read-timeout

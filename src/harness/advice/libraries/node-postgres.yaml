@@ -20,3 +20,6 @@ advice:
   read-only:
     set: '`maxLifetimeSeconds: 10`'
     docs: https://node-postgres.com/apis/pool#new-pool
+  blocking:
+    set: '`connectionTimeoutMillis: 1000` and `query_timeout: 1500`, or more than your slowest query'
+    docs: https://node-postgres.com/apis/client

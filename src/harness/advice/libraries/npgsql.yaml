@@ -13,3 +13,6 @@ advice:
   read-only:
     set: '`Connection Lifetime=10`'
     docs: https://www.npgsql.org/doc/connection-string-parameters.html
+  blocking:
+    set: '`Timeout=1;Command Timeout=2;Cancellation Timeout=-1`, or more than your slowest query'
+    docs: https://www.npgsql.org/doc/connection-string-parameters.html

@@ -18,3 +18,6 @@ advice:
   stays-down:
     code: 'Open a new connection after `OperationalError`, and keep trying'
     docs: https://www.psycopg.org/psycopg3/docs/api/errors.html
+  blocking:
+    set: '`connect_timeout=2&tcp_user_timeout=1000` in the URL'
+    docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
