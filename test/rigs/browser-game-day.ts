@@ -35,7 +35,9 @@ export async function playGameDay(
   await page.goto(dashboardUrl(world))
   const ended = firedrill('gameday', '--world', world, ...options)
   try {
-    await Promise.race([button(page, 'Finish').waitFor(), ended.then(({ stderr }) => assert.fail(stderr))])
+    // The command may wait for another one's image builds. It has its own time limit.
+    const opened = button(page, 'Finish').waitFor({ timeout: 0 })
+    await Promise.race([opened, ended.then(({ stderr }) => assert.fail(stderr))])
     await play()
   } catch (error) {
     const text = await page.locator('body').innerText()
