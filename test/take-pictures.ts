@@ -36,7 +36,12 @@ async function takeDashboard(browser: Browser): Promise<void> {
   assert.equal(up.exitCode, 0, up.stderr)
   const page = await browser.newPage()
   await playGameDay(page, world, ['--rate', '30/s'], async () => {
+    // Lets the plots show some healthy traffic first.
+    await page.getByText(/^Ends in 59 min 4\d s/).waitFor()
     await cutPrimaryRegion(page)
+    await page.getByLabel('Write a note').fill('The failover needed no operator')
+    await button(page, 'Add').click()
+    await page.getByText('needed no operator').first().waitFor()
     await takeAll(page, 'dashboard', 900)
     await button(page, 'Finish').click()
   })

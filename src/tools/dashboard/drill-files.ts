@@ -5,7 +5,17 @@ import { open } from 'node:fs/promises'
 import { timelineEvent, type TimelineEvent } from '#schema/timeline.ts'
 import { isAlive } from '#world/host/process-lock.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
+import { leadOf } from '#harness/report/lead.ts'
+import { readJournal } from '#harness/report/past-drill.ts'
 import type { WorldObservations } from './observed.ts'
+
+/** A drill with cases has no single sentence. */
+async function readLead(folder: string): Promise<string> {
+  const journal = await readJournal(folder).catch(() => null)
+  if (journal === null || journal.cases !== undefined) return ''
+  const { event, results } = leadOf(journal)
+  return results.length === 0 ? '' : `${event}: ${results.join('; ')}.`
+}
 
 export class DrillFiles {
   readonly #observed: WorldObservations
@@ -20,7 +30,9 @@ export class DrillFiles {
     const observed = this.#observed
     const drill = await readLiveDrill(observed.world)
     const hasReport = drill !== null && existsSync(join(drill.folder, 'report.html'))
-    observed.drill = drill && { ...drill, hasReport, isAlive: isAlive(drill.pid) }
+    let lead = observed.drill?.folder === drill?.folder ? observed.drill?.lead : undefined
+    if (drill?.verdict) lead ??= await readLead(drill.folder)
+    observed.drill = drill && { ...drill, hasReport, lead, isAlive: isAlive(drill.pid) }
     if (drill === null) return
     const path = join(drill.folder, 'timeline.ndjson')
     if (this.#timeline?.path !== path) this.#timeline = new FileFollower(path)

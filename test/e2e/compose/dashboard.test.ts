@@ -64,6 +64,7 @@ void test('a game day in the browser passes, agrees with the operation log, and 
   context.diagnostic(await assertRtoMatchesLog(played))
   const shown = await measuredOutage(page, 'failover').innerText()
   assert.ok(Math.abs(1000 * Number.parseFloat(shown) - rto.restoredMs!) <= 100, `${shown}, but ${rto.restoredMs} ms`)
+  assert.match(await page.locator('#results').innerText(), /failed over/)
   await auditDashboard(page)
   await assertOpensReport(page)
   await page.context().close()

@@ -93,6 +93,8 @@ async function measure(source: OutageSource, { unsteadyNs, nowNs }: Record<'unst
   const incidents = journal.incidents.filter(({ t0 }) => BigInt(t0.ns) >= fromNs)
   for (const incident of incidents) {
     const { t0, restoredMs, title } = incident
+    // A planned move only delays writes, and for much less than its restored time.
+    if (incident.failed === 0 && ['switchover', 'failback'].includes(incident.cause)) continue
     // An earlier outage may be only partly in the slice.
     if (!restoredMs || BigInt(t0.ns) + toNs(restoredMs) < unsteadyNs - noticeNs) continue
     const cause = collector.loads.length === 1 ? title : `${title} (data set ${whole.dataSet})`

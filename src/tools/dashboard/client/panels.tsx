@@ -44,9 +44,10 @@ export function Approval({ state: { drill }, actions }: View): ComponentChild {
 
 export function Results({ state: { drill } }: View): ComponentChild {
   if (!drill?.hasReport) return null
-  const { results = [], folder } = drill
+  const { results = [], lead, folder } = drill
   return (
     <Panel id="results" title="Results">
+      {lead && <p>{lead}</p>}
       {results.map(({ name, restored, lost }) => (
         <>
           {results.length > 1 && <h3>{name}</h3>}

@@ -54,7 +54,11 @@ export function Picture(view: View): ComponentChild {
     return { ...node, title: `${node.title}${place}`, isExternal: service.isClient }
   }
   function regionNode(region: RegionView): GraphNode {
-    return nodeOf(region.id, `Region ${region.name}`, describeRegion(region), regionTones[region.role])
+    const { id, name, role } = region
+    const links = state.links.filter(({ from, to }) => from === id || to === id)
+    const isCutOff = role !== 'down' && links.length > 1 && links.every(({ condition }) => condition === 'down')
+    if (isCutOff) return nodeOf(id, `Region ${name}`, 'cut off', 'bad')
+    return nodeOf(id, `Region ${name}`, describeRegion(region), regionTones[role])
   }
   function edgeOf({ from, to, link, hasLabel }: Line): GraphEdge {
     const title = `${linkName(link)} ${describeLink(link)}`

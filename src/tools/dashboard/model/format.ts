@@ -5,12 +5,6 @@ export function formatMs(ms: number | null): string {
   return ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`
 }
 
-/** Formats the one-way delays of a link. Both are shown if they differ. */
-export function formatDelays(forwardMs: number, backMs: number): string {
-  const values = new Set([forwardMs, backMs].map((ms) => Number(ms.toFixed(ms < 10 ? 2 : 0))))
-  return `${[...values].join(' / ')} ms`
-}
-
 /** Formats a duration, rounded to whole seconds. */
 export function formatSpan(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000))
@@ -25,13 +19,6 @@ export function formatBits(bitsPerSecond: number | null): string {
   if (bitsPerSecond >= 1e6) return `${(bitsPerSecond / 1e6).toFixed(1)} Mbit/s`
   if (bitsPerSecond >= 1e3) return `${Math.round(bitsPerSecond / 1e3)} kbit/s`
   return `${Math.round(bitsPerSecond)} bit/s`
-}
-
-/** Formats a ratio as a percentage. Rounds down, so only exactly 1 is shown as 100 %. */
-export function formatRatio(ratio: number | null): string {
-  if (ratio === null) return '–'
-  if (ratio === 1) return '100 %'
-  return `${(Math.floor(ratio * 1000) / 10).toFixed(1)} %`
 }
 
 /** Formats a time as HH:MM:SS in the browser's time zone. */

@@ -50,8 +50,10 @@ export function linesOf(parts: Parts): readonly Line[] {
 
 /** Omits all that a fault or the load can change, so that the picture keeps its layout. */
 export function outlineOf(parts: Parts): RegionOutline {
+  // Keeps an area's load balancer next to its clients.
+  const bySite = Map.groupBy(parts.services, ({ id }) => id.split('.').at(-1))
   return {
-    nodes: parts.services.map(({ id, label }) => ({ id, label, caption: '' })),
+    nodes: [...bySite.values()].flat().map(({ id, label }) => ({ id, label, caption: '' })),
     edges: linesOf(parts).map(({ from, to }) => ({ from, to, label: typicalLabel })),
     regions: framedRegions(parts).map(({ id, name }) => ({
       id,

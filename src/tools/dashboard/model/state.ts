@@ -92,6 +92,13 @@ export interface TimelineEntry {
   readonly text: string
 }
 
+interface DrillState extends LiveDrill {
+  readonly hasReport: boolean
+  readonly isAlive: boolean
+  /** The report's first sentence, once there is a verdict. It may be empty. */
+  readonly lead?: string | undefined
+}
+
 export interface DashboardState {
   readonly world: string
   /** The name of the stack. */
@@ -115,7 +122,7 @@ export interface DashboardState {
   readonly outages: readonly OutageState[]
   /** The latest events, newest first. */
   readonly timeline: readonly TimelineEntry[]
-  readonly drill: (LiveDrill & { readonly hasReport: boolean; readonly isAlive: boolean }) | null
+  readonly drill: DrillState | null
   /** The command that has the world locked, such as `run region-loss`. */
   readonly busyWith: string | null
 }

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { assertReplays, assertRtoMatchesLog, cutPrimaryRegion, playGameDay } from '#test/rigs/browser-game-day.ts'
-import { auditDashboard, button, enter, newPage, offer } from '#test/rigs/dashboard-page.ts'
+import { auditDashboard, button, enter, measuredOutage, newPage, offer } from '#test/rigs/dashboard-page.ts'
 import { dashboardUrl } from '#test/rigs/dashboard-url.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { acquireSharedWorld, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
@@ -34,6 +34,8 @@ void test('a game day cuts off the primary region, heals it, fails back, passes 
   })
   context.diagnostic(await assertRtoMatchesLog(played))
   assertPassed(played.journal)
+  const failback = played.journal.incidents.find(({ cause }) => cause === 'failback')!
+  assert.equal(await measuredOutage(page, 'failback').count(), Math.min(1, failback.failed))
   await auditDashboard(page)
   await page.close()
   await assertReplays(played, world, [])
