@@ -24,7 +24,7 @@ function seriesOf({ label = '', color, dash = [], isStepped, isFilled, markedX }
   series.points = { show: !isStepped, size: 3, fill: color! }
   if (label === '') series.class = 'unlabeled'
   if (isFilled) series.fill = `${color}45`
-  if (isStepped) series.paths = uPlot.paths.stepped!({ align: 1, alignGaps: 1 })
+  if (isStepped) series.paths = uPlot.paths.stepped!({ align: 1 })
   if (markedX !== undefined)
     series.points = { show: true, size: 10, fill: color!, filter: (chart) => [chart.valToIdx(markedX)] }
   return series

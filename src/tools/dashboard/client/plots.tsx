@@ -18,8 +18,8 @@ export function Plots({ state: { series, faults, drill } }: View): ComponentChil
   const endS = series.ok.length * stepS
   const secondsOf = (ms: number | null): number => (ms === null ? endS : (ms - series.startMs) / 1000)
   function lineOf(label: string, color: string, values: readonly (number | null)[]): Line {
-    // The additional point ends the last step.
-    const points = [...values, values.at(-1)!].map((value, index) => [index * stepS, value] as const)
+    // Without its second point, a step before a gap would have no width.
+    const points = values.flatMap((value, index) => [index, index + 0.99].map((step) => [step * stepS, value] as const))
     return { label, color, points, isStepped: true, isFilled: true }
   }
   const commands = drill?.steps.filter(({ kind, startedMs }) => kind === 'action' && startedMs !== null) ?? []
