@@ -106,7 +106,10 @@ export class ClientHealth {
     if (failing.length > 0) {
       // A recovery does not pass through "partly down" unless failures continue after it.
       const isRecovering = this.#isTotal && !requests.some((request) => isDown(request) || request.isIntermittent)
-      this.#isTotal = isRecovering || requests.every(({ isFailing, isIntermittent }) => isFailing && !isIntermittent)
+      // An overloaded service refuses the newest requests while it still completes older ones.
+      const isCompleting = nowMs - this.#lastSuccessMs < holdMs
+      const areAllFailing = requests.every(({ isFailing, isIntermittent }) => isFailing && !isIntermittent)
+      this.#isTotal = isRecovering || (areAllFailing && !isCompleting)
       const names = failing.map(({ failure }) => failure!.request).join(', ')
       const { error } = failing[0]!.failure!
       if (this.#isTotal) return { condition: 'down', detail: `Every request fails: ${error}` }

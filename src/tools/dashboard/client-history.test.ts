@@ -29,7 +29,7 @@ function replay(effect: Effect) {
 }
 
 const cases: readonly (readonly [string, Effect, string])[] = [
-  ['errors', () => ({ fails: true }), 'down 5.2, serving 15.4'],
+  ['errors', () => ({ fails: true }), 'partly-down 5.2, down 5.4, serving 15.4'],
   [
     'timeouts that arrive after the recovery',
     () => ({ fails: true, tookMs: 3000 }),
@@ -65,4 +65,10 @@ test('a client that cannot be read is not serving, and one that is down is named
 test('silence after a failure is no recovery, even if a later request had succeeded before it', () => {
   const { changes } = replay((seq) => (seq === 101 ? {} : { fails: true, tookMs: seq === 100 ? 500 : 3000 }))
   assert.match(changes, /^partly-down 5.6, down 8.2, serving/)
+})
+
+test('an overloaded service that still completes its queue is not down', () => {
+  const { changes } = replay((seq) => (seq > 150 && seq % 3 === 0 ? { fails: true } : { tookMs: 2000 }))
+  assert.match(changes, /partly-down/)
+  assert.doesNotMatch(changes, / down/)
 })

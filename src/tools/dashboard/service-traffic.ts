@@ -20,8 +20,9 @@ function parseLog(text: string): TrafficLog {
   return log
 }
 
-/** A load client also asks the databases for their roles, which is not part of the load. */
+/** The proof of a fault connects to the load clients, and those ask the databases for their roles. */
 function isProbe(caller: Service, callee: Service): boolean {
+  if (callee.kind === 'client') return true
   if (caller.kind !== 'client') return false
   const isStore = callee.product !== undefined || callee.role === 'replica'
   return callee.isBypassed === true || (caller.sendsTo === 'app' && isStore && callee.isEntryPoint !== true)
@@ -40,7 +41,7 @@ export async function readServiceFlows(world: RunningWorld): Promise<readonly Se
   return pods.flatMap((caller) => {
     const { flows } = caller.log.summarize(caller.name, names)
     return pods.flatMap((callee) => {
-      const own = flows.filter((flow) => flow.callee === callee.name)
+      const own = flows.filter((flow) => flow.callee === callee.name && flow.messages.some((count) => count > 0))
       if (own.length === 0 || callee === caller || isProbe(caller.service, callee.service)) return []
       const count = own.flatMap(({ messages }) => messages.slice(1)).reduce((sum, value) => sum + value, 0)
       return { from: caller.name, to: callee.name, messagesPerSecond: count / (tailLines - 1) }
