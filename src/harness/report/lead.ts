@@ -50,9 +50,12 @@ export function shortName({ logSources }: Journal, name: string): string {
   return logSources.find(({ service, site }) => `${service}.${site}` === name)?.service ?? withoutImplicitRegion(name)
 }
 
-function subjectOf(journal: Journal, { target, requestedTarget, mode }: FaultRecord): string {
+type NamedFault = Pick<FaultRecord, 'id' | 'kind' | 'target' | 'requestedTarget' | 'mode'>
+
+function subjectOf({ target, requestedTarget, mode }: NamedFault, shorten: (name: string) => string): string {
   const parsed = parseFaultTarget(target)
-  const list = (names: readonly string[]): string => listOf(names.map((name) => shortName(journal, name)))
+  const list = (names: readonly string[]): string =>
+    listOf(names.map((name) => (name === implicitRegion ? 'the other services' : shorten(name))))
   if (parsed.form === 'all-links') return 'every link'
   if (parsed.form === 'groups') return `the link from ${parsed.groups.map(list).join(' to ')}`
   if ('from' in parsed) return `the link from ${list(parsed.from)} to ${list(parsed.to)}`
@@ -65,10 +68,15 @@ function subjectOf(journal: Journal, { target, requestedTarget, mode }: FaultRec
 }
 
 /** Such as `the primary region (a) lost power`. */
-export function faultClause(journal: Journal, fault: FaultRecord): string {
+export function plainFaultName(fault: NamedFault, shorten = withoutImplicitRegion): string {
   const predicate = predicates[fault.kind]
-  if (predicate === undefined || isUnproven(fault)) return withoutImplicitRegion(faultName(fault))
-  return `${subjectOf(journal, fault)} ${predicate}`
+  if (predicate === undefined) return withoutImplicitRegion(faultName(fault))
+  return `${subjectOf(fault, shorten)} ${predicate}`
+}
+
+export function faultClause(journal: Journal, fault: FaultRecord): string {
+  if (isUnproven(fault)) return withoutImplicitRegion(faultName(fault))
+  return plainFaultName(fault, (name) => shortName(journal, name))
 }
 
 function detailedClause(journal: Journal, fault: FaultRecord): string {

@@ -61,7 +61,7 @@ test('faults have the IDs of heal steps, and those of earlier drills are not mar
   }
   const past = [entry, { ...entry, drill: 'earlier' }].map((healed) => ({ entry: healed, goneNs: '3000000' }))
   observed.ledger = { entries: [entry], past }
-  const common = { id: 'cut', title: 'partition of a|b', sinceMs: 51 }
+  const common = { id: 'cut', title: 'the link from a to b was cut off', sinceMs: 51 }
   assert.deepEqual(composeState(observed, 0).faults, [
     { ...common, state: 'healed', touches: [], endedMs: 53 },
     { ...common, state: 'active', touches: ['a <-> b'], endedMs: null },

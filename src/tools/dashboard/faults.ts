@@ -1,7 +1,7 @@
 // The faults of the dashboard's state, from the WAN's ledger.
 import { endpointSetsOf, servicesOf } from '#chaos/proof/targets.ts'
+import { plainFaultName } from '#harness/report/lead.ts'
 import { linkEndpointsOf, parseFaultTarget, parseOrDefault, siteOfEndpoint } from '#schema/fault-target.ts'
-import { faultName } from '#schema/faults.ts'
 import { targetName } from '#schema/service.ts'
 import type { Topology } from '#schema/topology.ts'
 import type { LedgerEntry } from '#schema/wan.ts'
@@ -13,20 +13,30 @@ export function faultsOf(observed: WorldObservations, links: readonly LinkState[
   const { ledger, topology, clients } = observed
   const describe = (entry: LedgerEntry, state: FaultState['state'], goneNs?: string): FaultState => {
     const endedNs = entry.healingNs ?? goneNs
-    return {
+    const fault = {
       id: entry.id.replace(`${entry.drill}.`, ''),
-      title: faultName(entry),
+      title: plainFaultName(entry),
       touches: state === 'healed' ? [] : parseOrDefault(() => subjectsIn(topology, entry.target, links), []),
       state,
       sinceMs: toWallMs(observed, entry.injectedNs),
       endedMs: endedNs === undefined ? null : toWallMs(observed, endedNs),
     }
+    return entry.kind === 'database-failover' ? endWithStep(observed, fault) : fault
   }
   const healed = ledger.past.filter(({ entry }) => entry.drill === clients.drill)
   return [
     ...healed.map(({ entry, goneNs }) => describe(entry, 'healed', goneNs)),
     ...ledger.entries.map((entry) => describe(entry, entry.healing === true ? 'healing' : 'active')),
   ].sort((left, right) => left.sinceMs - right.sinceMs)
+}
+
+/** A failover is over when its step ends, with the database back. The ledger keeps it for the old connections. */
+function endWithStep({ drill }: WorldObservations, fault: FaultState): FaultState {
+  const step = drill?.steps.findLast(
+    ({ kind, startedMs }) => kind === 'fault' && (startedMs ?? Infinity) <= fault.sinceMs,
+  )
+  if (step?.state !== 'done' || step.endedMs! < fault.sinceMs) return fault
+  return { ...fault, state: 'healed', touches: [], endedMs: step.endedMs }
 }
 
 function subjectsIn(topology: Topology, target: string, links: readonly LinkState[]): readonly string[] {

@@ -37,6 +37,7 @@ async function failOverByKeyboard(page: Page): Promise<void> {
   await headline(page, /^Down for/).waitFor()
   await enter(page.getByLabel('Write a note'), 'Nobody was paged')
   await measuredOutage(page, 'failover').waitFor()
+  await button(page, /^Heal/).waitFor({ state: 'detached' })
   await headline(page, /^Serving/).waitFor()
 }
 

@@ -99,10 +99,10 @@ export function Faults({ state, nowMs, canAct, actions }: View): ComponentChild 
       {faults.map(({ id, title, sinceMs, endedMs }) => (
         <article key={id} class={`row tinted ${endedMs === null ? 'bad' : 'doubt'}`}>
           <p>
-            <b>{title}</b> <small>{endedMs === null ? `for ${formatSpan(nowMs - sinceMs)}` : 'healing…'}</small>
+            <b>{title}</b> <small>{endedMs === null ? `${formatSpan(nowMs - sinceMs)} ago` : 'healing…'}</small>
           </p>
           {canAct && endedMs === null && (
-            <button aria-label={`Heal ${title}`} onClick={() => heal(id)}>
+            <button aria-label={`Heal: ${title}`} onClick={() => heal(id)}>
               Heal
             </button>
           )}

@@ -62,7 +62,7 @@ export interface LinkState {
 export interface FaultState {
   /** The step `{ heal: id }` ends it. */
   readonly id: string
-  /** Such as `container-kill of db.local`. */
+  /** Such as `db went down`. */
   readonly title: string
   /** The IDs of the services, regions and links that it targets. */
   readonly touches: readonly string[]
