@@ -6,6 +6,7 @@ import { lineOfText } from './names.ts'
 export const symptom = z.enum([
   'exited',
   'hung',
+  'blocking',
   'old-address',
   'read-only',
   'stays-down',

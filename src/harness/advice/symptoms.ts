@@ -125,7 +125,7 @@ function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly
   if (row.exited?.some((service) => replicas.includes(service))) symptoms.push('exited')
   else if (hasFailed(journal, 'map-recovery') || hasFailed(journal, 'service-recovery')) symptoms.push('stays-down')
   const hangs = row.cells.some(({ request, behavior }) => behavior === 'hangs' && request !== effectColumn)
-  if (hangs && row.fault === 'silent') symptoms.push('hung')
+  if (hangs && row.fault === 'silent') symptoms.push('blocking')
   return symptoms.length === 0 ? [] : [{ service: replicas[0]!, store: row.callee, symptoms }]
 }
 

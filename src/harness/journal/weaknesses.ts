@@ -81,11 +81,11 @@ const hang: Finder = ({ row, requests, journal }) => {
   if (isDeceptive) text += `. Stopping ${row.callee} does no harm, so it only looks optional`
   const fix =
     row.fault === 'silent'
-      ? `Give the calls from ${row.caller} to ${row.callee} connect and read timeouts well below ${timeout} (load.timeout).`
+      ? `Set connect and read timeouts for ${row.callee} in ${row.caller}, well below the client's ${timeout} (load.timeout).`
       : `Limit how long ${row.caller} retries or queues its calls to ${row.callee}.`
   // A team expects an outage without its database, but not without its cache.
   const surprises = Number(isDeceptive) + Number(collateral.length > 0)
-  return { text, fix, symptom: 'hung', weight: surprises * requests.length + hanging.length }
+  return { text, fix, symptom: 'blocking', weight: surprises * requests.length + hanging.length }
 }
 
 const collateralErrors: Finder = ({ row, requests }) => {

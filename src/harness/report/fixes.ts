@@ -19,6 +19,7 @@ export interface Fix {
 const generalRemedies: Record<Symptom, string> = {
   exited: 'Handle the errors of idle connections, and let the pool reconnect',
   hung: 'Set a query or socket timeout in the client',
+  blocking: 'Set short connect and read timeouts',
   'old-address': 'Set a connect timeout, and limit DNS caching',
   'read-only': "Discard a connection after a read-only error, or limit each connection's lifetime",
   'stays-down': 'Replace a connection after an error, keep retrying, and reload lost state, such as scripts',
@@ -31,6 +32,7 @@ const generalRemedies: Record<Symptom, string> = {
 const cures: Record<Symptom, string> = {
   exited: 'prevents the exit',
   hung: 'ends a hung query',
+  blocking: 'ends the wait',
   'old-address': 'gives up the old address',
   'read-only': 'drops a read-only connection',
   'stays-down': 'makes it reconnect',

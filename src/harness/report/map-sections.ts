@@ -41,9 +41,7 @@ export function legendOf({ rows }: ResilienceMap): string {
 export function fixesOfWeakness(whole: Journal, { cases, fix, symptom }: Weakness): readonly Fix[] {
   const advice = caseJournals(whole).flatMap((own) => (cases.includes(own.case!) ? (own.advice ?? []) : []))
   const settings = advice.filter((entry) => entry.symptom === symptom && entry.remedy !== null).map(fixForClient)
-  // The libraries' values are meant for a failover, in which requests are expected to fail.
-  const remark = symptom === 'hung' ? ' That value suits a failover; use less here.' : ''
-  const distinct = new Map(settings.map((setting) => [setting.text, { ...setting, text: setting.text + remark }]))
+  const distinct = new Map(settings.map((setting) => [setting.text, setting]))
   return [{ text: fix }, ...distinct.values()]
 }
 

@@ -15,3 +15,6 @@ advice:
   stays-down:
     code: Open a new connection after `OperationalError` or `InterfaceError`, and keep trying
     docs: https://www.psycopg.org/docs/connection.html#connection.closed
+  blocking:
+    set: 'the connection parameters `connect_timeout=2 tcp_user_timeout=1000`'
+    docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS

@@ -23,3 +23,6 @@ advice:
     set: '`retry=Retry(NoBackoff(), 1, supported_errors=(ReadOnlyError,))`'
     docs: https://redis.readthedocs.io/en/stable/retry.html
     tested: true
+  blocking:
+    set: '`socket_timeout=0.05, socket_connect_timeout=0.05`. Blocking commands need a client of their own'
+    docs: https://redis.readthedocs.io/en/stable/connections.html
