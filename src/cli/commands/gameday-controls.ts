@@ -16,8 +16,8 @@ import type { OutputOptions } from '../output-options.ts'
 import { print, printEntry, printNotice, worldOption } from '../shared.ts'
 import { printResult } from './run.ts'
 
-/** A script may wait for a game day that it has just started in the background. */
-const startsWithinMs = 30_000
+/** A script may wait for a game day that it has just started in the background, and that must first start Docker. */
+const startsWithinMs = 180_000
 
 export function registerControls(parent: Command): void {
   // The parent has these options too, and Commander gives their values to it.
@@ -38,7 +38,9 @@ export function registerControls(parent: Command): void {
     .addArgument(new Argument('[event]', 'as in a wait-for step').choices(awaitedEvents).default('steady'))
     .option('--within <time>', "time limit for the event (default: the topology's)")
     .action(async (event: string, { within }: { readonly within?: string }) => {
-      await pollFor(() => findGameDay(options().world), startsWithinMs)
+      const { world } = options()
+      if ((await findGameDay(world)) === null) printNotice(`waiting for a game day to start in world ${world}`)
+      await pollFor(() => findGameDay(world), startsWithinMs)
       await sendStep(options(), { 'wait-for': { event, within } })
     })
   add('finish', 'heal all faults, and exit with the verdict').action(() => finish(options()))
