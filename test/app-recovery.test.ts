@@ -317,3 +317,12 @@ test('runbooks that could not be measured are refused', async () => {
   ] as const
   for (const [options, expected] of refusals) await assert.rejects(loadRunbook('database-failover', options), expected)
 })
+
+test('a restart during the failover leaves the recovery unproven', async () => {
+  const record = await modelledFailover({ respond: recoversAfter(4000) }, withVerify)
+  const failover = record.faults[0]!
+  const atNs = `${BigInt(failover.databaseBackNs!) + 15_000_000_000n}`
+  const times = { firstNs: atNs, lastNs: atNs, healBeganNs: atNs, healedNs: atNs, databaseBackNs: undefined }
+  const restart = { ...failover, ...times, id: 'restart', kind: 'container-kill', target: 'app.local' }
+  assert.match(statusAndReason({ ...record, faults: [failover, restart] }), /^unknown app\.local was restarted/)
+})

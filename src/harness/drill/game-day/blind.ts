@@ -5,6 +5,7 @@ import { isMapping } from '#harness/runbook/read-yaml.ts'
 import type { Member } from '#schema/data-set.ts'
 import { hiddenFaultId, type TeamEvent } from '#schema/exercise.ts'
 import type { ContainerEvent } from '#schema/fault-status.ts'
+import { faultName } from '#schema/faults.ts'
 import type { GameDayReply } from '#schema/game-day.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { UserError } from '#util/errors.ts'
@@ -78,6 +79,9 @@ export class BlindExercise {
     steps.liveFaults.claimEvent = undefined
     await this.#probing
     this.#open = undefined
+    // If service stays down, the verdict can take as long as the RTO's limit.
+    const fault = steps.faults.find(({ id }) => id === hiddenFaultId)
+    if (fault !== undefined) this.announce(`the hidden fault was ${faultName(fault)}`)
   }
 
   /** Handles the team's reports, and refuses the steps that could reveal the fault. Returns null for any other step. */

@@ -191,6 +191,12 @@ function findRecoveryDoubt(
   recoveredInMs: number,
 ): string | null {
   const { connections, store } = fault
+  const { faults, originNs } = context.record
+  const period = { fromMs: sinceMs(originNs, fault.firstNs), toMs: healMs }
+  const kill = faults.find(
+    ({ kind, firstNs }) => kind === 'container-kill' && isWithin(sinceMs(originNs, firstNs), period),
+  )
+  if (kill !== undefined) return `${kill.target} was restarted, so the app may not recover without help`
   if (countMisses(context, { fromMs: backMs + recoveredInMs, toMs: healMs }) > 0)
     return 'reads still missed existing keys after requests succeeded again; the app may hide database errors'
   if (connections === undefined) return "the app's connections could not be counted"
