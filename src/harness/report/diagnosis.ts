@@ -40,7 +40,10 @@ export interface DiagnosisSummary {
   readonly topic: DiagnosisTopic
   /** It explains a result that kept the drill from passing, so no output may omit its causes. */
   readonly explainsMiss: boolean
+  /** The question, and the incident's ID if there are several. */
   readonly heading: string
+  readonly question: string
+  readonly incidentId: string
   readonly rows: readonly DiagnosisRow[]
   readonly sentences: readonly DiagnosisSentence[]
 }
@@ -158,7 +161,16 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
       for (const text of [...describeTakeover(diagnosis), ...describeErrors(diagnosis)])
         sentences.push({ text, setting: null, isCause: false })
     if (rows.length + sentences.length === 0) return []
-    return { topic, explainsMiss: missed.includes(topic), heading: headings[topic] + suffix, rows, sentences }
+    const question = headings[topic]
+    return {
+      topic,
+      explainsMiss: missed.includes(topic),
+      heading: question + suffix,
+      question,
+      incidentId: incident.id,
+      rows,
+      sentences,
+    }
   })
 }
 

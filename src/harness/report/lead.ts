@@ -12,7 +12,7 @@ import { truncate } from './format.ts'
 import { objectivesOf } from './rules.ts'
 import { describeDowntime, isAppDrill, type Statement, statementsOf } from './statements.ts'
 
-const maxNamedEvents = 2
+const maxNamedEvents = 3
 const maxResultLength = 150
 
 const predicates: Readonly<Record<string, string>> = {
@@ -112,6 +112,7 @@ function clauseOf(journal: Journal, { id, status, text }: Statement): string {
     return `service was ${describeDowntime(journal)}${outages.length > 1 ? ' in the longest outage' : ''}`
   }
   if (id === 'app-recovery' && status === 'pass' && !isOfOptionalStores(journal)) return `requests ${text}`
+  if (id === 'app-recovery' && rto.ongoingOutageMs !== null) return `service did not recover (${text})`
   if (['app-recovery', 'rto', 'rpo'].includes(id)) return text
   return objectivesOf(journal).some((objective) => objective.id === id) ? `${id} ${text}` : text
 }

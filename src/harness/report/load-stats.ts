@@ -93,18 +93,17 @@ export function seriesName({ area, request }: RequestSeries, { series }: LoadSta
 
 const latencyOf = ({ intendedNs, doneNs }: Operation): number => sinceMs(BigInt(intendedNs), doneNs)
 
-function waitedForDatabase(operation: Operation, faults: Journal['faults']): boolean {
+/** Such a request succeeded only by waiting until the fault was over. */
+function outlastedFault(operation: Operation, faults: Journal['faults']): boolean {
   if (latencyOf(operation) < slowMs.nominal) return false
-  return faults.some(
-    ({ databaseDownUntilNs: ns }) =>
-      ns !== undefined && BigInt(operation.intendedNs) < BigInt(ns) && BigInt(operation.doneNs) > BigInt(ns),
-  )
+  const ends = faults.flatMap((fault) => fault.databaseDownUntilNs ?? fault.healBeganNs ?? []).map(BigInt)
+  return ends.some((endNs) => BigInt(operation.intendedNs) < endNs && BigInt(operation.doneNs) > endNs)
 }
 
 /** A map has its own limit. It also counts a hanging request that succeeded only because the fault was healed. */
 function slownessTest({ thresholds, mapRow, mapBasis, faults }: Journal): (operation: Operation) => boolean {
   if (mapRow === undefined)
-    return (operation) => latencyOf(operation) > thresholds.p99Ms || waitedForDatabase(operation, faults)
+    return (operation) => latencyOf(operation) > thresholds.p99Ms || outlastedFault(operation, faults)
   const healNs = BigInt(faults[0]?.healBeganNs ?? 0)
   return (operation) => {
     const { request, intendedNs, doneNs } = operation

@@ -23,7 +23,9 @@ function faultMarks(journal: Journal, fault: FaultRecord): Bar[] {
     return [start, markAt(secondsOf(fault.databaseBackNs), 'step', `${shortName(journal, fault.target)} returned`)]
   const endNs = faultEndNs(fault)
   if (endNs === null || fault.momentary || journal.exercise !== undefined) return [start]
-  return [start, markAt(secondsOf(endNs), 'step', fault.endedNs === null ? 'heal' : 'fault ended')]
+  const isAmbiguous = plannedFaults(journal).length > 1
+  const heal = isAmbiguous ? `heal ${shortName(journal, fault.target)}` : 'heal'
+  return [start, markAt(secondsOf(endNs), 'step', fault.endedNs === null ? heal : 'fault ended')]
 }
 
 /** A map has its own limits, so the incidents could contradict its cells. */

@@ -3,6 +3,7 @@ import type { ComponentChild } from 'preact'
 import type { Journal } from '#schema/journal.ts'
 import { caseCommand, caseJournals } from '../cases.ts'
 import { doubtsOf, untestedIn } from '../caveats.ts'
+import { clockOf } from '../clock.ts'
 import type { Fact, Section } from '../content.ts'
 import { diagnosesOf, type DiagnosisSummary } from '../diagnosis.ts'
 import { type Fix, fixesOf } from '../fixes.ts'
@@ -22,6 +23,7 @@ import { type TimelineData, timelineView } from './timeline.tsx'
 const maxIncidents = 200
 /** The sections that describe all cases at once. */
 export const setupSections = ['topology', 'environment', 'drill']
+const consistencySections = ['consistency', 'anomalies']
 const ruleSections = ['incident-results', 'rules']
 const shownElsewhere = ['results', 'cases', 'diagnosis', 'fixes', 'data-sets', 'loss', 'steering', 'reveal']
 
@@ -38,12 +40,24 @@ function adviceOf(journal: Journal): readonly Fix[] {
   return [{ text: `No objective requires a change.${hint}` }]
 }
 
+/** Identifies an incident by its place on the chart. A lower bound gets no second duration. */
+function headingOf(journal: Journal, { topic, question, incidentId }: DiagnosisSummary): string {
+  const { t0, restoredMs, restoredRange } = journal.incidents.find(({ id }) => id === incidentId)!
+  const isLowerBound = topic === 'outage' && Boolean(restoredMs) && restoredRange?.highMs === null
+  const text = isLowerBound ? 'Why was service down?' : question
+  return journal.incidents.length === 1
+    ? text
+    : `${text} (incident at ${Math.round(clockOf(journal).secondsOf(t0.ns))} s)`
+}
+
 /** An app's recovery counts from the database's return, so the heading and the phases would give a second duration. */
 function explanationsOf(journal: Journal): readonly DiagnosisSummary[] {
   return diagnosesOf(journal).main.map((summary) => {
     const hasCause = summary.topic === 'outage' && summary.sentences.some(({ isCause }) => isCause)
     const isOnlyOutage = isAppDrill(journal) && journal.incidents.length === 1
-    return hasCause && isOnlyOutage ? { ...summary, heading: 'Why?', rows: [] } : summary
+    return hasCause && isOnlyOutage
+      ? { ...summary, heading: 'Why?', rows: [] }
+      : { ...summary, heading: headingOf(journal, summary) }
   })
 }
 
@@ -87,11 +101,15 @@ export function sectionCard(section: Section): ComponentChild {
 }
 
 function detailsView({ journal, losses }: CaseReport, sections: readonly Section[]): ComponentChild {
-  const elsewhere = new Set([...shownElsewhere, ...setupSections, ...ruleSections])
+  const elsewhere = new Set([...shownElsewhere, ...setupSections, ...consistencySections, ...ruleSections])
   const measurements = sections.filter(({ id, isInSummary }) => !elsewhere.has(id) && !isInSummary)
   const rules = sections.filter(({ id }) => ruleSections.includes(id))
   const steering = sections.filter(({ id }) => id === 'steering').flatMap(sectionContent)
   return [
+    groupView(
+      'Consistency',
+      sections.filter(({ id }) => consistencySections.includes(id)),
+    ),
     groupView('Data loss', [{ id: 'loss', title: 'Data loss', tables: losses }]),
     summarizeSteering(journal).length > 0 && foldView('Steering', [steering, steeringViews(journal)]),
     groupView('Measurements', measurements),
