@@ -81,7 +81,10 @@ void test('a blind game day reveals its fault only at the end, and records the r
     onLine: (line) => seen.push(line),
   })
   context.after(() => command('gameday', 'finish').then(() => gameDay))
-  assert.equal((await command('gameday', 'wait')).exitCode, 0, seen.join('\n'))
+  let hasExited = false
+  void gameDay.then(() => (hasExited = true))
+  await until('the start', async () => hasExited || (await readLiveDrill(world))?.gameDay?.isOpen)
+  assert.ok(!hasExited, seen.join('\n'))
   const app = await containerOf('app')
   await until('the fault', async () => (await docker('inspect', '-f', '{{.State.Status}}', app)) === 'exited')
 
