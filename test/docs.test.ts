@@ -149,6 +149,8 @@ void test('every command that a message or a comment suggests exists', async () 
     const command = program.commands.find((known) => known.name() === name)
     if (command === undefined) return false
     if (next.startsWith('--')) return next === '--help' || command.options.some(({ long }) => long === next)
+    // A command that only groups others has no options.
+    if (next === '' && command.options.length > 0) return true
     return command.commands.length === 0 || command.commands.some((known) => known.name() === next)
   }
   const exclude = ['node_modules', 'drills', 'dist', '**/*.test.ts']
