@@ -6,6 +6,7 @@ import { type LoadedRunbook, loadRunbook, parseRunbook } from '#harness/runbook/
 import { durationOf } from '#harness/runbook/duration.ts'
 import { renderSuiteSummary } from '#harness/report/summary.ts'
 import { groupByTopology, renderSuiteJunit, namedResultOf, runSuite, worstExitCode } from './suite.ts'
+import '#cli/stacks.ts'
 import { renderPlan } from './plan.ts'
 import type { DrillResult } from './run-drill.ts'
 import { withResult } from '#test/fixtures/results.ts'
