@@ -107,6 +107,19 @@ function failingClients(outage: Outage, failures: readonly Line[]): Causes {
   return [{ summary: `Requests kept failing while ${primary.service} was primary`, evidence, setting: null }]
 }
 
+/** In one region without a standby, no election can explain an outage that lasts as long as its fault. */
+function genericCauses(outage: Outage, failures: readonly Line[]): Causes {
+  const { context, incident, roles, stuckUntilMs, durationMs } = outage
+  const { runbook, faults } = context.record
+  const hasNoStandby = runbook.topology.regions.length === 1 && new Set(roles.map(({ service }) => service)).size <= 1
+  const fault = faults.find(({ firstNs }) => BigInt(firstNs) === incident.cause.t0Ns)
+  if (!hasNoStandby || fault === undefined || stuckUntilMs === null || durationMs < settleMs)
+    return [...missingFailover(outage), ...failingClients(outage, failures)]
+  const target = fault.target.replaceAll(`.${runbook.topology.regions[0]}`, '')
+  const later = durationMs - stuckUntilMs > settleMs ? failingClients(outage, failures) : []
+  return [...observed(`Requests depend on ${target}, and nothing replaced it during the fault`), ...later]
+}
+
 /** Two claims alone are harmless, so this requires writes that were lost or diverged while they lasted. */
 function twoPrimaries({ terms, t0Ms }: Outage, writes: readonly AckedWrite[]) {
   return terms.flatMap((later, index) =>
@@ -286,8 +299,7 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
       ...about('loss', lostWrites(outage, lost)),
     ]
   }
-  const generic =
-    known.length > 0 || hasRestore(outage) ? [] : [...missingFailover(outage), ...failingClients(outage, failures)]
+  const generic = known.length > 0 || hasRestore(outage) ? [] : genericCauses(outage, failures)
   return [
     ...about('loss', [...rivalries.flatMap(({ summary }) => observed(summary)), ...lostWrites(outage, otherLost)]),
     ...about('outage', [...known, ...generic]),

@@ -105,12 +105,12 @@ export class LiveDrillFile {
     return this.#written
   }
 
-  /** Replaces an earlier measurement of the same incident, which a relapse can extend. Returns whether the duration is new. */
+  /** Replaces an earlier measurement of the same incident, which a relapse can extend. Returns whether the incident is new. */
   showOutage(outage: LiveOutage): boolean {
     const { outages = [] } = this.#drill
     const earlier = outages.find(({ t0Ns, cause }) => t0Ns === outage.t0Ns && cause === outage.cause)
     this.#publish({ outages: [...outages.filter((other) => other !== earlier), outage].slice(-maxLiveOutages) })
-    return earlier?.durationMs !== outage.durationMs
+    return earlier === undefined
   }
 
   noteOf(at: string): string | null {

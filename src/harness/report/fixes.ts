@@ -87,6 +87,15 @@ function fixFor(journal: Journal, { id }: RuleResult): string | undefined {
   return rules.find((rule) => id === rule.id || id.startsWith(`${rule.id} `))?.remedy
 }
 
+/** A blind game day has something to teach even if it passes. */
+function fixesForTeam({ exercise }: Journal): readonly Fix[] {
+  const kinds = exercise?.timeline.map(({ kind }) => kind) ?? []
+  if (!kinds.includes('impact')) return []
+  if (!kinds.includes('notice')) return [{ text: 'Nobody reported the outage. Alert on failed and slow requests.' }]
+  const wasRepairedByHand = kinds.includes('repair') && kinds.indexOf('repair') < kinds.lastIndexOf('restored')
+  return wasRepairedByHand ? [{ text: 'Service returned only after a repair by hand. Automate it with a health check, or add a replica.' }] : []
+}
+
 /** The clients' changes, one fix for the data and one for the objectives. The reason of an undecided objective has its own. */
 export function fixesOf(journal: Journal): readonly Fix[] {
   const problems = rootProblemsOf(journal)
@@ -98,7 +107,7 @@ export function fixesOf(journal: Journal): readonly Fix[] {
   const other = failed[0] ?? problems.find(({ kind }) => kind === 'validity' && journal.interruption === null)
   const chosen = main.length > 0 || other === undefined ? main : [other]
   const general = chosen.flatMap((problem) => fixFor(journal, problem) ?? []).map((text) => ({ text }))
-  const fixes = [...(journal.advice ?? []).map(fixForClient), ...general]
+  const fixes = [...(journal.advice ?? []).map(fixForClient), ...general, ...fixesForTeam(journal)]
   // One setting can cure several symptoms.
   return [...new Map(fixes.map((fix) => [fix.text, fix])).values()]
 }

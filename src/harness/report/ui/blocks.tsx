@@ -59,7 +59,7 @@ export function fixView({ text, link }: Fix): ComponentChild {
 function factView({ label, text, level, isCommand, file, link, lines }: Fact): ComponentChild {
   let value: ComponentChild = isCommand ? <code>{text}</code> : text
   if (link !== undefined) value = fixView({ text, link })
-  if (file !== undefined) value = <a href={encodeURIComponent(file)}>{text}</a>
+  if (file !== undefined) value = <a href={file.split('/').filter(Boolean).map(encodeURIComponent).join('/')}>{text}</a>
   return (
     <>
       <dt>{level ? statusView(level, label) : label}</dt>

@@ -117,10 +117,15 @@ function detailsView({ journal, losses }: CaseReport, sections: readonly Section
   ]
 }
 
+function withFilesIn(folder: string, { facts = [], ...section }: Section): Section {
+  return { ...section, facts: facts.map((fact) => (fact.file ? { ...fact, file: folder + fact.file } : fact)) }
+}
+
 /** @param logs the element that holds the timeline's data */
 export function drillPanelView(whole: Journal, report: CaseReport, logs: ComponentChild): ComponentChild {
   const { journal, timeline } = report
-  const sections = sectionsOf(journal, [], maxIncidents)
+  const folder = whole.cases === undefined ? '' : `cases/${journal.case}/`
+  const sections = sectionsOf(journal, [], maxIncidents).map((section) => withFilesIn(folder, section))
   const diagnoses = explanationsOf(journal)
   const hasRoomBeside = (diagnoses[0]?.rows.length ?? 0) > 2 || journal.verdict === 'pass'
   const untested = { label: 'Not tested', text: [...new Set(untestedIn(journal, caseJournals(whole)))].join('; ') }
