@@ -117,7 +117,10 @@ function genericCauses(outage: Outage, failures: readonly Line[]): Causes {
     return [...missingFailover(outage), ...failingClients(outage, failures)]
   const target = fault.target.replaceAll(`.${runbook.topology.regions[0]}`, '')
   const later = durationMs - stuckUntilMs > settleMs ? failingClients(outage, failures) : []
-  return [...observed(`Requests depend on ${target}, and nothing replaced it during the fault`), ...later]
+  return [
+    ...observed(`Requests depend on ${target}, and nothing replaced it during the fault`),
+    ...later.filter(({ evidence }) => evidence !== null),
+  ]
 }
 
 /** Two claims alone are harmless, so this requires writes that were lost or diverged while they lasted. */

@@ -93,7 +93,9 @@ function fixesForTeam({ exercise }: Journal): readonly Fix[] {
   if (!kinds.includes('impact')) return []
   if (!kinds.includes('notice')) return [{ text: 'Nobody reported the outage. Alert on failed and slow requests.' }]
   const wasRepairedByHand = kinds.includes('repair') && kinds.indexOf('repair') < kinds.lastIndexOf('restored')
-  return wasRepairedByHand ? [{ text: 'Service returned only after a repair by hand. Automate it with a health check, or add a replica.' }] : []
+  return wasRepairedByHand
+    ? [{ text: 'Service returned only after a repair by hand. Automate it with a health check, or add a replica.' }]
+    : []
 }
 
 /** The clients' changes, one fix for the data and one for the objectives. The reason of an undecided objective has its own. */

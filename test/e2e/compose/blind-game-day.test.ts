@@ -125,6 +125,7 @@ void test('a blind game day reveals its fault only at the end, and records the r
   const { firstNs, healedNs } = journal.faults[0]!
   assert.ok(journal.rto.restoredMs! >= sinceMs(BigInt(firstNs), healedNs!), "the RTO must include the team's time")
   assert.match((await gameDay).stdout, /hidden fault was container-kill/)
+  assert.match(journal.incidents[0]!.diagnosis!.causes[0]!.summary, /^Requests depend on app,/)
 
   const { folder, reveal } = (await readLiveDrill(world))!
   assert.equal(reveal, summary)
