@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
+import type { ReadableStream } from 'node:stream/web'
 import { after, test } from 'node:test'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { journal as journalShape } from '#schema/journal.ts'
@@ -58,7 +59,7 @@ async function openDashboard(seen: string[]) {
     return text
   }
   const states: DashboardState[] = []
-  const stream = Readable.fromWeb((await fetch(`${origin}/api/live`, { headers })).body!)
+  const stream = Readable.fromWeb((await fetch(`${origin}/api/live`, { headers })).body as ReadableStream)
   onLines(stream, (line) => {
     seen.push(line)
     if (line.trim() !== '') states.push((JSON.parse(line) as { state: DashboardState }).state)

@@ -43,7 +43,7 @@ function servicesInUse(topology: Topology, members: readonly Member[]): readonly
 }
 
 function faultsOf(topology: Topology, subject: string): readonly Settings[] {
-  return offersFor(topology, subject).flatMap(({ step }) => (step['fault'] as Settings | undefined) ?? [])
+  return offersFor(topology, subject).flatMap(({ step }) => (step.fault ? [step.fault] : []))
 }
 
 export function planHiddenFault(

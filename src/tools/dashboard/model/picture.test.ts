@@ -18,7 +18,7 @@ function overlap(one: Box, other: Box): boolean {
 
 void test('a fault does not change the layout', () => {
   const services = regionLost.services.map((service) => ({ ...service, state: 'running', role: null }))
-  const links = regionLost.links.map(({ from, to }) => linkOf(from, to)).reverse()
+  const links = regionLost.links.map(({ from, to }) => linkOf(from, to)).toReversed()
   assert.deepEqual(outlineOf({ ...regionLost, services, links }), outlineOf(regionLost))
 })
 

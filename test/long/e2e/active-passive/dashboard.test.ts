@@ -35,7 +35,7 @@ void test('a game day cuts off the primary region, heals it, fails back, passes 
   context.diagnostic(await assertRtoMatchesLog(played))
   assertPassed(played.journal)
   const failback = played.journal.incidents.find(({ cause }) => cause === 'failback')!
-  assert.equal(await measuredOutage(page, 'failback').count(), Math.min(1, failback.failed))
+  assert.equal(await measuredOutage(page, 'failback').count(), Math.min(1, failback.failed!))
   await auditDashboard(page)
   await page.close()
   await assertReplays(played, world, [])
