@@ -69,6 +69,7 @@ async function printStatus({ world, json }: StepOptions): Promise<void> {
 }
 
 async function finish(options: StepOptions & OutputOptions): Promise<void> {
+  if (await findGameDay(options.world)) printNotice('healing, and waiting for a steady state before the verdict')
   const { outcome, message } = await sendToGameDay(options.world, { id: randomUUID(), step: 'finish' })
   const drill = await readLiveDrill(options.world)
   if (outcome !== 'done' || drill === null) throw new EnvironmentError(message)
