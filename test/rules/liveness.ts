@@ -31,6 +31,14 @@ import {
 const sydney = areaName.parse(plainTopology.regions[2])
 const withoutFault = (...periods: Period[]) => drill(periods, { plan: noFault })
 const breakdown = withoutFault(['down', 40, 42])
+const unconnected: DrillRecord = {
+  ...breakdown,
+  operations: breakdown.operations.map((operation) => {
+    const doneNs = String(BigInt(operation.intendedNs) + BigInt(breakdown.runbook.load.timeout * 1e6))
+    return operation.outcome === 'ok' ? operation : { ...operation, sentNs: null, doneNs }
+  }),
+}
+const stalledDocker = { unmonitoredMs: 15_000 }
 const finalOutage = drill([['down', 12, 50]], {
   plan: [...planWith({ fault: kill }).slice(0, 2), [12, { hold: '38s', expect: { acked: 0 } }]],
 })
@@ -90,6 +98,19 @@ export const livenessExamples: Examples = {
     passes('the outage follows a fault', good, 'every outage began with a fault'),
     passes('the runbook allows one', withObjectives(breakdown, { 'unexplained-incidents': 1 }), 'at most 1'),
     fails('service goes down without a fault', breakdown, 'without a fault', 'cpu', 'rate-limit'),
+    fails('connecting times out', unconnected, 'without a fault', 'cpu', 'rate-limit'),
+    isUnknown(
+      'connecting times out while Docker stalls',
+      withEvidence(unconnected, stalledDocker),
+      'resolves their names',
+    ),
+    fails(
+      'requests fail while Docker stalls',
+      withEvidence(breakdown, stalledDocker),
+      'without a fault',
+      'cpu',
+      'rate-limit',
+    ),
     isUnknown(
       'its operations are incomplete',
       withoutFault(['down', 20, 22], ['uncollected', 22, 24]),

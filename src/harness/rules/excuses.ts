@@ -3,11 +3,14 @@ import { describeExternalFault } from '#harness/measure/format.ts'
 import { faultSpans } from '#harness/measure/history/fault-spans.ts'
 import { isOutageCausedByStarvation } from '#harness/measure/incidents/breakdowns.ts'
 import { healAftermathMs } from '#harness/measure/incidents/causes.ts'
-import { windowMs } from '#harness/measure/incidents/service.ts'
+import { minFailures, windowMs } from '#harness/measure/incidents/service.ts'
 import type { Drill } from '#harness/measure/measure.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 import { reduceLoadHint } from '#harness/measure/uncertainty/starvation.ts'
 import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { isTimeout } from '#schema/operation.ts'
 import { formatMs } from '#schema/values.ts'
+import { maxUnmonitoredMs } from './evidence.ts'
 import type { Excuse, Miss } from './rule.ts'
 
 interface ExcuseDefinition {
@@ -17,6 +20,21 @@ interface ExcuseDefinition {
 }
 
 const tooManyRequests = 429
+
+/** Docker's daemon resolves the name for each new connection, and its wait for a CPU is not measured. */
+function explainStalledDns({ evidence, operations, originNs, runbook }: DrillRecord, span: Span): string | null {
+  const { unmonitoredMs = 0 } = evidence
+  if (unmonitoredMs <= maxUnmonitoredMs) return null
+  const failed = operations.filter(
+    ({ outcome, intendedNs }) => outcome !== 'ok' && isWithin(sinceMs(originNs, intendedNs), span),
+  )
+  const unconnected = failed.filter(
+    ({ sentNs, intendedNs, doneNs }) =>
+      sentNs === null && isTimeout(sinceMs(BigInt(intendedNs), doneNs), runbook.load.timeout),
+  )
+  if (unconnected.length === 0 || failed.length - unconnected.length >= minFailures) return null
+  return `only new connections failed, and Docker, which resolves their names, stalled for ${formatMs(unmonitoredMs)}: ${reduceLoadHint}`
+}
 
 export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
   'outside-fault': {
@@ -57,7 +75,7 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
         const overdue = { fromMs: miss.toMs - miss.excessMs, toMs: miss.toMs }
         return starvation.excuse(miss, miss.excessMs) ?? (miss.isOutage ? explainOutage(overdue) : null)
       }
-      if (miss.kind === 'outage') return explainOutage(miss)
+      if (miss.kind === 'outage') return explainOutage(miss) ?? explainStalledDns(context.record, miss)
       if (miss.kind === 'event') return null
       const remaining = miss.operations.filter((operation) => !starvation.explains(operation))
       if (!miss.isTolerable(remaining)) return null
