@@ -61,8 +61,7 @@ async function captureError(argv: readonly string[], execute = false): Promise<u
   const program = await createProgram()
   for (const { command } of [{ command: program }, ...commandsBelow(program)])
     command.exitOverride().configureOutput({ writeOut: () => {}, writeErr: () => {}, outputError: () => {} })
-  const ends = commandsBelow(program).filter(({ command }) => command.commands.length === 0)
-  if (!execute) for (const { command } of ends) command.action(() => {})
+  if (!execute) for (const { command } of commandsBelow(program)) command.action(() => {})
   try {
     await program.parseAsync(['node', 'firedrill', ...argv])
     return null
