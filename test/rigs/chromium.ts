@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { type Browser, chromium } from 'playwright-core'
 import { messageOf } from '#util/errors.ts'
-import { installPackage } from './install-package.ts'
+import { installPackage, waitForInstallation } from './install-package.ts'
 
 const places = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome']
 
@@ -14,6 +14,7 @@ function find(): string | null {
 export async function openChromium(): Promise<Browser | { readonly missing: string }> {
   try {
     if (find() === null) await installPackage('chromium')
+    else await waitForInstallation()
   } catch (error) {
     return { missing: `no Chromium in ${places.join(', ')}: ${messageOf(error)}` }
   }

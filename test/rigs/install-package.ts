@@ -13,3 +13,8 @@ export async function installPackage(name: string): Promise<void> {
   const { exitCode, stderr } = await runProcess(['flock', lock, 'sh', '-c', script])
   assert.ok(exitCode === 0, `cannot install ${name} (${lastLines(stderr, 1)}); run: sudo ${install}`)
 }
+
+/** A program's file appears before another test has finished installing its libraries. */
+export async function waitForInstallation(): Promise<void> {
+  await runProcess(['flock', lock, 'true'])
+}
