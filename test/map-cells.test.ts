@@ -180,3 +180,8 @@ void test('an error page with status 200 is no success', () => {
   const journal = measure(modelledCase(product({ bodyLength: 38 }, 3)))
   assert.deepEqual([journal.verdict, cellsOf(journal)], ['unknown', 'ok, unknown, ok'])
 })
+
+void test('a hang that has not filled the pool is not reported as contained', () => {
+  assert.match(renderMarkdown(mapOf(modelledCase(hang))), /whether a longer hang spreads/)
+  assert.doesNotMatch(renderMarkdown(mapOf(modelledCase(hang, { workers: 4 }))), /whether a longer hang spreads/)
+})

@@ -2,6 +2,7 @@
 import { coreRules } from '#harness/rules/table.ts'
 import type { Journal } from '#schema/journal.ts'
 import {
+  effectColumn,
   formatDependency,
   isOfWorker,
   type MapCell,
@@ -113,6 +114,12 @@ function untestedOf({ map, cases = [], stack }: Journal): readonly string[] {
     ({ reason }) => reason,
   )
   for (const [reason, same] of skipped) parts.push(`${nameCases(same.map(({ name }) => name))} (${reason})`)
+  const mayStillSpread = map!.rows.some(({ cells }) => {
+    const behaviors = cells.filter(({ request }) => request !== effectColumn).map(({ behavior }) => behavior)
+    return behaviors.includes('hangs') && behaviors.includes('ok')
+  })
+  if (mayStillSpread)
+    parts.push('whether a longer hang spreads to other requests (a large pool may not have filled up)')
   return [...parts, 'rare errors (a cell may have as few as 5 requests)']
 }
 

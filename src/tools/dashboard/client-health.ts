@@ -22,7 +22,7 @@ const holdMs = 400
 /** After this many relapses, a success no longer shows that the outage is over. */
 const maxRelapses = 3
 const sampleSize = { usual: 21, latest: 5 }
-/** A median must exceed the usual one by both. */
+/** Requests are slow if their median latency exceeds the baseline by both this factor and this margin. */
 const slowFrom = { factor: 2, addedMs: 200 }
 const silentAfterMs = 1000
 

@@ -7,7 +7,7 @@ import { type Column, hasFailed, hasTimedOut, latencyOf, type Sample, doubtAbout
 export const sampleSize = { baseline: 3, min: 5, wanted: 10 }
 /** Fewer failures may not happen in every run. */
 export const certainFailures = 3
-/** More than the usual pool of ten workers or connections. */
+/** Enough to exhaust a pool of ten workers or connections, which is a common default. */
 export const wantedTimeouts = 12
 /** The added latency of a slow request. It lies between the common timeouts of 500 ms and 1 s. */
 export const slowMs = { possibly: 450, nominal: 750, certainly: 950 }

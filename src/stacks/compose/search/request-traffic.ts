@@ -26,7 +26,7 @@ export interface MeasuredRequest {
   readonly isPromising?: (uses: readonly Use[]) => boolean
 }
 
-/** Longer than the usual polling intervals of 1 s and 2 s. */
+/** Long enough to observe a service that polls every 1 s or 2 s. */
 const idleMs = 2100
 /** For each request. Less than 1, because the idle traffic is an estimate. */
 const minMessages = { always: 0.75, sometimes: 0.2 }
