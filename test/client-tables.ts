@@ -1,4 +1,4 @@
-// Generates the tables of docs/clients.md from the result of the experiment `clients`, and from the libraries' advice.
+// Generates the tables of docs/clients.md and the README from the result of the experiment `clients`, and from the libraries' advice.
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { librariesOf } from '#harness/advice/libraries.ts'
@@ -79,11 +79,13 @@ function table(columns: readonly string[], rows: readonly (readonly string[])[])
   return [...[columns, columns.map(() => '---'), ...rows].map((cells) => `|${cells.join('|')}|`), '']
 }
 
-function survivalTable(result: Result): readonly string[] {
+/** @param root the path from the page to the checkout @param shown the IDs of the rows; by default, all */
+function survivalTable(result: Result, root: string, shown?: readonly string[]): readonly string[] {
   const clients = clientsOf(result)
   const names = [...new Set(casesOf(clients[0]!.defaults).map(({ name }) => name))]
-  const rows = clients.map(({ id, folder, defaults, advised }) => [
-    `[${libraries[id]!.name}](../${folder}) ${defaults.facts!['version']}`,
+  const selected = clients.filter(({ id }) => shown?.includes(id) ?? true)
+  const rows = selected.map(({ id, folder, defaults, advised }) => [
+    `[${libraries[id]!.name}](${root}${folder}) ${defaults.facts!['version']}`,
     defaults.facts!['database']!,
     ...names.map((name) => describeCase(casesOf(defaults).filter((outcome) => outcome.name === name))),
     advised.runs.every(({ verdict }) => verdict === 'pass') ? '✅' : describeRuns(advised),
@@ -108,6 +110,8 @@ function fixTable(result: Result): readonly string[] {
 
 /** By the text of their marker. */
 export const clientTables: Readonly<Record<string, (result: Result) => readonly string[]>> = {
-  'clients survival': survivalTable,
+  'clients survival': (result) => survivalTable(result, '../'),
+  'clients excerpt': (result) =>
+    survivalTable(result, '', ['node-postgres', 'sqlalchemy', 'hikaricp', 'go-sql-driver', 'ioredis']),
   'clients fixes': fixTable,
 }

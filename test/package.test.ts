@@ -42,7 +42,9 @@ async function firedrill(exitCode: number, line: string, cwd = home): Promise<st
 }
 
 void test('the package works in any folder, with the paths that the documentation gives', async () => {
-  assert.doesNotMatch(await firedrill(0, '--help'), /\.\/firedrill/)
+  const help = await firedrill(0, '--help')
+  assert.doesNotMatch(help, /\.\/firedrill/)
+  assert.match(read(help.trim().split('\n').at(-1)!, 'how-to/common-tasks.md'), /^# Common tasks/)
   await firedrill(0, 'init')
   await firedrill(
     0,
@@ -73,6 +75,14 @@ void test('a program that waits forever does not exit with success', async () =>
   writeFileSync(join(installed, 'dist/host/stalls.js'), '(() => new Promise(() => {}))')
   const script = "require('./dist/host/load.cjs')('stalls.js', 'stalls.cjs')"
   assert.equal((await runProcess([process.execPath, '--eval', script], { cwd: installed })).exitCode, 13)
+})
+
+void test('a Node that is older than the manifest allows is refused', async () => {
+  const { engines } = JSON.parse(read(installed, 'package.json'))
+  const script = "Object.defineProperty(process.versions, 'node', { value: '24.3.0' }); require('./dist/host/load.cjs')"
+  const { exitCode, stderr } = await runProcess([process.execPath, '--eval', script], { cwd: installed })
+  assert.equal(exitCode, 3)
+  assert.ok(stderr.includes(`install Node ${engines.node.replace('>=', '')} or newer`), stderr)
 })
 
 void test('the package builds the same images as the clone', () => {

@@ -57,11 +57,11 @@ function remarksOf(command: Command): string {
 function commandsPage(program: Command): string {
   const commands = subcommandsOf(program)
   const allItems = commands.flatMap((command) => optionsOf(command).map(({ item }) => item))
-  const shared = new Set(allItems.filter((item, index) => allItems.indexOf(item) < index))
-  const sharedFlags = [...shared].map((item) => /--[\w-]+/.exec(item)![0])
-  // An option with several meanings is described in each command.
+  const count = (item: string): number => allItems.filter((other) => other === item).length
+  const repeated = allItems.filter((item) => count(item) > 1).toSorted((one, other) => count(other) - count(one))
+  // Of an option's meanings, only the most frequent is shared.
   const isShared = (item: string, { long }: Option): boolean =>
-    shared.has(item) && sharedFlags.filter((flag) => flag === long).length === 1
+    item === repeated.find((other) => /--[\w-]+/.exec(other)![0] === long)
   const common = new Set<string>()
   const sections = commands.flatMap((command) => {
     const help = command.createHelp()
@@ -81,7 +81,7 @@ function commandsPage(program: Command): string {
   })
   return page(
     'Commands',
-    '`firedrill help COMMAND` adds examples. These options have the same meaning in several commands:',
+    '`firedrill help COMMAND` adds examples. Where a command only names an option, it has this meaning:',
     [...common].toSorted().join('\n'),
     ...sections.filter(Boolean),
   )
@@ -127,13 +127,12 @@ function faultsPage(): string {
     const hasUsualTarget = targets.filter((other) => other === target).length > 2
     const topology = { stack: 'compose', steering: {} } as Parameters<typeof supportsFault>[0]
     const fitsAnyStack = kind === 'command' || supportsFault(topology, String(kind))
-    const showsTarget = fitsAnyStack && !hasUsualTarget
     const blocks = [
       `### ${String(kind)}`,
       `${sentence(description)} Example: ${code(stringify(example, { collectionStyle: 'flow', lineWidth: 0 }).slice(2, -3))}`,
-      keyList(fault, (key) => key !== 'kind' && !isCommon(key) && (key !== 'target' || showsTarget)),
+      keyList(fault, (key) => key !== 'kind' && !isCommon(key) && (key !== 'target' || !hasUsualTarget)),
     ]
-    return { fitsAnyStack, blocks: blocks.filter(Boolean) }
+    return { kind, fitsAnyStack, blocks: blocks.filter(Boolean) }
   })
   return page(
     'Faults',
@@ -142,8 +141,8 @@ function faultsPage(): string {
     '## Faults for your own stack',
     ...sections.flatMap(({ fitsAnyStack, blocks }) => (fitsAnyStack ? blocks : [])),
     '## Faults of the reference stack',
-    'Each accepts only the kind of target in its example.',
-    ...sections.flatMap(({ fitsAnyStack, blocks }) => (fitsAnyStack ? [] : blocks)),
+    '`firedrill list faults KIND` describes each of these, with its options:',
+    sections.flatMap(({ kind, fitsAnyStack }) => (fitsAnyStack ? [] : code(kind))).join(', '),
   )
 }
 
@@ -171,7 +170,6 @@ function runbookKeysPage(): string {
   )
 }
 
-/** Returns Markdown by file name in docs/reference. */
 function rulesPage(): string {
   const sections = ruleKinds.flatMap((kind) => {
     const rules = listRules().filter((rule) => rule.kind === kind && rule.stack === null)
@@ -194,6 +192,7 @@ function rulesPage(): string {
   )
 }
 
+/** Returns Markdown by file name in docs/reference. */
 export async function referencePages(): Promise<Readonly<Record<string, string>>> {
   return {
     'cli.md': commandsPage(await createProgram()),

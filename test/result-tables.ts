@@ -35,9 +35,11 @@ export async function withResultTables(page: string, minRuns: number): Promise<s
   for (const [block, opening, request] of page.matchAll(/(<!-- results: (.+) -->)[^]*?<!-- end -->/g)) {
     const [name, ...columns] = request!.split(' ')
     const result = await readResult(join(checkout, 'docs', 'results', `${name}.json`))
+    // The clients' tables have verdicts and no times, so one run suffices.
+    const needed = name === 'clients' ? 1 : minRuns
     for (const { variant, runs } of result.series) {
       const { length } = runs.filter(({ environment = '' }) => /^firedrill [0-9a-f]{12};/.test(environment))
-      assert.ok(length >= minRuns, `${name}: ${variant} needs ${minRuns} runs with a commit, but has ${length}`)
+      assert.ok(length >= needed, `${name}: ${variant} needs ${needed} runs with a commit, but has ${length}`)
     }
     const render = clientTables[request!] ?? (columns.length === 0 ? allTables : excerpt)
     const lines = render(result, columns)

@@ -1,14 +1,17 @@
 /** Example arguments for the help of each command. The key `firedrill` is the top-level help. */
 export const helpExamples: Readonly<Record<string, readonly string[]>> = {
-  firedrill: ['run region-loss', 'list runbooks', 'help run', 'down'],
+  firedrill: ['init', 'run', 'map', 'run region-loss', 'help run', 'down'],
   run: [
+    'run',
+    'run --case silent',
+    'run --set objectives.app-recovery=3s',
     'run region-loss',
     'run region-loss --vary topology.links=10ms,80ms --runs 5',
     'run region-loss --topology new.yaml --baseline old.yaml --margin 20%',
     'run gamedays/lose-a-region.yaml --dry-run',
     'run --all --skip-manual --junit junit.xml',
   ],
-  map: ['map', 'map --service cache --fault refused,silent', 'map --save'],
+  map: ['map', 'map --service db --fault slow', 'map --service worker', 'map --save'],
   gameday: ['gameday', 'gameday --for 30m --rate 20', 'gameday finish --json'],
   watch: [
     'watch "$DATABASE_URL" --dry-run',

@@ -23,7 +23,7 @@ async function parseOptions(line: string): Promise<Record<string, unknown>> {
 for (const [line, expected] of [
   [
     '--help',
-    /^Drills:\n {2}run [^]*^Commands of the reference stack:\n( {2}\w.*\n)+\n.*compose stack:\n {2}try-workload .*\n\nExamples:/m,
+    /^Drills:\n {2}init [^]*^Commands of the reference stack:\n( {2}\w.*\n)+\n.*compose stack:\n {2}try-workload .*\n\nExamples:/m,
   ],
   ['help run', /^Usage: firedrill run [^]*Examples:/],
   ['help fault inject', /^Usage: firedrill fault inject /],
@@ -79,7 +79,8 @@ for (const [line, expected] of [
   })
 
 void test('each command takes one line of the help at 80 columns', async () => {
-  assert.doesNotMatch((await firedrillInProcess('--help')).stdout, /^ {3}|.{81}/m)
+  const { stdout } = await firedrillInProcess('--help')
+  assert.doesNotMatch(stdout.slice(0, stdout.indexOf('Documentation')), /^ {3}|.{81}/m)
 })
 
 void test('the help lists at most 19 commands before those of the stacks', async () => {

@@ -1,6 +1,8 @@
+import { join } from 'node:path'
 import { Command, Help } from 'commander'
 import { EnvironmentError } from '#util/errors.ts'
 import { registeredStacks } from '#harness/registry.ts'
+import { checkout } from '#world/host/checkout.ts'
 import { helpExamples } from './examples.ts'
 import manifest from '../../package.json' with { type: 'json' }
 
@@ -9,13 +11,13 @@ type Register = (program: Command) => void
 /** Commands by help heading, in display order. */
 const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promise<Register>>>>> = {
   'Drills:': {
+    init: async () => (await import('./commands/init.ts')).registerInit,
     run: async () => (await import('./commands/run.ts')).registerRun,
     map: async () => (await import('./commands/map.ts')).registerMap,
     gameday: async () => (await import('./commands/gameday.ts')).registerGameDay,
     watch: async () => (await import('./commands/watch.ts')).registerWatch,
     cleanup: async () => (await import('./commands/cleanup.ts')).registerCleanup,
     list: async () => (await import('./commands/list.ts')).registerList,
-    init: async () => (await import('./commands/init.ts')).registerInit,
     validate: async () => (await import('./commands/validate.ts')).registerValidate,
     compare: async () => (await import('./commands/compare.ts')).registerCompare,
     fuzz: async () => (await import('./commands/fuzz.ts')).registerFuzz,
@@ -46,9 +48,7 @@ export async function createProgram(requested = ''): Promise<Command> {
   const isBuiltIn = Object.values(commandGroups).some((group) => Object.hasOwn(group, requested))
   const loadsAll = !isBuiltIn || requested === 'help' || requested === 'completion'
   const program: Command = new Command('firedrill')
-    .description(
-      'Run disaster recovery drills on a local multi-region stack, and measure RTO and RPO from the client side.',
-    )
+    .description(manifest.description)
     .version(manifest.version)
     .helpCommand(false)
     .showSuggestionAfterError()
@@ -79,6 +79,7 @@ export async function createProgram(requested = ''): Promise<Command> {
     const lines = helpExamples[command.name()]?.map((example) => `  ./firedrill ${example}`)
     if (lines !== undefined) command.addHelpText('after', `\nExamples:\n${lines.join('\n')}`)
   }
+  program.addHelpText('after', `\nDocumentation (see README.md and how-to/common-tasks.md):\n${join(checkout, 'docs')}`)
   return program
 }
 

@@ -5,8 +5,10 @@ const { homedir } = require('node:os')
 const path = require('node:path')
 const { constants, Script } = require('node:vm')
 
-if (Number.parseInt(process.versions.node) < 24) {
-  console.error(`firedrill: Node ${process.versions.node} is too old; install Node 24 or newer`)
+// fs.mkdtempDisposable is new in 24.4.
+const [major, minor] = process.versions.node.split('.').map(Number)
+if (major < 24 || (major === 24 && minor < 4)) {
+  console.error(`firedrill: Node ${process.versions.node} is too old; install Node 24.4 or newer`)
   process.exit(3)
 }
 

@@ -43,9 +43,19 @@ export async function stagePackage(folder: string): Promise<readonly string[]> {
     cpSync(join(checkout, path), join(folder, path), { recursive: true, filter })
   const inputs = (await Promise.all([bundleHostCode(folder), bundleBrowserCode(folder)])).flat()
   writeFileSync(join(folder, 'THIRD-PARTY-LICENSES.txt'), licensesOf(inputs))
-  const { name, version, description, license, engines, repository } = readManifest('.')
+  const { name, version, description, keywords, license, engines, repository } = readManifest('.')
   const dependencies = { [nativeModule]: readManifest(`node_modules/${nativeModule}`).version }
-  const published = { name, version, description, license, engines, repository, bin: 'firedrill', dependencies }
+  const published = {
+    name,
+    version,
+    description,
+    keywords,
+    license,
+    engines,
+    repository,
+    bin: 'firedrill',
+    dependencies,
+  }
   writeFileSync(join(folder, 'package.json'), JSON.stringify(published, null, 2))
   return inputs
 }

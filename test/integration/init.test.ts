@@ -36,7 +36,11 @@ test('init merges an override and an extended service, and other commands find t
   const folder = process.cwd()
   process.chdir('base')
   const created = await firedrillInProcess('init')
-  assert.match(created.stdout, /workflows\/firedrill.yml\nnext: .\/firedrill run\n$/, created.stderr + created.stdout)
+  assert.match(
+    created.stdout,
+    /workflows\/firedrill.yml\nnext: .\/firedrill run\nthen: .\/firedrill map, .*\n$/,
+    created.stderr + created.stdout,
+  )
   assert.match(
     readFileSync('../firedrill.yaml', 'utf8'),
     /compose.override.yaml.*postgres:\$\{POSTGRES_PASSWORD\}@db\/shop/s,

@@ -81,6 +81,8 @@ async function initProject(folder: string, paths: readonly string[], url: string
     if (!(error instanceof RunbookInvalid)) throw error
     print(`\n${error.message}\n\nnext: edit ${topology}, then ./firedrill ${next}${option}`)
   }
+  if (draft.drill === 'database-failover')
+    print(`then: ./firedrill map${option}, to see which requests break when each dependency does`)
 }
 
 /** An image that contains the topology or the reports changes with every edit and drill, which needs a new world. */

@@ -14,6 +14,7 @@ import { exerciseFacts } from './exercise.ts'
 import { formatRestored } from './format-metrics.ts'
 import { fixesOf } from './fixes.ts'
 import { busyMachineWarning, truncate } from './format.ts'
+import { withoutImplicitRegion } from './lead.ts'
 import { mapCaseRow, renderMapSummary } from './map-summary.ts'
 import { describeContainerExits } from './measurement-warnings.ts'
 import { describeAppliedSources, unappliedFacts } from './objective-sources.ts'
@@ -197,7 +198,8 @@ function namedRows(
     ...row,
     level: undefined,
     label: '',
-    text: row.label === '' || row.label === 'app-recovery' ? row.text : `${row.label}: ${row.text}`,
+    text:
+      row.label === '' || row.label === 'app-recovery' ? withoutImplicitRegion(row.text) : `${row.label}: ${row.text}`,
     style: row.style ?? (row.level === 'fail' ? 'red' : 'yellow'),
   })
   const [problem, ...problems] = problemRows(journal).map(inline)

@@ -1,5 +1,6 @@
 # Expects firedrill.yaml in the repository's root, and the tarball from firedrill's `npm run package` in vendor/.
-# Pass the variables of an uncommitted .env file as repository secrets, under `env`.
+# Set the variables of an uncommitted .env file under `env`, with throwaway passwords.
+# To gate pull requests, make the job `drill` a required status check.
 # A pull request can change what a drill runs, so give this workflow no secret of a real environment, and never
 # use pull_request_target. See docs/how-to/ci.md.
 name: Disaster recovery drill
