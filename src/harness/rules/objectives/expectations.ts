@@ -14,8 +14,7 @@ export const expectations: Rule = {
   id: 'expect',
   kind: 'objective',
   summary: 'During each `hold` step, failed operations and acknowledged writes stay within the limits of its `expect`.',
-  remedy:
-    'Find the step in the timeline of the report. Nothing excuses a write that should not have been acknowledged.',
+  remedy: 'Find the step in the timeline of the report, and read the errors and the logs of that time.',
   excusedBy: ['outside-fault', 'stall', 'cpu'],
   notApplicable: (drill) => (expectationsOf(drill).length === 0 ? 'no step has a limit' : null),
   judge: (drill) =>
