@@ -8,7 +8,7 @@ import { mainResultsOf } from './lead.ts'
 import { changeFacts } from './measurement-warnings.ts'
 import type { CaseReport, ReportInput } from './report-input.ts'
 import { sectionsOf } from './sections.ts'
-import { testRecord } from './test-record.ts'
+import { recordedResults, testRecord } from './test-record.ts'
 import { caseReport } from './timeline-data.ts'
 import { groupView } from './ui/blocks.tsx'
 import { renderDocument } from './ui/document.tsx'
@@ -72,7 +72,9 @@ export function renderHtml(input: ReportInput): string {
   const sections = sectionsOf(journal, [])
   const only = (...ids: readonly string[]) => sections.filter(({ id }) => ids.includes(id))
   const source = `Drill ${journal.drill}, runbook ${journal.runbook}, seed ${journal.seed}, world ${journal.world}.`
-  const record = <div id="record">{groupView('Test record', [testRecord(journal, integrity)])}</div>
+  const record = (
+    <div id="record">{groupView('Test record', [testRecord(journal, integrity, recordedResults(journal))])}</div>
+  )
   return renderDocument(
     `${verdict}: ${title}`,
     headerView(verdict, title, [stack.label, ...scopeFacts(journal)], startedAt),

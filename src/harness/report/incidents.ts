@@ -47,13 +47,17 @@ function incidentRow(journal: Journal, incident: Incident, path: string): readon
   ]
 }
 
+function defineRestored({ thresholds: { windowMs, successRate, p99Ms } }: Journal): string {
+  return `Service is restored once ${formatExactPercent(successRate)} succeed with a p99 of at most ${formatMs(p99Ms)} in every ${windowMs / 1000} s window, for ${stableRecoveryMs / 1000} s or until the next heal, fault or command.`
+}
+
 export function incidentsTable(journal: Journal, maxIncidents: number): ReportTable {
   const shown = journal.incidents.slice(0, maxIncidents)
   const rest = journal.incidents.length - shown.length
   const count = `${formatCount(shown.length, 'incident')}${rest > 0 ? `, and ${rest} more in journal.json` : ''}`
   return {
     title: 'Incidents',
-    note: `${count}; t0 is measured from ${clockOf(journal).zero}, and the other times from each incident's t0.`,
+    note: `${count}; t0 is measured from ${clockOf(journal).zero}, and the other times from each incident's t0. ${defineRestored(journal)}`,
     columns: ['incident', 't0', 'first write', 'restored', 'longest gap', 'unsuccessful', 'lost', 'split brain'],
     rows: shown.map((incident, index) => incidentRow(journal, incident, `incidents[${index}]`)),
   }
@@ -61,8 +65,9 @@ export function incidentsTable(journal: Journal, maxIncidents: number): ReportTa
 
 /** @param incidents some of the journal's incidents */
 export function areasTable(journal: Journal, incidents: readonly Incident[]): ReportTable {
-  const { windowMs, successRate, p99Ms } = journal.thresholds
-  const rows = incidents.flatMap((incident) =>
+  // A single area would repeat its row in the table of incidents.
+  const withSeveralAreas = incidents.filter(({ areas }) => Object.keys(areas).length > 1)
+  const rows = withSeveralAreas.flatMap((incident) =>
     Object.entries(incident.areas).map(([area, times]) => {
       const path = `incidents[${journal.incidents.indexOf(incident)}].areas.${area}`
       const suffix = recoveredWithoutFailover(incident) ? ' without an ack' : ''
@@ -72,7 +77,7 @@ export function areasTable(journal: Journal, incidents: readonly Incident[]): Re
   )
   return {
     title: 'Recovery by client area',
-    note: `An area is restored once ${formatExactPercent(successRate)} succeed with a p99 of at most ${formatMs(p99Ms)} in every ${windowMs / 1000} s window, for ${stableRecoveryMs / 1000} s or until the next heal, fault or command.`,
+    note: "Times from each incident's t0",
     columns: ['incident', 'area', 'first write', 'restored'],
     rows,
   }

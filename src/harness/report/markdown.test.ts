@@ -15,3 +15,17 @@ test('Markdown includes the verdict, objectives and command, and escapes their t
   assert.match(text, /^- ✅ \*\*rto \\\| x:\*\* .*: met\)$/m)
   assert.match(text, /[Rr]eproduce:\*\* `\.\/firedrill run a-drill --seed 7`/)
 })
+
+test('the test record does not repeat the objectives', () => {
+  const text = renderMarkdown(good, { manifestSha256: 'f00d', changed: [] })
+  assert.equal(text.match(/\*\*rto:\*\*/g)?.length, 1)
+})
+
+test('client areas have their own table only if there are several', () => {
+  const incident = good.incidents[0]!
+  const times = Object.values(incident.areas)[0]!
+  const render = (areas: Record<string, typeof times>) =>
+    renderMarkdown({ ...good, incidents: [{ ...incident, areas }] })
+  assert.match(render({ east: times, west: times }), /Recovery by client area/)
+  assert.doesNotMatch(render({ east: times }), /Recovery by client area/)
+})

@@ -102,8 +102,10 @@ void test('uncertainty is formatted as a range', () => {
 
 void test('without a failover, the write gap is not presented as a first write', () => {
   const stayed = { firstWriteMs: 283, firstWriteResolutionMs: 69, longestGapMs: 283, longestGapResolutionMs: 69 }
+  const one = incidentOf('one', 5000, stayed)
+  const areas = { ...one.areas, eu: Object.values(one.areas)[0]! }
   const screen = renderTerminalReport(
-    withIncidents([incidentOf('one', 5000, stayed), incidentOf('two', 15_000, { ...stayed, restoredMs: 500 })], 'one'),
+    withIncidents([{ ...one, areas }, incidentOf('two', 15_000, { ...stayed, restoredMs: 500 })], 'one'),
     'drills/x',
   )
   assert.match(screen, /RTO first write +214-283 ms without an ack; no failover/)

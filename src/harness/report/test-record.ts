@@ -1,4 +1,4 @@
-// The test record: who tested what and when, and with which result. It stands alone, so that it can be printed and filed.
+// The test record: who tested what and when, and with which result.
 import type { IntegrityResult } from '#harness/record/drill-manifest.ts'
 import type { Journal, StepRecord } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -49,12 +49,21 @@ function headlineText({ value, detail }: Headline): string {
   return detail === '' ? value : `${value} (${detail})`
 }
 
-export function testRecord(journal: Journal, integrity: IntegrityResult): Section {
+export function recordedResults(journal: Journal): readonly Fact[] {
+  const findings = findingFacts(journal)
+  return [
+    ...resultFacts(journal),
+    ...passedChecksFacts(journal),
+    ...(findings.length > 0 ? findings : [{ label: 'findings', text: 'none' }]),
+  ]
+}
+
+/** @param results for a record that is printed and filed without the rest of its report */
+export function testRecord(journal: Journal, integrity: IntegrityResult, results: readonly Fact[] = []): Section {
   const { verdict, environment, stack } = journal
   const scope = scopeOf(journal)
   const journals = caseJournals(journal)
   const [first, last] = [journals[0]!, journals.at(-1)!]
-  const findings = findingFacts(journal)
   const facts: Fact[] = [
     { label: 'test', text: `${journal.title} (${journal.drill})` },
     { label: 'environment', text: environment?.name ?? 'not named' },
@@ -64,9 +73,7 @@ export function testRecord(journal: Journal, integrity: IntegrityResult): Sectio
     { label: 'verdict', text: verdict.toUpperCase(), level: verdict },
     { label: `recovery time${scope}`, text: headlineText(rtoHeadline(journal)) },
     { label: `data loss${scope}`, text: headlineText(rpoHeadline(journal)) },
-    ...resultFacts(journal),
-    ...passedChecksFacts(journal),
-    ...(findings.length > 0 ? findings : [{ label: 'findings', text: 'none' }]),
+    ...results,
     checksumFact(integrity),
   ]
   return { id: 'record', title: 'Test record', facts, tables: journals.map(stepsTable) }
