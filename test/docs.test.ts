@@ -177,7 +177,7 @@ void test('every link leads to an existing file and heading', () => {
 
 void test('planted errors in commands and links are found', async () => {
   const commands =
-    '`./firedrill failover --planned`, `firedrill explode`\n```sh\nfiredrill run x --steering maybe\nfiredrill down\n```'
+    '`./firedrill failover --planned`, `firedrill explode`\n```sh\nfiredrill validate --schema maybe\nfiredrill down\n```'
   assert.equal((await commandProblems(commands)).length, 3)
   assert.deepEqual(brokenLinks('README.md', '[a](none.md) [b](HACKING.md#none) [c](#firedrill)'), [
     'none.md',

@@ -36,7 +36,8 @@ function subcommandsOf(parent: Command): readonly Command[] {
   const visible = parent.createHelp().visibleCommands(parent)
   return parent.commands
     .filter((child) => visible.includes(child))
-    .flatMap((child) => (child.commands.length === 0 ? child : subcommandsOf(child)))
+    .flatMap((child) => [child, ...subcommandsOf(child)])
+    .filter((command) => command.commands.length === 0 || command.options.length > 0)
 }
 
 function optionsOf(command: Command): readonly { option: Option; item: string }[] {

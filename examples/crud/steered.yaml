@@ -1,4 +1,4 @@
-# Adds two remote client areas, which find a region through GeoDNS. Use --steering to try another mode.
+# Adds two remote client areas, which find a region through GeoDNS. For another mode: --set topology.steering=glb
 compose: ./docker-compose.yml
 regions:
   us-east-1: [app1, patroni1, etcd1]

@@ -118,7 +118,7 @@ const harmless = fc.oneof(
   anyText.map((name) => ['validate', '--', name]),
   anyText.map((name) => ['report', '--', name]),
   anyText.map((name) => ['report', '--compare', '--', name]),
-  fc.tuple(anyText, anyText).map((names) => ['compare', '--', ...names]),
+  anyText.map((name) => ['compare', '--', name]),
 )
 
 test('running commands with arbitrary values never causes an internal error', async (context) => {

@@ -38,7 +38,7 @@ for (const [line, expected] of [
   ['list faults partition', /^partition: .*\n {2}target /],
   ['run region-loss --topology standard --dry-run --rate 123', /\b123\b/],
   ['completion zsh', /bashcompinit[^]*-F _firedrill/],
-  ['completion fish', /"firedrill run"' -l steering -r -a '.*dns/],
+  ['completion fish', /"firedrill run"' -l topology -r -a '.*five-regions/],
 ] as const)
   void test(`runs "${line}"`, async () => {
     const { exitCode, stdout, stderr } = await firedrillInProcess(...line.split(' '))
@@ -65,10 +65,9 @@ for (const [line, expected] of [
   ['switchover', /required option '--to <region>'/],
   ['run region-loss --dry-run --rate 60 --set load.rate=70/s', /--rate conflicts with --set load\.rate=70\/s/],
   ['report --compare --out /no/such/folder', /\/no\/such\/folder/],
-  ['compare stacks standard standard', /standard is listed twice/],
-  ['compare stacks no-one.yaml standard no-two.yaml', /no-one\.yaml/],
+  ['run region-loss --vary topology=no-one.yaml,standard,no-two.yaml', /no-one\.yaml/],
   ['report --compare --out=', /Specify a folder/],
-  ...['run region-loss', 'fuzz --soak 5m', 'fuzz', 'compare patterns', 'compare stacks standard five-regions'].map(
+  ...['run region-loss', 'fuzz --soak 5m', 'fuzz', 'compare patterns'].map(
     (line) => [`${line} --out /dev/null/results`, /cannot write results to .*--out/] as const,
   ),
 ] as const)
@@ -94,7 +93,7 @@ void test('every example in the help parses', async () => {
 })
 
 void test('commands that use drill results accept --out, which defaults to ./drills', async () => {
-  for (const line of ['run', 'report', 'compare a b', 'compare patterns', 'status --metrics', 'fuzz']) {
+  for (const line of ['run', 'report', 'compare patterns', 'status --metrics', 'fuzz']) {
     assert.equal((await parseOptions(line))['out'], resolve('drills'), line)
     assert.equal((await parseOptions(`${line} --out results`))['out'], resolve('results'), line)
   }
@@ -126,7 +125,7 @@ void test('bash completes commands, options and values', async () => {
   for (const [line, expected] of Object.entries({
     swi: 'switchover',
     'run --dry': '--dry-run',
-    'run --steering d': 'dns',
+    'list topo': 'topologies',
     'run --yes kafka': 'kafka-loss',
     'up --topology f': 'five-regions',
     'fault inject pow': 'power-loss',

@@ -7,12 +7,10 @@ import { deploymentOf } from '#world/registry.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { rateParser } from './shared.ts'
-import { steeringSettings } from './topology-options.ts'
 
 export interface RunSettings {
   readonly topology?: string | undefined
   readonly set: readonly string[]
-  readonly steering?: string
   readonly rate?: number
   readonly case?: readonly string[] | undefined
   readonly allowExec?: true | undefined
@@ -26,13 +24,12 @@ export function rateOption(): Option {
 export const setsSites = ({ set }: RunSettings): boolean =>
   set.some((each) => /^topology\.(stack|regions|areas|witness)=/.test(each))
 
-export function settingsOf({ steering, rate, set }: RunSettings): readonly string[] {
+export function settingsOf({ rate, set }: RunSettings): readonly string[] {
   const rateSettings = rate === undefined ? [] : [`load.rate=${rate}/s`]
   const conflict = set.find((each) => each.startsWith('load.rate='))
   if (rate !== undefined && conflict !== undefined)
     throw new EnvironmentError(`--rate conflicts with --set ${conflict}; remove one of them`)
-  // Without `topology.` a setting names a parameter.
-  return [...steeringSettings(steering, set.filter(setsTopology)), ...set, ...rateSettings]
+  return [...set, ...rateSettings]
 }
 
 /** Returns the command line that reproduces the drill. */

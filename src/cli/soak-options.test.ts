@@ -16,7 +16,6 @@ const refusals: readonly (readonly [string, RegExp])[] = [
   ['--dry-run --soak 1h --mtbf 5s', /^this soak would inject about 240 faults, but the limit is 150/],
   ['--dry-run --rate 50/m', /^--rate must be an integer from 1 to 1000, not "50\/m"/],
   ['--dry-run --set pattern=pilot-light', /^a soak test cannot use pilot-light/],
-  ['--dry-run --steering dns --set steering=glb', /^--steering dns conflicts with --set/],
   [
     '--dry-run --soak 1m --mtbf 10s --mttr 24h --seed 7',
     /^with seed 7 this soak would last .*Shorten --soak or --mttr$/,

@@ -1,37 +1,28 @@
 // Command-line options that correspond to the `topology` block of a runbook.
 import { type Command, Option } from 'commander'
-import { steeringModes } from '#schema/steering/settings.ts'
 import type { Topology, TopologySettings } from '#schema/topology.ts'
 import { formatProblem } from '#harness/runbook/problems.ts'
-import { parseValueOrText } from '#harness/runbook/read-yaml.ts'
 import { checkTopology, loadTopology, withOverrides } from '#harness/runbook/topology-file.ts'
 import { EnvironmentError, refuseExternal } from '#util/errors.ts'
 import { findTopology, topologyName } from '#harness/runbook/project.ts'
 
 export interface TopologyOptions {
   readonly topology?: string
-  readonly steering?: string
   readonly set: readonly string[]
 }
 
 export function addTopologyOptions(command: Command): Command {
-  return addTopologyFile(command)
-    .addOption(steeringModeOption())
-    .option(
-      '--set <key=value>',
-      'set a topology value, such as topology.links=20ms (repeatable)',
-      collectRepeatedOption,
-      [],
-    )
+  return addTopologyFile(command).option(
+    '--set <key=value>',
+    'set a topology value, such as topology.links=20ms (repeatable)',
+    collectRepeatedOption,
+    [],
+  )
 }
 
 export function runbookSettingOption(): Option {
   const description = 'set a runbook parameter, or any value by path, such as topology.links=20ms (repeatable)'
   return new Option('--set <name=value>', description).argParser(collectRepeatedOption).default([])
-}
-
-export function steeringModeOption(): Option {
-  return new Option('--steering <mode>', 'how clients find a region').choices(steeringModes)
 }
 
 export function addTopologyFile(command: Command): Command {
@@ -50,26 +41,11 @@ export function collectRepeatedOption(value: string, previous: readonly string[]
 
 /**
  * Merges the topology file with the command-line options, which take precedence. Does not validate the result.
- * @throws EnvironmentError if options conflict
  * @throws RunbookInvalid if the file cannot be read or parsed, or a `--set` is malformed
  */
 export async function mergeTopologyOptions(options: TopologyOptions): Promise<TopologySettings> {
   const file = options.topology === undefined ? {} : await loadTopology(options.topology)
-  return withOverrides(file, [...steeringSettings(options.steering, options.set), ...options.set])
-}
-
-/**
- * Converts `--steering` to a `--set`. It must precede the others, because a mode discards the settings of other modes.
- * @throws EnvironmentError if one of `set` selects another mode
- */
-export function steeringSettings(mode: string | undefined, set: readonly string[]): readonly string[] {
-  if (mode === undefined) return []
-  for (const setting of set) {
-    const other = /^(?:topology\.)?steering(?:\.mode)?=(.*)$/.exec(setting)?.[1]
-    if (other !== undefined && parseValueOrText(other) !== mode)
-      throw new EnvironmentError(`--steering ${mode} conflicts with --set ${setting}; remove one of them`)
-  }
-  return [`topology.steering=${mode}`]
+  return withOverrides(file, options.set)
 }
 
 /** Builds and validates the topology. @throws EnvironmentError or RunbookInvalid if the options or file are invalid */

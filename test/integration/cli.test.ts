@@ -79,7 +79,7 @@ const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
   ],
   [['fault', 'inject', 'link-degrade', 'all', '--set', 'lost=1'], /lost: expected .* found the key "lost"/],
   [['fault', 'inject', 'link-degrade', 'all', '--set', 'id=x'], /invalid --set "id=x"; use key=value/],
-  [['fault', 'heal', 'cut-1', '--all'], /specify either the fault cut-1 or --all, not both/],
+  [['fault', 'heal', 'cut-1', '--job', 'ci'], /specify either the fault cut-1 or --job, not both/],
 ]
 
 for (const [argv, expected] of badInputs) {

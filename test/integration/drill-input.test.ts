@@ -86,7 +86,7 @@ describe('invalid drill input', () => {
 
   for (const [argv, expected] of [
     [['run', 'region-los'], /unknown runbook "region-los" \(did you mean "region-loss"\?\).*firedrill list.* the path/],
-    [['run', 'region-loss', '--stering', 'dns'], /unknown option '--stering'.*--steering/],
+    [['run', 'region-loss', '--topolgy', 'standard'], /unknown option '--topolgy'.*--topology/],
     [
       ['run', 'region-loss', '--set', 'topology.home=d'],
       /--set topology\.home=d: .*expected one of a, b, c, found "d"/,

@@ -6,8 +6,8 @@ import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { acquireSharedWorld } from './take-world.ts'
 
 export function acquireFaultWorld(): Promise<DockerWorld> {
-  const settings = ['backups=true', 'attachments=true', 'disks=512MiB'].flatMap((setting) => ['--set', setting])
-  return acquireSharedWorld('--steering', 'dns', ...settings)
+  const settings = ['steering=dns', 'backups=true', 'attachments=true', 'disks=512MiB']
+  return acquireSharedWorld(...settings.flatMap((setting) => ['--set', setting]))
 }
 
 export async function runOnPrimary(world: DockerWorld, sql: string): Promise<string> {

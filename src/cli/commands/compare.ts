@@ -18,7 +18,6 @@ export function registerCompare(program: Command): void {
     .command('compare')
     .description('compare designs or settings by running an experiment file')
     .argument('<experiment>', 'a YAML file, or the name of a built-in experiment, such as stacks')
-    .argument('[variants...]', 'topologies that replace the variants')
   addExperimentOptions(command)
     .option('--only <variants>', 'comma-separated variants to run')
     .option('--runbook <name>', 'runbook for all tables')
@@ -37,23 +36,22 @@ export function registerCompare(program: Command): void {
     .action(compare)
 }
 
-async function compare(experiment: string, variants: readonly string[], options: Options): Promise<void> {
+async function compare(experiment: string, options: Options): Promise<void> {
   if (isStoredResult(experiment))
     throw new EnvironmentError(
       `${experiment} is a stored result, not an experiment file; to show it, use ./firedrill report`,
     )
-  const definition = select(await loadDefinition(experiment), variants, options)
+  const definition = select(await loadDefinition(experiment), options)
   await runExperiment(await planWithOptions(definition, options), options)
 }
 
-function select(definition: Definition, topologies: readonly string[], { only, runbook }: Options): Definition {
-  const all =
-    topologies.length > 0 ? topologies.map((topology) => ({ name: topology, topology, set: [] })) : definition.variants
-  const known = all.map(({ name }) => name)
+function select(definition: Definition, { only, runbook }: Options): Definition {
+  const { variants } = definition
+  const known = variants.map(({ name }) => name)
   const wanted = only?.split(/, */) ?? known
   const wrong = wanted.find((name) => !known.includes(name))
   if (wrong !== undefined)
     throw new EnvironmentError(`unknown variant ${JSON.stringify(wrong)} in --only; choose from ${known.join(', ')}`)
   const tables = definition.tables.map((table) => ({ ...table, runbook: runbook ?? table.runbook }))
-  return { ...definition, tables, variants: all.filter(({ name }) => wanted.includes(name)) }
+  return { ...definition, tables, variants: variants.filter(({ name }) => wanted.includes(name)) }
 }

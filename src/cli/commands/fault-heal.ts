@@ -29,7 +29,6 @@ import { hostConfig, printEntry, printNotice, worldOption } from '../shared.ts'
 const waitNoticeIntervalMs = 10_000
 
 interface HealOptions extends StepOptions {
-  readonly all?: true
   readonly job?: string
   readonly markHealed?: true
 }
@@ -40,16 +39,13 @@ export function registerHeal(parent: Command): void {
     .description('heal faults, restart containers, stop load and reset traffic')
     .addArgument(new Argument('[fault]', 'heal only this fault, even during a drill; "status" lists the IDs'))
     .addOption(worldOption())
-    .option('--all', 'heal all faults (the default)')
-    .addOption(new Option('--job <name>', 'heal only the command faults of "run --job"').conflicts(['world', 'all']))
+    .addOption(new Option('--job <name>', 'heal only the command faults of "run --job"').conflicts('world'))
     .option('--mark-healed', 'declare that you have healed the fault, and only remove it from the ledger')
     .addOption(stepJsonOption().conflicts(['job', 'markHealed']))
     .action(heal)
 }
 
 async function heal(fault: string | undefined, options: HealOptions, command: Command): Promise<void> {
-  if (fault !== undefined && options.all === true)
-    throw new EnvironmentError(`specify either the fault ${fault} or --all, not both`)
   if (fault !== undefined && options.job !== undefined)
     throw new EnvironmentError(`specify either the fault ${fault} or --job, not both`)
   if (fault === undefined && options.markHealed === true)

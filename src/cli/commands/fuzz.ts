@@ -34,7 +34,7 @@ interface FuzzCommandOptions extends SoakOptions {
   readonly runs: number
   readonly only?: number
   readonly keep?: true
-  readonly steps?: true
+  readonly verbose?: true
 }
 
 const maxRuns = 10_000
@@ -50,7 +50,7 @@ export function registerFuzz(program: Command): void {
     .option('--rate <number>', 'operations per second', rateParser(1), defaultFuzzRate)
     .addOption(outOption())
     .option('--keep', 'also keep the drill folders of passing runs')
-    .option('--steps', "show each drill's steps")
+    .option('-v, --verbose', 'print every step')
     .option('--dry-run', 'print the runbooks that would be run')
     .addHelpText('after', '\nExit codes: 0 no violation, 1 violation, 2 unknown, 3 usage or environment error.')
   addSoakOptions(addRecreateOption(addTopologyOptions(command))).action(fuzz)
@@ -89,7 +89,7 @@ async function fuzz(options: FuzzCommandOptions, command: Command): Promise<void
   print(
     `fuzz --seed ${seed}: ${options.only === undefined ? `${runs.length} runs` : `run ${options.only}`} in world ${options.world} (${describeStack(topology).label}), each at most ${maxRunMs / 1000} s; to replay a run: --seed ${seed}${options.rate === defaultFuzzRate ? '' : ` --rate ${options.rate}`}${topologyOptions(topology)} --only RUN`,
   )
-  using _steps = options.steps && listSteps()
+  using _steps = options.verbose && listSteps()
   const { verdict } = await runFuzz({
     world,
     seed,

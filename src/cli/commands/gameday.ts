@@ -22,7 +22,7 @@ import {
   printNotice,
   worldOption,
 } from '../shared.ts'
-import { addTopologyFile, runbookSettingOption, steeringModeOption } from '../topology-options.ts'
+import { addTopologyFile, runbookSettingOption } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 import { describeGameDay, printGameDayResult, registerControls } from './gameday-controls.ts'
 import { findInheritedTopology } from './run.ts'
@@ -52,7 +52,6 @@ export function registerGameDay(program: Command): void {
     )
     .option('--blind', 'inject a hidden fault for your team to find and repair')
     .addOption(runbookSettingOption())
-    .addOption(steeringModeOption())
     .addOption(rateOption())
     .option('--seed <number>', 'random seed (default: generated)', parseSeed)
     .option('--operator <name>', 'name in the test record (default: your login name)')

@@ -43,7 +43,7 @@ import {
   stillRunningHint,
   worldOption,
 } from '../shared.ts'
-import { addTopologyFile, runbookSettingOption, steeringModeOption } from '../topology-options.ts'
+import { addTopologyFile, runbookSettingOption } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 import {
   addExperimentOptions,
@@ -75,7 +75,6 @@ export function registerRun(program: Command): void {
     .addOption(worldOption())
     .option('--all', "run the project's and the built-in runbooks that fit the topology")
     .addOption(runbookSettingOption())
-    .addOption(steeringModeOption())
     .addOption(rateOption())
     .option('--seed <number>', 'random seed for the load (default: generated)', parseSeed)
     .option('--dry-run', 'print the steps, their targets and the duration; needs no Docker daemon')

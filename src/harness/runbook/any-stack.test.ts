@@ -44,13 +44,13 @@ void test('exactly the runbooks tagged any-stack run on another stack, with or w
   }
 })
 
-void test('all but three runbooks run on the reference stack with renamed regions', async () => {
+void test('all but four runbooks run on the reference stack with renamed regions', async () => {
   const names = await shippedRunbooks()
   const topology = { regions: ['us-1', 'eu-1', 'ap-1'], areas: { us: 'us-1', de: 'eu-1', au: 'ap-1' } }
   const { valid } = await loadRunbooks(names, { ...base, topology })
   assert.deepEqual(
     names.filter((name) => !valid.some((each) => each.name === name)),
-    ['container-replacement', 'database-failover', 'host-reboot', 'quarterly-game-day', 'region-restart'],
+    ['container-replacement', 'database-failover', 'host-reboot', 'region-restart'],
   )
 })
 

@@ -5,7 +5,7 @@ import { unsupportedFaults } from '#chaos/fault-schema.ts'
 import { validRunbookYaml, problems, referenceRunbook } from '#test/fixtures/valid-runbook.ts'
 import { loadRunbook, loadRunbooks, parseRunbook, shippedRunbooks } from './validate.ts'
 
-void test('every built-in runbook is valid, and needs a terminal only if it has approvals', async () => {
+void test('every built-in runbook is valid, and needs no terminal', async () => {
   const names = await shippedRunbooks()
   for (const expected of ['region-loss', 'region-loss-lagging', 'control-plane-loss'])
     assert.ok(names.includes(expected), expected)
@@ -13,8 +13,7 @@ void test('every built-in runbook is valid, and needs a terminal only if it has 
   for (const name of names.filter(
     (other) => !['container-replacement', 'database-failover', 'host-reboot'].includes(other),
   )) {
-    const needsApproval = name === 'quarterly-game-day'
-    const { file } = await loadRunbook(name, { set: [], canApprove: needsApproval })
+    const { file } = await loadRunbook(name, { set: [], canApprove: false })
     assert.ok(existsSync(file.replace(/\.yaml$/, '.md')), `${name} has no documentation page`)
   }
 })

@@ -27,7 +27,7 @@ after(async () => {
 })
 
 void test('a random drill passes, Ctrl-C heals the next one, and an existing world is left up', async () => {
-  const argv = ['fuzz', '--world', sharedWorldName, '--seed', seed, '--runs', '3', '--rate', '20', '--steps']
+  const argv = ['fuzz', '--world', sharedWorldName, '--seed', seed, '--runs', '3', '--rate', '20', '--verbose']
   const child = spawn(process.execPath, [join(checkout, 'src/cli', 'main.ts'), ...argv], {
     cwd: checkout,
     stdio: ['ignore', 'pipe', 'pipe'],

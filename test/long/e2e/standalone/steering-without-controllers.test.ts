@@ -9,7 +9,7 @@ const runbook = join(import.meta.dirname, 'steering-without-controllers.yaml')
 
 for (const mode of steeringModes)
   void test(`${mode} keeps steering while all controllers and etcd are dead`, async () => {
-    const drill = await drillInNewWorld(runbook, '--steering', mode)
+    const drill = await drillInNewWorld(runbook, '--set', `topology.steering=${mode}`)
     assertPassed(drill)
     assert.ok(drill.timeline.some(({ kind }) => kind === 'region-down' || kind === 'route-moved'))
   })
