@@ -4,7 +4,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
   run: [
     'run',
     'run --case silent',
-    'run --set objectives.app-recovery=3s',
+    'run database-failover --set objectives.app-recovery=3s',
     'run region-loss',
     'run region-loss --vary topology.links=10ms,80ms --runs 5',
     'run region-loss --topology new.yaml --baseline old.yaml --margin 20%',
