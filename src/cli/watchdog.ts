@@ -15,7 +15,8 @@ import { pollUntil } from '#util/wait.ts'
 import { watchdogIdentity } from './watchdog-identity.ts'
 import { hostConfig, printNotice } from './shared.ts'
 
-const startsWithinMs = 30_000
+/** An overloaded machine has needed over 30 s. A watchdog that exits ends the wait at once. */
+const startsWithinMs = 120_000
 const largestLogBytes = 1_000_000
 /** Passed by commands that inject faults. They need a watchdog with the same code and Docker endpoint. */
 export interface InjectionIntent {
