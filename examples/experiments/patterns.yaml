@@ -1,43 +1,38 @@
 # Copy this file and run it with `firedrill compare FILE`. See docs/reference/experiments.md.
 title: Region loss under each disaster recovery pattern
-runs: 3
-# At higher rates, active-active builds a backlog on two cores.
-set: { load.rate: 20/s, objectives: { rpo: 0s } }
+runs: 7
+# Cold standby needs backups, so the other patterns pay for them too.
+set: { topology.backups: true }
 variants:
   - name: cold-standby
-    set:
-      topology.pattern: cold-standby
-      objectives: { rpo: 5s }
-      method[0].hold: 10s
-      method[2].wait-for.within: 120s
-    facts: { DR level: 1, typical RTO: hours to days, typical RPO: minutes to hours, provisioner: yes, commit: async }
-  - name: pilot-light
-    set: { topology.pattern: pilot-light, topology.backups: true }
-    facts: { DR level: 2, typical RTO: tens of minutes, typical RPO: minutes, provisioner: yes, commit: quorum }
-  - name: warm-standby
-    set: { topology.pattern: warm-standby, topology.backups: true }
-    facts: { DR level: 3, typical RTO: minutes, typical RPO: seconds, provisioner: yes, commit: quorum }
+    set: { topology.pattern: cold-standby, objectives.rpo: 5s }
+    facts: { DR level: 1, commit: async, a standby runs: backups }
+  - name: pilot-light-async
+    set: { topology.pattern: pilot-light, topology.commit: async, objectives.rpo: 5s }
+    facts: { DR level: 2, commit: async, a standby runs: Postgres }
+  - name: pilot-light-quorum
+    set: { topology.pattern: pilot-light }
+    facts: { DR level: 2, commit: quorum, a standby runs: Postgres }
+  - name: warm-standby-async
+    set: { topology.pattern: warm-standby, topology.standby-capacity: 5/s, topology.commit: async, objectives.rpo: 5s }
+    facts: { DR level: 3, commit: async, a standby runs: &small 'everything, for 5 writes/s' }
+  - name: warm-standby-quorum
+    set: { topology.pattern: warm-standby, topology.standby-capacity: 5/s }
+    facts: { DR level: 3, commit: quorum, a standby runs: *small }
   - name: active-passive
-    set: { topology.pattern: active-passive, topology.backups: true }
-    facts: { DR level: 3, typical RTO: seconds to a minute, typical RPO: seconds, provisioner: no, commit: quorum }
+    set: { topology.pattern: active-passive }
+    facts: { DR level: 3, commit: quorum, a standby runs: everything }
   - name: active-active
-    set: { topology.pattern: active-active, topology.backups: true }
-    facts: { DR level: 4, typical RTO: about 0, typical RPO: about 0, provisioner: no, commit: quorum }
-  - name: multi-writer
-    topology: multi-writer
-    facts: { DR level: 4, typical RTO: about 0, typical RPO: seconds, provisioner: no, commit: local }
-    note: Its RPO depends on the region returning, concurrent writes conflict, and its simpler app costs less
+    set: { topology.pattern: active-active }
+    facts: { DR level: 4, commit: quorum, a standby runs: everything }
 tables:
-  - title: Recovery
-    runbook: region-loss
-    columns: [fault-rto, first-write, other-outage, cpu-wait]
-  - title: Data loss
-    runbook: region-loss
-    columns: [rpo, lost-writes, failed-elsewhere]
-  - title: Reserved capacity, in units of one core with 4 GiB
-    runbook: region-loss
-    columns: [cost, standby-cost, standby-memory, standby-cpus]
-scatter: { x: fault-rto, y: cost }
+  - title: Recovery, where the RTO is the time until full service
+    runbook: &disaster runbooks/compare/disaster.yaml
+    columns: [rto, first-write, rpo]
+  - title: Normal operation
+    runbook: *disaster
+    columns: [write-latency, bytes-per-write, cost]
+scatter: { x: rto, y: cost, label: rpo }
 notes:
-  - Cold standby needs backups, so the other patterns keep them too, except multi-writer
-  - Here containers start in seconds and the data is small. Real machines and data take minutes to hours
+  - 'Assumed: starting or enlarging machines takes 20 s (--set delay=TIME). A real cloud takes minutes'
+  - 'Assumed: the cost is the declared CPU and memory, in units of one core with 4 GiB'

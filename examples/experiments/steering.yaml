@@ -1,5 +1,7 @@
 # Copy this file and run it with `firedrill compare FILE`. See docs/reference/experiments.md.
+# For a gray failure or a planned move, add: --runbook runbooks/compare/steering-gray.yaml, or steering-drain.yaml
 title: How long each steering mode leaves clients on a failed or drained region
+runs: 3
 topology: multi-writer
 set: { topology.steering.health-check.url: /healthz/shallow }
 # `wait` is long enough for the slowest client that recovers at all.
@@ -15,10 +17,9 @@ variants:
         { obedient: 20, min-ttl: 16, serve-stale: 16, keep-alive: 16, resolve-once: 16, public-resolver: 16 }
       wait: 75s
 tables:
-  - title: Region loss
-    runbook: runbooks/compare/steering-loss.yaml
-    columns: &columns [clients-moved, detection, route-moved, failed-requests, broken-connections]
-  - title: Region loss by DNS client population
+  - runbook: runbooks/compare/steering-loss.yaml
+    columns: [clients-moved, detection, route-moved, failed-requests, broken-connections]
+  - title: By DNS client population
     runbook: runbooks/compare/steering-loss.yaml
     variants: [dns-mix]
     columns:
@@ -30,18 +31,6 @@ tables:
         clients-resolve-once,
         clients-public-resolver,
       ]
-  - title: Region freeze
-    runbook: runbooks/compare/steering-freeze.yaml
-    variants: &modes [glb, dns, anycast, anycast-glb]
-    columns: *columns
-  - title: The database hangs, but health checks pass
-    runbook: runbooks/compare/steering-gray.yaml
-    variants: *modes
-    columns: *columns
-  - title: Planned drain, then the region is stopped
-    runbook: runbooks/compare/steering-drain.yaml
-    variants: *modes
-    columns: *columns
 notes:
   - Only the area nearest to the region sends load. Clients have 10 s to leave it; 38 s with dns, and 75 s with dns-mix
   - Failed requests include those at the return of the region

@@ -58,6 +58,7 @@ export interface GateOptions {
   readonly gate: (region: Region) => string
   /** `host:port` of the local app. */
   readonly app: string
+  readonly standbyCapacity?: number | undefined
   /** Called when the gate's readiness may have changed. */
   readonly onStateChange: () => void
 }
@@ -99,7 +100,7 @@ export class Gate implements PublicHandlers, ControlHandlers {
       this.#projection = new Projection({ ...options, redis: projectionRedis })
     }
     this.#watch = new PostgresWatch(options.openPostgres)
-    this.#app = new RegionApp(options.app)
+    this.#app = new RegionApp(options.app, options.standbyCapacity)
     this.#commands = this.#performer()
     this.#steps = this.#newSteps()
     this.#relay = new Relay({

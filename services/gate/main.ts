@@ -51,6 +51,7 @@ async function startGate(dataSet: DataSet): Promise<void> {
     bridge: (region) => `bridge.${region}:${own.control}`,
     gate: (region) => `gate.${region}:${own.app}`,
     app: `app.${site}:${own.app}`,
+    standbyCapacity: config.standbyCapacity,
     onStateChange: () => void feed.publish(),
   })
   await gate.controlListener.listen({ host: '0.0.0.0', port: own.control })

@@ -6,6 +6,7 @@ import { attemptRequest, createConnectionPool, type DetailedAttemptOutcome } fro
 import { parseJson } from '#util/parse-json.ts'
 import type { AppWriteResult } from './core/gate-commands.ts'
 import { ConcurrencyLimiter } from './concurrency-limiter.ts'
+import { limitStandbyWrites } from './standby-capacity.ts'
 
 /** A client's mutating HTTP request. */
 export interface WriteRequest {
@@ -37,14 +38,21 @@ export class RegionApp {
   readonly #origin: string
   readonly #connections = createConnectionPool()
   readonly #limiter = new ConcurrencyLimiter(writeLimits)
+  readonly #rejectWrite: () => string | null
 
-  /** @param authority `app.a:8080` */
-  constructor(authority: string) {
+  /**
+   * @param authority `app.a:8080`
+   * @param standbyCapacity writes per second while the region is scaled down
+   */
+  constructor(authority: string, standbyCapacity?: number) {
+    this.#rejectWrite = standbyCapacity === undefined ? () => null : limitStandbyWrites(standbyCapacity)
     this.#origin = `http://${authority}`
   }
 
   /** Returns by `deadlineMs`. The app may still complete the write afterwards. */
   async write(write: WriteRequest, deadlineMs: number): Promise<AppWriteResult> {
+    const overload = this.#rejectWrite()
+    if (overload !== null) return { kind: 'not-done', reason: overload }
     const refusal = await this.#limiter.enter(Math.min(queueMs, Math.ceil(deadlineMs - performance.now())))
     if (refusal !== null) return refusal
     const { promise, resolve } = Promise.withResolvers<AppWriteResult>()

@@ -48,6 +48,7 @@ function formatSetting([name, value]: readonly [string, unknown]): string {
       .map(([component, regions = []]) => `${component} in ${regions.join(',') || 'no region'}`)
       .join('; ')
   if (typeof value !== 'number') return `${name} ${formatSettingValue(value)}`
+  if (name === 'standby-capacity') return `${name} ${value}/s`
   return `${name} ${name === 'disks' ? `${value / 2 ** 20} MiB` : formatMs(value)}`
 }
 

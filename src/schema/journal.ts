@@ -438,6 +438,8 @@ const dataSetJournal = z.object({
   restoredUntilNs: z.string().nullable(),
   staleReads: count,
   wanBytes: count,
+  /** Before the first fault: the world's bytes between regions, and this data set's acknowledged writes. */
+  healthyTraffic: z.object({ bytesPerS: z.number(), writesPerS: z.number() }).optional(),
   faults: z.array(faultRecord),
   steps: z.array(stepRecord),
   restarts: z.array(appRestart).readonly().default([]),

@@ -26,6 +26,8 @@ export const sample = z.object({
   members: z.array(z.object({ service: z.string(), region: z.string(), role: z.enum(memberRoles) })).optional(),
   /** Run-queue delay fetched since the previous sample, by container (`app.a`). Each interval has its own times. */
   cpuWait: z.record(z.string(), cpuWaitIntervals).optional(),
+  /** The WAN's count of IP bytes delivered between regions, without the class `control`. Absent with one region. */
+  interRegionBytes: z.number().optional(),
   machine: z.object({
     /** CPU utilization since the previous sample, 0..1. */
     cpuUtilization: z.number().nullable(),

@@ -81,8 +81,8 @@ export class WanClient {
     return (await this.readLinksState()).layers.filter((change) => change.id !== 'base')
   }
 
-  async linkCounters(): Promise<Counters> {
-    return this.#call('GET', '/counters', counters)
+  async linkCounters(withinMs = timeoutMs): Promise<Counters> {
+    return this.#gateway.wan({ method: 'GET', path: '/counters', reply: counters, timeoutMs: withinMs })
   }
 
   async filterCounters(id: string): Promise<FilterCounters> {

@@ -34,6 +34,8 @@ export type WorldConfig = AddressPlan &
     dataSets: readonly DataSet[]
     failoverRegion: ReferenceTopology['failover-region']
     maxLossMs: number
+    /** Writes per second. */
+    standbyCapacity?: number | undefined
     acceptDataLoss: boolean
     fencePath: ReferenceTopology['fence-path']
     streamAhead: boolean
@@ -67,6 +69,7 @@ export function loadWorldConfig(source?: Variables): WorldConfig {
     dataSets: Object.freeze(dataSetsOf(topology)),
     failoverRegion: topology['failover-region'],
     maxLossMs: topology['max-loss'],
+    standbyCapacity: topology['standby-capacity'],
     acceptDataLoss: topology['accept-data-loss'],
     fencePath: topology['fence-path'],
     streamAhead: topology['stream-ahead'],

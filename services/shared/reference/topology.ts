@@ -13,6 +13,7 @@ import { statedSteering } from '#schema/steering/settings.ts'
 import type { Topology } from '#schema/topology.ts'
 import { mapStores, storeNames } from './stores.ts'
 import { drillMs, durationWithin } from '#schema/values.ts'
+import { totalRate } from '#schema/runbook-load.ts'
 import { diskSettings } from '#schema/disks.ts'
 
 /** Milliseconds of replication lag. 0: nothing may be lost. */
@@ -45,6 +46,10 @@ export const referenceTopology = z.strictObject({
     .enum(patternNames)
     .default(defaultPattern)
     .meta({ description: 'The disaster recovery pattern, which determines the services that standby regions run.' }),
+  'standby-capacity': totalRate.optional().meta({
+    description:
+      'With `warm-standby`, the writes per second that a region accepts until it is scaled up, such as `5/s`. By default, only its CPU limits apply.',
+  }),
   steering: statedSteering.prefault('glb'),
   commit: z.enum(commitModes).default('quorum').meta({
     description:

@@ -127,10 +127,14 @@ export function referenceEntries(topology: ReferenceTopology, allocation: WorldA
   })
 }
 
+/** These run in every pattern and are mostly idle. At one core each, they would dominate the cost of a standby. */
+const helpers: readonly string[] = ['controller', 'etcd', 'objects']
+const helperCpus = 0.1
+
 export function sizedServices(topology: ReferenceTopology): readonly Service[] {
   const { standby } = patterns[topology.pattern]
   return containersOf(topology).map((container) => {
-    const full = fullSizeResources(container)
+    const full = { ...fullSizeResources(container), ...(helpers.includes(container.service) && { cpus: helperCpus }) }
     if (standby === null) return { ...container, reserved: full }
     const host = container.service as RegionHost
     const cpus = standby.cpus[host]

@@ -34,6 +34,7 @@ export function settingsOf(topology: ReferenceTopology): readonly string[] {
         .join(', ')} }`
     if (name === 'replicas' || name === 'stores' || name === 'steering' || name === 'hosts')
       return stringify(topology[name], { collectionStyle: 'flow', lineWidth: 0 }).trimEnd()
+    if (name === 'standby-capacity') return `${word}/s`
     if (name === 'disks') return `${Number(topology.disks) / 1024}KiB`
     if (typeof topology[name] === 'string') return inYaml(word)
     return typeof topology[name] === 'number' ? `${word}ms` : word

@@ -31,6 +31,7 @@ function dataSetProblems(topology: ReferenceTopology): readonly Problem[] {
 
 const checkedKeys = {
   pattern: true,
+  'standby-capacity': true,
   steering: true,
   home: true,
   backups: true,
@@ -107,6 +108,12 @@ function preferenceProblems(topology: ReferenceTopology): readonly Problem[] {
   )
 }
 
+function standbyCapacityProblems({ pattern, 'standby-capacity': capacity }: ReferenceTopology): readonly Problem[] {
+  if (capacity === undefined || patterns[pattern].standby?.cpus.gate !== undefined) return []
+  const message = `pattern ${pattern} has no standby that runs at a reduced size. Remove this setting, or use warm-standby.`
+  return [{ path: ['standby-capacity'], message }]
+}
+
 const statedHealthCheck = z.object({ 'health-check': z.looseObject({}) })
 
 /** Without a URL, the gates push their readiness, so the settings for polling have no effect. */
@@ -131,6 +138,7 @@ export function draftTopology(stated: unknown): TopologyDraft | null {
   const problems = [
     ...placementProblems(topology),
     ...preferenceProblems(topology),
+    ...standbyCapacityProblems(topology),
     ...healthCheckProblems(own['steering']),
   ]
   return { settings, topology, problems }
@@ -139,7 +147,9 @@ export function draftTopology(stated: unknown): TopologyDraft | null {
 /** A runbook that defines its own regions inherits at most the pattern. */
 export function inherit(own: TopologySettings, world: ReferenceTopology): TopologySettings {
   const defines = (key: string): boolean => key in own
-  const pattern = defines('pattern') || defines('more-data-sets') ? {} : { pattern: world.pattern }
+  const capacity = world['standby-capacity']
+  const standbySize = capacity === undefined ? {} : { 'standby-capacity': `${capacity}/s` }
+  const pattern = defines('pattern') || defines('more-data-sets') ? {} : { pattern: world.pattern, ...standbySize }
   if (defines('regions')) return Array.isArray(own['regions']) && own['regions'].length > 1 ? pattern : {}
   const { regions, areas, witness, commit, 'more-data-sets': further } = world
   // Data sets are not inherited if the runbook defines its own, or uses async commit, which supports only one.

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { type Definition, loadDefinition } from '#tools/experiment/definition.ts'
+import { type Definition, loadDefinition, locate } from '#tools/experiment/definition.ts'
 import { isStoredResult } from '#tools/experiment/result.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { addExperimentOptions, type ExperimentOptions, planWithOptions } from '../experiment-options.ts'
@@ -52,6 +52,6 @@ function select(definition: Definition, { only, runbook }: Options): Definition 
   const wrong = wanted.find((name) => !known.includes(name))
   if (wrong !== undefined)
     throw new EnvironmentError(`unknown variant ${JSON.stringify(wrong)} in --only; choose from ${known.join(', ')}`)
-  const tables = definition.tables.map((table) => ({ ...table, runbook: runbook ?? table.runbook }))
+  const tables = definition.tables.map((table) => (runbook ? { ...table, runbook: locate(runbook, '.') } : table))
   return { ...definition, tables, variants: variants.filter(({ name }) => wanted.includes(name)) }
 }

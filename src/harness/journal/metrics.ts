@@ -20,7 +20,7 @@ import { adjustLoss, type MeasuredIncident } from '#harness/measure/uncertainty/
 import type { Reasons } from './reasons.ts'
 import { errorRateOf, finalWatchOf } from '#harness/measure/metrics/error-rate.ts'
 import type { CutOff } from '#harness/measure/uncertainty/cut-off.ts'
-import { clientMetrics } from '#harness/measure/metrics/clients.ts'
+import { clientMetrics, healthyTrafficOf } from '#harness/measure/metrics/clients.ts'
 import type { InternalMetrics } from '#harness/measure/analysis.ts'
 import { lateHealMs } from '#harness/measure/history/fault-spans.ts'
 import { exitsOf } from '#harness/measure/history/exits.ts'
@@ -270,6 +270,7 @@ export function journalMetrics(metrics: Drill, reasons: Reasons) {
     splitBrain: splitBrainOf(context, split ?? [], 'splitBrain', reasons),
     ackedWrites: context.acks.length,
     clients: clientMetrics(context),
+    ...healthyTrafficOf(context),
     errorRate: errorRateOf(metrics.sample),
     ...(context.record.evidence.finalWait && { finalWatch: finalWatchOf(context) }),
     requests: requestsOf(context, reasons),

@@ -1,6 +1,7 @@
 // Broken candidates that a gate must not pass, and orders that must not be printed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { scatterOf } from './chart.ts'
 import { describeOrder, describeWorstTarget, judgeGate, verdictOfExperiment } from './conclusions.ts'
 import { measured, type Measurement, notApplicable, summarize, textual, unknown } from './measurement.ts'
 import { importJsx } from '#harness/report/bundle.ts'
@@ -69,7 +70,36 @@ test('an unfinished gate decides nothing, and a baseline that cannot start is an
 test('an order needs enough runs for the number of variants', () => {
   const rows = (runs: number) => [1, 1, 9].map((ms, index) => seriesOf('abc'[index]!, times(runs, measured(ms))))
   assert.match(describeOrder(rows(4), 'rto'), /no order; that takes at least 5 runs/)
-  assert.match(describeOrder(rows(5), 'rto'), /: a < c; b < c\.$/)
+  assert.match(describeOrder(rows(5), 'rto'), /: a and b < c\.$/)
+})
+
+test('an order omits what follows from the rest, and the variants that overlap', () => {
+  const values = { slow: measured(9), vague: measured(0, 6), quick: measured(1), middle: measured(5) }
+  const rows = Object.entries(values).map(([name, value]) => seriesOf(name, times(6, value)))
+  assert.match(describeOrder(rows, 'rto'), /: quick < middle; vague and middle < slow\.$/)
+})
+
+test('a finding of several passed variants is noted once, but each reason for a failure is kept', () => {
+  const result = gateOf(quick, quick)
+  const runs = result.series.flatMap((series) => series.runs)
+  for (const [index, run] of runs.entries()) run.problems = { loss: `${index} writes were lost` }
+  assert.deepEqual(renderText(result).match(/- .*were lost/g), ['- In 20 runs, such as one of old: 0 writes were lost'])
+  for (const run of runs) run.verdict = 'fail'
+  assert.equal(renderText(result).match(/were lost/g)?.length, 2)
+})
+
+test('a scatter plot joins the values of a sweep, and omits a variant with a run that never recovered', () => {
+  const series = [
+    { ...seriesOf('a, far', [measured(30), measured(50), measured(90)]), sweep: 'a' },
+    { ...seriesOf('a, near', [measured(10)]), sweep: 'a' },
+    seriesOf('b', [quick, quick, never]),
+  ]
+  const result = { ...gateOf(quick, quick), gate: undefined, series, scatter: { x: 'rto', y: 'rto', label: 'rto' } }
+  assert.deepEqual(
+    scatterOf(result)?.lines.map(({ label, points }) => [label, ...points.map(({ x }) => x)]),
+    [['a: RTO 50 ms', { value: 10, range: [10, 10] }, { value: 50, range: [30, 90] }]],
+  )
+  assert.match(renderPage(result), /<svg[^>]*"RTO against RTO".*>a: RTO 50 ms</)
 })
 
 test('runs that never recovered rank last in the median and the range', () => {

@@ -74,16 +74,29 @@ export function verdictOfExperiment(result: Result): Run['verdict'] {
   return worstVerdict([...judgedSeries(result).map(verdictOfSeries), gate, coverage])
 }
 
-/** Lists the pairs that differ in two-sided tests at 5 % in all (Bonferroni). */
-export function describeOrder(rows: readonly Series[], metric: string): string {
-  const level = alpha / (rows.length * (rows.length - 1))
+/** The one-sided level that gives 5 % for two-sided tests of all pairs together (Bonferroni). */
+const levelFor = (rows: readonly Series[]): number => alpha / (rows.length * (rows.length - 1))
+
+/** Returns statements such as `a and b < c`, without those that follow from the others. */
+export function establishedOrder(rows: readonly Series[], metric: string): readonly string[] {
+  const noMargin = { kind: 'absolute', value: 0 } as const
   const isBelow = (lower: Series, higher: Series): boolean =>
-    rankTest(boundsIn(lower, metric), boundsIn(higher, metric), { kind: 'absolute', value: 0 }, level).outcome ===
-    'worse'
-  const pairs = rows.flatMap((lower) =>
-    rows.filter((higher) => isBelow(lower, higher)).map((higher) => `${lower.variant} < ${higher.variant}`),
-  )
-  if (pairs.length > 0) return `At 95 % confidence, only this order is established: ${pairs.join('; ')}.`
+    rankTest(boundsIn(lower, metric), boundsIn(higher, metric), noMargin, levelFor(rows)).outcome === 'worse'
+  const above = new Map(rows.map((lower) => [lower, rows.filter((higher) => isBelow(lower, higher))]))
+  const directlyAbove = (lower: Series): readonly Series[] => {
+    const implied = above.get(lower)!.flatMap((middle) => above.get(middle)!)
+    return above.get(lower)!.filter((higher) => !implied.includes(higher))
+  }
+  const namesOf = (group: readonly Series[]): string => group.map(({ variant }) => variant).join(' and ')
+  const lowestFirst = rows.toSorted((left, right) => above.get(right)!.length - above.get(left)!.length)
+  const groups = Map.groupBy(lowestFirst, (lower) => namesOf(directlyAbove(lower)))
+  return [...groups].flatMap(([higher, lower]) => (higher === '' ? [] : `${namesOf(lower)} < ${higher}`))
+}
+
+export function describeOrder(rows: readonly Series[], metric: string): string {
+  const order = establishedOrder(rows, metric)
+  if (order.length > 0) return `At 95 % confidence, only this order is established: ${order.join('; ')}.`
+  const level = levelFor(rows)
   // Two groups of n runs are fully separated by chance once in (2n choose n) times.
   let minRuns = 1
   for (let orders = 2; 1 / orders > level; orders *= 4 - 2 / minRuns) minRuns += 1

@@ -1,6 +1,8 @@
 // Arranges a result as tables, plots and notes, for all output formats.
 import { parse } from 'node:path'
 import type { ReportTable } from '#harness/report/content.ts'
+import { sum } from '#harness/report/distribution.ts'
+import { formatCount } from '#schema/values.ts'
 import type { Curve } from '#harness/report/ui/recovery-curves.tsx'
 import {
   describeCleanRuns,
@@ -123,11 +125,11 @@ function sectionOf(result: Result, table: Table, footnotes: string[]): Section {
 }
 
 function factsOf({ series }: Result): readonly Section[] {
-  const byVariant = new Map(series.map(({ variant, facts = {} }) => [variant, facts]))
+  const byVariant = new Map(series.map(({ variant, sweep = variant, facts = {} }) => [sweep, facts]))
   const columns = [...new Set([...byVariant.values()].flatMap((facts) => Object.keys(facts)))]
   if (columns.length === 0) return []
   const rows = [...byVariant].map(([variant, facts]) => [variant, ...columns.map((column) => facts[column] ?? '-')])
-  const table = { title: 'Properties', note: 'Stated, not measured.', columns: ['variant', ...columns], rows }
+  const table = { title: 'Assumptions', note: 'Stated, not measured.', columns: ['variant', ...columns], rows }
   return [{ table, curves: [], conclusions: [] }]
 }
 
@@ -143,24 +145,58 @@ export function problemsOf({ runs }: Series): readonly string[] {
   })
 }
 
+interface Note {
+  readonly note: string
+  readonly own: Series
+}
+
+/** The findings of passed variants mostly differ in their numbers, so one example stands for each subject. */
+function sharedFindings(passed: readonly Series[]): readonly Note[] {
+  const all = passed.flatMap((own) =>
+    own.runs.flatMap(({ problems }) => Object.entries(problems).map(([subject, note]) => ({ subject, note, own }))),
+  )
+  return [...Map.groupBy(all, ({ subject }) => subject).values()].flatMap((same) => {
+    const first = same[0]!
+    const owners = [...new Set(same.map(({ own }) => own))]
+    const isConstant = same.every(({ note }) => note === first.note)
+    if (isConstant && same.length === sum(owners.map(({ runs }) => runs.length))) return same
+    const example = isConstant ? '' : `, such as one of ${first.own.variant}`
+    return owners.map((own) => ({ own, note: `In ${formatCount(same.length, 'run')}${example}: ${first.note}` }))
+  })
+}
+
+/** The shortest name that covers `own` and only series among `owners`. */
+function nameAmong(owners: ReadonlySet<Series>, own: Series, all: readonly Series[]): string {
+  const isWhole = (key: 'sweep' | 'variant'): boolean =>
+    all.every((other) => other[key] !== own[key] || owners.has(other))
+  if (own.sweep !== undefined && isWhole('sweep')) return own.sweep
+  return isWhole('variant') ? own.variant : `${own.variant} in ${parse(own.runbook).name}`
+}
+
 /** Prints each note once, with the variants that it concerns unless it concerns all. */
-function notesOf({ series }: Result): readonly string[] {
-  const sources: ((own: Series) => readonly string[])[] = [
-    problemsOf,
-    (own) => (verdictOfSeries(own) === 'pass' ? [describeCleanRuns(own.runs.length)] : []),
-    (own) => own.notes,
-    (own) => own.runs.flatMap(({ environment }) => environment ?? []),
-  ]
-  const all = sources.flatMap((source) => series.flatMap((own) => source(own).map((note) => ({ note, own }))))
-  return [...Map.groupBy(all, ({ note }) => note)].map(([note, entries]) => {
+function listOnce(notes: readonly Note[], series: readonly Series[]): readonly string[] {
+  return [...Map.groupBy(notes, ({ note }) => note)].map(([note, entries]) => {
     const owners = new Set(entries.map(({ own }) => own))
     if (owners.size === series.length) return note
-    const names = [...owners].map(({ variant, runbook }) => {
-      const isWholeVariant = series.every((other) => other.variant !== variant || owners.has(other))
-      return isWholeVariant ? variant : `${variant} in ${parse(runbook).name}`
-    })
+    const names = [...owners].map((own) => nameAmong(owners, own, series))
     return `${[...new Set(names)].join('; ')}: ${note}`
   })
+}
+
+function notesOf({ series }: Result): readonly string[] {
+  const { passed = [], others = [] } = Object.groupBy(series, (own) =>
+    verdictOfSeries(own) === 'pass' ? 'passed' : 'others',
+  )
+  const collect = (rows: readonly Series[], source: (own: Series) => readonly string[]): readonly Note[] =>
+    rows.flatMap((own) => source(own).map((note) => ({ note, own })))
+  const notes = [
+    ...collect(others, problemsOf),
+    ...sharedFindings(passed),
+    ...collect(passed, ({ runs }) => [describeCleanRuns(runs.length)]),
+    ...collect(series, (own) => own.notes),
+    ...collect(series, ({ runs }) => runs.flatMap(({ environment }) => environment ?? [])),
+  ]
+  return listOnce(notes, series)
 }
 
 function describeGate(result: Result): readonly string[] {

@@ -42,9 +42,8 @@ export const table = z.strictObject({
 })
 export type Table = z.infer<typeof table>
 
-const timeName = z.enum(Object.keys(metrics).filter((name) => metrics[name]!.unit === 'ms'))
-/** Two metrics of the first table's runs. */
-export const scatter = z.strictObject({ x: timeName, y: metricName })
+/** Metrics of the first table's runs. The median of `label` follows each variant's name. */
+export const scatter = z.strictObject({ x: metricName, y: metricName, label: metricName.optional() })
 
 export const experimentFile = z.strictObject({
   title: lineOfText,
@@ -68,7 +67,7 @@ const kind: OptionFile = {
 }
 
 /** A path is relative to the experiment or else to firedrill, so that a copy of a built-in experiment works anywhere. */
-function locate(nameOrPath: string, folder: string): string {
+export function locate(nameOrPath: string, folder: string): string {
   if (!/[/.]/.test(nameOrPath)) return nameOrPath
   const paths = [folder, checkout].map((root) => resolve(root, nameOrPath))
   return relative('.', paths.find((path) => existsSync(path)) ?? paths[0]!)

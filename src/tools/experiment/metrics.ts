@@ -122,12 +122,30 @@ function reserved(sites: 'all' | 'standbys', amountOf: (capacity: Capacity) => n
   }
 }
 
-/** The distinct round trips between regions, such as `80 ms, 150 ms`. */
-export function formatRoundTrips(topology: Topology): string {
+const bytesPerWrite: Measure = (journal) => {
+  if (journal.topology.regions.length < 2) return notApplicable
+  const traffic = dataSetJournals(journal).map(({ healthyTraffic }) => healthyTraffic)
+  if (!traffic.every((own) => own !== undefined))
+    return unknown('it needs 5 s of complete records before the first fault')
+  const writesPerS = sum(traffic.map((own) => own.writesPerS))
+  return writesPerS === 0 ? unknown('there were no writes') : measured(traffic[0]!.bytesPerS / writesPerS)
+}
+
+function distinctRoundTripsMs(topology: Topology): readonly number[] {
   const all = topology.regions.flatMap((one, index, regions) =>
     regions.slice(index + 1).map((other) => roundTripMs(topology, one, other)),
   )
-  return [...new Set(all.sort((left, right) => left - right).map((ms) => formatMs(ms)))].join(', ') || 'none'
+  return [...new Set(all)].sort((left, right) => left - right)
+}
+
+/** The distinct round trips between regions, such as `80 ms, 150 ms`. */
+export function formatRoundTrips(topology: Topology): string {
+  return [...new Set(distinctRoundTripsMs(topology).map((ms) => formatMs(ms)))].join(', ') || 'none'
+}
+
+const roundTrip: Measure = ({ topology }) => {
+  const all = distinctRoundTripsMs(topology)
+  return all.length === 1 ? measured(all[0]!) : textual(formatRoundTrips(topology))
 }
 
 const failedCases: Measure = ({ cases }) => {
@@ -167,7 +185,7 @@ export const metrics: Readonly<Record<string, Metric>> = {
     populationNames.map((name) => [`clients-${name}`, testable(name, 'ms', clientsRecovered(name))]),
   ),
   'broken-connections': descriptive('broken connections', 'number', fromSteering(brokenConnections)),
-  cost: descriptive('cost', 'number', reserved('all', costOf)),
+  cost: descriptive('cost (units)', 'number', reserved('all', costOf)),
   'standby-cost': descriptive('standbys: cost', 'number', reserved('standbys', costOf)),
   'standby-memory': descriptive(
     'standbys: memory',
@@ -180,7 +198,8 @@ export const metrics: Readonly<Record<string, Metric>> = {
     reserved('standbys', ({ cpus }) => cpus),
   ),
   'failed-cases': descriptive('failed cases', 'number', failedCases),
-  'round-trip': descriptive('round trip', 'ms', ({ topology }) => textual(formatRoundTrips(topology))),
+  'round-trip': descriptive('round trip', 'ms', roundTrip),
+  'bytes-per-write': testable('WAN bytes per write', 'bytes', bytesPerWrite),
   'cpu-wait': descriptive('CPU wait', 'ratio', ({ machineLoad }) =>
     machineLoad?.cpuWait ? measured(machineLoad.cpuWait.ratio) : notApplicable,
   ),

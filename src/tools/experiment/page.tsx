@@ -1,18 +1,19 @@
 // Renders an experiment as an HTML page. Its links are relative to the folder of the drills.
-import { distribution, sum } from '#harness/report/distribution.ts'
+import { sum } from '#harness/report/distribution.ts'
 import type { ComponentChild } from 'preact'
 import type { Lead } from '#harness/report/lead.ts'
 import { ticksOf } from '#harness/report/ui/axis.ts'
 import { factsView, foldView, tableView } from '#harness/report/ui/blocks.tsx'
 import { renderDocument } from '#harness/report/ui/document.tsx'
 import { cardView, headerView, leadView, type Panel, panelsView } from '#harness/report/ui/layout.tsx'
-import { plotView } from '#harness/report/ui/plot.tsx'
 import { curvesView } from '#harness/report/ui/recovery-curves.tsx'
 import { worstVerdict } from '#schema/journal.ts'
 import { formatCount } from '#schema/values.ts'
+import { scatterOf } from './chart.ts'
+import { chartView } from './chart-view.tsx'
 import { judgedSeries, measurementOf, verdictOfExperiment, verdictOfSeries } from './conclusions.ts'
 import { contentOf, type DotPlot, rowsOf, type Section } from './content.ts'
-import { byRank, formatMeasurement, formats, medianOf, ranked, valueOf } from './measurement.ts'
+import { byRank, formatMeasurement, formats, medianOf, ranked } from './measurement.ts'
 import { metrics } from './metrics.ts'
 import type { Result, Series } from './result.ts'
 
@@ -75,22 +76,16 @@ function renderDots(plot: DotPlot, metric: string): ComponentChild {
 }
 
 function renderScatter(result: Result): ComponentChild {
-  if (result.scatter === undefined) return null
-  const { x, y } = result.scatter
-  const isRatio = metrics[y]!.unit === 'ratio'
-  const lines = rowsOf(result, result.tables[0]!).flatMap(({ variant, runs }) => {
-    const times = runs.map((run) => measurementOf(run, x))
-    const median = medianOf(runs.map((run) => measurementOf(run, y)))
-    if (median === undefined || times.some(({ status }) => status !== 'measured')) return []
-    // A logarithmic axis has no zero.
-    const seconds = distribution(times.map((time) => Math.max(1, valueOf(time)) / 1000))!
-    const value = valueOf(median) * (isRatio ? 100 : 1)
-    const points = [...new Set([seconds.min, seconds.median, seconds.max])].map((atS) => [atS, value] as const)
-    return { label: variant, points, markedX: seconds.median }
-  })
-  const axisLabels = [`${metrics[x]!.title} (log scale)`, `${metrics[y]!.title}${isRatio ? ' (%)' : ''}`] as const
-  const title = 'Medians, with the range of the runs. A variant is omitted if one of its times was not measured.'
-  return <section class="card">{plotView({ title, lines, axisLabels, isLogX: true, height: 360 })}</section>
+  const chart = scatterOf(result)
+  if (chart === undefined) return null
+  return (
+    <section class="card">
+      <div class="table" tabIndex={0}>
+        {chartView(chart)}
+      </div>
+      <p>Medians, with the range of the runs. A variant is omitted if one of its runs was not measured.</p>
+    </section>
+  )
 }
 
 function listRuns({ series }: Result): ComponentChild {

@@ -188,6 +188,7 @@ export async function planExperiment(definition: Definition, options: PlanOption
     for (const [runbook, sharing] of Map.groupBy(shownIn, (table) => table.runbook))
       for (const variant of sweep(base, vary)) {
         const added = await trialsOf(definition, variant, runbook, options)
+        if (own.name !== '' && variant !== base) for (const { series } of added) series.sweep = own.name
         trials.push(...added)
         for (const table of sharing) table.variants.push(...added.map(({ series }) => series.variant))
       }

@@ -58,6 +58,8 @@ const series = z.object({
   configuration: z.string().optional(),
   /** With `target=each`, the name that the series for all targets of one variant share. */
   targetGroup: z.string().optional(),
+  /** With `vary`, the name of the variant whose settings were varied. */
+  sweep: z.string().optional(),
   notes: z.array(z.string()),
   facts: z.record(z.string(), z.string()).optional(),
   planned: z.int().min(1).max(maxRuns),

@@ -1,5 +1,7 @@
 // Takes a periodic sample of the database members and the machine's load.
 import { memberRoles } from '#schema/driver.ts'
+import { isRegion } from '#schema/layout.ts'
+import { sum } from '#harness/report/distribution.ts'
 import type { Sample } from '#schema/sample.ts'
 import type { Topology } from '#schema/topology.ts'
 import { shortName, targetName, wanTarget } from '#schema/service.ts'
@@ -41,6 +43,13 @@ function servingContainers(topology: Topology): readonly string[] {
   return [wanTarget, ...serving].map(targetName)
 }
 
+async function readInterRegionBytes({ topology, wan }: RunningWorld): Promise<Pick<Sample, 'interRegionBytes'>> {
+  if (topology.regions.length < 2 || topology.external) return {}
+  const { links } = await wan.linkCounters(timeoutMs)
+  const between = links.filter(({ from, to }) => from !== to && isRegion(topology, from) && isRegion(topology, to))
+  return { interRegionBytes: sum(between.filter((link) => link.class !== 'control').map(({ bytes }) => bytes)) }
+}
+
 /** Returns a sample per data set, or none if the WAN is unreachable. Omits unreachable hosts, which are normal. */
 export async function takeSamples(
   world: RunningWorld,
@@ -49,10 +58,11 @@ export async function takeSamples(
 ): Promise<readonly Sample[]> {
   const links = world.wan.readSnapshot(timeoutMs).catch(() => null)
   const cpu = world.gateway.wan({ method: 'GET', path: '/cpu-times', reply: cpuTimes, timeoutMs }).catch(() => null)
+  const counters = readInterRegionBytes(world).catch(() => null)
   const remote = world.topology.swarm && world.wan.readHostEstimates().catch(() => null)
   const dataSets = dataSetsOf(world.topology)
   const roles = await Promise.all(dataSets.map((dataSet) => readMembers(world, dataSet)))
-  const [snapshot, times] = await Promise.all([links, cpu])
+  const [snapshot, times, traffic] = await Promise.all([links, cpu, counters])
   // Without the WAN there is no timestamp. Skip the machine reading so that the next sample covers this period.
   if (snapshot === null) return []
   const machine = machineLoad.read(times, (await remote)?.hosts)
@@ -60,6 +70,6 @@ export async function takeSamples(
   return dataSets.map(({ name, topology }, index) => {
     const serving = servingContainers(topology)
     const cpuWait = Object.fromEntries(waits.filter(([host]) => serving.includes(host)))
-    return { atNs: snapshot.links.atNs, dataSet: name, ...roles[index]!, machine, cpuWait }
+    return { atNs: snapshot.links.atNs, dataSet: name, ...roles[index]!, ...traffic, machine, cpuWait }
   })
 }

@@ -1,16 +1,39 @@
-// The latency of each client area before the first fault, and its availability during that fault.
+// The latency and the traffic before the first fault, and each client area's availability during that fault.
 import type { Journal } from '#schema/journal.ts'
 import type { Area } from '#schema/sites.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 
-export function clientMetrics({ record, account, causes }: MeasurementContext): Journal['clients'] {
+/** Shorter periods would mostly measure the phase of a stack's batches. */
+const minTrafficPeriodMs = 5000
+
+function firstDisturbanceMs({ record: { faults, originNs }, causes }: MeasurementContext): number {
+  return Math.min(...faults.map(({ firstNs }) => sinceMs(originNs, firstNs)), ...causes.map(({ t0Ms }) => t0Ms))
+}
+
+/** Empty with one region, with missing operations, after a restart of the WAN, or if the period is too short. */
+export function healthyTrafficOf(context: MeasurementContext): Pick<Journal, 'healthyTraffic'> {
+  const { record, load, acks, missing } = context
+  const untilMs = Math.min(load.toMs, firstDisturbanceMs(context))
+  const readings = record.samples
+    .flatMap(({ atNs, interRegionBytes: bytes }) =>
+      bytes === undefined ? [] : { atMs: sinceMs(record.originNs, atNs), bytes },
+    )
+    .filter(({ atMs }) => atMs >= load.fromMs && atMs < untilMs)
+  const [first, last] = [readings[0], readings.at(-1)]
+  if (first === undefined || last === undefined || missing !== null || record.wanBytes === null) return {}
+  const periodMs = last.atMs - first.atMs
+  if (periodMs < minTrafficPeriodMs) return {}
+  const writes = acks.filter(({ doneMs }) => doneMs >= first.atMs && doneMs < last.atMs).length
+  const perSecond = (count: number): number => (1000 * count) / periodMs
+  return { healthyTraffic: { bytesPerS: perSecond(last.bytes - first.bytes), writesPerS: perSecond(writes) } }
+}
+
+export function clientMetrics(context: MeasurementContext): Journal['clients'] {
+  const { record, account } = context
   const { faults, originNs, runbook } = record
-  const healthyUntilMs = Math.min(
-    ...faults.map(({ firstNs }) => sinceMs(originNs, firstNs)),
-    ...causes.map(({ t0Ms }) => t0Ms),
-  )
+  const healthyUntilMs = firstDisturbanceMs(context)
   const fault = faults.find(({ outside, background }) => !outside && !background)
 
   function countDuringFault(area: Area, operations: readonly ClientOperation[]) {

@@ -18,15 +18,13 @@ function axisOf(unit: string, size: number, space: number): uPlot.Axis {
   }
 }
 
-function seriesOf({ label = '', color, dash = [], isStepped, isFilled, markedX }: Line): uPlot.Series {
+function seriesOf({ label = '', color, dash = [], isStepped, isFilled }: Line): uPlot.Series {
   const series: uPlot.Series = { label, dash, stroke: color!, width: 1.5 }
   // A value between two gaps is visible only as a point.
   series.points = { show: !isStepped, size: 3, fill: color! }
   if (label === '') series.class = 'unlabeled'
   if (isFilled) series.fill = `${color}45`
   if (isStepped) series.paths = uPlot.paths.stepped!({ align: 1 })
-  if (markedX !== undefined)
-    series.points = { show: true, size: 10, fill: color!, filter: (chart) => [chart.valToIdx(markedX)] }
   return series
 }
 
@@ -73,14 +71,11 @@ function labelHeightOf({ marks = [] }: Plot): number {
 
 function draw(element: PlotElement): uPlot {
   const { plot } = element
-  const x: uPlot.Scale = { time: false, distr: plot.isLogX ? 3 : 1 }
+  const x: uPlot.Scale = { time: false }
   if (plot.range) x.range = () => [...element.plot.range!]
   const y: uPlot.Scale = { range: (_chart, _min, max) => [0, plot.maxY ?? (1.1 * max || 1)] }
   const xAxis = axisOf(' s', 24, 60)
   const yAxis = axisOf('', 42, 24)
-  if (plot.axisLabels) [xAxis.label, yAxis.label] = plot.axisLabels
-  if (plot.isLogX)
-    xAxis.filter = (_, ticks) => ticks.map((tick) => (/^[125]/.test(tick.toExponential(0)) ? tick : null))
   const options: uPlot.Options = {
     // A folded section has no width, but can be printed.
     width: element.clientWidth || 700,

@@ -32,8 +32,6 @@ export interface Line {
   readonly dash?: number[]
   readonly isStepped?: boolean
   readonly isFilled?: boolean
-  /** The x value of a point to emphasize. */
-  readonly markedX?: number
 }
 
 /** A vertical line. Its label is omitted if later ones leave no room for it. */
@@ -48,8 +46,6 @@ export interface Plot {
   readonly lines: readonly Line[]
   /** In seconds, like all x values. */
   readonly range?: Range
-  readonly axisLabels?: readonly [x: string, y: string]
-  readonly isLogX?: boolean
   readonly maxY?: number
   /** The periods of faults. */
   readonly shaded?: readonly Range[]
