@@ -38,7 +38,8 @@ for (const [line, expected] of [
   ['compare caches --set topology.cache=ttl', /both set and varied/],
   ['compare steering --vary topology.steering=glb,dns', /both set and varied/],
   ['compare pattern', /did you mean "patterns"/],
-  ['compare caches --only none', /choose from ttl/],
+  ['compare caches --only none', /choose from no-cache, ttl/],
+  ['compare patterns --only active-passive --set topology.standby-capacity=5/s', /no standby that runs at a reduced/],
 ] as const)
   test(`refuses "${line}"`, async () => {
     const { exitCode, stderr } = await command(line)
@@ -48,7 +49,7 @@ for (const [line, expected] of [
 
 test('a copy of each built-in experiment is valid', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-experiment-'))
-  for (const [name, drills] of Object.entries({ patterns: 18, strategies: 18, steering: 17, caches: 9, stacks: 4 })) {
+  for (const [name, drills] of Object.entries({ patterns: 49, strategies: 36, steering: 15, caches: 12, stacks: 12 })) {
     await copyFile(`examples/experiments/${name}.yaml`, `${folder.path}/own.yaml`)
     const { stdout, stderr } = await command(`compare ${folder.path}/own.yaml --dry-run`)
     assert.ok(stdout.includes(`in all: ${drills} drills`), stdout + stderr)

@@ -16,10 +16,10 @@ import { electorateOf } from './layout.ts'
 const size = (cpus: number, gibibytes: number) => ({ cpus, memoryBytes: gibibytes * 2 ** 30 })
 
 const standbySizes = {
-  'cold-standby': size(3, 1.5),
-  'pilot-light': size(3, 3),
-  'warm-standby': size(3.15, 4.75),
-  'active-passive': size(8, 6),
+  'cold-standby': size(0.3, 1.5),
+  'pilot-light': size(1.2, 3),
+  'warm-standby': size(1.35, 4.75),
+  'active-passive': size(6.2, 6),
 }
 
 async function siteSizes(pattern: string, ...set: string[]) {
@@ -31,7 +31,6 @@ void test('a standby declares only its running services, at their reduced size',
     assert.deepEqual((await siteSizes(pattern)).slice(1), [standby, standby], pattern)
 })
 
-// Cold standby implies backups, whose object stores cost more than a pilot light's Postgres standbys.
 void test('with backups in every pattern, cost rises strictly from cold standby to active-passive', async () => {
   let previous = 0
   for (const pattern of Object.keys(standbySizes)) {
@@ -57,13 +56,13 @@ for (const options of [
         .filter(([name]) => name.endsWith(`-${site}`))
         .map(([, service]) => String(service['mem_limit']))
         .map((limit) => Number.parseInt(limit) / (limit.endsWith('g') ? 1 : 1024))
-      return [site, size(gibibytes.length, sum(gibibytes))]
+      return [site, { memoryBytes: sum(gibibytes) * 2 ** 30 }]
     })
-    assert.deepEqual(stackFactsOf(topology).capacity, Object.fromEntries(expected))
+    assert.partialDeepStrictEqual(stackFactsOf(topology).capacity, Object.fromEntries(expected))
   })
 
 void test('the journal has the capacity', () => {
-  assert.deepEqual(measure(goodRecord()).stack.capacity?.[a], size(8, 6))
+  assert.deepEqual(measure(goodRecord()).stack.capacity?.[a], size(6.2, 6))
 })
 
 for (const [settings, expected] of [

@@ -198,6 +198,11 @@ export class StartedRigContainer {
     this.#container = container
   }
 
+  /** @param quotaUs CPU time in every 100 ms, or -1 for no limit */
+  async limitCpu(quotaUs: number): Promise<void> {
+    await this.#container.update({ CpuQuota: quotaUs })
+  }
+
   /** `127.0.0.1:port` at which the test reaches `port`. Docker may choose another one at each start. */
   async at(port: PublishedPort): Promise<string> {
     const { NetworkSettings } = await this.#container.inspect()

@@ -2,6 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { failover, faultMs, modelledDrill } from '#test/fixtures/modelled-drill.ts'
+import { goodSamples, ns, recordOf, write } from '#test/fixtures/histories.ts'
+import { na } from '#test/fixtures/layouts.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { measured, valueOf, worstOf } from './measurement.ts'
 import { runOf } from './result.ts'
 
@@ -54,4 +57,27 @@ test('availability is unknown if the fault ended prematurely', () => {
 
 test('the worst of overlapping ranges has the highest of each bound', () => {
   assert.deepEqual(worstOf([measured(0, 10), measured(6, 7)]), measured(6, 10))
+})
+
+/** The WAN carries 6,000 bytes per second until the fault, and a hundred times as much afterwards. */
+function drillWithTraffic(faultAtMs: number, wanBytes: number | null = 1) {
+  const fault = { id: 'outage', kind: 'partition', target: 'region of primary' }
+  const writes = Array.from({ length: 200 }, (_, index) => write(100 * index, 100 * index + 50, 1))
+  const samples = Array.from({ length: 20 }, (_, second) => ({
+    ...goodSamples()[0]!,
+    atNs: ns(1000 * second),
+    interRegionBytes: 1e6 + second * (1000 * second < faultAtMs ? 6000 : 600_000),
+  }))
+  return measure({ ...recordOf([[faultAtMs, { fault }]], writes, { load: { from: [na] } }), samples, wanBytes })
+}
+
+test('the bytes per write are those before the fault, shared by the writes of all data sets', () => {
+  const one = drillWithTraffic(10_000)
+  assert.deepEqual(runOf(one).metrics['bytes-per-write'], measured(600))
+  assert.deepEqual(runOf({ ...one, dataSets: { one, two: one } }).metrics['bytes-per-write'], measured(300))
+})
+
+test('the bytes per write are unknown after a short period, or if the WAN has restarted', () => {
+  for (const drill of [drillWithTraffic(3000), drillWithTraffic(10_000, null)])
+    assert.equal(runOf(drill).metrics['bytes-per-write']?.status, 'unknown')
 })

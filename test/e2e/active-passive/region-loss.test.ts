@@ -12,7 +12,7 @@ import { firedrill } from '#test/rigs/firedrill.ts'
 import { assertRto, shortDrill } from '#test/rigs/short-drill.ts'
 import { releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
-const settings = shortDrill.flatMap((each) => ['--set', each])
+const settings = [...shortDrill, 'method[0].hold=8s'].flatMap((each) => ['--set', each])
 
 before(async () => {
   await acquireSharedWorld()
@@ -40,6 +40,7 @@ void test('region-loss fails over and back, loses nothing and has one primary at
     probes.some(({ epoch }) => epoch === journal.epochs[1]!.epoch),
     'probes continue until the new primary acks one',
   )
+  assert.ok(journal.healthyTraffic!.bytesPerS > 100 * journal.healthyTraffic!.writesPerS, 'each order is replicated')
   // Without this metric, a missed objective could never be attributed to machine overload.
   assert.equal(typeof journal.machineLoad?.cpuUtilization, 'number')
   assert.ok((journal.machineLoad?.cpuWait?.ms ?? 0) > 0, 'processes report their run-queue delay')
