@@ -72,7 +72,10 @@ export const caseNamesOf = ({ cases = [] }: Runbook): readonly string[] => cases
 export function requireKnownCases(names: readonly string[], known: readonly string[], runbooks: string): void {
   const unknown = names.find((name) => !known.includes(name))
   if (unknown === undefined) return
-  if (known.length === 0) throw new RunbookInvalid([`there are no cases in ${runbooks}, so none can be selected.`])
+  if (known.length === 0)
+    throw new RunbookInvalid([
+      `there are no cases in ${runbooks}, so none can be selected. Name a runbook that has cases.`,
+    ])
   const hint = didYouMean(unknown, known)
   throw new RunbookInvalid([
     `unknown case ${JSON.stringify(unknown)}${hint}. The cases of ${runbooks} are: ${known.join(', ')}.`,
