@@ -1,6 +1,9 @@
 // Runs the CLI against one world in a Swarm that lasts for the test file.
 import assert from 'node:assert/strict'
 import { after } from 'node:test'
+import { problemsOf } from '#harness/report/rules.ts'
+import { type Journal, journal } from '#schema/journal.ts'
+import { serviceLabel } from '#schema/labels.ts'
 import { runProcess } from '#util/child-process.ts'
 import { firedrillWith } from './firedrill.ts'
 import { startSwarm } from './swarm.ts'
@@ -35,5 +38,34 @@ export async function swarmWorld(name: string, variables: Readonly<Record<string
     shell(`for host in lab-1 lab-2 lab-3; do export DOCKER_CONTEXT=$host; echo $host
       docker ps -a --format '{{.Names}}'; docker network ls --format '{{.Name}}' | grep -vxE 'ingress|docker_gwbridge'
       docker volume ls -q; done`)
-  return { rig, attempt, succeed, shell, resources }
+  const initialResources = await resources()
+  const assertNothingLeft = async (): Promise<void> => assert.equal(await resources(), initialResources)
+  /**
+   * Runs a drill in a new world, and asserts that `down` leaves nothing on any engine.
+   * @param hosts the engine that must have each of these services
+   */
+  const drill = async (hosts: Readonly<Record<string, string>>, command: 'run' | 'map', ...argv: readonly string[]) => {
+    try {
+      const { exitCode, stdout, stderr } = await attempt(command, ...argv, '--json', '--no-dashboard')
+      assert.notEqual(exitCode, 3, stderr)
+      for (const [service, host] of Object.entries(hosts)) {
+        const id = await shell(`docker --context ${host} ps -aq --filter label=${serviceLabel}=${service}`)
+        assert.notEqual(id, '', `${service} is not on ${host}`)
+      }
+      return journal.parse(JSON.parse(stdout))
+    } finally {
+      await succeed('down')
+      await assertNothingLeft()
+    }
+  }
+  return { rig, attempt, succeed, shell, assertNothingLeft, drill }
+}
+
+/** The rules that did not pass, one per line. Asserts that no host's logs or traffic were missing from the evidence. */
+export function describeProblems(drill: Journal): string {
+  const { status, reason } = drill.rules.find(({ id }) => id === 'unobserved-services')!
+  assert.match(status, /pass|not-applicable/, reason)
+  return problemsOf(drill)
+    .map((rule) => `${rule.status} ${rule.id}: ${rule.reason}`)
+    .join('\n')
 }

@@ -98,7 +98,7 @@ async function conduct(
   const gameDay = new GameDay({
     ...settings,
     blind,
-    onOpen: (state) => announce(state, options.world),
+    onOpen: (state) => announce(state, options.world, loaded.runbook),
     replayCommand: (file, runbook) => commandOf({ ...loaded, file, runbook }, replaySettings(options, runbook), seed),
   })
   const starting = new AbortController()
@@ -127,11 +127,12 @@ function replaySettings({ rate: _rate, ...options }: RunSettings, { objectiveSou
   return { ...options, set: options.set.filter(isUsed) }
 }
 
-function announce(state: LiveGameDay, world: string): void {
+function announce(state: LiveGameDay, world: string, { topology }: Runbook): void {
   for (const line of describeGameDay(state)) printNotice(line)
   if (state.isBlind) {
     printNotice('a hidden fault will begin at a random time; find it and repair it with your own tools')
-    printNotice(`containers: docker ps --all --filter label=${worldLabel}=${world}`)
+    const docker = topology.hosts === undefined ? 'docker' : 'docker --context HOST'
+    printNotice(`containers: ${docker} ps --all --filter label=${worldLabel}=${world}`)
     printNotice(
       `record your progress in the dashboard, or with ./firedrill gameday notice|suspect${formatWorldFlag(world)}`,
     )

@@ -112,9 +112,9 @@ async function loadMappableTopology(file: string | undefined): Promise<Topology>
       `only a compose stack can be mapped, not the shipped stack or external system of ${file}; run ./firedrill init beside your compose file`,
     )
   const members = watchedServicesOf(topology).filter(({ role }) => role === 'replica')
-  if (topology.regions.length > 1 || members.length > 1 || topology.hosts !== undefined)
+  if (topology.regions.length > 1 || members.length > 1)
     throw new EnvironmentError(
-      `${file} has several regions, hosts or database members, and a failover would change its dependencies during a map. Drill it with ./firedrill run, or map a topology that has only "compose" and an HTTP "workload"`,
+      `${file} has several regions or database members, and a failover would change its dependencies during a map. Drill it with ./firedrill run, or map a topology that has only "compose" and an HTTP "workload"`,
     )
   // Without a workload, the requests are found when the world starts.
   if (topology.requests === undefined && !describeStack(topology).isAvailabilityOnly)

@@ -36,6 +36,10 @@ export function expandEachTarget(document: Document, topology: Topology | null):
       continue
     }
     const mustMove = faultsOnEach(template).some((fault) => fault.get('new-address') === true)
+    if (mustMove && topology?.hosts !== undefined) {
+      const message = 'services cannot change their address on several Docker hosts. Remove "hosts" from the topology.'
+      return { path: ['cases', index], message }
+    }
     const groups = [...Map.groupBy(services, ({ hostname }) => hostname).values()]
       .filter((group) => group.some(({ isAppOrProxy, canMove }) => isAppOrProxy && (canMove || !mustMove)))
       .filter((group) => group.every(({ role, isDormant }) => role === 'service' && !isDormant))

@@ -1,11 +1,32 @@
 // Notices the apps that exit on their own while no load runs. A restart policy would otherwise hide a late crash.
 import { appsOf } from '#harness/registry.ts'
 import { includesTarget, targetName } from '#schema/service.ts'
+import { repeat } from '#util/repeat.ts'
 import type { DockerEvent, RunningWorld } from '#world/running-world.ts'
+
+const reopenMs = 1000
 
 export interface ExitWatch extends Disposable {
   /** Returns the exits since the previous call. */
   take(): readonly DockerEvent[]
+}
+
+/** Reopens the stream, which closes whenever the clock of a remote host has drifted. */
+async function subscribe(world: RunningWorld, onEvent: (event: DockerEvent) => void): Promise<Disposable> {
+  const ended = new AbortController()
+  let stream = await world.events(null, onEvent)
+  repeat({ everyMs: reopenMs, immediate: true, signal: ended.signal }, async () => {
+    await stream.closed
+    if (ended.signal.aborted) return
+    stream = await world.events(null, onEvent)
+    if (ended.signal.aborted) stream.close()
+  })
+  return {
+    [Symbol.dispose]() {
+      ended.abort()
+      stream.close()
+    },
+  }
 }
 
 export async function watchExits(world: RunningWorld): Promise<ExitWatch> {
@@ -17,6 +38,6 @@ export async function watchExits(world: RunningWorld): Promise<ExitWatch> {
     if (event.action === 'kill') signalled.add(targetName(event))
     if (event.action === 'die' && !signalled.delete(targetName(event))) exits.push(event)
   }
-  const stream = apps.length === 0 ? undefined : await world.events(null, onEvent)
-  return { take: () => exits.splice(0), [Symbol.dispose]: () => stream?.close() }
+  const subscription = apps.length === 0 ? undefined : await subscribe(world, onEvent)
+  return { take: () => exits.splice(0), [Symbol.dispose]: () => subscription?.[Symbol.dispose]() }
 }

@@ -11,7 +11,9 @@ import { resultOf, wasViolated, withholdsPass } from '#schema/rules.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
+import { targetName } from '#schema/service.ts'
 import { pause, waitUntil } from '#util/wait.ts'
+import { readClockOffset } from '#world/host-clocks.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { describeExit, describeHeldConnections } from '../steps/app-failover.ts'
 import { repairServices } from './repair-services.ts'
@@ -29,8 +31,12 @@ const startsSlowly = ({ startup }: RestartContext): boolean => (startup?.duratio
 export async function readUptimeMs(world: RunningWorld, apps = appsOf(world.topology)): Promise<number> {
   if (apps.length === 0 || !hasContainers(world)) return 0
   const { wallMs } = await world.wan.readClocks()
-  const startsMs = await Promise.all(apps.map((app) => world.runningSinceMs(app)))
-  return Math.max(...startsMs.map((startMs) => wallMs - (startMs ?? wallMs)))
+  const uptimesMs = apps.map(async (app) => {
+    const startMs = await world.runningSinceMs(app)
+    const { wallOffsetMs } = await readClockOffset(world, targetName(app))
+    return startMs === null ? 0 : wallMs + wallOffsetMs - startMs
+  })
+  return Math.max(...(await Promise.all(uptimesMs)))
 }
 
 /** An older entry could expire just after the database has moved, and let an app pass by chance. @throws Interrupted */

@@ -5,15 +5,15 @@ import { journal as journalShape } from '#schema/journal.ts'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { swarmWorld } from '#test/rigs/swarm-world.ts'
 
-const { attempt, succeed, resources } = await swarmWorld('overlay', { MODE: 'ok' })
+const { attempt, succeed, assertNothingLeft } = await swarmWorld('overlay', { MODE: 'ok' })
 const folder = 'test/fixtures/compose-features'
 const options = ['--topology', `${folder}/topology.yaml`, '--no-dashboard', '--set']
-const before = await resources()
 
 test('regions on different hosts cannot share a writable folder', async () => {
   const { exitCode, stderr } = await attempt('up', ...options, 'topology.hosts=auto')
   assert.match(stderr, /on lab-2 cannot share .*state with store-2 on lab-3/)
-  assert.deepEqual([exitCode, await resources()], [3, before])
+  assert.equal(exitCode, 3)
+  await assertNothingLeft()
 })
 
 test('jobs, mounts, static addresses and every generic fault work on a remote host', async () => {
@@ -21,5 +21,5 @@ test('jobs, mounts, static addresses and every generic fault work on a remote ho
   const stdout = await succeed('run', `${folder}/every-fault.yaml`, '--json', ...options, hosts)
   assertPassed(journalShape.parse(JSON.parse(stdout)))
   await succeed('down')
-  assert.deepEqual(await resources(), before)
+  await assertNothingLeft()
 })

@@ -7,18 +7,18 @@ import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { swarmWorld } from '#test/rigs/swarm-world.ts'
 import type { WorldStatus } from '#world/status.ts'
 
-const { rig, attempt, succeed, shell, resources } = await swarmWorld('hosts')
+const { rig, attempt, succeed, shell, assertNothingLeft } = await swarmWorld('hosts')
 const placement = ['--set', 'topology.hosts={ a: lab-2, b: lab-3 }', '--set', 'topology.failover-region=[b, c, a]']
 const drill = ['region-loss', '--json', '--no-dashboard', ...placement]
 const status = async () => JSON.parse((await attempt('status', '--json')).stdout) as WorldStatus
-const before = await resources()
 
 test('a blocked overlay port is refused, and nothing is left on any host', async (context) => {
   await rig.block('lab-3', 4789)
   context.after(() => rig.unblock('lab-3', 4789))
   const { exitCode, stderr } = await attempt('up', ...placement)
   assert.match(stderr, /host lab-3; open .*4789\/udp/)
-  assert.deepEqual([exitCode, await resources()], [3, before])
+  assert.equal(exitCode, 3)
+  await assertNothingLeft()
 })
 
 test('a failover to a host whose clock is 1,000 s ahead has all its phases', async (context) => {
@@ -104,5 +104,5 @@ test('down names an unreachable host, and removes the rest even if it returns as
   await shell(`docker --context lab-3 swarm leave
     docker --context lab-3 swarm join --token "$(docker swarm join-token -q worker)" "$(docker info -f '{{.Swarm.NodeAddr}}')"`)
   await succeed('down')
-  assert.deepEqual(await resources(), before)
+  await assertNothingLeft()
 })
