@@ -26,7 +26,7 @@ variants:
     set: { topology.pattern: active-active }
     facts: { DR level: 4, commit: quorum, a standby runs: everything }
 tables:
-  - title: Recovery, where the RTO is the time until full service
+  - title: Time until full service
     runbook: &disaster runbooks/compare/disaster.yaml
     columns: [rto, first-write, rpo]
   - title: Normal operation

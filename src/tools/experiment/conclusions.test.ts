@@ -83,7 +83,7 @@ test('a finding of several passed variants is noted once, but each reason for a 
   const result = gateOf(quick, quick)
   const runs = result.series.flatMap((series) => series.runs)
   for (const [index, run] of runs.entries()) run.problems = { loss: `${index} writes were lost` }
-  assert.deepEqual(renderText(result).match(/- .*were lost/g), ['- In 20 runs, such as one of old: 0 writes were lost'])
+  assert.deepEqual(renderText(result).match(/- .*were lost/g), ['- In 20 runs, for example: 0 writes were lost'])
   for (const run of runs) run.verdict = 'fail'
   assert.equal(renderText(result).match(/were lost/g)?.length, 2)
 })

@@ -150,17 +150,17 @@ interface Note {
   readonly own: Series
 }
 
-/** The findings of passed variants mostly differ in their numbers, so one example stands for each subject. */
+/** One example stands for the findings that differ only in their numbers. */
 function sharedFindings(passed: readonly Series[]): readonly Note[] {
   const all = passed.flatMap((own) =>
-    own.runs.flatMap(({ problems }) => Object.entries(problems).map(([subject, note]) => ({ subject, note, own }))),
+    own.runs.flatMap(({ problems }) => Object.values(problems).map((note) => ({ note, own }))),
   )
-  return [...Map.groupBy(all, ({ subject }) => subject).values()].flatMap((same) => {
+  return [...Map.groupBy(all, ({ note }) => note.replaceAll(/\d[\d.,]*( m?s\b)?/g, '')).values()].flatMap((same) => {
     const first = same[0]!
     const owners = [...new Set(same.map(({ own }) => own))]
     const isConstant = same.every(({ note }) => note === first.note)
     if (isConstant && same.length === sum(owners.map(({ runs }) => runs.length))) return same
-    const example = isConstant ? '' : `, such as one of ${first.own.variant}`
+    const example = isConstant ? '' : ', for example'
     return owners.map((own) => ({ own, note: `In ${formatCount(same.length, 'run')}${example}: ${first.note}` }))
   })
 }
