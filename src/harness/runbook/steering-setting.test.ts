@@ -1,7 +1,6 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { settingsOf } from '#cli/run-settings.ts'
 import { topologyFromOptions } from '#cli/topology-options.ts'
 import { statedSteering, steeringOf } from '#schema/steering/settings.ts'
 import { deploymentOf } from '#world/registry.ts'
@@ -67,15 +66,14 @@ test('the stored form keeps every value', () => {
 test("options override a runbook's own setting", () => {
   const own = '{ mode: dns, ttl: 5s, policy: failover }'
   const set = ['topology.steering.ttl=7s']
-  assert.deepEqual(parse('glb', settingsOf({ steering: 'dns', set })).steering, { mode: 'dns', ttl: '7s' })
-  assert.deepEqual(parse(own, settingsOf({ steering: 'glb', set: [] })).steering, { mode: 'glb', policy: 'failover' })
-  assertRejected(own, /^--set topology.steering.ttl=7s: .*not glb/, settingsOf({ steering: 'glb', set }))
-  assert.throws(() => settingsOf({ steering: 'dns', set: ['topology.steering.mode=glb'] }), /conflicts/)
+  assert.deepEqual(parse('glb', ['topology.steering=dns', ...set]).steering, { mode: 'dns', ttl: '7s' })
+  assert.deepEqual(parse(own, ['topology.steering=glb']).steering, { mode: 'glb', policy: 'failover' })
+  assertRejected(own, /^--set topology.steering.ttl=7s: .*not glb/, ['topology.steering=glb', ...set])
 })
 
 for (const topology of ['standard', 'multi-writer'])
   test(`the steering of a ${topology} world is inherited and can be reproduced`, async () => {
-    const world = await topologyFromOptions({ topology, steering: 'dns', set: ['steering.health-check.hold-down=2s'] })
+    const world = await topologyFromOptions({ topology, set: ['steering=dns', 'steering.health-check.hold-down=2s'] })
     assert.deepEqual(world.steering, { mode: 'dns', 'health-check': { 'hold-down': '2s' } })
     const { valid } = await loadRunbooks(['region-loss'], { world, set: [], canApprove: true })
     assert.deepEqual(valid[0]?.runbook.topology.steering, world.steering)

@@ -18,7 +18,7 @@ for (const [steering, image, names] of [
 ] as const)
   test(`a world with ${steering} has only that mode's containers and image`, async () => {
     for (const file of ['standard', 'multi-writer']) {
-      const topology = await topologyFromOptions({ topology: file, steering, set: [] })
+      const topology = await topologyFromOptions({ topology: file, set: [`steering=${steering}`] })
       const services = listServices(topology).filter(({ role }) => role === 'steering')
       assert.equal(services.map(targetName).join(' '), names)
       const images = imagesOf(topology)
