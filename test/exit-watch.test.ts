@@ -18,7 +18,7 @@ test("an app's crash is reported once, and a requested stop or another service's
   ]
   const events = (_since: null, onEvent: (event: DockerEvent) => void) => {
     for (const event of history) onEvent(event)
-    return Promise.resolve({ closed: Promise.resolve(), close() {} })
+    return Promise.resolve({ closed: Promise.withResolvers().promise, close() {} })
   }
   using exits = await watchExits({ topology, events } as unknown as RunningWorld)
   assert.deepEqual(exits.take(), history.slice(-1))

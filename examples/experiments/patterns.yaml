@@ -1,8 +1,6 @@
 # Copy this file and run it with `firedrill compare FILE`. See docs/reference/experiments.md.
 title: Region loss under each disaster recovery pattern
 runs: 7
-# Cold standby needs backups, so the other patterns pay for them too.
-set: { topology.backups: true }
 variants:
   - name: cold-standby
     set: { topology.pattern: cold-standby, objectives.rpo: 5s }
@@ -36,3 +34,4 @@ scatter: { x: rto, y: cost, label: rpo }
 notes:
   - 'Assumed: starting or enlarging machines takes 20 s (--set delay=TIME). A real cloud takes minutes'
   - 'Assumed: the cost is the declared CPU and memory, in units of one core with 4 GiB'
+  - Only cold standby keeps backups. They switch the WAL segment every second, which would inflate a standby's traffic

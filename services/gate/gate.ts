@@ -45,6 +45,7 @@ export interface GateOptions {
   readonly others: readonly Region[]
   readonly dataSet: DataSet
   readonly commit: CommitMode
+  readonly keepsOutbox?: boolean
   readonly cacheLifetimeMs?: number
   readonly token: string
   readonly log: Log

@@ -2,6 +2,7 @@
 import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { otherRegions } from '#schema/layout.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
+import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import { ports } from '#schema/sites.ts'
 import { loadSecrets } from '#util/config.ts'
 import { withTopicPrefix } from '#services/shared/clients/kafka.ts'
@@ -32,6 +33,7 @@ async function startGate(dataSet: DataSet): Promise<void> {
     others: otherRegions({ regions: dataSet.replicas }, site),
     dataSet,
     commit: config.commit,
+    keepsOutbox: isCold(config.pattern),
     cacheLifetimeMs: config.cacheLifetimeMs,
     token: secrets.control,
     log,

@@ -46,6 +46,8 @@ export interface RelayOptions {
   readonly region: Region
   readonly others: readonly Region[]
   readonly commit: CommitMode
+  /** Set if the other regions discard their Kafka's disk when they scale down, so that no confirmation is final. */
+  readonly keepsOutbox?: boolean
   readonly openPostgres: (duty: string) => Promise<Session>
   readonly openKafka: OpenKafka
   readonly kafka: string
@@ -144,7 +146,7 @@ export class Relay {
         await this.#query('BEGIN')
       },
       endDeletion: async (seqs, epoch) => {
-        if (seqs.length > 0) await this.#query(doneStatement, [seqs, epoch])
+        if (seqs.length > 0 && this.#options.keepsOutbox !== true) await this.#query(doneStatement, [seqs, epoch])
         await this.#query(seqs.length > 0 ? 'COMMIT' : 'ROLLBACK')
       },
       idle: (ms) => this.#idle(ms),

@@ -32,7 +32,7 @@ export function dataSetRecordsOf(
   const { collector, steps, baselines, abortWatches } = run
   return collector.loads.map(({ dataSet, runbook, seed, result, markers }, index) => {
     const finalState = finalStates[index] ?? unread
-    return withStackFacts({
+    const record = {
       dataSet: dataSet.name,
       runbook: { ...runbook, topology: finalState.topology ?? runbook.topology },
       seed,
@@ -53,6 +53,7 @@ export function dataSetRecordsOf(
         world: finalState.world,
         readFailures: finalState.readFailures,
       },
-    })
+    }
+    return withStackFacts(record, runbook.topology)
   })
 }

@@ -29,13 +29,18 @@ function describeUnlistedStores(topology: Topology, services: readonly Service[]
   return unlisted.length === 0 ? [] : [`the failover of ${unlisted.join(', ')} (no entry in "stores")`]
 }
 
-export function stackFactsOf(topology: Topology): StackFacts {
+/** A pod would repeat the facts of its owner. */
+function servicesOf(topology: Topology): readonly Service[] {
+  return listServices(topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
+}
+
+/** @param deployed the topology in normal operation, if `topology` has only the stores that survived a drill */
+export function stackFactsOf(topology: Topology, deployed = topology): StackFacts {
   const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly } = describeStack(topology)
   const { writeHosts, effect } = topology
-  // A pod repeats the facts of its owner.
-  const services = listServices(topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
+  const services = servicesOf(topology)
   const notCovered = [...describeNotCovered(services), ...describeUnlistedStores(topology, services)]
-  const capacity = capacityBySite(topology, services)
+  const capacity = capacityBySite(deployed, servicesOf(deployed))
   const facts: StackFacts = { label, summary, stores, hasPrimary, hasEpochs, notCovered }
   if (loadTargetOf(topology) === 'database') facts.hasOwnClient = true
   if (writeHosts !== undefined) facts.writeHosts = writeHosts
@@ -57,8 +62,11 @@ function withFaultFacts(topology: Topology, fault: FaultRecord): FaultRecord {
   return described
 }
 
-export function withStackFacts<Own extends Omit<DataSetRecord, 'stack'>>(record: Own): Own & DataSetRecord {
+export function withStackFacts<Own extends Omit<DataSetRecord, 'stack'>>(
+  record: Own,
+  deployed?: Topology,
+): Own & DataSetRecord {
   const { topology } = record.runbook
   const faults = record.faults.map((fault) => withFaultFacts(topology, fault))
-  return { ...record, faults, stack: stackFactsOf(topology) }
+  return { ...record, faults, stack: stackFactsOf(topology, deployed) }
 }
