@@ -28,6 +28,7 @@ cases:
     for-each: required-store
     method:
       - fault: { id: new-address, kind: database-failover, mode: new-address, downtime: '${downtime}' }
+        optional: true # needs one region
       - { hold: 20s, until: recovered }
   # Lasts as long as a provider's failover. The other cases are short, so that timeouts and DNS caches do not expire.
   - name: long-outage

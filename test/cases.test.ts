@@ -9,6 +9,7 @@ import { journalOfCases } from '#harness/journal/cases.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { renderMarkdown } from '#harness/report/markdown.ts'
 import { casesOf, locationsInCase, runbooksToRun } from '#harness/runbook/cases.ts'
+import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { type LoadedRunbook, loadRunbook, parseRunbook } from '#harness/runbook/validate.ts'
 import { type CaseResult, journal as journalShape } from '#schema/journal.ts'
 import { resultOf } from '#schema/rules.ts'
@@ -134,4 +135,13 @@ test('--failed repeats the cases that did not pass when they last ran', async (c
   assert.deepEqual(await selectFailed(), ['silent', 'new-address'])
   store(3, { ...passed, name: 'silent' }, { ...passed, name: 'new-address' })
   await assert.rejects(selectFailed(), /nothing is failing in database-failover/)
+})
+
+test('an app in several regions runs every case but new-address', async () => {
+  const topology = await loadTopology(join(import.meta.dirname, 'fixtures/spread-app.yaml'))
+  const { runbook } = await loadRunbook('database-failover', { ...withWrites, topology })
+  assert.deepEqual(
+    runbook.cases!.flatMap(({ skipped: reason }) => reason ?? []),
+    ['the new-address mode needs a topology with one region'],
+  )
 })

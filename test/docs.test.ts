@@ -19,7 +19,7 @@ import topologyFileSchema from '../docs/reference/firedrill.schema.json' with { 
 import runbookSchema from '../runbooks/runbook.schema.json' with { type: 'json' }
 import { applyDiff, codeBlocks, missingLines, stepsOf } from './guide.ts'
 import { referencePages } from './reference-pages.ts'
-import { withResultTables } from './result-tables.ts'
+import { plotOf, withResultTables } from './result-tables.ts'
 
 const pages = globSync(
   ['*.md', '{docs,contributing,runbooks,examples,src,shipped-stacks}/**/*.md', 'src/cli/init/templates/*.yml'],
@@ -128,6 +128,13 @@ void test('the published tables match the stored results (regenerate with `npm r
     const filled = await withResultTables(read(page), minRuns)
     context.assert.fileSnapshot(filled, join(checkout, page), { serializers: [String] })
   }
+})
+
+void test('the published plots match the stored results (regenerate with `npm run docs`)', async (context) => {
+  for (const [, name] of read('docs/benchmarks.md').matchAll(/\(plots\/(\w+)\.svg\)/g))
+    context.assert.fileSnapshot(await plotOf(name!), join(checkout, `docs/plots/${name}.svg`), {
+      serializers: [String],
+    })
 })
 
 void test('a table with too few runs is refused', async () => {

@@ -34,4 +34,4 @@ scatter: { x: rto, y: cost, label: rpo }
 notes:
   - 'Assumed: starting or enlarging machines takes 20 s (--set delay=TIME). A real cloud takes minutes'
   - 'Assumed: the cost is the declared CPU and memory, in units of one core with 4 GiB'
-  - Only cold standby keeps backups. They switch the WAL segment every second, which would inflate a standby's traffic
+  - Only cold standby keeps backups. They switch the WAL segment every 2 s, which would inflate a standby's traffic

@@ -38,6 +38,9 @@ const isReadOnlyFailover = (fault?: FaultSpec): boolean =>
   fault?.kind === 'database-failover' && fault['mode'] === 'read-only'
 
 export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupported | null {
+  // The WAN has no routes for a store's spare address.
+  if (fault.kind === 'database-failover' && fault['mode'] === 'new-address' && topology.regions.length > 1)
+    return { path: ['mode'], message: 'the new-address mode needs a topology with one region' }
   const message = unsupportedBySteering(topology, fault.kind)
   if (message !== null) return { path: ['kind'], message }
   if (!supportsFault(topology, fault.kind)) {

@@ -6,7 +6,7 @@ import type { Chart, ChartLine, Coordinate, Point } from './chart.ts'
 import { formats } from './measurement.ts'
 
 /** In pixels. The labels of the lines are to the right of the plot area. */
-const layout = { left: 72, right: 560, top: 44, minHeight: 260, footer: 56, labels: 590, row: 20, character: 7.2 }
+const layout = { left: 72, right: 560, top: 44, minHeight: 260, footer: 56, labels: 590, row: 20, character: 7.8 }
 const maxTicks = 7
 
 interface Scale {

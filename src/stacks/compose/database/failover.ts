@@ -100,7 +100,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
   claims: () => ['broken:database'],
   affectedRegions: (topology) => membersOf(topology).map(({ site }) => site),
   sparesProcesses: true,
-  validate(topology, { target, mode, downtime, for: durationMs = Infinity }) {
+  validate(topology, { target, downtime, for: durationMs = Infinity }) {
     const { managedStores: stores, driver, apps = [], bypassed = [] } = topology
     if (stores === undefined) return []
     const names = stores.map(targetName)
@@ -116,9 +116,6 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
       return [{ key: 'target', expected: 'expected a store without internet access during drills', found: target }]
     if (driver === stores[0]!.product && apps.length > 0 && apps.every((app) => bypassed.includes(app)))
       return [{ key: 'kind', expected: 'expected a workload with requests to the app', found: "the database's URL" }]
-    // The WAN has no routes for the spare addresses.
-    if (mode === 'new-address' && topology.regions.length > 1)
-      return [{ key: 'mode', expected: 'expected another mode, or a topology with one region', found: mode }]
     if (durationMs >= downtime + proofMs) return []
     const expected = `expected at least ${formatMs(proofMs)} more than the downtime`
     return [{ key: 'for', expected, found: formatMs(durationMs) }]
