@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { monotonicMs } from '#util/clock.ts'
 
-/** Those of cgroup v2 and v1. Without a quota, they begin with `max` and `-1`. */
+/** The CPU quota files of cgroup v2 and v1. If no quota is set, the value is `max` in v2 and `-1` in v1. */
 const quotaFiles = ['/sys/fs/cgroup/cpu.max', '/sys/fs/cgroup/cpu/cpu.cfs_quota_us']
 const burstMs = 1000
 
