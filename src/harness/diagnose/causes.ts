@@ -109,11 +109,10 @@ function failingClients(outage: Outage, failures: readonly Line[]): Causes {
 
 /** In one region without a standby, no election can explain an outage that lasts as long as its fault. */
 function genericCauses(outage: Outage, failures: readonly Line[]): Causes {
-  const { context, incident, roles, stuckUntilMs, durationMs } = outage
+  const { context, incident, canFailOver, stuckUntilMs, durationMs } = outage
   const { runbook, faults } = context.record
-  const hasNoStandby = runbook.topology.regions.length === 1 && new Set(roles.map(({ service }) => service)).size <= 1
   const fault = faults.find(({ firstNs }) => BigInt(firstNs) === incident.cause.t0Ns)
-  if (!hasNoStandby || fault === undefined || stuckUntilMs === null || durationMs < settleMs)
+  if (canFailOver || fault === undefined || stuckUntilMs === null || durationMs < settleMs)
     return [...missingFailover(outage), ...failingClients(outage, failures)]
   const target = fault.target.replaceAll(`.${runbook.topology.regions[0]}`, '')
   const later = durationMs - stuckUntilMs > settleMs ? failingClients(outage, failures) : []

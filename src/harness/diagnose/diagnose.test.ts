@@ -304,3 +304,20 @@ void test('an outage with a known cause has no unexplained row', () => {
   assert.match(text, /etcd had reached its space quota/)
   assert.doesNotMatch(text, /unexplained/)
 })
+
+void test('a restart of the only database does not hide the cause of an outage that lasts until the heal', () => {
+  const record = recordWithRoles(
+    (ms) => (ms < 10_000 || ms > 40_500 ? 'db1' : 'timeout'),
+    [
+      [20, 'member-down', 'db1'],
+      [22, 'member-up', 'db1'],
+    ],
+  )
+  const { runbook, samples } = record
+  const journal = measure({
+    ...record,
+    runbook: { ...runbook, topology: { ...runbook.topology, regions: runbook.topology.regions.slice(0, 1) } },
+    samples: samples.map((sample) => ({ ...sample, members: sample.members!.slice(0, 1) })),
+  })
+  assert.match(textOf(journal), /Requests depend on .+, and nothing replaced it/)
+})

@@ -39,6 +39,8 @@ export interface Outage extends Pick<Diagnosis, 'durationMs' | 'newPrimary'> {
   readonly availableMs: number
   /** Set for an emulated database failover, which ended at `availableMs`. */
   readonly failover?: FaultRecord
+  /** False for a single region with at most one member, whose return is a restart and never a takeover. */
+  readonly canFailOver: boolean
   /** If no member took over and writes were still down when the fault or the load ended, that time. */
   readonly stuckUntilMs: number | null
 }
@@ -111,9 +113,11 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
   const healMs = heal === undefined || heal.fault.momentary ? Infinity : heal.toMs - t0Ms
   const hasEnded = restored.ongoingOutageMs === null
   const limitMs = Math.min(healMs, durationMs)
+  const canFailOver =
+    context.record.runbook.topology.regions.length > 1 || new Set(roles.map(({ service }) => service)).size > 1
   const isStuck =
     (healMs <= durationMs || !hasEnded) &&
-    (newPrimary?.atMs ?? Infinity) > limitMs &&
+    (!canFailOver || (newPrimary?.atMs ?? Infinity) > limitMs) &&
     !context.writes().ackMs.some((atMs) => atMs - t0Ms > Math.max(limitMs / 2, limitMs - 2000) && atMs - t0Ms < limitMs)
 
   const linesBetween = (fromMs: number, toMs: number): readonly Line[] =>
@@ -142,6 +146,7 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
     stackPhases,
     newPrimary,
     availableMs: primaryMs ?? (keptPrimary ? 0 : Infinity),
+    canFailOver,
     stuckUntilMs: isStuck ? limitMs : null,
   }
   const failover = failoverOf(context.record, cause)
