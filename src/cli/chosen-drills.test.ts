@@ -71,6 +71,13 @@ test('a drill selects cases, and --case replaces that selection', async (context
   assert.deepEqual(await selected('run --dry-run --case read-only'), ['read-only'])
 })
 
+test('repeating a case omits the drills that lack it', async (context) => {
+  enterProject(context, 'drills: { database-failover: {} }', { 'gamedays/ours.yaml': ownRunbook })
+  const plan = await output('run --dry-run --case silent --runs 5')
+  assert.match(plan, /\b5 drills/)
+  assert.doesNotMatch(plan, /\bours\b/)
+})
+
 test('list and the command that repeats a drill know its name', async (context) => {
   enterProject(context, twoDrills)
   assert.match(await output('list'), /^database-failover .*\nstrict .*\(drills.strict in firedrill.yaml\)\n/)

@@ -112,7 +112,8 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
   if (isExperiment(options)) {
     if ((options.all ?? options.failed ?? options.approveInDashboard) !== undefined)
       throw new EnvironmentError('an experiment does not support --all, --failed or --approve-in-dashboard; remove it')
-    const plan = await planFromRunOptions(names, options, present)
+    const withCase = stated.length === 0 && options.case !== undefined ? await loadAll(names, options, present) : null
+    const plan = await planFromRunOptions(withCase?.map(({ name }) => name) ?? names, options, present)
     checkIntendedStack(
       plan.trials.flatMap(({ variant, loaded }) => (variant.topology === undefined ? loaded : [])),
       options,

@@ -239,8 +239,9 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
     .catch(async (error: unknown) => {
       const why = messageOf(error)
       await live.close(null, why)
+      const advice = /ENOSPC|EDQUOT/.test(why) ? '. Free some disk space (see df -h and docker system df)' : ''
       throw new EnvironmentError(
-        `the drill's folder ${folder.path} could not be written: ${why}. ${describeRemainingFaults(run)}. Free some disk space (see df -h and docker system df) and run the drill again`,
+        `the drill's folder ${folder.path} could not be written: ${why}. ${describeRemainingFaults(run)}${advice}`,
         { cause: error },
       )
     })

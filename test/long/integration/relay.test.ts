@@ -100,11 +100,12 @@ describe('the bus', () => {
     return ids
   }
   const left = async () => Number((await postgres.sql('SELECT count(*) AS rows FROM outbox'))[0]?.['rows'])
-  function relayOf(region: Region, permittedEpoch: () => number | null = () => epoch) {
+  function relayOf(region: Region, permittedEpoch: () => number | null = () => epoch, keepsOutbox = false) {
     const relay = new Relay({
       region,
       others: otherRegions(standardLayout, region),
       commit: 'quorum',
+      keepsOutbox,
       openPostgres: async (duty) => await postgres.open(duty),
       openKafka,
       kafka: (region === regionA ? a : b).authority,
@@ -210,6 +211,16 @@ describe('the bus', () => {
     const more = await place(1)
     relay.wake()
     await b.waitForEvents(more)
+  })
+
+  test('a confirmed row stays in the outbox if the other regions may discard their copies', async () => {
+    const ids = await place(5)
+    await using bridge = bridgeOf(regionB)
+    await using relay = relayOf(regionA, () => epoch, true)
+    await eventually('all to be sent', async () => relay.status().unconfirmed === ids.length)
+    echoAsC(bridge)
+    await eventually('all to be confirmed', async () => relay.status().unconfirmed === 0)
+    assert.equal(await left(), ids.length)
   })
 
   test('no event is lost if the bridge is down when its source dies, because the next primary resends it', async () => {
