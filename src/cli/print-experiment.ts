@@ -4,6 +4,7 @@ import type { Result } from '#tools/experiment/result.ts'
 import { exitCodes } from '#schema/journal.ts'
 import { environmentExitCode } from '#util/errors.ts'
 import type { SummaryOptions } from '#harness/report/summary-options.ts'
+import { screenOf } from '#world/host/terminal.ts'
 import { print } from './shared.ts'
 
 /** Also sets the exit code. */
@@ -14,6 +15,7 @@ export function printExperiment(
 ): void {
   const verdict = verdictOfExperiment(result)
   if (format === 'json') print(JSON.stringify({ verdict, ...result }, null, 2))
-  else print(format === 'markdown' ? renderMarkdown(result, options) : renderText(result))
+  else if (format === 'markdown') print(renderMarkdown(result, options))
+  else print(renderText(result, screenOf(process.stdout).columns))
   process.exitCode = verdict === 'error' ? environmentExitCode : exitCodes[verdict]
 }

@@ -14,6 +14,17 @@ export function renderTable(rows: readonly (readonly string[])[], leftColumns = 
   return alignColumns(rows, leftColumns).map(sanitizeLine).join('\n')
 }
 
+/** Divides a table into parts of at most `width` characters. Each has the first column and at least one other. */
+export function splitTable(rows: readonly (readonly string[])[], width: number): readonly (typeof rows)[] {
+  const total = rows[0]?.length ?? 0
+  const head = (count: number) => rows.map((row) => row.slice(0, count))
+  let count = total
+  while (count > 2 && alignColumns(head(count)).some((line) => line.length > width)) count -= 1
+  if (count === total) return [rows]
+  const rest = rows.map((row) => row.toSpliced(1, count - 1))
+  return [head(count), ...splitTable(rest, width)]
+}
+
 /** A part of a command with options could be pasted and run. */
 const command = /(?:\S+=\S+ )?\S*(?:firedrill|docker) (?=(?:[^\s;,]+ ){0,3}--)[^;]*;?/
 const shortRemark = /[^\s(]*\([^()]{1,30}\)\S*/

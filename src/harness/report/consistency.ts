@@ -70,7 +70,7 @@ export function resultSections(journal: Journal): readonly Section[] {
 
 export function resultLines(journal: Journal): readonly string[] {
   return resultSections(journal).flatMap(({ tables = [], isAppendix }) =>
-    isAppendix ? [] : tables.flatMap(tableLines),
+    isAppendix ? [] : tables.flatMap((table) => tableLines(table)),
   )
 }
 

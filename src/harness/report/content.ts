@@ -1,6 +1,6 @@
 // The building blocks that the terminal, Markdown and HTML reports share. All text is plain; each renderer escapes it.
 import type { RuleStatus } from '#schema/rules.ts'
-import { renderTable } from '#util/text-table.ts'
+import { renderTable, splitTable } from '#util/text-table.ts'
 import type { DiagnosisSummary } from './diagnosis.ts'
 import type { FormattedMetric } from './format-metrics.ts'
 import { truncate } from './format.ts'
@@ -58,10 +58,12 @@ export function textOf(value: Value, maxLength = Infinity): string {
 
 const maxTitleLength = 40
 
-/** Renders a table as indented plain text, after an empty line. */
-export function tableLines({ title, note, columns, rows }: ReportTable): readonly string[] {
+/** Renders a table as indented plain text, after an empty line. Columns beyond `width` continue below it. */
+export function tableLines({ title, note, columns, rows }: ReportTable, width = Infinity): readonly string[] {
   if (rows.length === 0) return []
   const cells = rows.map((row) => row.map((value) => textOf(value, maxTitleLength)))
-  const lines = renderTable([columns, ...cells], columns.length).split('\n')
-  return ['', `  ${title}`, ...[note, ...lines].map((line) => `    ${line}`)]
+  const indent = '    '
+  const parts = splitTable([columns, ...cells], width - indent.length).map((part) => renderTable(part, columns.length))
+  const lines = parts.join('\n\n').split('\n')
+  return ['', `  ${title}`, ...[note, ...lines].map((line) => line && indent + line)]
 }

@@ -40,7 +40,7 @@ export function renderTerminalReport(
     if (isAppendix) continue
     if (facts.length > 0) lines.push('', ...renderRows(facts.flatMap(factRows), screen, minLabelWidth))
     lines.push(...diagnoses.flatMap((diagnosis) => diagnosisLines(diagnosis, screen)))
-    lines.push(...tables.flatMap(tableLines).map(sanitizeLine))
+    lines.push(...tables.flatMap((table) => tableLines(table, screen.columns)).map(sanitizeLine))
   }
   const report = { label: 'Report', text: `${displayPath(folder)}/report.html` }
   return [...lines, ...renderRows([report], screen, minLabelWidth), ''].join('\n')

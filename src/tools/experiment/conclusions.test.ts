@@ -46,6 +46,13 @@ for (const [title, before, after, verdict] of [
 ] as const)
   test(`${title}: ${verdict}`, () => assert.equal(verdictOfExperiment(gateOf(before, after)), verdict))
 
+test('a narrow terminal shows every column, and no line exceeds it', () => {
+  const tables = [{ runbook: 'drill', columns: Array.from({ length: 12 }, () => 'rto') }]
+  const text = renderText({ ...gateOf(quick, measured(2300)), tables }, 60)
+  assert.doesNotMatch(text, /.{61}/)
+  assert.equal(text.match(/(?<=^ +new .*)2\.30 s/gm)?.length, 12)
+})
+
 test('one failed run fails a fast candidate, but a failed baseline does not', () => {
   const result = gateOf(quick, measured(1000))
   result.series[0]!.runs[3]!.verdict = 'fail'

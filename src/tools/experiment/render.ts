@@ -1,7 +1,7 @@
 // Renders an experiment for the terminal, for a pull request and for CI.
 import { parse } from 'node:path'
 import { tableLines } from '#harness/report/content.ts'
-import { alignColumns } from '#util/text-table.ts'
+import { alignColumns, wrapLine } from '#util/text-table.ts'
 import { sum } from '#harness/report/distribution.ts'
 import { renderSuites } from '#harness/report/junit.ts'
 import { escapeParagraph, markdownTable } from '#harness/report/markdown.ts'
@@ -11,11 +11,13 @@ import { describeUntriedTargets, judgedSeries, judgeGate, verdictOfSeries } from
 import { contentOf, describeRuns, type DotPlot, problemsOf } from './content.ts'
 import type { Result } from './result.ts'
 
-const plotWidth = 60
+const plotWidths = { min: 20, max: 60 }
 
 /** The indentation makes it a code block in Markdown. */
-function plotLines(plot: DotPlot | undefined): readonly string[] {
+function plotLines(plot: DotPlot | undefined, width = Infinity): readonly string[] {
   if (plot === undefined) return []
+  const labelWidth = Math.max(...plot.rows.map(({ name }) => `    ${name}  `.length))
+  const plotWidth = Math.max(plotWidths.min, Math.min(plotWidths.max, width - labelWidth))
   const columnOf = (position: number): number => Math.round(position * (plotWidth - 1))
   const rows = plot.rows.map(({ name, dots, median }) => {
     const cells = Array.from({ length: plotWidth }, () => '·')
@@ -27,19 +29,19 @@ function plotLines(plot: DotPlot | undefined): readonly string[] {
     return [name, cells.join('')]
   })
   const lines = [`${plot.caption} (● one run, 2 two runs, | median, > at least)`, ...alignColumns(rows)]
-  return ['', ...lines.map((line) => `    ${line}`)]
+  return ['', ...lines.flatMap((line) => wrapLine(`    ${line}`, width, 4))]
 }
 
-export function renderText(result: Result): string {
+/** @param width the terminal's, in characters */
+export function renderText(result: Result, width = Infinity): string {
   const { heading, lead, sections, notes } = contentOf(result)
+  const wrap = (prefix: string, lines: readonly string[]): readonly string[] =>
+    lines.flatMap((line) => wrapLine(sanitizeLine(prefix + line), width, prefix.length))
   const body = sections.flatMap(({ table, plot, conclusions }) => [
-    ...tableLines(table),
-    ...plotLines(plot),
-    ...conclusions.map((line) => `    ${line}`),
+    ...[...tableLines(table, width), ...plotLines(plot, width)].map(sanitizeLine),
+    ...wrap('    ', conclusions),
   ])
-  return [heading, ...lead.map((line) => `  ${line}`), ...body, '', ...notes.map((note) => `  - ${note}`)]
-    .map(sanitizeLine)
-    .join('\n')
+  return [...wrap('', [heading]), ...wrap('  ', lead), ...body, '', ...wrap('  - ', notes)].join('\n')
 }
 
 export function renderMarkdown(result: Result, options: SummaryOptions = {}): string {
