@@ -51,7 +51,7 @@ void test('an app that saturates the CPUs after a failover fails, although it wa
 })
 
 void test('a slow app gets a low rate, which still finds its defect, and is not restarted', async () => {
-  const variables = ['DEFECT=hang', 'WORK_MS=150', 'START_MS=26000']
+  const variables = ['DEFECT=hang', 'WORK_MS=200', 'START_MS=26000']
   const { journal } = await run('topology.yaml', variables, '--case', 'silent,read-only,new-address')
   assert.equal(journal.calibration?.rate, 2)
   const results = journal.cases!.flatMap(({ journal: own }) => (own ? [[own.verdict, own.restarts]] : []))
