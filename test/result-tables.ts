@@ -53,6 +53,17 @@ function describeOrders({ series }: Result, columns: readonly string[]): readonl
   })
 }
 
+/** After its first sentence, a finding advises the person who ran the drill. */
+function withoutAdvice(series: Series): Series {
+  const runs = series.runs.map((run) => {
+    const problems = Object.entries(run.problems).map(
+      ([subject, text]) => [subject, text.split(/\.(?: |$)/)[0]!] as const,
+    )
+    return { ...run, problems: Object.fromEntries(problems) }
+  })
+  return { ...series, runs }
+}
+
 function details(result: Result, columns: readonly string[]): readonly string[] {
   const rows = rowsByName(result).map(([name, own]) => [
     name,
@@ -60,7 +71,8 @@ function details(result: Result, columns: readonly string[]): readonly string[] 
     ...columns.map((metric, index) => cellOf(own, metric, index === 0 || variesWidely(own, metric))),
   ])
   // Without tables there are no footnotes, which would refer to the cells of the full report.
-  const notes = [...describeOrders(result, columns), ...contentOf({ ...result, tables: [] }).notes]
+  const content = contentOf({ ...result, series: result.series.map(withoutAdvice), tables: [] })
+  const notes = [...describeOrders(result, columns), ...content.notes]
   const list = notes.map((note) => `- ${escapeParagraph(note)}`)
   const grid = gridOf(['', 'runs', ...titlesOf(columns)], rows)
   return [...grid, '<details><summary>Notes, commit and machine</summary>', '', ...list, '', '</details>', '']
