@@ -123,6 +123,9 @@ function failedRequests(journal: Journal): Fraction {
   return ['requests.failed', failed, (failed ?? 0) + (journal.requests.ok ?? 0)]
 }
 
+const withWrites = (journal: Journal): readonly Journal[] =>
+  dataSetJournals(journal).filter(({ stack }) => stack.stores.length > 0)
+
 function lostWrites(journal: Journal): Fraction {
   const { name, lostCount } = storeLosses(journal)[0]!
   return [`rpo.${name}.lostCount`, lostCount, journal.ackedWrites]
@@ -186,9 +189,9 @@ export const recoveryMetrics = {
     const { outageMs, open } = journal.failback
     return gap(journal, 'failback.outageMs', outageMs, failbackGapResolution(journal), open)
   }),
-  rpo: worstTime('RPO', lossWindow),
-  'lost-writes': testable('lost writes', 'ratio', (journal) => pooledRate(dataSetJournals(journal), lostWrites)),
-  'split-brain': testable('split brain', 'ratio', (journal) => pooledRate(dataSetJournals(journal), splitBrain)),
+  rpo: testable('RPO', 'ms', (journal) => worstOf(withWrites(journal).map(lossWindow))),
+  'lost-writes': testable('lost writes', 'ratio', (journal) => pooledRate(withWrites(journal), lostWrites)),
+  'split-brain': testable('split brain', 'ratio', (journal) => pooledRate(withWrites(journal), splitBrain)),
   'failed-requests': testable('failed requests', 'ratio', (journal) =>
     pooledRate(dataSetJournals(journal), failedRequests),
   ),
