@@ -34,7 +34,7 @@ const limitMs = 15_000
 const pauseMs = 1000
 
 const routingScript = `export FIREDRILL_ROUTES=192.0.2.1=127.0.0.2
-firedrill-pod & firedrill-pod wait; kill $!
+firedrill-pod >/dev/null & firedrill-pod wait; kill $!
 firedrill-pod disconnect
 if ip route get 192.0.2.1 ipproto 6 >/dev/null 2>&1; then echo 'a blackhole rule has no effect' >&2; exit 1; fi
 firedrill-pod reconnect`
