@@ -80,7 +80,7 @@ test('--case selects by name, and lists the known cases otherwise', async () => 
     select('silnet'),
     /did you mean "silent".*are: reset, silent, read-only, new-address, long-outage\./,
   )
-  await assert.rejects(select('read-only'), /read-only of database-failover cannot run: .*a write request/)
+  await assert.rejects(select('reset', 'read-only'), /read-only of database-failover cannot run: .*a write request/)
   await assert.rejects(
     loadRunbook('region-loss', { set: [], canApprove: false, cases: ['one'] }),
     /no cases in region-loss/,

@@ -85,13 +85,15 @@ export function requireKnownCases(names: readonly string[], known: readonly stri
 /**
  * Replaces any earlier selection.
  * @param runbookName for error messages
- * @throws RunbookInvalid if a name is unknown, or the stack can run none of these cases
+ * @throws RunbookInvalid if a name is unknown, or the stack cannot run one of these cases
  */
 export function selectCases(runbook: Runbook, names: readonly string[], runbookName: string): Runbook {
   requireKnownCases(names, caseNamesOf(runbook), runbookName)
   const cases = (runbook.cases ?? []).map((own) => ({ ...own, isSelected: names.includes(own.name) }))
   const selected = cases.filter(({ isSelected }) => isSelected)
-  if (selected.some(({ skipped }) => skipped === undefined)) return { ...runbook, cases }
-  const reasons = selected.map(({ name, skipped }) => `the case ${name} of ${runbookName} cannot run: ${skipped}.`)
+  const reasons = selected.flatMap(({ name, skipped }) =>
+    skipped === undefined ? [] : `the case ${name} of ${runbookName} cannot run: ${skipped}.`,
+  )
+  if (selected.length > 0 && reasons.length === 0) return { ...runbook, cases }
   throw new RunbookInvalid(reasons.length > 0 ? reasons : [`no case of ${runbookName} is selected.`])
 }
