@@ -258,13 +258,11 @@ test('a pass says if too few requests failed to exhaust a leaking pool', async (
   assert.doesNotMatch(untestedIn(few, [few, many]).join(), /leak/)
 })
 
-test('a pass of read-only says if the load may have renewed the pool', async () => {
-  const journal = measure(await modelledFailover({}))
-  const faults = [{ ...journal.faults[0]!, mode: 'read-only', firstNs: '0', databaseBackNs: '5000000000' } as const]
-  const untestedAfter = (restoredMs: number) =>
-    untestedIn({ ...journal, faults, rto: { ...journal.rto, restoredMs, resolutionMs: 150 } }, [journal]).join()
-  assert.match(untestedAfter(5200), /read-only at a lower load/)
-  assert.doesNotMatch(untestedAfter(5100), /lower load/)
+test('a pass of read-only says that the load may have renewed the pool, even during the downtime', async () => {
+  const journal = measure(await modelledFailover({ respond: recoversAfter(0) }))
+  const faults = [{ ...journal.faults[0]!, mode: 'read-only' } as const]
+  assert.match(untestedIn({ ...journal, faults }, [journal]).join(), /read-only at a lower load/)
+  assert.doesNotMatch(untestedIn(journal, [journal]).join(), /lower load/)
 })
 
 test('a doubt about the verified table prevents a pass, but hides no loss', async () => {

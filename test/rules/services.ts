@@ -70,6 +70,7 @@ const exiting = (seconds: readonly number[], restartedMs: number | null) =>
   application({}, { worker: { exits: { timesMs: seconds.map((second) => second * 1000), restartedMs } } })
 
 const healthy = application({})
+const writingTo = (record: DrillRecord) => withTopology(record, { writeHosts: ['web'] })
 const complaining = workerLogs(...every(0.25, 10))
 const stuck = application({ 'worker>db': stops })
 const sporadic = [13, 21, 24, 33, 41, 43, 49]
@@ -179,6 +180,12 @@ export const serviceExamples: Examples = {
       withEvidence(healthy, { traffic: [{ caller: 'worker', endsMs: [], flows: [] }] }),
       'the traffic of worker',
     ),
+  ],
+  'jobs-unchecked': [
+    warns('a worker is busy', writingTo(healthy), 'jobs that worker lost'),
+    passes('the worker is idle', writingTo(application({ 'worker>db': () => 0 })), 'nothing'),
+    passes('the app calls the other service', writingTo(application({ 'web>worker': steady })), 'nothing'),
+    doesNotApply('the workload writes to a database', healthy, 'does not write to an app'),
   ],
   'unexercised-services': [
     warns(

@@ -1,7 +1,6 @@
 // Divides the findings into doubts about this drill, and things that every such drill leaves untested.
 import { manuallyStarted } from '#harness/rules/findings.ts'
 import type { Journal } from '#schema/journal.ts'
-import { sinceMs } from '#schema/nanoseconds.ts'
 import type { RuleResult } from '#schema/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { findingsOf, objectivesOf } from './rules.ts'
@@ -60,11 +59,8 @@ function untestedLeak(journal: Journal, drill: readonly Journal[]): readonly str
 }
 
 /** A pool that keeps a read-only connection despite its errors may close it as surplus when requests overlap. */
-function untestedLowLoad({ faults, rto, verdict }: Journal): readonly string[] {
-  const demotion = faults.find(({ mode }) => mode === 'read-only')
-  if (demotion?.databaseBackNs === undefined || verdict !== 'pass') return []
-  const minOutageMs = (rto.restoredMs ?? 0) - (rto.resolutionMs ?? 0)
-  if (minOutageMs <= sinceMs(BigInt(demotion.firstNs), demotion.databaseBackNs)) return []
+function untestedLowLoad({ faults, verdict }: Journal): readonly string[] {
+  if (verdict !== 'pass' || faults.every(({ mode }) => mode !== 'read-only')) return []
   return ['read-only at a lower load.rate (overlapping requests may have renewed the pool)']
 }
 

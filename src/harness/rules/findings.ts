@@ -11,7 +11,7 @@ import { effectHint } from '#schema/effect.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 import { compareSurvivorReads } from '#harness/measure/metrics/loss.ts'
 import { describeRivalPrimaries } from '#harness/measure/metrics/roles.ts'
-import { findUnexercised } from '#harness/measure/services/services.ts'
+import { findBusyWorkers, findUnexercised } from '#harness/measure/services/services.ts'
 import { passesStage, sendsProbes } from '#harness/runbook/load-sample.ts'
 import { isOfOptionalStores } from '#schema/database-failover.ts'
 import type { FaultRecord } from '#schema/journal.ts'
@@ -381,6 +381,18 @@ const serviceFindings = [
         return isUncounted && services!.isServing ? `the traffic of ${name}` : []
       })
       return gaps.length === 0 ? null : `The recovery was judged without ${gaps.join(', ')}, which could not be read.`
+    },
+  }),
+  finding({
+    id: 'jobs-unchecked',
+    summary: 'If an app has a busy worker, the drill counts its jobs.',
+    remedy: 'Add an `effect` to the workload.',
+    notApplicable: ({ context: { stack } }) =>
+      stack.writeHosts === undefined ? 'the workload does not write to an app' : null,
+    find({ context: { record, stack } }) {
+      const workers = stack.effect === undefined ? findBusyWorkers(record.runbook, record.evidence) : []
+      if (workers.length === 0) return null
+      return `Any jobs that ${workers.join(', ')} lost were not counted. To count them, add an "effect" to the workload.`
     },
   }),
   finding({

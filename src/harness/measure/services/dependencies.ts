@@ -85,6 +85,16 @@ export class DependencyMap {
     return left.replace(/[-_]?\d+$/, '') === right.replace(/[-_]?\d+$/, '')
   }
 
+  /** The services that use a store, but that no request can reach. */
+  get workers(): readonly string[] {
+    const names = [...this.#services.keys()]
+    const stores = names.filter((name) => this.isStore(name))
+    const called = connectedTo(loadClients, names, (caller, callee) => this.between([caller], [callee]).length > 0)
+    return names
+      .filter((name) => !stores.includes(name) && this.between([name], stores).length > 0)
+      .filter((name) => !this.peersOf(name).some((peer) => called.includes(peer)))
+  }
+
   /** The traffic from the load clients to an app. */
   get #entries(): readonly Edge[] {
     return this.between([loadClients], [...this.#services.keys()]).filter(({ callee }) => !this.isStore(callee))

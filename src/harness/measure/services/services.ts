@@ -122,3 +122,11 @@ export function findUnexercised({ load }: Runbook, { services, traffic = [] }: E
     .map(({ name }) => name)
     .filter((name) => isCounted(name) && !map.peersOf(name).some((peer) => exercised.includes(peer)))
 }
+
+/** The workers that the load kept busy. */
+export function findBusyWorkers(runbook: Runbook, evidence: Evidence): readonly string[] {
+  const idle = findUnexercised(runbook, evidence)
+  if (idle === null) return []
+  const { workers } = new DependencyMap(evidence.services!.services, evidence.traffic ?? [])
+  return workers.filter((name) => !idle.includes(name))
+}

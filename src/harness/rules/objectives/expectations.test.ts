@@ -5,6 +5,7 @@ import { goodOperations, goodRecord, ns, recordOf, regularOperations, t0Ms, writ
 import { measure } from '#test/fixtures/measure.ts'
 import type { ClientOperation } from '#harness/measure/history/operations.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
+import { resultOf } from '#schema/rules.ts'
 import { statusOf } from '#test/fixtures/results.ts'
 
 /** Returns the passing record with `expect` added to its third step, the hold from 6 s to 20 s. */
@@ -25,6 +26,7 @@ void test('expect.failed counts from the preceding fault and includes requests t
   const hanging: ClientOperation = { ...write(19_500, 22_500, 2), outcome: 'unknown', id: null, epoch: null }
   const late = measure(expecting({ failed: 30 }, [...goodOperations(), hanging]))
   assert.equal(statusOf(late, 'expect step 3: failed'), 'fail')
+  assert.match(resultOf(late, 'expect').reason, /31; the slowest request took 3\.00 s/)
 })
 
 void test('expect.failed counts from the first of several preceding faults', () => {

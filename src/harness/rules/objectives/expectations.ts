@@ -8,6 +8,7 @@ import type { DrillRecord } from '#harness/measure/record.ts'
 import { countOrLowerBound, formatMeasuredCount } from '#schema/counts.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { type LeafStep, methodLeaves, trafficCommandOf } from '#schema/runbook-steps.ts'
+import { formatMs } from '#schema/values.ts'
 import { atMost, type Outcome, type Rule, tooMany, unknown } from '../rule.ts'
 
 export const expectations: Rule = {
@@ -58,15 +59,18 @@ function judgeExpectation(context: MeasurementContext, { leaf, metric, limit }: 
     shed !== true &&
     (metric === 'failed' || kind === 'write') &&
     (outcome === 'ok' || !stalled.some(({ fromMs, toMs }) => intendedMs >= fromMs && intendedMs < toMs))
-  if (!operations.some(isMeasurable)) {
+  const measurable = operations.filter(isMeasurable)
+  if (measurable.length === 0) {
     const noun = metric === 'failed' ? 'operation' : 'write'
     return unknown(`unknown: ${missing ?? `no measurable ${noun} was attempted during the step`}`)
   }
 
   const found = metric === 'failed' ? failedIn(operations, span, thresholds.p99Ms) : ackedIn(operations, span)
   const counted = countOrLowerBound(missing, found.length)
-  const misses = metric === 'failed' ? [tooMany(found, limit, { fromMs: span.sinceFaultMs, toMs: span.toMs })] : []
-  return atMost(limit, counted, formatMeasuredCount(counted), misses)
+  if (metric === 'acked') return atMost(limit, counted, formatMeasuredCount(counted), [])
+  const slowestMs = measurable.reduce((max, { intendedMs, doneMs }) => Math.max(max, doneMs - intendedMs), 0)
+  const text = `${formatMeasuredCount(counted)}; the slowest request took ${formatMs(slowestMs)}`
+  return atMost(limit, counted, text, [tooMany(found, limit, { fromMs: span.sinceFaultMs, toMs: span.toMs })])
 }
 
 interface HoldSpan {
