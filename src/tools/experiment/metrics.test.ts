@@ -51,10 +51,10 @@ test('a data set that never recovers decides the times, even if it is not the fi
   assert.ok(metrics['failed-elsewhere']!.low > 0.5)
 })
 
-test('a workload without writes has an RTO, and no metric of loss', async () => {
+test('a workload without writes has an RTO, and no metric of writes', async () => {
   const { metrics } = runOf(measure(await modelledFailover({}, withCheck)))
   assert.equal(metrics['rto']?.status, 'measured')
-  for (const name of ['rpo', 'lost-writes', 'split-brain']) assert.equal(metrics[name], undefined, name)
+  for (const name of ['first-write', 'rpo', 'lost-writes', 'split-brain']) assert.equal(metrics[name], undefined, name)
 })
 
 test('availability is unknown if the fault ended prematurely', () => {

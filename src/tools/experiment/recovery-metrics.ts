@@ -176,7 +176,7 @@ function physicalMinimum(journal: Journal, writePath?: WritePath): Measurement {
 
 export const recoveryMetrics = {
   rto: worstTime('RTO', (journal) => restored(journal, 'rto', journal.rto)),
-  'first-write': worstTime('first write', firstWrite),
+  'first-write': testable('first write', 'ms', (journal) => worstOf(withWrites(journal).map(firstWrite))),
   'fault-rto': worstTime('RTO of the fault', (journal) => recoveries(journal, isFault)),
   'near-rto': worstTime('RTO, its clients', (journal) => recoveries(journal, isFault, 'near')),
   'others-rto': worstTime('RTO, other clients', (journal) => recoveries(journal, isFault, 'others')),
