@@ -8,7 +8,7 @@ import { buildImages, type BuildOptions } from '#world/images/build-images.ts'
 import { removeWorld } from '#world/down.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
 import { createInterruptSignal, hostConfig, print, printNotice } from '#cli/shared.ts'
-import { type RunnerOptions, runTestGroups, type TestGroup } from './test-runner.ts'
+import { fileLimitsMs, type RunnerOptions, runTestGroups, type TestGroup } from './test-runner.ts'
 import {
   describeLeftOut,
   generatesCases,
@@ -53,7 +53,9 @@ export async function runTests(names: readonly string[], { shard, totals }: Test
     // Measuring their coverage would double their time.
     generated: { name: 'generated cases', files: plan.unit.filter(generatesCases), concurrency: 2, batched: true },
   }
-  const options = { isShard: shard !== undefined, totalsFile: totals }
+  const hasLongFiles = plan.worlds.flat().some((file) => file.startsWith('test/long/'))
+  const fileLimitMs = hasLongFiles ? fileLimitsMs.long : fileLimitsMs.ci
+  const options = { isShard: shard !== undefined, totalsFile: totals, fileLimitMs }
   const passed = await (needsDocker
     ? withImages(unit, plan, options)
     : runTestGroups([unit.plain, unit.generated], checkout, options))

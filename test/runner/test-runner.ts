@@ -27,8 +27,8 @@ export interface TestGroup {
   readonly needsIdleMachine?: boolean
 }
 
-/** Timeout per test file, about three times the duration of the slowest file. */
-const fileTimeoutMs = 15 * 60_000
+/** Timeout per test file, about three times the duration of the suite's slowest file. */
+export const fileLimitsMs = { ci: 15 * 60_000, long: 45 * 60_000 }
 
 export interface RunnerOptions {
   /** Stops the running files and skips the rest. */
@@ -49,7 +49,7 @@ export async function runTestGroups(
   cwd: string,
   {
     signal,
-    fileLimitMs = fileTimeoutMs,
+    fileLimitMs = fileLimitsMs.ci,
     run = '0000',
     isShard = false,
     afterGroup = async () => {},
