@@ -53,7 +53,7 @@ export async function runTests(names: readonly string[], { shard, totals }: Test
     // Measuring their coverage would double their time.
     generated: { name: 'generated cases', files: plan.unit.filter(generatesCases), concurrency: 2, batched: true },
   }
-  const hasLongFiles = plan.worlds.flat().some((file) => file.startsWith('test/long/'))
+  const hasLongFiles = plan.worlds.flat().some(isLong)
   const fileLimitMs = hasLongFiles ? fileLimitsMs.long : fileLimitsMs.ci
   const options = { isShard: shard !== undefined, totalsFile: totals, fileLimitMs }
   const passed = await (needsDocker
