@@ -7,7 +7,7 @@ import { lastLines } from '#util/child-process.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { ignoreStatus } from '../docker/docker-client.ts'
 import { readContainerOutput, runInContainer } from '../docker/docker-output.ts'
-import { containersOf, creationIdLabel, findContainer, worldLabel } from '../docker/world-containers.ts'
+import { containersOf, creationIdLabel, findContainer, findImageOf, worldLabel } from '../docker/world-containers.ts'
 import { planLabel, type PlannedDisk, selfTestDisk, volumeName, volumeOptions } from './plan.ts'
 import type Dockerode from 'dockerode'
 
@@ -84,13 +84,15 @@ export class DockerDisks implements Disks {
     const names = await this.#affected(targets)
     await this.#whileUnmounted('wipe', names)
     for (const { name, path, writers } of (await this.list()).filter((disk) => names.includes(disk.name))) {
-      const { id, image } = await findContainer(this.#docker, this.#world, writers[0]!)
-      const { Mounts } = (await this.#docker.getContainer(id).inspect()).HostConfig
+      const { id } = await findContainer(this.#docker, this.#world, writers[0]!)
+      const writer = await this.#docker.getContainer(id).inspect()
+      const { Mounts } = writer.HostConfig
       if (Mounts?.some((mount) => mount.Target === path && mount.VolumeOptions?.NoCopy)) continue
       // Docker copies the image's files and their owner to an empty volume only when it creates a container.
       const HostConfig = { Binds: [`${volumeName(this.#world, name)}:${path}`] }
       const Labels = { [worldLabel]: this.#world, [roleLabel]: 'job' }
-      await remove(await this.#docker.createContainer({ Image: image, Cmd: ['never-started'], Labels, HostConfig }))
+      const Image = await findImageOf(this.#docker, writer)
+      await remove(await this.#docker.createContainer({ Image, Cmd: ['never-started'], Labels, HostConfig }))
     }
   }
 

@@ -6,7 +6,7 @@ import type { Job, ContainerWorld } from '../running-world.ts'
 import { setStreamTimeout } from './docker-client.ts'
 import { writeContainerFile } from './docker-files.ts'
 import { demultiplex } from './docker-output.ts'
-import { creationIdLabel, worldLabel } from './world-containers.ts'
+import { creationIdLabel, findImageOf, worldLabel } from './world-containers.ts'
 import type Dockerode from 'dockerode'
 
 interface ToolboxRun {
@@ -45,10 +45,11 @@ export async function runInToolbox(docker: Dockerode, run: ToolboxRun): ReturnTy
 
 /** Runs the command in place of the entrypoint. The copy has no service label, so faults do not mistake it for the original. */
 export async function runInCopy(docker: Dockerode, run: Omit<ToolboxRun, 'labels' | 'image'>, signal: AbortSignal) {
-  const { Image, Config, HostConfig } = await docker.getContainer(run.id).inspect()
+  const original = await docker.getContainer(run.id).inspect()
+  const { Config, HostConfig } = original
   const { Env, User, WorkingDir, Labels } = Config
   const copy = await docker.createContainer({
-    Image,
+    Image: await findImageOf(docker, original),
     Env,
     User,
     WorkingDir,

@@ -12,6 +12,7 @@ import { roleLabel, serviceLabel, siteLabel } from '#schema/labels.ts'
 import { parseVariables, readTopology, recreateCommand } from '../topology-environment.ts'
 import { hostOfTarget, jobsOf, listServices } from '../registry.ts'
 import { dockerAt, nodeIdOf, readHost, requireReachable } from '../swarm/host-client.ts'
+import { ignoreStatus } from './docker-client.ts'
 
 export const worldLabel = 'firedrill.world'
 export const creationIdLabel = 'firedrill.made'
@@ -262,4 +263,16 @@ export function invalidSettingsError(world: string): EnvironmentError {
   return new EnvironmentError(
     `the settings of world ${world} are not valid in this version of firedrill; recreate it: ${recreateCommand(world, null)}`,
   )
+}
+
+/**
+ * The image for another container like this one: its ID, or its tag if that ID is gone. With the containerd image store,
+ * even a fully cached build replaces the ID, although containers still use it.
+ */
+export async function findImageOf(
+  docker: Dockerode,
+  { Image, Config }: Dockerode.ContainerInspectInfo,
+): Promise<string> {
+  const original = await docker.getImage(Image).inspect().catch(ignoreStatus(404))
+  return original === null ? Config.Image : Image
 }
