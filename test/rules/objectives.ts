@@ -35,6 +35,7 @@ import {
   withTopology,
   withWorker,
 } from './records.ts'
+import { application, writingTo } from './services.ts'
 
 const quiet = drill([], { plan: noFault })
 const skippedFault = drill([], { plan: planWith({ fault: kill, skipped: 'the stack lacks this fault' }) })
@@ -263,6 +264,9 @@ function linearizable(wanted: boolean, found: boolean | null): DrillRecord {
   return withObjectives({ ...consistent, linearizability }, { linearizable: wanted })
 }
 
+const killing = (target: string, rates = {}) =>
+  withFault(writingTo(application(rates)), { kind: 'container-kill', target })
+
 const workloadExamples: Examples = {
   anomalies: [
     passes('a count equals its maximum', anomalies({ 'stale-reads': 10 }), '10'),
@@ -360,6 +364,9 @@ const workloadExamples: Examples = {
     isUnknown('operations are missing', withEffects(incomplete, atOnce), 'not collected'),
     isUnknown('nothing was recorded', withWorker(calm), 'missing from the record'),
     doesNotApply('there is no worker', good, 'has no effect'),
+    isUnknown('a busy worker is killed without one', killing('worker.local'), 'killing worker may have lost jobs'),
+    doesNotApply('an idle worker is killed', killing('worker.local', { 'worker>db': () => 0 }), 'has no effect'),
+    doesNotApply('the whole app is killed', killing('web.local, worker.local'), 'has no effect'),
   ],
   'drain-time': [
     passes('the effects drain in time', drain('3s', caughtUp), '2.0-2.2 s'),

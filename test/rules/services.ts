@@ -70,7 +70,7 @@ const exiting = (seconds: readonly number[], restartedMs: number | null) =>
   application({}, { worker: { exits: { timesMs: seconds.map((second) => second * 1000), restartedMs } } })
 
 const healthy = application({})
-const writingTo = (record: DrillRecord) => withTopology(record, { writeHosts: ['web'] })
+export const writingTo = (record: DrillRecord) => withTopology(record, { writeHosts: ['web'] })
 const complaining = workerLogs(...every(0.25, 10))
 const stuck = application({ 'worker>db': stops })
 const sporadic = [13, 21, 24, 33, 41, 43, 49]

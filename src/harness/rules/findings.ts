@@ -19,6 +19,7 @@ import { methodLeaves } from '#schema/runbook-steps.ts'
 import { applyRule } from './apply.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
 import { rpo } from './objectives/loss.ts'
+import { findKilledWorkers } from './objectives/effect.ts'
 import { alwaysApplies, passUnless, type Rule } from './rule.ts'
 import { describeSymptoms, whyServicesAreUnjudged } from './services.ts'
 
@@ -389,8 +390,11 @@ const serviceFindings = [
     remedy: 'Add an `effect` to the workload.',
     notApplicable: ({ context: { stack } }) =>
       stack.writeHosts === undefined ? 'the workload does not write to an app' : null,
-    find({ context: { record, stack } }) {
-      const workers = stack.effect === undefined ? findBusyWorkers(record.runbook, record.evidence) : []
+    find(drill) {
+      const { record, stack } = drill.context
+      // The rule `effect` reports a killed worker.
+      if (stack.effect !== undefined || findKilledWorkers(drill).length > 0) return null
+      const workers = findBusyWorkers(record.runbook, record.evidence)
       if (workers.length === 0) return null
       return `Any jobs that ${workers.join(', ')} lost were not counted. To count them, add an "effect" to the workload.`
     },

@@ -1,5 +1,7 @@
 // The background work of each write. Its limit is part of the workload, so it applies to every runbook.
 import { formatConvergence } from '#harness/measure/format.ts'
+import type { Drill } from '#harness/measure/measure.ts'
+import { findBusyWorkers } from '#harness/measure/services/services.ts'
 import type { EffectResult } from '#harness/workloads/effect.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { notRecorded, whyNotCollected } from '../evidence.ts'
@@ -36,6 +38,21 @@ function describe(result: EffectResult): string {
   return parts.join('; ')
 }
 
+/**
+ * The busy workers that a fault killed on their own. No request waits for them, so only an effect can show the damage.
+ * A change of address tests a service's callers instead.
+ */
+export function findKilledWorkers({ context: { record, stack } }: Drill): readonly string[] {
+  if (stack.writeHosts === undefined) return []
+  const workers = findBusyWorkers(record.runbook, record.evidence)
+  const victims = record.faults
+    .filter(
+      ({ kind, background, moved }) => ['container-kill', 'process-crash'].includes(kind) && !background && !moved,
+    )
+    .map(({ target }) => target.split(/, ?/).map((name) => name.split('.')[0]!))
+  return [...new Set(victims.filter((names) => names.every((name) => workers.includes(name))).flat())]
+}
+
 export const effect: Rule = {
   id: 'effect',
   kind: 'objective',
@@ -43,9 +60,17 @@ export const effect: Rule = {
   remedy: 'Make the worker reconnect and retry, acknowledge jobs after they are done, and make them idempotent.',
   excusedBy: ['outside-fault', 'stall', 'cpu'],
   target: ({ context: { stack } }) => stack.effect && `within ${formatMs(stack.effect.withinMs)}`,
-  notApplicable: ({ context: { stack, record } }) =>
-    stack.effect === undefined ? 'the workload has no effect' : whyNotCollected(record, record.evidence.effects),
-  judge({ context: { effects, missing } }) {
+  notApplicable(drill) {
+    const { stack, record } = drill.context
+    if (stack.effect !== undefined) return whyNotCollected(record, record.evidence.effects)
+    return findKilledWorkers(drill).length > 0 ? null : 'the workload has no effect'
+  },
+  judge(drill) {
+    const { stack, effects, missing } = drill.context
+    if (stack.effect === undefined)
+      return unknown(
+        `killing ${findKilledWorkers(drill).join(', ')} may have lost jobs; add an "effect" to the workload`,
+      )
     if (effects === undefined) return notRecorded()
     const { expected, late, undecided, skipped, repeated, doubt, backlog } = effects
     if (expected === 0) return unknown('no acknowledged write remained')
