@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { minBaselineMs } from '#harness/drill/steps/awaited-events.ts'
 import { journalOfCases } from '#harness/journal/cases.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { stackFactsOf } from '#harness/record/stack-facts.ts'
@@ -12,6 +13,7 @@ import { describeStoreCases } from '#harness/runbook/store-cases.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 import { resultOf } from '#schema/rules.ts'
+import { checkout } from '#world/host/checkout.ts'
 import { toDrillFiles } from './checker/as-files.ts'
 import { differences, journalFile } from './checker/journal-metrics.ts'
 import { computeCheckerMetrics } from './checker/metrics.ts'
@@ -119,6 +121,7 @@ const serves: AppModel = { respond: () => 'ok' }
 const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[] = [
   ['cache', 'keeps serving', { ...serves, connections: { hung: 1 } }, used, /^pass kept serving without cache/],
   ['cache', 'hangs', { respond: recoversAfter(0, 'hang') }, used, /^fail .*while cache was down/],
+  ['cache', 'polls it and hangs', { respond: recoversAfter(0, 'hang') }, polled, /^fail .*The app waited for cache/],
   [
     'cache',
     'fails a tenth of its requests',
@@ -153,6 +156,14 @@ for (const [store, behavior, model, traffic, expected] of verdicts)
     assert.match(`${status} ${reason} ${JSON.stringify(journal.incidents[0]!.diagnosis?.causes)}`, expected)
     assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), journalFile.parse(journal)), [])
   })
+
+test('the baseline shows the use of a cache, although the load begins without reads', async () => {
+  const folder = join(checkout, 'examples/pitfalls/optional-cache')
+  const options = { topology: await loadTopology(join(folder, 'fixed.yaml')), set: [], canApprove: false }
+  const { runbook } = await loadRunbook(join(folder, 'optional-cache.yaml'), options)
+  const msWithoutReads = 2000
+  assert.ok(minBaselineMs(runbook) > 2 * msWithoutReads)
+})
 
 test('an outage that a request could wait out does not pass', async (context) => {
   const options = await load(context, { timeout: '6s', 'steady-state-hypothesis': { p99: '<= 5s' } })

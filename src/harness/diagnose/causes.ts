@@ -253,16 +253,16 @@ function hungConnections({ connections }: FaultRecord): Causes {
   )
 }
 
-/** Names the services that needed a store which should be optional. */
+/** Names the services that needed a store which should be optional. The outage shows the need even if the traffic does not. */
 function neededStore({ context, t0Ms, durationMs }: Outage, failover: FaultRecord): Causes {
-  const users = findStoreUsers(context.record, failover)?.map(({ service }) => service) ?? ['The app']
-  if (durationMs === 0 || users.length === 0) return []
+  if (durationMs === 0) return []
+  const users = (findStoreUsers(context.record, failover) ?? []).map(({ service }) => service).join(', ') || 'The app'
   const patienceMs = Math.min(context.thresholds.p99Ms, context.record.runbook.load.timeout)
   const hasWaited = context.operations.some(
     ({ intendedMs, doneMs }) => doneMs > t0Ms && intendedMs < t0Ms + durationMs && doneMs - intendedMs >= patienceMs,
   )
   const reaction = hasWaited ? 'waited for' : 'passed on the errors of'
-  return observed(`${users.join(', ')} ${reaction} ${failover.store!.service} instead of continuing without it`)
+  return observed(`${users} ${reaction} ${failover.store!.service} instead of continuing without it`)
 }
 
 function failingApp({ context, t0Ms, availableMs, durationMs }: Outage): Causes {

@@ -21,6 +21,12 @@ export function storesIn(runbook: Runbook) {
   return emulatedFailovers(runbook).flatMap(({ fault }) => findStore(runbook.topology, fault!.target) ?? [])
 }
 
+/** Only its traffic shows whether the workload reaches an optional or a further store. */
+export function needsIdleStart(runbook: Runbook): boolean {
+  const stores = runbook.isGameDay ? (runbook.topology.managedStores ?? []) : storesIn(runbook)
+  return stores.some((store) => store.isOptional || store !== findStore(runbook.topology, 'primary'))
+}
+
 function retarget(steps: readonly FileStep[], target: string): void {
   for (const { fault, parallel = [], repeat } of steps) {
     if (fault?.kind === 'database-failover') fault.target = target

@@ -1,12 +1,11 @@
 // Follows the apps through an emulated database failover. Its heal would close the connections that it broke, and so
 // repair the apps. Unless a step heals it, it therefore lasts until the load has ended.
 import { windowMs } from '#harness/measure/incidents/service.ts'
-import { findStore, storesIn } from '#harness/runbook/store-cases.ts'
 import type { AppConnections } from '#schema/database-failover.ts'
 import type { Evidence } from '#schema/evidence.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { appRecoveryLimitMs, type Runbook } from '#schema/runbook.ts'
+import { appRecoveryLimitMs } from '#schema/runbook.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
 import { formatCount } from '#schema/values.ts'
 import { waitUntil } from '#util/wait.ts'
@@ -22,12 +21,6 @@ const minWatchMs = 5000
 const pollMs = 500
 /** An outage must exceed the limit by this much, so that the result is certain at any load. */
 const marginMs = 1000
-
-/** Only its traffic shows whether the workload reaches an optional or a further store. */
-export function needsIdleStart(runbook: Runbook): boolean {
-  const stores = runbook.isGameDay ? (runbook.topology.managedStores ?? []) : storesIn(runbook)
-  return stores.some((store) => store.isOptional || store !== findStore(runbook.topology, 'primary'))
-}
 
 /** Null if the apps hold no connection from before the failover. */
 export function describeHeldConnections(connections: AppConnections | undefined): string | null {

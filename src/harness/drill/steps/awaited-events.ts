@@ -12,11 +12,12 @@ import {
   watchedServicesOf,
 } from '#harness/registry.ts'
 import { minWatchMs } from '#harness/runbook/load-sample.ts'
+import { needsIdleStart } from '#harness/runbook/store-cases.ts'
 import { isRateLowered } from '#schema/calibration.ts'
 import type { Evidence } from '#schema/evidence.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
-import { appRecoveryLimitMs, type AwaitedEvent } from '#schema/runbook.ts'
+import { appRecoveryLimitMs, type AwaitedEvent, type Runbook } from '#schema/runbook.ts'
 import { messageOf } from '#util/errors.ts'
 import { Interrupted, labelledConditions, pause, waitUntil } from '#util/wait.ts'
 import { targetName } from '#schema/service.ts'
@@ -67,8 +68,21 @@ interface SampleOptions {
 }
 
 const samplePollMs = 500
-/** `assumedLagMs` applies to several regions without an RPO, and `backgroundMs` to a stack that may have a worker. */
-const baseline = { minMs: 2000, backgroundMs: 6000, assumedLagMs: 5000, maxMs: 15_000 }
+/** `assumedLagMs` applies to several regions without an RPO. */
+const baseline = { minMs: 2000, trafficMs: 6000, assumedLagMs: 5000, maxMs: 15_000 }
+
+/**
+ * The load must run for a while before the first disturbance, so that pools are open and there are writes to lose. If
+ * the RPO allows a lag, the marker keys need that time to replicate.
+ */
+export function minBaselineMs(runbook: Runbook): number {
+  const lagMs = runbook.objectives.rpo ?? (runbook.topology.regions.length > 1 ? baseline.assumedLagMs : 0)
+  const programs = watchedServicesOf(runbook.topology).filter(({ role, product }) => role !== 'replica' && !product)
+  // Workers and further stores are judged by their typical traffic, and the first second of the load has no reads.
+  const minMs = programs.length > 1 || needsIdleStart(runbook) ? baseline.trafficMs : baseline.minMs
+  const windowFilledMs = isRateLowered(runbook) ? (1000 * minWindowOperations) / runbook.load.rate : 0
+  return Math.min(Math.max(lagMs, minMs, windowFilledMs), baseline.maxMs)
+}
 
 type Unmet = Promise<readonly string[]>
 
@@ -191,17 +205,9 @@ export class AwaitedEvents {
     return unmet.length > 0 ? `timed out after ${formatMs(withinMs)}: ${unmet.join('; ')}` : null
   }
 
-  /**
-   * The load must run for a while before the first disturbance, so that pools are open and there are writes to lose. If
-   * the RPO allows a lag, the marker keys need that time to replicate.
-   */
   async missingForBaseline(): Unmet {
     const [{ fromNs, runbook }] = this.#collector.loads
-    const lagMs = runbook.objectives.rpo ?? (runbook.topology.regions.length > 1 ? baseline.assumedLagMs : 0)
-    const programs = watchedServicesOf(runbook.topology).filter(({ role, product }) => role !== 'replica' && !product)
-    const minMs = programs.length > 1 ? baseline.backgroundMs : baseline.minMs
-    const windowFilledMs = isRateLowered(runbook) ? (1000 * minWindowOperations) / runbook.load.rate : 0
-    const baselineMs = Math.min(Math.max(lagMs, minMs, windowFilledMs), baseline.maxMs)
+    const baselineMs = minBaselineMs(runbook)
     const loadedMs = sinceMs(fromNs, (await this.#collector.clock.now()).atNs)
     return loadedMs < baselineMs ? [`${formatMs(baselineMs)} of load`] : this.missingForSteadyState(null)
   }
