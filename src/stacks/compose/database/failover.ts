@@ -141,7 +141,8 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const keepsIdle = mode === 'reset' && pooled.length > (isMultiplexed ? 1 : 0)
     // A pool that often replaces its connections may not have been recognized.
     const pausesLoad = mode === 'reset' && !store.isOptional && (keepsIdle || !isMultiplexed)
-    if (expectedStates[mode].old === 'silent' && world.topology.driver === 'check') await keepConnectionsBusy(world)
+    if (expectedStates[mode].old === 'silent' && world.topology.driver === 'check')
+      await keepConnectionsBusy(world, store)
     const inDoubt = await putCommitsInDoubt(world, store, { mode, mark, keepsIdle })
     const beganNs = inDoubt.firstNs ?? (await world.wan.clockNs())
     if (pausesLoad) await controlLoad(world, 'pause', { hanging: inDoubt.mutedPorts.length })
@@ -167,7 +168,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
       expectState(world, store, 'old', old),
       expectState(world, store, 'new', whileDown),
     ])
-    if (!store.isOptional) useIdleConnections(world, oldSockets)
+    if (!store.isOptional) useIdleConnections(world, store, oldSockets)
     // In the mode `read-only`, the old sessions still use those tables.
     const emptiedTables = mode === 'read-only' ? [] : await loseVolatileState(world, store)
     await world.sleep(Math.max(0, downtime - (await elapsedMs(world, cut.atNs))))

@@ -1,6 +1,7 @@
 // Brings an app's connections into a known state, whatever the load's rate (contributing/fault-injection.md#the-state-of-the-pool).
 import { areasOf } from '#schema/layout.ts'
-import { extraRequestsCall, loadStatus } from '#schema/operation.ts'
+import { type ExtraRequests, extraRequestsCall, loadStatus } from '#schema/operation.ts'
+import type { Area } from '#schema/sites.ts'
 import type { ComposeWorld } from '../health.ts'
 import type { ManagedStore } from '../topology.ts'
 import { otherPods, runInPods } from './control.ts'
@@ -19,25 +20,30 @@ export async function controlLoad(world: ComposeWorld, action: 'burst' | 'pause'
 }
 
 /** Does not wait, because the requests are meant to fail. */
-function startRequests(world: ComposeWorld, clients: number, forMs: number): void {
-  const { driver, requests = [] } = world.topology
-  // Without a write, any of the requests may be the one that uses the pool.
-  const names = driver === 'check' ? requests.map(({ name }) => name) : [undefined]
-  for (const request of names) {
-    const call = extraRequestsCall({ clients, forMs, reads: 0, request, timeoutMs })
-    for (const area of areasOf(world.topology)) world.gateway.control(`client.${area}`, call).catch(() => {})
+function startRequests(world: ComposeWorld, store: ManagedStore, clients: number, forMs: number): void {
+  const { driver, requests = [], managedStores } = world.topology
+  // A write uses the pool of the main database. Otherwise, any of the requests may be the one that uses the pool.
+  const needsAll = driver === 'check' || (store.service !== managedStores![0]!.service && requests.length > 0)
+  const names = needsAll ? requests.map(({ name }) => name) : [undefined]
+  async function send(area: Area, choice: Pick<ExtraRequests, 'request' | 'written'>): Promise<void> {
+    const call = extraRequestsCall({ clients, forMs, reads: 0, timeoutMs, ...choice })
+    const { written } = await world.gateway.control(`client.${area}`, call)
+    // A read needs a key.
+    if (written !== undefined && names.includes('read')) await send(area, { request: 'read', written })
   }
+  for (const request of names.filter((name) => name !== 'read'))
+    for (const area of areasOf(world.topology)) send(area, { request }).catch(() => {})
 }
 
 /** Lasts until the cut, which would otherwise meet the connection of a single request only by chance. */
-export async function keepConnectionsBusy(world: ComposeWorld): Promise<void> {
-  startRequests(world, 3, timeoutMs)
+export async function keepConnectionsBusy(world: ComposeWorld, store: ManagedStore): Promise<void> {
+  startRequests(world, store, 3, timeoutMs)
   await world.sleep(200)
 }
 
 /** Sends one request for each broken connection at once, which reaches the bottom of a last-in, first-out pool. */
-export function useIdleConnections(world: ComposeWorld, broken: readonly AppSocket[]): void {
-  if (broken.some(({ isWaiting }) => !isWaiting)) startRequests(world, Math.min(broken.length, maxClients), 0)
+export function useIdleConnections(world: ComposeWorld, store: ManagedStore, broken: readonly AppSocket[]): void {
+  if (broken.some(({ isWaiting }) => !isWaiting)) startRequests(world, store, Math.min(broken.length, maxClients), 0)
 }
 
 async function appPods(world: ComposeWorld, store: ManagedStore) {
