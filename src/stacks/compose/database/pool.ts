@@ -24,7 +24,7 @@ function startRequests(world: ComposeWorld, store: ManagedStore, clients: number
   const { driver, requests = [], managedStores } = world.topology
   // A write uses the pool of the main database. Otherwise, any of the requests may be the one that uses the pool.
   const needsAll = driver === 'check' || (store.service !== managedStores![0]!.service && requests.length > 0)
-  const names = needsAll ? requests.map(({ name }) => name) : [undefined]
+  const names: readonly (string | undefined)[] = needsAll ? requests.map(({ name }) => name) : [undefined]
   async function send(area: Area, choice: Pick<ExtraRequests, 'request' | 'written'>): Promise<void> {
     const call = extraRequestsCall({ clients, forMs, reads: 0, timeoutMs, ...choice })
     const { written } = await world.gateway.control(`client.${area}`, call)
