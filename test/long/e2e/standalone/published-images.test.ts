@@ -41,10 +41,10 @@ for (const [name, variables] of [
 ] as const)
   test(`${Object.keys(variables).join()} provides the image ${name}, once`, async () => {
     await forget(name)
-    assert.match(await obtain(name, { ...variables, ...registry.users.helper }), new RegExp(`image ${name}: pulled`))
+    assert.match(await obtain(name, { ...variables, ...registry.users.helper }), new RegExp(`images pulled: ${name}`))
     assert.doesNotMatch((await tagsOf(name)).join(), /127\.0\.0\.1/)
     const again = await obtain(name, { ...variables, ...registry.users.anonymous })
-    assert.match(again, new RegExp(`image ${name}: up to date`))
+    assert.equal(again, '')
   })
 
 test('a failed pull shows its error, and the image is built', async () => {
