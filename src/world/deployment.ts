@@ -19,7 +19,10 @@ export interface PrepareContext {
   /** Whether the hub runs in a virtual machine with which this machine shares its files. */
   readonly isHubVirtual: boolean
   readonly composeVersion: string
-  /** Runs Docker Compose against the hub, with additional variables. Rejects only if it is interrupted. */
+  /**
+   * Runs Docker Compose against the hub, with additional variables. Builds run one at a time. Rejects only if it is
+   * interrupted.
+   */
   runCompose(
     argv: readonly string[],
     options: Pick<RunOptions, 'cwd' | 'environment' | 'onLine'>,

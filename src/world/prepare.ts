@@ -1,6 +1,7 @@
 // Obtains the inputs of a world: firedrill's images, and the stack's own files and images.
 import { hash } from 'node:crypto'
 import { hostname } from 'node:os'
+import { join } from 'node:path'
 import { findImageLabelProblem } from '#schema/labels.ts'
 import type { Topology } from '#schema/topology.ts'
 import { runProcess } from '#util/child-process.ts'
@@ -11,6 +12,8 @@ import type { PrepareContext, PreparedWorld } from './deployment.ts'
 import { type Compose, composeEnvironment } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { defaultAllocation } from './docker/testbed.ts'
+import { machineFolder } from './host/checkout.ts'
+import { type FileLockOwner, waitForLock } from './host/process-lock.ts'
 import { showStep } from './host/progress.ts'
 import { imageId } from './images/base.ts'
 import { buildImages, type BuiltImages, imageNames } from './images/build-images.ts'
@@ -82,6 +85,11 @@ export function createPrepareContext(tools: DockerTools, secrets: string[], inpu
       const { COMPOSE_PROFILES, COMPOSE_PROJECT_NAME } = config.environment
       const base = await composeEnvironment(config.environment, engine.endpoint)
       const environment = { ...base, COMPOSE_PROFILES, COMPOSE_PROJECT_NAME, ...options.environment }
+      // Concurrent builds of a layer each cache their own. The next build may use the other, and so outdate a world.
+      const onWait = ({ pid }: FileLockOwner) => options.onLine?.(`waiting for process ${pid} to finish its build`)
+      await using _lock = argv.includes('build')
+        ? await waitForLock(join(machineFolder(), 'stack-build.lock'), 'build images', onWait, signal)
+        : null
       const result = await runProcess([...compose.command, ...argv], { ...options, environment, signal })
       signal.throwIfAborted()
       return result

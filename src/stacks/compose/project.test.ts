@@ -9,7 +9,7 @@ import { createPrepareContext, type DockerTools } from '#world/prepare.ts'
 import { loadDefinition } from './definition.ts'
 import { obtainImages } from './project.ts'
 
-async function resolveWith(context: TestContext, result: ProcessResult) {
+async function resolveWith(context: TestContext, result: ProcessResult, command = ['true']) {
   context.mock.method(composeCli, 'config', async () => result)
   const compose = `${threeDatabases}    environment: [DB_PASSWORD=swordfish$]`
   const folder = writeProject(context, { 'docker-compose.yml': compose })
@@ -21,7 +21,7 @@ async function resolveWith(context: TestContext, result: ProcessResult) {
         : Promise.resolve({ Id: name, Config: { Labels: { [name]: 'x' } } }),
   })
   const tools = {
-    compose: { command: ['true'] },
+    compose: { command },
     config: { environment: {} },
     engine: { product: {}, endpoint: { certificates: null, options: {} }, docker: { getImage } },
     signal: context.signal,
@@ -64,6 +64,13 @@ test("a build neither moves the user's tags nor exports to the user's cache", as
   }
   await obtainImages(definition, project, { ...host, runCompose })
   assert.deepEqual(builds, [{ context: '/app' }])
+})
+
+test('two worlds do not build at the same time', async (context) => {
+  const failsIfConcurrent = ['sh', '-c', 'mkdir building && "$0" -e 0 && rmdir building', process.execPath]
+  const build = printing('build: { tags: [absent] }')
+  const { definition, project, host } = await resolveWith(context, build, failsIfConcurrent)
+  await assert.doesNotReject(Promise.all([1, 2].map(() => obtainImages(definition, project, host))))
 })
 
 test('refuses an image with a reserved label', async (context) => {
