@@ -85,7 +85,7 @@ export function createPrepareContext(tools: DockerTools, secrets: string[], inpu
       const { COMPOSE_PROFILES, COMPOSE_PROJECT_NAME } = config.environment
       const base = await composeEnvironment(config.environment, engine.endpoint)
       const environment = { ...base, COMPOSE_PROFILES, COMPOSE_PROJECT_NAME, ...options.environment }
-      // Concurrent builds of a layer each cache their own. The next build may use the other, and so outdate a world.
+      // Concurrent builds cache two copies of a layer. If a rebuild uses the other copy, the image seems to have changed.
       const onWait = ({ pid }: FileLockOwner) => options.onLine?.(`waiting for process ${pid} to finish its build`)
       await using _lock = argv.includes('build')
         ? await waitForLock(join(machineFolder(), 'stack-build.lock'), 'build images', onWait, signal)

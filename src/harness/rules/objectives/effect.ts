@@ -39,7 +39,7 @@ function describe(result: EffectResult): string {
 }
 
 /**
- * The busy workers that a fault killed on their own. No request waits for them, so only an effect can show the damage.
+ * The busy workers that were the only targets of a kill. No request waits for them, so only an effect shows the damage.
  * A change of address tests a service's callers instead.
  */
 export function findKilledWorkers({ context: { record, stack } }: Drill): readonly string[] {
