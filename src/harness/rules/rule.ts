@@ -44,6 +44,18 @@ export interface Outcome {
   readonly impacts?: readonly Impact[]
   /** The number of misses that need no excuse, because the limit allows them. Default: 0. */
   readonly toleratedMisses?: number
+  /** Set if more evidence could change the outcome. A running drill then waits, and judges again. */
+  readonly pending?: Pending
+}
+
+/** The parts of a drill that the runner can prolong: before the first fault, a `hold` with `until`, and the end of the load. */
+export type Period = 'baseline' | 'fault' | 'recovery'
+
+/** The evidence that a rule still needs. */
+export interface Pending {
+  readonly period: Period
+  /** Shown while the drill waits, such as `waiting for up to 790 operations without an outage`. */
+  readonly need: string
 }
 
 /** A period in which something went wrong, in ms since the drill's origin. */
@@ -75,6 +87,16 @@ export const pass = (reason: string): Outcome => ({ status: 'pass', reason })
 export const fail = (reason: string, misses: readonly Miss[] = []): Outcome => ({ status: 'fail', reason, misses })
 export const defect = (name: string, failure: Outcome): Outcome => ({ ...failure, defects: [name] })
 export const unknown = (reason: string): Outcome => ({ status: 'unknown', reason })
+
+/** The rule cannot decide yet. If the drill ends first, the result is `unknown`. */
+export function pending(reason: string, period: Period = 'recovery'): Outcome {
+  return provisional(unknown(reason), reason, period)
+}
+
+/** An outcome that stands if the drill ends now, although a longer wait would give a better measurement. */
+export function provisional(outcome: Outcome, need: string, period: Period = 'recovery'): Outcome {
+  return { ...outcome, pending: { period, need } }
+}
 
 /** The `notApplicable` of a rule that applies to every drill. */
 export const alwaysApplies = (): null => null
