@@ -454,6 +454,8 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   isGameDay: z.literal(true).optional(),
   /** Set by `map`. */
   map: mapPlan.optional(),
+  /** The reasons why rules do not apply, by the ID or the kind of the rule. */
+  omittedRules: z.record(z.string(), z.string()).optional(),
   objectiveSources: z.array(objectiveSource).optional(),
   /** The settings that a drill may fit to the app, and the result of that. */
   adjustable: z.enum(['rate', 'rate-and-latency']).optional(),

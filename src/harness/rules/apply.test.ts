@@ -119,3 +119,11 @@ test('a stack cannot define a rule twice, or replace one of the core', () => {
   assert.throws(() => register(ownRule, ownRule), /defines the rule own a second time/)
   assert.throws(() => register({ ...ownRule, id: 'rpo' }), /defines the rule rpo a second time/)
 })
+
+void test('a plan omits rules by their ID or their kind, and the journal has its reason', () => {
+  const omittedRules = { 'error-rate': 'too short', finding: 'not wanted' }
+  const journal = measure({ ...good, runbook: { ...good.runbook, omittedRules } })
+  const reasons = ['error-rate', 'small-sample'].map((id) => resultOf(journal, id).reason)
+  assert.deepEqual(reasons, ['too short', 'not wanted'])
+  assert.equal(resultOf(journal, 'steady-state').status, 'pass')
+})

@@ -54,10 +54,15 @@ export const coreRules: readonly Rule[] = [
 
 /** Returns one result for each core rule, and then one for each of `stackRules`. */
 export function applyRules(drill: Drill, stackRules: readonly Rule<AnalysisInput>[]): RuleResult[] {
-  const scoped = (rule: Rule): Rule =>
+  const { omittedRules = {} } = drill.context.record.runbook
+  const scoped = <Input>(rule: Rule<Input>): Rule<Input> => {
+    const reason = omittedRules[rule.id] ?? omittedRules[rule.kind]
+    return reason === undefined ? rule : { ...rule, notApplicable: () => reason }
+  }
+  const inMap = (rule: Rule): Rule =>
     drill.map === undefined || appliesInMap(rule) ? rule : { ...rule, notApplicable: () => 'the drill is a map' }
   return [
-    ...coreRules.map((rule) => applyRule(scoped(rule), drill, drill)),
-    ...stackRules.map((rule) => applyRule(rule, drill.analysisInput, drill)),
+    ...coreRules.map((rule) => applyRule(scoped(inMap(rule)), drill, drill)),
+    ...stackRules.map((rule) => applyRule(scoped(rule), drill.analysisInput, drill)),
   ]
 }
