@@ -37,7 +37,7 @@ const examples: readonly (readonly [title: string, app: App, model: MapModel, ce
   ['a prompt error', product({ status: 503 }), {}, 'ok, fails 503, ok', 3.5],
   ['one error in three', product({ status: 500 }, 3), {}, 'ok, fails 500, ok', 3.5],
   ['a misleading status', product({ status: 401 }), {}, 'ok, fails 401!, ok', 3.5],
-  ['a page without its data', product({ stale: true }), {}, 'ok, fails 200!, ok', 3.5],
+  ['a page without its data', product({ stale: 'first' }), {}, 'ok, fails 200!, ok', 3.5],
   ['a page without its sidebar', product({ bodyLength: 3000 }), {}, 'ok, ok, ok', 3.5],
   ['errors in all requests', allFail, {}, 'fails 502*, fails 502, fails 502*', 3.5],
   ['a hang with many workers', hang, {}, 'ok, hangs, ok', 7],
@@ -174,6 +174,14 @@ void test('a saved defect is a warning, but another defect or a lost write still
   assert.equal(mapOf(modelledCase(healthy, stops)).verdict, 'fail')
   await saveMap(file, mapOf(modelledCase(healthy, stuck)))
   assert.doesNotMatch(await readFile(file, 'utf8'), /known-defects/)
+})
+
+void test('a read that misses the key of a failed write has not failed', () => {
+  const app: App = ({ name, phase, index }) => {
+    if (phase !== 'during') return {}
+    return { write: { status: 500 }, product: index > 4 ? ({ stale: 'latest' } as const) : {} }[name] ?? {}
+  }
+  assert.equal(cellsOf(measure(modelledCase(app))), 'ok, ok, fails 500*')
 })
 
 void test('an error page with status 200 is no success', () => {

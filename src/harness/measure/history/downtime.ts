@@ -31,20 +31,18 @@ export function hasCachedReads(history: History, fault: FaultRecord): boolean {
 }
 
 /** Counts the reads in the span that missed a key. One server has no replication lag, so the app has hidden an error. */
-export function countMisses({ operations, record }: History, span: Span): number {
-  const acks = operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')
+export function countMisses(
+  { misses, record }: History & { readonly misses: ReadonlyMap<ClientOperation, ClientOperation> },
+  span: Span,
+): number {
   const storedMs = ({ key, doneMs }: ClientOperation): number => {
     if (!record.stack.effect?.isRead) return doneMs
     const foundNs = record.evidence.effects?.byKey[key]?.foundNs
     return foundNs ? sinceMs(record.originNs, foundNs) : Infinity
   }
-  const ackedMs = new Map(acks.map((ack) => [ack.key, storedMs(ack)]))
-  return operations.filter(
-    ({ stale, key, intendedMs, doneMs }) =>
-      stale &&
-      isWithin(intendedMs, span) &&
-      doneMs < span.toMs &&
-      intendedMs - (ackedMs.get(key) ?? Infinity) > visibleWithinMs,
+  return [...misses].filter(
+    ([{ intendedMs, doneMs }, write]) =>
+      isWithin(intendedMs, span) && doneMs < span.toMs && intendedMs - storedMs(write) > visibleWithinMs,
   ).length
 }
 

@@ -8,7 +8,7 @@ import type { StackFacts } from '#schema/stack-facts.ts'
 import type { DrillRecord } from '../record.ts'
 import { auditOperations, describeMissingOperations, isLate, loadSpan, type OperationAudit } from './collection.ts'
 import { hasCachedReads } from './downtime.ts'
-import { type AckedWrite, ackedWrites, type ClientOperation, identityOf } from './operations.ts'
+import { type AckedWrite, ackedWrites, type ClientOperation, findMisses, identityOf } from './operations.ts'
 
 export interface History extends WorkloadResult {
   readonly record: DrillRecord
@@ -21,6 +21,8 @@ export interface History extends WorkloadResult {
   readonly operations: readonly ClientOperation[]
   /** Includes probe writes. Sorted by completion time, like `lost`. */
   readonly acks: readonly AckedWrite[]
+  /** The reads that missed an acknowledged write, each with that write. */
+  readonly misses: ReadonlyMap<ClientOperation, AckedWrite>
   /** The acked markers that the final read did not find. */
   readonly lostMarkers: readonly Operation[]
   /** Stalls of the machine or the WAN, in chronological order. */
@@ -71,6 +73,7 @@ export function buildHistory(record: DrillRecord): History {
   const account = auditOperations(record)
   const { acks, ...result } = checkWrites(record, account)
   const lostIds = new Set(result.lost?.map((each) => identityOf(each, finalReads)))
+  const operations = account.operations.filter(({ stale, key }) => !(stale && lostIds.has(key)))
   const stalled = stalledSpans(record.stalls, record.originNs)
   // Shared workloads do not feed the derived stores.
   const stores = result.consistency === undefined ? stack.stores : stack.stores.slice(0, 1)
@@ -80,8 +83,9 @@ export function buildHistory(record: DrillRecord): History {
     account,
     load: loadSpan(record),
     missing: describeMissingOperations(account),
-    operations: account.operations.filter(({ stale, key }) => !(stale && lostIds.has(key))),
+    operations,
     acks,
+    misses: findMisses(operations, acks),
     ...result,
     lostMarkers: (record.markers ?? []).filter(
       ({ outcome, key }) => outcome === 'ok' && finalReads.primary?.keys.has(key) === false,

@@ -106,6 +106,25 @@ export function ackedWrites(operations: readonly ClientOperation[]): readonly Ac
   return operations.filter(isAcked).toSorted((left, right) => left.doneMs - right.doneMs)
 }
 
+/**
+ * The reads that missed a write which had been acknowledged before they were sent, each with that write. The load also
+ * reads the keys of writes with an unknown outcome, and their absence is no failure.
+ */
+export function findMisses(
+  operations: readonly ClientOperation[],
+  acks: readonly AckedWrite[],
+): ReadonlyMap<ClientOperation, AckedWrite> {
+  const byName = new Map<string | null, AckedWrite>()
+  // A read names the write by its key or its ID.
+  for (const ack of acks) byName.set(ack.id, ack).set(ack.key, ack)
+  const misses = new Map<ClientOperation, AckedWrite>()
+  for (const read of operations) {
+    const ack = byName.get(read.key)
+    if (read.stale && ack !== undefined && ack.doneMs < read.sentMs) misses.set(read, ack)
+  }
+  return misses
+}
+
 /** A write's key, followed by its type and value if other writes share the key. */
 export function nameOfWrite({ key, type, value }: Pick<Operation, 'key' | 'type' | 'value'>): string {
   return type === undefined ? key : `${key} ${type} ${JSON.stringify(value)}`

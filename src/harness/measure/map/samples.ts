@@ -4,7 +4,7 @@ import type { FaultRecord } from '#schema/journal.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { isTimeout, type Operation } from '#schema/operation.ts'
 import { mapCaseOf, type Runbook } from '#schema/runbook.ts'
-import { type ClientOperation, toClientOperation } from '../history/operations.ts'
+import { ackedWrites, type ClientOperation, findMisses, toClientOperation } from '../history/operations.ts'
 import { percentile } from '../incidents/service.ts'
 import { serviceRecoveryLimitMs } from '#harness/measure/services/services.ts'
 
@@ -87,18 +87,20 @@ function minBodyLengthsOf({ operations, fault }: CaseObservations): ReadonlyMap<
 function samplesOf(observed: CaseObservations, originNs: bigint): readonly Sample[] {
   const mayLag = mayReadsLag(observed)
   const minLengths = minBodyLengthsOf(observed)
-  const resultOf = ({ outcome, status, stale, request, bodyLength }: Operation, waitedMs: number): Sample['result'] => {
+  const recorded = observed.operations.filter(({ probe, shed }) => !probe && !shed)
+  const operations = recorded.map((line) => toClientOperation(line, originNs))
+  const misses = findMisses(operations, ackedWrites(operations))
+  const resultOf = ({ status, request, bodyLength }: Operation, operation: ClientOperation): Sample['result'] => {
     if (bodyLength !== undefined && bodyLength < (minLengths.get(request) ?? 0)) return 'shrunken'
-    if (outcome === 'ok') return stale && !mayLag ? 'failed' : 'ok'
+    if (operation.outcome === 'ok') return misses.has(operation) && !mayLag ? 'failed' : 'ok'
     if (status === tooManyRequests) return 'limited'
-    return isTimeout(waitedMs, observed.runbook.load.timeout) ? 'timeout' : 'failed'
+    return isTimeout(operation.doneMs - operation.intendedMs, observed.runbook.load.timeout) ? 'timeout' : 'failed'
   }
-  return observed.operations
-    .filter(({ probe, shed }) => !probe && !shed)
-    .map((recorded): Sample => {
-      const operation = toClientOperation(recorded, originNs)
+  return recorded
+    .map((line, index): Sample => {
+      const operation = operations[index]!
       const { intendedMs, startedMs: fromMs = intendedMs, doneMs: toMs } = operation
-      return { fromMs, toMs, result: resultOf(recorded, toMs - intendedMs), status: recorded.status, operation }
+      return { fromMs, toMs, result: resultOf(line, operation), status: line.status, operation }
     })
     .toSorted((left, right) => left.fromMs - right.fromMs)
 }

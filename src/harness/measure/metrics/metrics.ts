@@ -2,7 +2,6 @@
 import type { Area } from '#schema/sites.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import { type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
-import type { History } from '../history/history.ts'
 import { type AckedWrite, type ClientOperation, failuresIn } from '../history/operations.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import type { Incidents } from '../incidents/incidents.ts'
@@ -79,13 +78,6 @@ function measureIncident(
   }
 }
 
-/** Counts reads that missed a write acked before they were sent. A read names the write by its key or its ID. */
-function countStaleReads({ operations, acks }: History): number {
-  const ackedAt = new Map<string | null, number>()
-  for (const { id, key, doneMs } of acks) ackedAt.set(id, doneMs).set(key, doneMs)
-  return operations.filter(({ stale, key, sentMs }) => stale && (ackedAt.get(key) ?? sentMs) < sentMs).length
-}
-
 export function computeMetrics({ context, incidents }: Incidents): PlainMetrics {
   const { operations, isCounted, writes, load } = context
   const failed = operations.filter((each) => each.outcome !== 'ok' && isCounted(each))
@@ -96,6 +88,6 @@ export function computeMetrics({ context, incidents }: Incidents): PlainMetrics 
     losses: measureLoss(context),
     sample: finalSample(context),
     split: splitBrain(context),
-    staleReads: context.consistency?.counts['stale-reads']?.count ?? countStaleReads(context),
+    staleReads: context.consistency?.counts['stale-reads']?.count ?? context.misses.size,
   }
 }
