@@ -11,12 +11,12 @@ import { collectionOf } from '#harness/measure/history/collection.ts'
 import type { History } from '#harness/measure/history/history.ts'
 import type { AckedWrite, ClientOperation } from '#harness/measure/history/operations.ts'
 import { mapAreas } from '#harness/measure/incidents/recovery.ts'
-import { windowMs } from '#harness/measure/incidents/service.ts'
 import { compareSurvivorReads, type LossReport } from '#harness/measure/metrics/loss.ts'
 import { roleChangesOf } from '#harness/measure/metrics/roles.ts'
 import { measureSteering } from '#harness/measure/steering/steering.ts'
 import { machineLoadOf } from '#harness/measure/uncertainty/machine.ts'
 import { adjustLoss, type MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
+import { policy } from '#harness/policy.ts'
 import type { Reasons } from './reasons.ts'
 import { errorRateOf, finalWatchOf } from '#harness/measure/metrics/error-rate.ts'
 import type { CutOff } from '#harness/measure/uncertainty/cut-off.ts'
@@ -196,7 +196,7 @@ export function reportDetails(metrics: Drill, reasons: Reasons) {
     topology: { ...record.runbook.topology },
     parameters: parameterValues(record.runbook),
     objectiveSources: record.runbook.objectiveSources ?? [],
-    thresholds: { ...thresholds, windowMs },
+    thresholds: { ...thresholds, windowMs: policy.windowMs },
     t0: headline === undefined ? null : { ns: headline.cause.t0Ns.toString(), widthMs: headline.cause.widthMs },
     loadNs: record.load === null ? null : { from: record.load.fromNs.toString(), to: record.load.toNs.toString() },
     restoredUntilNs:

@@ -3,7 +3,7 @@ import type { Incident, Journal } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { countsTowardsRto } from '#harness/measure/incidents/causes.ts'
-import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
+import { policy } from '#harness/policy.ts'
 import { clockOf } from './clock.ts'
 import type { ReportTable, Value } from './content.ts'
 import {
@@ -48,7 +48,7 @@ function incidentRow(journal: Journal, incident: Incident, path: string): readon
 }
 
 function defineRestored({ thresholds: { windowMs, successRate, p99Ms } }: Journal): string {
-  return `Service is restored once ${formatExactPercent(successRate)} succeed with a p99 of at most ${formatMs(p99Ms)} in every ${windowMs / 1000} s window, for ${stableRecoveryMs / 1000} s or until the next heal, fault or command.`
+  return `Service is restored once ${formatExactPercent(successRate)} succeed with a p99 of at most ${formatMs(p99Ms)} in every ${windowMs / 1000} s window, for ${policy.stableRecoveryMs / 1000} s or until the next heal, fault or command.`
 }
 
 export function incidentsTable(journal: Journal, maxIncidents: number): ReportTable {

@@ -2,9 +2,6 @@
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { type Outcome, unknown } from './rule.ts'
 
-/** If monitoring is interrupted for longer than this, anything may have happened meanwhile. */
-export const maxUnmonitoredMs = 10_000
-
 /** A drill that ended early may lack evidence. `drill-complete` already keeps it from passing. */
 export function whyNotCollected({ interruption }: DrillRecord, evidence: unknown): string | null {
   return evidence === undefined && interruption !== null ? 'the drill ended early' : null

@@ -2,15 +2,13 @@
 import { describeExternalFault } from '#harness/measure/format.ts'
 import { faultSpans } from '#harness/measure/history/fault-spans.ts'
 import { isOutageCausedByStarvation } from '#harness/measure/incidents/breakdowns.ts'
-import { healAftermathMs } from '#harness/measure/incidents/causes.ts'
-import { minFailures, windowMs } from '#harness/measure/incidents/service.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { reduceLoadHint } from '#harness/measure/uncertainty/starvation.ts'
 import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { isTimeout } from '#schema/operation.ts'
 import { formatMs } from '#schema/values.ts'
-import { maxUnmonitoredMs } from './evidence.ts'
+import { policy } from '#harness/policy.ts'
 import type { Excuse, Miss } from './rule.ts'
 
 interface ExcuseDefinition {
@@ -24,7 +22,7 @@ const tooManyRequests = 429
 /** Docker's daemon resolves the name for each new connection, and its wait for a CPU is not measured. */
 function explainStalledDns({ evidence, operations, originNs, runbook }: DrillRecord, span: Span): string | null {
   const { unmonitoredMs = 0 } = evidence
-  if (unmonitoredMs <= maxUnmonitoredMs) return null
+  if (unmonitoredMs <= policy.maxUnmonitoredMs) return null
   const failed = operations.filter(
     ({ outcome, intendedNs }) => outcome !== 'ok' && isWithin(sinceMs(originNs, intendedNs), span),
   )
@@ -32,7 +30,7 @@ function explainStalledDns({ evidence, operations, originNs, runbook }: DrillRec
     ({ sentNs, intendedNs, doneNs }) =>
       sentNs === null && isTimeout(sinceMs(BigInt(intendedNs), doneNs), runbook.load.timeout),
   )
-  if (unconnected.length === 0 || failed.length - unconnected.length >= minFailures) return null
+  if (unconnected.length === 0 || failed.length - unconnected.length >= policy.minFailures) return null
   return `only new connections failed, and Docker, which resolves their names, stalled for ${formatMs(unmonitoredMs)}: ${reduceLoadHint}`
 }
 
@@ -59,7 +57,7 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
       const certainMs = (miss.kind === 'delay' ? miss.certainMs : undefined) ?? Infinity
       const details = faultSpans(record)
         .filter(({ fault, fromMs }) => fault.outside && (fault.kind !== 'host-loss' || fromMs <= certainMs))
-        .filter(({ fromMs, toMs }) => fromMs <= miss.toMs && toMs + healAftermathMs >= miss.fromMs)
+        .filter(({ fromMs, toMs }) => fromMs <= miss.toMs && toMs + policy.stableRecoveryMs >= miss.fromMs)
         .map(({ fault }) => describeExternalFault(record, fault))
       return details.length === 0
         ? explainUntrueDemotion(record, miss)
@@ -110,7 +108,7 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
       // The limit may have prolonged an outage that a fault began.
       const overdue = {
         ...miss,
-        fromMs: Math.max(miss.fromMs, miss.toMs - (miss.kind === 'delay' ? miss.excessMs : windowMs)),
+        fromMs: Math.max(miss.fromMs, miss.toMs - (miss.kind === 'delay' ? miss.excessMs : policy.windowMs)),
       }
       const failed =
         miss.kind === 'operations'

@@ -2,10 +2,10 @@
 // come first.
 import { formatTiming } from '#harness/measure/format.ts'
 import { countsTowardsRto, failoverOf, restoreSteps } from '#harness/measure/incidents/causes.ts'
-import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { hasCachedReads } from '#harness/measure/history/downtime.ts'
 import { lateHealMs } from '#harness/measure/history/fault-spans.ts'
 import type { Drill } from '#harness/measure/measure.ts'
+import { policy } from '#harness/policy.ts'
 import { hasAcceptedWrites } from '#harness/workloads/effect.ts'
 import { effectHint } from '#schema/effect.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
@@ -176,7 +176,7 @@ const availabilityFindings = [
     remedy: 'Leave 30 s between failovers.',
     notApplicable: needsObservedOutage,
     find: ({ context: { causes } }) =>
-      causes.some(({ t0Ms }, index) => t0Ms - (causes[index - 1]?.endMs ?? -Infinity) < stableRecoveryMs)
+      causes.some(({ t0Ms }, index) => t0Ms - (causes[index - 1]?.endMs ?? -Infinity) < policy.stableRecoveryMs)
         ? 'Some outages were less than 30 s apart. If one failover caused them, its RTO spans them all.'
         : null,
   }),

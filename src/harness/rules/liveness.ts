@@ -2,7 +2,6 @@
 import { formatMoment, formatTiming } from '#harness/measure/format.ts'
 import { endsInOutage, noisyAreas } from '#harness/measure/incidents/breakdowns.ts'
 import { failoverOf } from '#harness/measure/incidents/causes.ts'
-import { windowMs } from '#harness/measure/incidents/service.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 import { type DrillRecord, wasOverloaded } from '#harness/measure/record.ts'
@@ -16,7 +15,8 @@ import { allLeaves, expectsFinalOutage } from '#schema/runbook-steps.ts'
 import type { Area } from '#schema/sites.ts'
 import { formatMs } from '#schema/values.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
-import { maxUnmonitoredMs, notRecorded, whyNotCollected } from './evidence.ts'
+import { policy } from '#harness/policy.ts'
+import { notRecorded, whyNotCollected } from './evidence.ts'
 import {
   eventAt,
   fail,
@@ -124,7 +124,7 @@ function findLastingOutage({ context }: Drill, { cause, areas, firstWrite, cutOf
     context.services.get(area)?.runs.some(({ nextMs }) => nextMs === Infinity) === true
   const isUnconfirmed = (area: Area): boolean =>
     hasSilentGroup(area) &&
-    context.services.get(area)?.service.lastBadMs(context.load.toMs - windowMs, Infinity) === null
+    context.services.get(area)?.service.lastBadMs(context.load.toMs - policy.windowMs, Infinity) === null
 
   const unrecovered = [...areas].filter(([, own]) => own.restored.ongoingOutageMs !== null && own.isolation === null)
   const names = unrecovered.map(([area]) => area)
@@ -146,7 +146,7 @@ function findLastingOutage({ context }: Drill, { cause, areas, firstWrite, cutOf
   if (withoutAckMs === 0) return null
   const reason = `no write was acked again for ${formatMs(withoutAckMs)}`
   // A gap shorter than one window may or may not be the start of a long outage.
-  return withoutAckMs > windowMs ? fail(reason, [overdue]) : unknown(reason)
+  return withoutAckMs > policy.windowMs ? fail(reason, [overdue]) : unknown(reason)
 }
 
 function whyNoSample({ context: { record }, sample }: Drill): string | null {
@@ -196,7 +196,7 @@ const latencyAfterRecovery: Rule = {
     const reason = `${slow.length} of ${sample.length} operations took longer than ${formatMs(thresholds.p99Ms)}`
     if (slow.length <= allowed) return pass(reason)
     const span = { fromMs: slow[0]!.intendedMs, toMs: slow.at(-1)!.intendedMs }
-    if (span.toMs - span.fromMs < windowMs) return pass(`${reason}, all at one moment`)
+    if (span.toMs - span.fromMs < policy.windowMs) return pass(`${reason}, all at one moment`)
     return fail(`${reason}, which is more than 1 %`, [tooMany(slow, allowed, span)])
   },
 }
@@ -270,7 +270,7 @@ const abortConditions: Rule = {
     const { trigger, probeErrors, unmonitoredMs } = record.evidence.abort
     if (trigger !== null) return outcomeOf(trigger, abortsOf(record))
     const doubts = [...probeErrors]
-    if (unmonitoredMs > maxUnmonitoredMs)
+    if (unmonitoredMs > policy.maxUnmonitoredMs)
       doubts.push(`the conditions could not be evaluated for ${formatMs(unmonitoredMs)}`)
     return doubts.length === 0 ? pass('no condition was met') : unknown(doubts.join('; '))
   },

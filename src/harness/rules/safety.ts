@@ -10,6 +10,7 @@ import { countAmongAcks, countOrLowerBound } from '#schema/counts.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { allLeaves } from '#schema/runbook-steps.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import { policy } from '#harness/policy.ts'
 import { fail, noneOf, pass, passUnless, type Rule, unknown } from './rule.ts'
 
 const noWrites = 'the workload does not write'
@@ -115,9 +116,6 @@ const backupRestored: Rule = {
   },
 }
 
-/** A backup of several shards is not taken at one instant. */
-const backupSkewMs = 2000
-
 /** Counts the lost writes that are older than a surviving write from before the first fault. A backup's age explains none. */
 function countBackupGaps({ record, lost, acks }: History): number {
   const faults = record.faults.filter(({ background }) => !background)
@@ -125,7 +123,7 @@ function countBackupGaps({ record, lost, acks }: History): number {
   const missing = new Set(lost)
   const newest = acks.findLast((ack) => ack.doneMs < faultMs && !missing.has(ack))
   if (newest === undefined || faults.length === 0) return 0
-  return [...missing].filter(({ doneMs }) => doneMs < newest.sentMs - backupSkewMs).length
+  return [...missing].filter(({ doneMs }) => doneMs < newest.sentMs - policy.backupSkewMs).length
 }
 
 const earlierDataSurvives: Rule = {

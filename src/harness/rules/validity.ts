@@ -1,14 +1,14 @@
 // The drill happened as its runbook says, and its measurements can be trusted.
 import { isRateLowered } from '#schema/calibration.ts'
 import { describeExternalFault, formatMoment } from '#harness/measure/format.ts'
-import { maxLoadDeviationRatio } from '#harness/measure/history/collection.ts'
 import { faultsKeepingUnsyncedData } from '#harness/measure/metrics/unsynced-data.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { type FaultRecord, isUnproven } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { allLeaves } from '#schema/runbook-steps.ts'
 import { formatMs } from '#schema/values.ts'
-import { maxUnmonitoredMs, notRecorded, whyNotCollected } from './evidence.ts'
+import { policy } from '#harness/policy.ts'
+import { notRecorded, whyNotCollected } from './evidence.ts'
 import { alwaysApplies, eventAt, fail, type Outcome, outcomeOf, pass, passUnless, type Rule, unknown } from './rule.ts'
 
 const drillComplete: Rule = {
@@ -50,13 +50,10 @@ const loadRan: Rule = {
   },
 }
 
-/** At a lowered rate, 1 % may be less than one operation. The measured ranges include the delays. */
-const maxLateAtLowRate = 5
-
 const loadAsPlanned: Rule = {
   id: 'load-as-planned',
   kind: 'validity',
-  summary: `In each area, at most ${maxLoadDeviationRatio * 100} % of the planned operations are missing, late or shed, and none is unplanned.`,
+  summary: `In each area, at most ${policy.maxLoadDeviationRatio * 100} % of the planned operations are missing, late or shed, and none is unplanned.`,
   remedy: 'Lower `load.rate`, or use a machine with idle CPUs.',
   excusedBy: [],
   notApplicable: alwaysApplies,
@@ -77,8 +74,8 @@ const loadAsPlanned: Rule = {
       const ratio = planned === 0 ? 0 : (missing + late + shed) / planned
       const detail = `${area}: ${counts.join(', ')} of ${planned} (${(ratio * 100).toFixed(1)} %)`
       details.push(reason === null ? detail : `${detail}: ${reason}`)
-      const isHiccup = isRateLowered(record.runbook) && missing + shed === 0 && late <= maxLateAtLowRate
-      isUnreliable ||= (ratio > maxLoadDeviationRatio && !isHiccup) || outside > 0
+      const isHiccup = isRateLowered(record.runbook) && missing + shed === 0 && late <= policy.maxLateAtLowRate
+      isUnreliable ||= (ratio > policy.maxLoadDeviationRatio && !isHiccup) || outside > 0
     }
     const reason = [`${total} operations planned`, ...details].join('; ')
     return isUnreliable ? unknown(reason) : pass(reason)
@@ -152,7 +149,7 @@ function findFaultProblem(record: DrillRecord, fault: FaultRecord, healed: Reado
   if (fault.matchedPackets === 0 && !record.runbook.map)
     return unknown(`${id} matched no traffic: check its target, port and duration`)
   if (healed.has(id) && endedNs === null && healBeganNs === null) return unknown(`no heal was recorded for ${id}`)
-  if (!momentary && unmonitoredMs > maxUnmonitoredMs)
+  if (!momentary && unmonitoredMs > policy.maxUnmonitoredMs)
     return unknown(`${id} could not be monitored for ${formatMs(unmonitoredMs)}`)
   return null
 }
@@ -189,7 +186,7 @@ const noInterference: Rule = {
     if (found.length > 0) return unknown(`external interference: ${found.join('; ')}`)
     const { unmonitoredMs } = record.evidence
     if (unmonitoredMs === undefined) return notRecorded()
-    if (unmonitoredMs > maxUnmonitoredMs)
+    if (unmonitoredMs > policy.maxUnmonitoredMs)
       return unknown(`the world could not be monitored for ${formatMs(unmonitoredMs)}`)
     return pass('no external interference was detected')
   },

@@ -2,11 +2,10 @@
 import type { ClientOperation } from '#harness/measure/history/operations.ts'
 import type { Cause } from '#harness/measure/incidents/causes.ts'
 import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
-import { minOutageMs } from '#harness/measure/incidents/effects.ts'
-import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
+import { policy } from '#harness/policy.ts'
 import { pass, type Rule, unknown } from './rule.ts'
 
 const onlyWatch = ({ context }: Drill) => (context.record.runbook.isWatch ? null : 'this is not a watch')
@@ -41,13 +40,13 @@ function whyNoFailoverWasObserved({ record, causes, operations }: MeasurementCon
   if (serversOf(operations.filter(({ kind }) => kind === 'write')).size > 1) return null
   // Reads can move to another replica for no reason.
   if (servers.size > 1 && causes.some(hasRefusal)) return null
-  const long = causes.filter(({ t0Ms, endMs }) => endMs - t0Ms >= minOutageMs)
+  const long = causes.filter(({ t0Ms, endMs }) => endMs - t0Ms >= policy.minOutageMs)
   if (long.length === 0) return 'clients noticed neither a second of errors nor a new primary'
   // A server that restarts, or whose successor takes its identity, breaks its connections. One that stalls does not.
   const starts = new Set(long.map(({ t0Ms }) => t0Ms))
   const isBroken = operations.some(
     ({ intendedMs, doneMs, outcome }) =>
-      starts.has(intendedMs) && outcome !== 'ok' && doneMs - intendedMs < minOutageMs,
+      starts.has(intendedMs) && outcome !== 'ok' && doneMs - intendedMs < policy.minOutageMs,
   )
   if (isBroken || long.some(hasRefusal) || servers.size === 0) return null
   return 'a server stalled, but no connection broke and no other primary answered, which shows no failover'
@@ -64,7 +63,7 @@ const stableRecovery: Rule = {
   judge({ context: { record, causes } }) {
     let fromMs = 0
     for (const [index, { t0Ms, endMs }] of causes.entries()) {
-      if (t0Ms - (causes[index - 1]?.endMs ?? -Infinity) >= stableRecoveryMs) fromMs = t0Ms
+      if (t0Ms - (causes[index - 1]?.endMs ?? -Infinity) >= policy.stableRecoveryMs) fromMs = t0Ms
       else if (endMs - fromMs > (record.runbook.objectives.rto ?? Infinity))
         return unknown(
           `a series of outages lasted at least ${formatMs(endMs - fromMs)}, which misses the RTO if one failover caused it; leave 30 s between failovers`,
@@ -94,9 +93,6 @@ const effectObserved: Rule = {
   },
 }
 
-/** A shorter pause of the load client only widens the bounds of a time. */
-const maxPauseMs = 1000
-
 const observedThroughout: Rule = {
   id: 'observed-throughout',
   kind: 'validity',
@@ -106,7 +102,7 @@ const observedThroughout: Rule = {
   notApplicable: ({ context }) => (context.record.runbook.topology.external ? null : 'the system runs on this machine'),
   judge({ context: { record, stalled, account, load } }) {
     const pauses = [...account.areas.values()].flatMap(({ holes }) => holes)
-    const blind = [...stalled, ...pauses].find(({ fromMs, toMs }) => toMs - fromMs > maxPauseMs)
+    const blind = [...stalled, ...pauses].find(({ fromMs, toMs }) => toMs - fromMs > policy.maxClientDelayMs)
     if (blind === undefined) return pass('the load did not pause')
     const period = `for ${formatMs(blind.toMs - blind.fromMs)}, from ${formatMs(blind.fromMs - load.fromMs)} into the load`
     const withheld = record.operations.find(

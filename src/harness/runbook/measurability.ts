@@ -5,6 +5,7 @@ import type { Objectives, Runbook } from '#schema/runbook.ts'
 import { expectedOperations } from '#schema/runbook-load.ts'
 import { formatExactMs, formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#schema/values.ts'
 import { allLeaves, type LeafStep, mayDisturb, type Path, precedes } from '#schema/runbook-steps.ts'
+import { policy } from '../policy.ts'
 import type { Problem } from './problems.ts'
 import { durationOf, watchedMs } from './duration.ts'
 import { disturbs } from './applicability.ts'
@@ -17,8 +18,6 @@ const randomGapMargin = 3
 const roundingMs = 1e-6
 /** Rounds up, ignoring floating-point error. */
 const ceilMs = (ms: number): number => Math.ceil(ms - roundingMs)
-const windowMs = 3000
-const operationsInWindow = 5
 const needsWrites = 'this needs writes, but load.reads is 1. Lower load.reads.'
 
 type Name = keyof Objectives
@@ -44,8 +43,8 @@ const at = (name: Name): Path => ['objectives', name]
 function lossProblems({ load, objectives, method, rollback }: Runbook): readonly Problem[] {
   if (objectives.rpo === undefined || load.reads === 1) return []
   const writes = expectedOperations(load, watchedMs([...method, ...rollback])) * (1 - load.reads)
-  if (writes >= operationsInWindow) return []
-  const message = `rpo needs at least ${operationsInWindow} writes, but the hold and wait-for steps cover about ${Number(writes.toPrecision(2))}. Raise load.rate.`
+  if (writes >= policy.minWindowOperations) return []
+  const message = `rpo needs at least ${policy.minWindowOperations} writes, but the hold and wait-for steps cover about ${Number(writes.toPrecision(2))}. Raise load.rate.`
   return [{ path: at('rpo'), message }]
 }
 
@@ -61,12 +60,12 @@ function abortConditionProblems(runbook: Runbook): readonly Problem[] {
       path: ['abort-when', 'p99'],
       message: `a limit of ${formatExactMs(p99.aboveMs)} is not below the timeout. Use less than ${formatExactMs(load.timeout)} (load.timeout).`,
     })
-  const minMs = ceilMs(operationsInWindow * meanGaps(runbook).ofAreaMs)
+  const minMs = ceilMs(policy.minWindowOperations * meanGaps(runbook).ofAreaMs)
   for (const [name, condition] of [['success-rate', success] as const, ['p99', p99] as const])
     if (condition !== undefined && condition.forMs < minMs)
       problems.push({
         path: ['abort-when', name],
-        message: `the window in ${JSON.stringify(condition.text)} is too short to cover ${operationsInWindow} operations per area. Use at least ${formatExactMs(minMs)}.`,
+        message: `the window in ${JSON.stringify(condition.text)} is too short to cover ${policy.minWindowOperations} operations per area. Use at least ${formatExactMs(minMs)}.`,
       })
   return problems
 }
@@ -185,12 +184,12 @@ function recoveryWindowProblems(runbook: Runbook): readonly Problem[] {
   if (last === undefined) return []
   const rest = leaves.filter((leaf) => !precedes(leaf, last)).map(({ step }) => step)
   const restMs = watchedMs(rest)
-  const neededMs = Math.max(windowMs, ceilMs(operationsInWindow * meanGaps(runbook).ofAreaMs))
+  const neededMs = Math.max(policy.windowMs, ceilMs(policy.minWindowOperations * meanGaps(runbook).ofAreaMs))
   if (rest.some((step) => step.manual !== undefined) || restMs >= neededMs) return []
   return [
     {
       path: last.path,
-      message: `the drill ends ${restMs === 0 ? 'right' : formatExactMs(restMs)} after this step, too soon to measure rto. Follow it with at least ${formatExactMs(neededMs)} of hold or wait-for steps (${operationsInWindow} operations per area, ${formatExactMs(windowMs)} minimum).`,
+      message: `the drill ends ${restMs === 0 ? 'right' : formatExactMs(restMs)} after this step, too soon to measure rto. Follow it with at least ${formatExactMs(neededMs)} of hold or wait-for steps (${policy.minWindowOperations} operations per area, ${formatExactMs(policy.windowMs)} minimum).`,
     },
   ]
 }
@@ -235,10 +234,10 @@ function expectationProblems(runbook: Runbook, { from: areas }: Runbook['load'])
       return [{ path: [...path, 'from'], message: `${idle} generates no load. Choose from ${areas.join(', ')}.` }]
     const rate = load.rate * ((expect.from ?? areas).length / areas.length)
     const perSecond = expect.acked === undefined ? rate : rate * (1 - load.reads)
-    const neededMs = ceilMs((1000 * operationsInWindow) / perSecond)
+    const neededMs = ceilMs((1000 * policy.minWindowOperations) / perSecond)
     if (hold >= neededMs) return []
     const subject = expect.acked === undefined ? 'operations' : 'writes'
-    const message = `a hold of ${formatExactMs(hold)} is too short to cover ${operationsInWindow} ${subject} at this load.rate. Hold for at least ${formatExactMs(neededMs)}.`
+    const message = `a hold of ${formatExactMs(hold)} is too short to cover ${policy.minWindowOperations} ${subject} at this load.rate. Hold for at least ${formatExactMs(neededMs)}.`
     return [{ path, message }]
   })
 }

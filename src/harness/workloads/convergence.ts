@@ -1,15 +1,13 @@
 // Brackets the time to converge between the last read that lacked a write from before a heal, and the reads that show
 // that every area has caught up with every replica.
 import type { Consistency } from '#schema/consistency.ts'
+import { policy } from '../policy.ts'
 import type { Sample } from './check-key.ts'
 import { replicaOf, type Write } from './model.ts'
 
 /** `untilMs` ends the observation, at the next fault or the end of the load. */
 export type Heal = Readonly<{ atMs: number; untilMs: number }>
 type Range = NonNullable<Consistency['convergence']>
-
-/** A backlog usually drains in order, so only its last writes show that it is empty. */
-const backlogTailMs = 3000
 
 /** @param doubt a reason why there can be no upper bound, or null */
 export function measureConvergence(
@@ -22,7 +20,7 @@ export function measureConvergence(
   const sorted = samples.toSorted((left, right) => left.read.sentMs - right.read.sentMs)
   const sessions = [...Map.groupBy(sorted, ({ read }) => read.area)]
   const perHeal = heals.map(({ atMs, untilMs }) => {
-    const active = acks.filter(({ doneMs }) => doneMs >= atMs - backlogTailMs && doneMs < untilMs)
+    const active = acks.filter(({ doneMs }) => doneMs >= atMs - policy.windowMs && doneMs < untilMs)
     const ranges = sessions.flatMap(([area, session]) => {
       const after = session.filter(({ read }) => read.sentMs >= atMs && read.sentMs < untilMs)
       const sources = new Set(
@@ -45,7 +43,7 @@ function longest(ranges: readonly Range[], doubt: string | null): Range {
 /** The time until the reads of one area reflected the writes that one replica had acknowledged before `atMs`. */
 function catchUp(samples: readonly Sample[], area: string, source: string, atMs: number): Range {
   const isEarlier = (write: Write): boolean => replicaOf(write) === source && write.doneMs < atMs
-  const isRecent = (write: Write): boolean => replicaOf(write) === source && write.sentMs >= atMs - backlogTailMs
+  const isRecent = (write: Write): boolean => replicaOf(write) === source && write.sentMs >= atMs - policy.windowMs
   const lastStale = samples.findLastIndex(({ lacked }) => lacked.some(isEarlier))
   const minMs = (samples[lastStale]?.read.sentMs ?? atMs) - atMs
   const firstMs = (test: (write: Write) => boolean): number =>

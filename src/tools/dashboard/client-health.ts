@@ -1,6 +1,7 @@
 // Decides from the latest operations whether one load client is served. The verdict needs windows of 3 s, which is too
 // slow for a headline. Times are in ms on the world's monotonic clock.
-import { percentile, windowMs } from '#harness/measure/incidents/service.ts'
+import { percentile } from '#harness/measure/incidents/service.ts'
+import { policy } from '#harness/policy.ts'
 
 export interface Outcome {
   /** `write`, `read`, or the name of an HTTP request. */
@@ -45,10 +46,10 @@ class RequestHealth {
       this.#latestMs = [...this.#latestMs, latencyMs].slice(-sampleSize.latest)
       if (wasFailing && !this.isFailing) this.#recoveredMs = outcome.doneMs
     } else if (this.isFailing || outcome.intendedMs > this.#recoveredMs) {
-      const isRelapse = this.failedWithin(windowMs, outcome.doneMs)
+      const isRelapse = this.failedWithin(policy.windowMs, outcome.doneMs)
       if (!wasFailing) this.#relapses = isRelapse ? this.#relapses + 1 : 0
       // Continuous failures are no longer intermittent.
-      else if (outcome.doneMs - this.#recoveredMs > windowMs) this.#relapses = 0
+      else if (outcome.doneMs - this.#recoveredMs > policy.windowMs) this.#relapses = 0
       this.failure = outcome
     }
   }
@@ -100,7 +101,7 @@ export class ClientHealth {
     const isDown = ({ isFailing, failure }: RequestHealth): boolean =>
       failure !== null && failure.doneMs > (isFailing ? recoveredMs : this.#lastSuccessMs)
     const failing = requests.filter(
-      (request) => isDown(request) || request.failedWithin(request.isIntermittent ? windowMs : holdMs, nowMs),
+      (request) => isDown(request) || request.failedWithin(request.isIntermittent ? policy.windowMs : holdMs, nowMs),
     )
     if (failing.length === 0) this.#isTotal = false
     if (failing.length > 0) {

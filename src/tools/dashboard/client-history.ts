@@ -1,9 +1,9 @@
 // The experience of all load clients in one drill, in bounded memory. Times are in ms on the world's monotonic clock.
-import { minFailures, windowMs } from '#harness/measure/incidents/service.ts'
 import { maxLiveOutages } from '#schema/live-drill.ts'
 import type { LoadStatus, Operation } from '#schema/operation.ts'
 import type { Area } from '#schema/sites.ts'
 import { formatMs } from '#schema/values.ts'
+import { policy } from '#harness/policy.ts'
 import { ClientHealth, type Health, type Outcome } from './client-health.ts'
 import { LoadSeries } from './load-series.ts'
 import type { ClientsState, OutageState } from './model/state.ts'
@@ -115,7 +115,7 @@ export class ClientHistory {
     const health = this.healthAt(nowMs)
     const mayContinue = isFailing(health) || health.condition === 'unknown'
     return (mayContinue ? this.#runs.slice(0, -1) : this.#runs)
-      .filter(({ count, recovery }) => count >= minFailures && recovery !== undefined)
+      .filter(({ count, recovery }) => count >= policy.minFailures && recovery !== undefined)
       .map(({ fromMs, recovery, error }) => ({
         sinceMs: fromMs,
         durationMs: Math.round(recovery!.doneMs - fromMs),
@@ -127,8 +127,9 @@ export class ClientHistory {
 
   #addFailure(atMs: number, error: string): void {
     // At a low rate, or while the client backs off, the failures of one outage are far apart.
-    const continues = ({ toMs, recovery }: FailureRun): boolean => atMs < toMs + windowMs || recovery === undefined
-    const run = this.#runs.findLast((earlier) => atMs > earlier.fromMs - windowMs && continues(earlier))
+    const continues = ({ toMs, recovery }: FailureRun): boolean =>
+      atMs < toMs + policy.windowMs || recovery === undefined
+    const run = this.#runs.findLast((earlier) => atMs > earlier.fromMs - policy.windowMs && continues(earlier))
     if (run === undefined) {
       const runs = [...this.#runs, { fromMs: atMs, toMs: atMs, count: 1, error }]
       this.#runs = runs.sort((left, right) => left.fromMs - right.fromMs).slice(-maxLiveOutages)

@@ -2,8 +2,8 @@
 // the record, so the result is that of the report, and a long drill does not delay it. For display only.
 import { computeJournal } from '#harness/journal/journal.ts'
 import { commandKind } from '#harness/measure/incidents/causes.ts'
-import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { type AreaLoad, type DrillRecord, recordOfDataSet } from '#harness/measure/record.ts'
+import { policy } from '#harness/policy.ts'
 import { diagnoseWithProducts } from '#harness/products/products.ts'
 import { collectLogs } from '#harness/record/collect-logs.ts'
 import { stackOf } from '#harness/registry.ts'
@@ -23,7 +23,7 @@ const toNs = (ms: number): bigint => BigInt(Math.ceil(ms * 1e6))
 
 const pollMs = 500
 /** Long enough for the incident of an earlier fault to settle, as it does in the whole record. */
-const leadNs = toNs(stableRecoveryMs + 10_000)
+const leadNs = toNs(policy.stableRecoveryMs + 10_000)
 /** An older fault or command is not measured again. */
 const maxCauseAgeNs = toNs(180_000)
 /** An outage is noticed at most this late. */

@@ -1,6 +1,5 @@
 // Follows the apps through an emulated database failover. Its heal would close the connections that it broke, and so
 // repair the apps. Unless a step heals it, it therefore lasts until the load has ended.
-import { windowMs } from '#harness/measure/incidents/service.ts'
 import type { AppConnections } from '#schema/database-failover.ts'
 import type { Evidence } from '#schema/evidence.ts'
 import type { FaultRecord } from '#schema/journal.ts'
@@ -9,6 +8,7 @@ import { appRecoveryLimitMs } from '#schema/runbook.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
 import { formatCount } from '#schema/values.ts'
 import { waitUntil } from '#util/wait.ts'
+import { policy } from '#harness/policy.ts'
 import type { Collector } from '../collect/collector.ts'
 import type { Note } from '../progress.ts'
 import type { AwaitedEvents } from './awaited-events.ts'
@@ -71,7 +71,7 @@ export class FailoverWaits {
       return held === null ? unmet : [...unmet, held]
     }
     const isMissed = async (): Promise<boolean> => {
-      if (describeExit(this.#collector.events, failover) !== null) return (await elapsedMs()) > windowMs
+      if (describeExit(this.#collector.events, failover) !== null) return (await elapsedMs()) > policy.windowMs
       if (connections !== undefined && deadlines.isMissed(connections, countedAtMs)) {
         this.#faults.keepPreview(failover.id, { connections })
         unmet = [...unmet, describeHeldConnections(connections)!]
@@ -81,7 +81,7 @@ export class FailoverWaits {
       if (unmet.length === 0 || countedAtMs < dueMs + (connections?.active ? 0 : load.timeout)) return false
       return this.#hasOverdueOutage()
     }
-    await waitUntil(poll, Math.max(withinMs, dueMs + load.timeout + windowMs), signal, note, pollMs, isMissed)
+    await waitUntil(poll, Math.max(withinMs, dueMs + load.timeout + policy.windowMs), signal, note, pollMs, isMissed)
     this.#hasGivenUp = unmet.length > 0
     note(this.#hasGivenUp ? `not recovered: ${unmet.join('; ')}` : 'requests succeed')
   }

@@ -1,8 +1,8 @@
 // Evaluates the events of `wait-for` steps across all data sets.
 import { toClientOperation } from '#harness/measure/history/operations.ts'
 import { firstEffectMs } from '#harness/measure/incidents/effects.ts'
-import { minWindowOperations, stableRecoveryMs, windowMs } from '#harness/measure/incidents/service.ts'
 import { Starvation } from '#harness/measure/uncertainty/starvation.ts'
+import { policy } from '#harness/policy.ts'
 import {
   describeStack,
   loadTargetOf,
@@ -11,7 +11,6 @@ import {
   waitLimitMs,
   watchedServicesOf,
 } from '#harness/registry.ts'
-import { minWatchMs } from '#harness/runbook/load-sample.ts'
 import { needsIdleStart } from '#harness/runbook/store-cases.ts'
 import { isRateLowered } from '#schema/calibration.ts'
 import type { Evidence } from '#schema/evidence.ts'
@@ -80,7 +79,7 @@ export function minBaselineMs(runbook: Runbook): number {
   const programs = watchedServicesOf(runbook.topology).filter(({ role, product }) => role !== 'replica' && !product)
   // Workers and further stores are judged by their typical traffic, and the first second of the load has no reads.
   const minMs = programs.length > 1 || needsIdleStart(runbook) ? baseline.trafficMs : baseline.minMs
-  const windowFilledMs = isRateLowered(runbook) ? (1000 * minWindowOperations) / runbook.load.rate : 0
+  const windowFilledMs = isRateLowered(runbook) ? (1000 * policy.minWindowOperations) / runbook.load.rate : 0
   return Math.min(Math.max(lagMs, minMs, windowFilledMs), baseline.maxMs)
 }
 
@@ -136,7 +135,7 @@ export class AwaitedEvents {
       const { fromNs, untilMs } = this.#request
       const [load] = this.#collector.loads
       await this.#collector.catchUp()
-      const lines = load.endedSince(fromNs - BigInt(windowMs * 1e6))
+      const lines = load.endedSince(fromNs - BigInt(policy.windowMs * 1e6))
       const operations = lines.map((line) => toClientOperation(line, fromNs))
       operations.sort((left, right) => left.intendedMs - right.intendedMs)
       if (firstEffectMs(load.runbook, operations, { fromMs: 0, toMs: Infinity }) !== undefined)
@@ -266,7 +265,7 @@ export class AwaitedEvents {
     changesNs: readonly bigint[],
     signal: AbortSignal,
     note: Note,
-    { minMs = minWatchMs, lastChange, isHopeless }: SampleOptions = {},
+    { minMs = policy.minWatchMs, lastChange, isHopeless }: SampleOptions = {},
   ): Promise<Evidence> {
     const [{ runbook }] = this.#collector.loads
     if (expectsFinalOutage(runbook)) return {}
@@ -285,7 +284,8 @@ export class AwaitedEvents {
     if (unmet.length > 0) {
       const unsteady = await this.missingForSteadyState(sinceNs)
       // A service that has recovered in time may finish its sample.
-      unmet = unsteady.length > 0 ? unsteady : await waitUntil(poll, stableRecoveryMs, signal, note, samplePollMs)
+      unmet =
+        unsteady.length > 0 ? unsteady : await waitUntil(poll, policy.stableRecoveryMs, signal, note, samplePollMs)
     }
     return { finalWait: { changedNs: sinceNs.toString(), fromNs: fromNs.toString() }, unmetAtEnd: unmet }
   }

@@ -1,6 +1,6 @@
 // The time under load before the first fault: it must reach a steady state, and shows whether the load is of any use.
 import { hasTimedOut, toClientOperation } from '#harness/measure/history/operations.ts'
-import { minWindowOperations, windowMs } from '#harness/measure/incidents/service.ts'
+import { policy } from '#harness/policy.ts'
 import { loadTargetOf, waitLimitMs } from '#harness/registry.ts'
 import { type Target, targetName } from '#schema/service.ts'
 import { formatMs } from '#schema/values.ts'
@@ -20,12 +20,12 @@ export function describeOverload({
   runbook,
 }: Pick<SteadyStateInput, 'endedSince' | 'nowNs' | 'runbook'>): readonly string[] {
   const { rate, timeout } = runbook.load
-  const recent = endedSince(nowNs - BigInt(2 * windowMs * 1e6))
+  const recent = endedSince(nowNs - BigInt(2 * policy.windowMs * 1e6))
     .filter(({ shed }) => !shed)
     .map((line) => toClientOperation(line, nowNs))
   const timeouts = recent.filter((operation) => hasTimedOut(operation, timeout))
-  const isLasting = timeouts.some(({ doneMs }) => doneMs < -windowMs)
-  if (!isLasting || timeouts.length < Math.max(minWindowOperations, overloadedRatio * recent.length)) return []
+  const isLasting = timeouts.some(({ doneMs }) => doneMs < -policy.windowMs)
+  if (!isLasting || timeouts.length < Math.max(policy.minWindowOperations, overloadedRatio * recent.length)) return []
   return [
     `the app cannot carry ${rate} requests/s: without any fault, ${timeouts.length} of the last ${recent.length} timed out after ${formatMs(timeout)}. Lower load.rate`,
   ]

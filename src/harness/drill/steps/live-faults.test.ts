@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { maxUnmonitoredMs } from '#harness/rules/evidence.ts'
+import { policy } from '#harness/policy.ts'
 import { test, type TestContext } from 'node:test'
 import { redactor } from '#util/secrets.ts'
 import type { FaultSpec } from '#schema/faults.ts'
@@ -186,7 +186,7 @@ void test('records the exit code and a bounded, escaped log of a container that 
   const faults = new LiveFaults({ world, drill: 'd', redact, collector: { note }, hosts: watchHosts(world, { note }) })
   await faults.start()
   world.emit('app.b', 'die')
-  assert.ok((await faults.stop()) < maxUnmonitoredMs)
+  assert.ok((await faults.stop()) < policy.maxUnmonitoredMs)
   const lastLines = [...Array<string>(7).fill('***'), `${'x'.repeat(299)}…`, '  at f', '\\u001b[2Jboom']
   assert.deepEqual([details, faults.records], [[{ container: 'app.b', exitCode: 7, lastLines }], []])
 })

@@ -1,10 +1,10 @@
 // Decides whether an outage has certainly missed its objective, so that waiting for its end cannot change the verdict. Pure.
-import { windowMs } from '#harness/measure/incidents/service.ts'
 import type { Starvation } from '#harness/measure/uncertainty/starvation.ts'
 import { type Runbook, regionReturnLimitMs } from '#schema/runbook.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { Area } from '#schema/sites.ts'
 import { formatMs } from '#schema/values.ts'
+import { policy } from '#harness/policy.ts'
 import { serviceSince, type SteadyStateInput } from './steadiness.ts'
 
 /** Added to the limit and the clients' timeout. A near miss still gets its exact time. */
@@ -48,9 +48,9 @@ export function describeMissedLimits(
     if (sinceMs(nowNs, change.atNs) > fromMs) return []
     const { service } = serviceSince(input, area, fromMs)
     const { isShort, stretches } = service.analyze(fromMs, decidedMs)
-    if (isShort || stretches.length > 0 || service.lastBadMs(decidedMs - windowMs, 0) === null) return []
+    if (isShort || stretches.length > 0 || service.lastBadMs(decidedMs - policy.windowMs, 0) === null) return []
 
-    const excessMs = decidedMs - windowMs - fromMs - limitMs
+    const excessMs = decidedMs - policy.windowMs - fromMs - limitMs
     const overdue = service.bad().filter(({ intendedMs }) => intendedMs >= fromMs + limitMs)
     // Both tests are twice as strict as the excuse itself.
     if (starvation.excuse({ fromMs, toMs: 0 }, excessMs / 2) !== null) return []

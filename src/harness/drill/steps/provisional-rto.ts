@@ -1,8 +1,8 @@
 // Announces the RTO of a fault as soon as service is back, long before the final reads. For display only.
 import type { FaultRecord } from '#schema/journal.ts'
-import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { repeat } from '#util/repeat.ts'
+import { policy } from '#harness/policy.ts'
 import type { CountedAreas } from './isolation.ts'
 import { provisionalRtoMs, type SteadyStateInput, unmetSteadyStateConditions } from './steadiness.ts'
 import type { StepsContext } from './steps-context.ts'
@@ -38,7 +38,7 @@ export function announceRecoveries(
     }
     const rtoMs = provisionalRtoMs(input)
     // Otherwise every operation since a harmless fault would be analyzed again each second.
-    const isSettled = sinceMs(BigInt(own.at(-1)!.firstNs), input.nowNs) > stableRecoveryMs
+    const isSettled = sinceMs(BigInt(own.at(-1)!.firstNs), input.nowNs) > policy.stableRecoveryMs
     if (isSettled && unmetSteadyStateConditions(input).length === 0) announced = own.length
     if (rtoMs === null) return
     announced = own.length

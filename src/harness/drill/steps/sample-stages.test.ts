@@ -6,8 +6,9 @@ import { observeService } from '#harness/measure/incidents/area-service.ts'
 import { thresholdsOf } from '#harness/measure/incidents/service.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { takeSample } from '#harness/measure/metrics/error-rate.ts'
+import { policy } from '#harness/policy.ts'
 import { livenessRules } from '#harness/rules/liveness.ts'
-import { minWatchMs, sampleSize } from '#harness/runbook/load-sample.ts'
+import { sampleSize } from '#harness/runbook/load-sample.ts'
 import { ns, recordOf, toOperation, write } from '#test/fixtures/histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { createRandom } from '#util/random.ts'
@@ -45,7 +46,7 @@ function sampleService(errorRate: number, seed: number): { readonly isPass: bool
     const times = { nowNs: BigInt(ns(nowMs)), disturbedNs: BigInt(ns(0)) }
     return unmetSampleConditions({ endedSince: () => ended, hangingIn: () => 0, areas, runbook, ...times }).length === 0
   }
-  let endMs = minWatchMs
+  let endMs = policy.minWatchMs
   while (endMs < maxMs && !isComplete(endMs)) endMs += pollMs
   const load = { fromMs: 0, toMs: endMs + overrunMs }
   const service = observeService(history.slice(0, load.toMs / intervalMs), runbook, false, [])
@@ -59,7 +60,7 @@ function passesIn1000Runs(errorRate: number): number {
 }
 
 void test('a flawless service is watched for the minimum time', () => {
-  assert.deepEqual(sampleService(0, 1), { isPass: true, endMs: minWatchMs })
+  assert.deepEqual(sampleService(0, 1), { isPass: true, endMs: policy.minWatchMs })
 })
 
 void test('twice the allowed error rate passes at most 3 % of the time', (context) => {

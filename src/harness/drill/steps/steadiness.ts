@@ -5,12 +5,12 @@ import type { Area } from '#schema/sites.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { type ClientOperation, isBadOperation, toClientOperation } from '#harness/measure/history/operations.ts'
 import { type AreaService, observeService } from '#harness/measure/incidents/area-service.ts'
-import { minWindowOperations, percentile, stableRecoveryMs } from '#harness/measure/incidents/service.ts'
+import { percentile } from '#harness/measure/incidents/service.ts'
 import { takeSample } from '#harness/measure/metrics/error-rate.ts'
+import { policy } from '#harness/policy.ts'
 import { lowestRate, passesStage, sampleSize } from '#harness/runbook/load-sample.ts'
 import { describeStack } from '#harness/registry.ts'
 import { steadyWindow } from '#harness/runbook/duration.ts'
-import { maxConfirmationMs } from '#harness/measure/uncertainty/cut-off.ts'
 import { implicitRegion } from '#schema/layout.ts'
 
 const prefixOf = (area: string): string => (area === implicitRegion ? '' : `${area}: `)
@@ -66,7 +66,7 @@ export function unmetSteadyStateConditions(input: SteadyStateInput): readonly st
     if (runs.some(({ nextMs }) => nextMs === Infinity))
       return [`${prefixOf(area)}the last request of a DNS client group failed`]
     const end = service.operations.length
-    const first = Math.max(0, Math.min(service.indexAt(fromMs), end - minWindowOperations))
+    const first = Math.max(0, Math.min(service.indexAt(fromMs), end - policy.minWindowOperations))
     const succeeded = service.operations.slice(first).filter(({ outcome }) => outcome === 'ok')
     const all = end - first + hangingIn(area, atNs(input, fromMs), atNs(input, -hangThresholdMs(runbook)))
     if (service.meetsBetween(first, end) && succeeded.length >= service.thresholds.successRate * all) return []
@@ -102,7 +102,7 @@ export function unmetRecoveryConditions(input: SteadyStateInput): readonly strin
   const failing = input.areas.flatMap((area) => {
     const { service, sporadic } = serviceSince(input, area, backMs)
     const lastBadMs = Math.max(backMs, ...[...service.bad(), ...sporadic].map(({ intendedMs }) => intendedMs))
-    const quietMs = Math.max(Math.min(lastBadMs - backMs, maxConfirmationMs), hangThresholdMs(input.runbook))
+    const quietMs = Math.max(Math.min(lastBadMs - backMs, policy.maxOutagePauseMs), hangThresholdMs(input.runbook))
     return lastBadMs + quietMs + inFlightMs > 0 ? `${prefixOf(area)}requests have not succeeded for long enough` : []
   })
   return failing.length > 0 ? failing : unmetSteadyStateConditions(input)
@@ -142,7 +142,7 @@ export function unmetSampleConditions(input: SteadyStateInput): readonly string[
   if (disturbedNs === null) return []
   const oldestMs = Math.max(
     sinceMs(nowNs, disturbedNs),
-    -2 * Math.max(stableRecoveryMs, sampleDurationMs(runbook, areas.length)),
+    -2 * Math.max(policy.stableRecoveryMs, sampleDurationMs(runbook, areas.length)),
   )
   const services = areas.map((area) => serviceSince(input, area, oldestMs))
   const outageEnds = services.map(({ service }) => {
@@ -155,9 +155,9 @@ export function unmetSampleConditions(input: SteadyStateInput): readonly string[
   const hasRelapsed = services.some(({ service }, index) => {
     const backMs = service.analyze(oldestMs, 0).stretches[0]?.byMs ?? 0
     // Errors in the first window are effects of the change.
-    return outageEnds[index]! > Math.max(backMs, oldestMs + windowMs, -stableRecoveryMs)
+    return outageEnds[index]! > Math.max(backMs, oldestMs + windowMs, -policy.stableRecoveryMs)
   })
-  if (hasRelapsed) return [`waiting for ${stableRecoveryMs / 1000} s without another outage`]
+  if (hasRelapsed) return [`waiting for ${policy.stableRecoveryMs / 1000} s without another outage`]
   if (length >= size || passesEarly(takeSample(services, { fromMs: oldestMs, toMs: 0 }, size), runbook))
     return unmetSteadyStateConditions(input)
   return [`waiting for up to ${size} operations without an outage`]

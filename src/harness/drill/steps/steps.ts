@@ -3,6 +3,7 @@ import { requireNoUnhealedFault } from '#chaos/unhealed.ts'
 import type { ExecutedStep } from '#harness/measure/record.ts'
 import { branchesOf, type LeafStep, methodLeaves, rollbackLeaves, trafficCommandOf } from '#schema/runbook-steps.ts'
 import { formatMs } from '#schema/values.ts'
+import { policy } from '#harness/policy.ts'
 import {
   describeMembers,
   hasRole,
@@ -23,7 +24,6 @@ import type { Evidence, Failure } from '#schema/evidence.ts'
 import { messageOf } from '#util/errors.ts'
 import { Interrupted, pause, throwIfInterrupted } from '#util/wait.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
-import { healAftermathMs } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
 import { canChangeState } from '#schema/external.ts'
 import { belongsTo } from '#schema/data-set.ts'
@@ -376,7 +376,7 @@ export class StepRunner {
     if (confirmedBy === undefined) return note('skipped by --skip-manual')
     this.#commands.set(at, { confirmedBy })
     branch.disturbedNs = (await collector.clock.now()).atNs
-    if (world.topology.external) this.#events.expectEffect(atNs, healAftermathMs)
+    if (world.topology.external) this.#events.expectEffect(atNs, policy.stableRecoveryMs)
   }
 
   /** Waits for steady state before the first disturbance, so that results reflect it alone. Records the baseline. */
@@ -418,7 +418,7 @@ export class StepRunner {
     if (failed !== null) throw new StepFailed(summary)
     // A cloud API returns before it acts. After an earlier effect, the script may only clean up.
     if (isLikeFault && (step.http === undefined || canChangeState(step.http)))
-      this.#events.expectEffect(this.#firstDisturbedNs, healAftermathMs)
+      this.#events.expectEffect(this.#firstDisturbedNs, policy.stableRecoveryMs)
     if (verifyLoss) branch.disturbedNs = await verifyLoss(branch.signal, note)
     note(summary)
   }

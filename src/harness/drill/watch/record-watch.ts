@@ -2,7 +2,7 @@
 import { rename, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { type DrillRecord, emptyFinalReads } from '#harness/measure/record.ts'
-import { minWindowOperations, windowMs } from '#harness/measure/incidents/service.ts'
+import { policy } from '#harness/policy.ts'
 import type { DrillFolder, DrillLines } from '#harness/record/drill-folder.ts'
 import { describeEnvironment } from '#harness/record/environment.ts'
 import { recordText } from '#harness/record/record-files.ts'
@@ -49,7 +49,7 @@ function isSettled(load: DataSetLoad): boolean {
     load: { rate },
     'steady-state-hypothesis': { p99 },
   } = load.runbook
-  const count = Math.max(minWindowOperations + 1, Math.ceil((rate * windowMs) / 1000))
+  const count = Math.max(policy.minWindowOperations + 1, Math.ceil((rate * policy.windowMs) / 1000))
   const latest = load.endedSince(0n).slice(-count)
   const areGood = latest.every(
     ({ outcome, intendedNs, doneNs }) => outcome === 'ok' && sinceMs(BigInt(intendedNs), doneNs) <= p99,

@@ -5,13 +5,9 @@ import { areasOf } from '#schema/layout.ts'
 import type { Operation } from '#schema/operation.ts'
 import type { Area } from '#schema/sites.ts'
 import { type Span, spanSince } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import type { DrillRecord } from '../record.ts'
 import { type ClientOperation, toClientOperation } from './operations.ts'
-
-/** An operation is late if the client starts it more than this long after its scheduled time. */
-const lateFromMs = 100
-/** Maximum fraction of an area's planned operations that may be missing, late or shed. */
-export const maxLoadDeviationRatio = 0.01
 
 export interface CollectionGap {
   readonly area: Area
@@ -36,7 +32,7 @@ export interface OperationAudit {
 
 /** Whether the client itself started the operation late. This delay must not be attributed to the service. */
 export function isLate({ shed, intendedMs, startedMs = intendedMs }: ClientOperation): boolean {
-  return shed !== true && startedMs - intendedMs > lateFromMs
+  return shed !== true && startedMs - intendedMs > policy.lateFromMs
 }
 
 /** Merges operations with consecutive sequence numbers into spans. */

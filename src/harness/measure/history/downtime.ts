@@ -2,17 +2,13 @@
 import { isNamedRequest } from '#schema/http-template.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import type { DrillRecord } from '../record.ts'
 import type { ClientOperation } from './operations.ts'
 
 type History = Readonly<{ record: DrillRecord; operations: readonly ClientOperation[] }>
 
 export const readsBypassDatabase = 'requests succeeded while the database was down; use a URL that needs it, over TCP'
-
-/** An app may apply its writes asynchronously. */
-const visibleWithinMs = 3000
-/** A faster request may have overlapped the end of the downtime by chance. */
-const minWaitMs = 500
 
 /** The time during which the database was certainly down. */
 export function downtimeOf({ record }: History, { lastNs, databaseDownUntilNs = lastNs }: FaultRecord): Span {
@@ -42,7 +38,7 @@ export function countMisses(
   }
   return [...misses].filter(
     ([{ intendedMs, doneMs }, write]) =>
-      isWithin(intendedMs, span) && doneMs < span.toMs && intendedMs - storedMs(write) > visibleWithinMs,
+      isWithin(intendedMs, span) && doneMs < span.toMs && intendedMs - storedMs(write) > policy.visibleWithinMs,
   ).length
 }
 
@@ -51,7 +47,7 @@ export function bypassDatabase(sentWhileDown: readonly ClientOperation[], backMs
   const served = sentWhileDown.filter(({ outcome, doneMs }) => outcome === 'ok' && doneMs < backMs)
   const bypassing = new Set(served.map(({ request }) => request))
   const needsDatabase = ({ request, shed, outcome, sentMs, doneMs }: ClientOperation): boolean =>
-    !bypassing.has(request) && !shed && (outcome !== 'ok' || doneMs - sentMs > minWaitMs)
+    !bypassing.has(request) && !shed && (outcome !== 'ok' || doneMs - sentMs > policy.minInterruptionMs)
   return served.length > 0 && !sentWhileDown.some(needsDatabase)
 }
 

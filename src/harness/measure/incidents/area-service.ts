@@ -1,13 +1,11 @@
 // Separates a client area's outages from its sporadic errors. The verdict and the running drill share this definition.
 import type { Runbook } from '#schema/runbook.ts'
 import type { Span } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import { isLate } from '../history/collection.ts'
 import { type ClientOperation, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
-import { ServiceHistory, thresholdsOf, windowMs } from './service.ts'
+import { ServiceHistory, thresholdsOf } from './service.ts'
 import { type FailureRun, failureRuns, failWhileStuck, isCoincidence } from './stuck-clients.ts'
-
-/** Longest outage that may go undetected because it affects too few operations. */
-const maxUndetectedOutageMs = 1000
 
 export interface AreaService {
   /** The operations that decide when the area was down. Excludes the sporadic ones. */
@@ -27,7 +25,7 @@ function* shortRuns(operations: readonly ClientOperation[], p99Ms: number): Gene
       continue
     }
     const ended = run.splice(0)
-    if (operation.intendedMs - goodMs <= maxUndetectedOutageMs) yield ended
+    if (operation.intendedMs - goodMs <= policy.minOutageMs) yield ended
     goodMs = operation.intendedMs
   }
 }
@@ -35,13 +33,17 @@ function* shortRuns(operations: readonly ClientOperation[], p99Ms: number): Gene
 function sporadicIn(service: ServiceHistory, waitedOut: readonly Span[]): readonly ClientOperation[] {
   const { successRate, p99Ms } = service.thresholds
   const isSporadic = ({ outcome, intendedMs, group }: ClientOperation, runLength: number): boolean => {
-    const allowedRatio = outcome === 'ok' ? 0.01 : 1 - successRate
+    const allowedRatio = outcome === 'ok' ? policy.slowRatio : 1 - successRate
     if (!isCoincidence(allowedRatio, runLength)) return false
-    const [first, end] = [service.indexAt(intendedMs - windowMs), service.indexAt(intendedMs + windowMs, true)]
+    const [first, end] = [
+      service.indexAt(intendedMs - policy.windowMs),
+      service.indexAt(intendedMs + policy.windowMs, true),
+    ]
     const bad = service.countBad(first, end)
     const isWaitedOut = waitedOut.some(({ fromMs, toMs }) => intendedMs >= fromMs && intendedMs < toMs)
     if (group !== undefined || isWaitedOut) return bad === 1
-    return bad === 1 || bad <= Math.round((end - first) * Math.min(10 * allowedRatio, allowedRatio + 0.1))
+    const maxRatio = Math.min(policy.sporadicErrorFactor * allowedRatio, allowedRatio + policy.maxSporadicExcessRatio)
+    return bad === 1 || bad <= Math.round((end - first) * maxRatio)
   }
   return [...Map.groupBy(service.operations, ({ kind }) => kind).values()]
     .flatMap((ofKind) => [...shortRuns(ofKind, p99Ms)])
@@ -70,7 +72,7 @@ export function observeService(
   )
   const sporadic = [...byCause].flatMap(([cause, own]) => {
     // Even one error right after a fault is its effect.
-    const fromMs = (cause?.lastMs ?? -Infinity) + windowMs
+    const fromMs = (cause?.lastMs ?? -Infinity) + policy.windowMs
     return sporadicIn(new ServiceHistory(own, thresholds), waitedOut).filter(({ intendedMs }) => intendedMs >= fromMs)
   })
   const rest = new Set(all).difference(new Set(sporadic))

@@ -2,17 +2,15 @@
 import type { FaultRecord, IncidentCause } from '#schema/journal.ts'
 import type { Area } from '#schema/sites.ts'
 import type { Span } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import { type ClientOperation, outcomeTimeMs } from '../history/operations.ts'
 import { firstAbove } from '../sorted.ts'
 import type { Starvation } from '../uncertainty/starvation.ts'
-import { type Cause, healAftermathMs, observedCause } from './causes.ts'
+import { type Cause, observedCause } from './causes.ts'
 import { type FaultEnd, faultEnds, type FaultSpan, faultSpans } from '../history/fault-spans.ts'
 import type { MeasurementContext } from './context.ts'
 import { type ObservedIncident, observeIncident } from './recovery.ts'
-import { minFailures, ServiceHistory, type Thresholds, windowMs } from './service.ts'
-
-/** Grace period at the start of the load, while clients connect and caches fill. */
-const warmUpMs = 5000
+import { ServiceHistory, type Thresholds } from './service.ts'
 
 interface Breakdown {
   readonly area: Area
@@ -78,7 +76,7 @@ function breakdownsIn(context: MeasurementContext, area: Area, zone: QuietPeriod
       close()
       continue
     }
-    if (!wasAvailable && startMs < zone.fromMs + warmUpMs) continue
+    if (!wasAvailable && startMs < zone.fromMs + policy.warmUpMs) continue
     let [from, to] = [first, end - 1]
     while (from < to && !service.isBad(from)) from += 1
     while (to > from && !service.isBad(to)) to -= 1
@@ -102,7 +100,7 @@ export interface CandidateCauses {
 
 /** Finds the most recent heal whose recovery period covers `atMs`, and the most recent fault active at that time. */
 function suspectAt(atMs: number, { ends, inForce }: CandidateCauses) {
-  const end = ends.findLast((each) => atMs >= each.fromMs && atMs <= each.toMs + healAftermathMs)
+  const end = ends.findLast((each) => atMs >= each.fromMs && atMs <= each.toMs + policy.stableRecoveryMs)
   return { end, during: inForce.findLast((each) => atMs >= each.fromMs && atMs <= each.toMs) }
 }
 
@@ -124,7 +122,7 @@ export function endsInOutage({ services, load }: MeasurementContext, area: Area)
   if (service === undefined) return false
   const bad = service
     .bad()
-    .filter(({ intendedMs }) => intendedMs >= load.toMs - 2 * windowMs && intendedMs <= load.toMs)
+    .filter(({ intendedMs }) => intendedMs >= load.toMs - policy.maxOutagePauseMs && intendedMs <= load.toMs)
   return service.isOutage(bad[0]?.intendedMs ?? load.toMs, bad.at(-1)?.intendedMs ?? load.toMs)
 }
 
@@ -139,8 +137,8 @@ export function isOutageCausedByStarvation(
     .filter(({ intendedMs }) => intendedMs >= fromMs && intendedMs < toMs)
   const unexplained = bad.filter((each) => !starvation.explains(each))
   const isNoise = (rest: readonly ClientOperation[]): boolean =>
-    rest.filter(({ outcome }) => outcome !== 'ok').length < minFailures &&
-    (rest.at(-1)?.intendedMs ?? 0) - (rest[0]?.intendedMs ?? 0) < windowMs
+    rest.filter(({ outcome }) => outcome !== 'ok').length < policy.minFailures &&
+    (rest.at(-1)?.intendedMs ?? 0) - (rest[0]?.intendedMs ?? 0) < policy.windowMs
   return (
     unexplained.length < bad.length / 2 && [...Map.groupBy(unexplained, ({ area }) => area).values()].every(isNoise)
   )
@@ -156,9 +154,6 @@ export interface NoisyArea {
   readonly failed: number
   readonly slow: number
 }
-
-/** Minimum number of error bursts, at least one window apart, for an area to count as noisy. */
-const minBursts = 3
 
 /** An area's operations outside incidents, faults and heals, without the sporadic ones. */
 function quietOperations(context: MeasurementContext, incidents: readonly ObservedIncident[], area: Area) {
@@ -182,7 +177,7 @@ export function noisyAreas(context: MeasurementContext, incidents: readonly Obse
   const inService = [...services].map(([area, { service, sporadic }]) => {
     const quiet = new Set(quietOperations(context, incidents, area))
     const own = service.operations.filter((operation, index) => !service.isBad(index) || quiet.has(operation))
-    return [...own, ...sporadic].filter((each) => isCounted(each) && each.intendedMs >= load.fromMs + warmUpMs)
+    return [...own, ...sporadic].filter((each) => isCounted(each) && each.intendedMs >= load.fromMs + policy.warmUpMs)
   })
   const judge = (operations: readonly ClientOperation[]): readonly NoisyArea[] => {
     const bad = undisturbed(new ServiceHistory(operations, thresholds).bad(), disturbed)
@@ -210,12 +205,14 @@ function noiseIn(
   { successRate }: Thresholds,
 ): Pick<NoisyArea, 'all' | 'failed' | 'slow'> | null {
   const bursts: number[] = []
-  for (const { intendedMs } of bad) if (intendedMs - (bursts.at(-1) ?? -Infinity) >= windowMs) bursts.push(intendedMs)
+  for (const { intendedMs } of bad)
+    if (intendedMs - (bursts.at(-1) ?? -Infinity) >= policy.windowMs) bursts.push(intendedMs)
   const failed = bad.filter(({ outcome }) => outcome !== 'ok').length
   const slow = bad.length - failed
   const isNoisy =
-    failed > poissonUpperBound((1 - successRate) * all.length) || slow > poissonUpperBound(0.01 * (all.length - failed))
-  return isNoisy && bursts.length >= minBursts ? { all: all.length, failed, slow } : null
+    failed > poissonUpperBound((1 - successRate) * all.length) ||
+    slow > poissonUpperBound(policy.slowRatio * (all.length - failed))
+  return isNoisy && bursts.length >= policy.minNoiseBursts ? { all: all.length, failed, slow } : null
 }
 
 function causeOf(

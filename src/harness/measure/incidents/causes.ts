@@ -3,6 +3,7 @@ import { faultName, type FaultSpec } from '#schema/faults.ts'
 import type { FaultRecord, IncidentCause } from '#schema/journal.ts'
 import type { Area } from '#schema/sites.ts'
 import { trafficKinds } from '#schema/steering/commands.ts'
+import { policy } from '#harness/policy.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
 import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
 import { allLeaves, type LeafStep, methodLeaves } from '#schema/runbook-steps.ts'
@@ -12,12 +13,6 @@ import type { DrillRecord, ExecutedStep } from '../record.ts'
 import { faultEnds, faultSpans } from '../history/fault-spans.ts'
 import { firstEffectMs } from './effects.ts'
 import { findOutages } from './found-outages.ts'
-
-/** Recovery work continues for this long after a heal: containers start and replicas catch up. */
-export const healAftermathMs = 30_000
-
-/** Writes from different areas can reach a replica in another order than they were sent. */
-const maxReorderingMs = 1000
 
 export interface Cause {
   readonly id: string
@@ -141,13 +136,13 @@ function scriptCauses({ record, operations, acks, lost }: History, others: reado
   const bad = operations.filter((each) => !each.shed && isBadOperation(each, p99))
   const gone = new Set(lost)
   const unexplainedLosses = (lost ?? []).filter(({ sentMs }) =>
-    others.every(({ t0Ms, endMs }) => sentMs < t0Ms - healAftermathMs || sentMs > endMs),
+    others.every(({ t0Ms, endMs }) => sentMs < t0Ms - policy.stableRecoveryMs || sentMs > endMs),
   )
   const noticed = scripts.filter(({ t0Ms, endMs }) => {
-    const untilMs = Math.min(endMs + healAftermathMs, ...changes.filter((at) => at > t0Ms))
+    const untilMs = Math.min(endMs + policy.stableRecoveryMs, ...changes.filter((at) => at > t0Ms))
     // A later failover loses only the last writes, so it does not explain a loss that other writes have followed.
     const lastKeptMs = acks.findLast((ack) => ack.doneMs < untilMs && !gone.has(ack))?.sentMs ?? -Infinity
-    if (unexplainedLosses.some(({ sentMs, doneMs }) => sentMs >= t0Ms && doneMs < lastKeptMs - maxReorderingMs))
+    if (unexplainedLosses.some(({ sentMs, doneMs }) => sentMs >= t0Ms && doneMs < lastKeptMs - policy.maxReorderingMs))
       return true
     const active = faultSpans(record, true).filter(({ fromMs, toMs }) => fromMs <= t0Ms && t0Ms < toMs)
     const isolated = new Set(active.flatMap(({ fault }) => fault.isolatedAreas))
@@ -183,7 +178,7 @@ function withEffects({ record, operations }: History, causes: readonly Cause[]):
   })
   for (const step of steps.filter(({ kind, confirmedBy, failed }) => kind === 'manual' && (confirmedBy ?? failed))) {
     const { fromMs, toMs } = spanSince(originNs, step)
-    const untilMs = Math.min(toMs + healAftermathMs, nextChangeMs(fromMs))
+    const untilMs = Math.min(toMs + policy.stableRecoveryMs, nextChangeMs(fromMs))
     const effectMs = firstEffectMs(runbook, operations, { fromMs, toMs: untilMs })
     // A person who responds to an outage or a fault has not caused it.
     if (effectMs === undefined || effectMs < fromMs) continue

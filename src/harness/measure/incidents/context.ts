@@ -2,6 +2,7 @@
 import { isNamedRequest } from '#schema/http-template.ts'
 import type { Area } from '#schema/sites.ts'
 import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import type { History } from '../history/history.ts'
 import { type AckedWrite, ackedWrites, type ClientOperation } from '../history/operations.ts'
 import { increasing } from '../sorted.ts'
@@ -70,9 +71,6 @@ function epochStarts({ record, acks }: History): MeasurementContext['epochs'] {
   return increasing(observed, ({ epoch }) => epoch)
 }
 
-/** This many stale reads in a row are an outage if they include a key found before the fault, which lag cannot hide. */
-const minBlindReads = 10
-
 /** @param reads the served reads of one area, in scheduled order */
 function blindReads(reads: readonly ClientOperation[], causes: readonly Cause[]): readonly ClientOperation[] {
   const firstFoundMs = new Map<string, number>()
@@ -85,7 +83,7 @@ function blindReads(reads: readonly ClientOperation[], causes: readonly Cause[])
       run.push(read)
       continue
     }
-    if (run.length >= minBlindReads && run.some(isOld)) outages.push(run)
+    if (run.length >= policy.minBlindReads && run.some(isOld)) outages.push(run)
     run = []
     if (read !== null && !firstFoundMs.has(read.key)) firstFoundMs.set(read.key, read.intendedMs)
   }

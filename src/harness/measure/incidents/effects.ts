@@ -1,12 +1,9 @@
 // Finds when a `command` fault or a `manual` step took effect. A cloud API returns before it acts, and a person takes time.
 import type { Span } from '#schema/nanoseconds.ts'
 import type { Runbook } from '#schema/runbook.ts'
+import { policy } from '#harness/policy.ts'
 import { ackedWrites, type ClientOperation } from '../history/operations.ts'
 import { outageSpans } from './found-outages.ts'
-import { windowMs } from './service.ts'
-
-/** Without a new server, a shorter outage may be an unrelated error, with the real failover still to come. */
-export const minOutageMs = 1000
 
 /**
  * Returns the start of the first outage that overlaps the period, which can precede it. Without one, returns when the
@@ -18,11 +15,16 @@ export function firstEffectMs(
   operations: readonly ClientOperation[],
   { fromMs, toMs }: Span,
 ): number | undefined {
-  const acks = ackedWrites(operations).filter(({ intendedMs }) => intendedMs >= fromMs - windowMs && intendedMs < toMs)
+  const acks = ackedWrites(operations).filter(
+    ({ intendedMs }) => intendedMs >= fromMs - policy.windowMs && intendedMs < toMs,
+  )
   const known = new Set(acks.flatMap(({ node, intendedMs }) => (node !== null && intendedMs < fromMs ? node : [])))
   const moved = known.size === 0 ? undefined : acks.find(({ node }) => node !== null && !known.has(node))
   const outage = outageSpans(runbook, operations)
     .filter((span) => span.toMs >= fromMs && span.fromMs < toMs)
-    .find((span) => span.toMs - span.fromMs >= minOutageMs || (moved && moved.intendedMs <= span.toMs + windowMs))
+    .find(
+      (span) =>
+        span.toMs - span.fromMs >= policy.minOutageMs || (moved && moved.intendedMs <= span.toMs + policy.windowMs),
+    )
   return outage?.fromMs ?? moved?.intendedMs
 }

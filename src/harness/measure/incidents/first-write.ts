@@ -1,13 +1,11 @@
 // Finds the first write after an incident: the first ack in a new epoch or, without epochs, after an interruption.
+import { policy } from '#harness/policy.ts'
 import { measuredTiming, type Timing } from '../timing.ts'
 import { isAcked, isBadOperation, type AckedWrite, type ClientOperation } from '../history/operations.ts'
 import { firstAbove, firstAfter } from '../sorted.ts'
 import type { Cause } from './causes.ts'
 import type { MeasurementContext, Writes } from './context.ts'
-import { percentile, stableRecoveryMs, windowMs } from './service.ts'
-
-/** Without epochs, a shorter wait for an ack cannot be distinguished from normal operation. */
-const minInterruptionMs = 500
+import { percentile } from './service.ts'
 
 export interface IncidentScope extends Pick<Cause, 't0Ms' | 'lastMs'> {
   /** Start of the incident's first new epoch or of its interruption; Infinity if there is none. */
@@ -65,12 +63,15 @@ function interruptionMs(context: MeasurementContext, { t0Ms, lastMs, widthMs }: 
   const { endsMs, load, thresholds } = context
   const writes = context.writes()
   const latencies = writes.acks.map(({ sentMs, doneMs }) => doneMs - sentMs)
-  const minWaitMs = Math.max(minInterruptionMs, 2 * (percentile(latencies, 0.5) ?? 0))
+  const minWaitMs = Math.max(
+    policy.minInterruptionMs,
+    policy.interruptionLatencyFactor * (percentile(latencies, 0.5) ?? 0),
+  )
   const appliedMs = lastMs + widthMs
   const untilMs = Math.min(
-    appliedMs + stableRecoveryMs,
+    appliedMs + policy.stableRecoveryMs,
     nextCauseMs(context, firstWrite(writes, { t0Ms: appliedMs, isNew: () => true })),
-    ...endsMs.filter((at) => at >= lastMs + windowMs),
+    ...endsMs.filter((at) => at >= lastMs + policy.windowMs),
   )
   const sentAfter = (ms: number): number => firstAfter(writes.sent, ms, ({ sentMs }) => sentMs)
   const points = [t0Ms, ...writes.ackMs.slice(firstAbove(writes.ackMs, t0Ms))]
@@ -79,7 +80,7 @@ function interruptionMs(context: MeasurementContext, { t0Ms, lastMs, widthMs }: 
     const first = writes.sent[sentAfter(fromMs)]
     if (first === undefined || first.sentMs + minWaitMs > Math.min(toMs, untilMs)) return false
     const waiting = writes.sent.slice(sentAfter(fromMs), sentAfter(toMs))
-    return fromMs <= appliedMs + windowMs || waiting.some((each) => isBadOperation(each, thresholds.p99Ms))
+    return fromMs <= appliedMs + policy.windowMs || waiting.some((each) => isBadOperation(each, thresholds.p99Ms))
   })
   return found ?? Number.POSITIVE_INFINITY
 }

@@ -1,21 +1,15 @@
 // Finds the causes of a watch, which injects nothing, in the history itself.
+import { policy } from '#harness/policy.ts'
 import type { History } from '../history/history.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { observeService } from './area-service.ts'
-import { minWindowOperations, windowMs } from './service.ts'
-
-/** Two outages are separate if service was good for longer than this between them. */
-const separationMs = 2 * windowMs
-const minTenureMs = 1000
-/** The requests that are in flight during a switchover can alternate between the two servers. */
-const maxTurns = 9
 
 function clusters(timesMs: readonly number[]): readonly Span[] {
   const spans: { fromMs: number; toMs: number }[] = []
   for (const atMs of timesMs.toSorted((left, right) => left - right)) {
     const last = spans.at(-1)
-    if (last !== undefined && atMs - last.toMs <= separationMs) last.toMs = atMs
+    if (last !== undefined && atMs - last.toMs <= policy.maxOutagePauseMs) last.toMs = atMs
     else spans.push({ fromMs: atMs, toMs: atMs })
   }
   return spans
@@ -29,7 +23,7 @@ export function outageSpans(runbook: Runbook, operations: History['operations'])
 
 /**
  * Returns when the first write was intended that each successor of a server acknowledged. Servers behind a load
- * balancer take turns, so only one that answers alone for `minTenureMs` counts.
+ * balancer take turns, so only one that answers alone for `policy.minTenureMs` counts.
  */
 function serverChanges(operations: History['operations']): readonly number[] {
   const tenures: { readonly node: string; readonly fromMs: number; toMs: number; count: number }[] = []
@@ -44,8 +38,9 @@ function serverChanges(operations: History['operations']): readonly number[] {
   const changes: number[] = []
   let previous: { readonly node: string; readonly index: number } | undefined
   for (const [index, { node, fromMs, toMs, count }] of tenures.entries()) {
-    if (toMs - fromMs < minTenureMs || count < minWindowOperations) continue
-    if (previous !== undefined && previous.node !== node && index - previous.index <= maxTurns) changes.push(fromMs)
+    if (toMs - fromMs < policy.minTenureMs || count < policy.minWindowOperations) continue
+    if (previous !== undefined && previous.node !== node && index - previous.index <= policy.maxSwitchoverTurns)
+      changes.push(fromMs)
     previous = { node, index }
   }
   return changes
@@ -59,7 +54,10 @@ interface FoundOutage extends Span {
 /** A loss without an outage is dated by its last ack. A change of server counts unless it is part of either. */
 export function findOutages({ record, operations, lost }: History): readonly FoundOutage[] {
   const isApart = (span: Span, others: readonly Span[]): boolean =>
-    others.every(({ fromMs, toMs }) => fromMs > span.toMs + separationMs || toMs < span.fromMs - separationMs)
+    others.every(
+      ({ fromMs, toMs }) =>
+        fromMs > span.toMs + policy.maxOutagePauseMs || toMs < span.fromMs - policy.maxOutagePauseMs,
+    )
   const outages = outageSpans(record.runbook, operations)
   const losses = clusters((lost ?? []).map(({ doneMs }) => doneMs)).filter((loss) => isApart(loss, outages))
   const changes = clusters(serverChanges(operations)).filter((change) => isApart(change, [...outages, ...losses]))

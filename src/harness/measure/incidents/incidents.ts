@@ -1,9 +1,10 @@
 // Stage 2: divides a history into incidents, each with a cause, a start (t0) and a horizon.
 import { regionReturnLimitMs } from '#schema/runbook.ts'
+import { policy } from '#harness/policy.ts'
 import type { History } from '../history/history.ts'
 import { breakdownIncidents } from './breakdowns.ts'
 import { faultEnds, faultSpans } from '../history/fault-spans.ts'
-import { healAftermathMs, withUniqueIds } from './causes.ts'
+import { withUniqueIds } from './causes.ts'
 import { createMeasurementContext, type MeasurementContext } from './context.ts'
 import { type ObservedIncident, observeIncident } from './recovery.ts'
 
@@ -22,7 +23,7 @@ export function findIncidents(history: History): Incidents {
     const healMs = context.isolations.find(({ fault, isBlackout }) => fault === end.fault && !isBlackout)?.healMs
     if (healMs === undefined) return end
     const dueMs = healMs + regionReturnLimitMs(record.runbook.objectives)
-    return { ...end, fromMs: healMs, toMs: Math.max(end.toMs, dueMs - healAftermathMs) }
+    return { ...end, fromMs: healMs, toMs: Math.max(end.toMs, dueMs - policy.stableRecoveryMs) }
   })
   const suspects = { ends, inForce: faultSpans(record), originNs: record.originNs }
   const all = [...ofCauses, ...breakdownIncidents(context, ofCauses, suspects)]

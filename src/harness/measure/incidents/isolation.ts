@@ -4,13 +4,14 @@ import type { FaultRecord } from '#schema/journal.ts'
 import type { Area } from '#schema/sites.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook.ts'
+import { policy } from '#harness/policy.ts'
 import type { History } from '../history/history.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import { faultSpans } from '../history/fault-spans.ts'
 import { type Timing, unrecoveredTiming } from '../timing.ts'
 import type { AreaService } from './area-service.ts'
 import { type Cause, specOf } from './causes.ts'
-import { type HealthyPeriod, restoredTiming, type ServiceHistory, stableRecoveryMs } from './service.ts'
+import { type HealthyPeriod, restoredTiming, type ServiceHistory } from './service.ts'
 
 /** Lasts from a fault until the area has returned after the heal. `toMs` is Infinity if the load ended too soon. */
 export interface Isolation extends Span {
@@ -41,7 +42,7 @@ function findReturn(
   const bad = service.bad().map(({ intendedMs }) => intendedMs)
   let back = periods[0]
   for (const [index, { byMs, brokenByMs }] of periods.entries()) {
-    if (brokenByMs === null || brokenByMs > Math.max(dueMs, back!.byMs + stableRecoveryMs)) break
+    if (brokenByMs === null || brokenByMs > Math.max(dueMs, back!.byMs + policy.stableRecoveryMs)) break
     const next = periods[index + 1]
     const relapse = bad.filter((atMs) => atMs > byMs && atMs <= (next?.fromMs ?? untilMs))
     if (service.isOutage(relapse[0] ?? byMs, relapse.at(-1) ?? byMs)) back = next

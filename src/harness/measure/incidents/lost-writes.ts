@@ -1,9 +1,10 @@
 // Attributes each lost write to the cause of an incident.
 import { spanSince } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import type { History } from '../history/history.ts'
 import type { AckedWrite, ClientOperation } from '../history/operations.ts'
 import { firstAfter, increasing } from '../sorted.ts'
-import { healAftermathMs, type Cause, restoreSteps } from './causes.ts'
+import { type Cause, restoreSteps } from './causes.ts'
 
 /**
  * Returns a function that gives the time by which a lost write's primary had been replaced: the first ack in a later
@@ -45,7 +46,7 @@ export function attributeLoss(history: History, causes: readonly Cause[], lost: 
         : causes.findLast(({ t0Ms }) => t0Ms <= replacedMs)
     const cause = replacing ?? causes.findLast(({ t0Ms }) => t0Ms < untilMs) ?? null
     if (history.stack.hasEpochs) return cause
-    const isInEffect = ({ endMs }: Cause): boolean => doneMs <= endMs + healAftermathMs
+    const isInEffect = ({ endMs }: Cause): boolean => doneMs <= endMs + policy.stableRecoveryMs
     // Another cause during a cut must not split the loss on the cut-off primary into two shorter windows.
     const cut = causes.findLast((each) => each.isolatedAreas.includes(area) && each.t0Ms <= doneMs && isInEffect(each))
     if (cut !== undefined && cause !== null && cause.t0Ms < cut.endMs) return cut
@@ -57,7 +58,7 @@ export function attributeLoss(history: History, causes: readonly Cause[], lost: 
       return active
     if (cause !== null && isInEffect(cause)) return cause
     // A store with several logs can lose a write although later ones survive.
-    return causes.find(({ t0Ms }) => t0Ms >= doneMs && t0Ms <= doneMs + healAftermathMs) ?? cause
+    return causes.find(({ t0Ms }) => t0Ms >= doneMs && t0Ms <= doneMs + policy.stableRecoveryMs) ?? cause
   })
 }
 

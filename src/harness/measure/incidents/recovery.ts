@@ -1,6 +1,7 @@
 // Follows an incident until service has recovered in each client area.
 import type { Area } from '#schema/sites.ts'
 import type { Span } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import { laterOf, type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import { type AckedWrite, isAcked, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
@@ -9,14 +10,14 @@ import type { Cause } from './causes.ts'
 import type { MeasurementContext } from './context.ts'
 import { firstWrite, type FirstWrite, incidentScope, type IncidentScope } from './first-write.ts'
 import { type Isolation, isolationIn } from './isolation.ts'
-import { type HealthyPeriod, restoredTiming, type ServiceHistory, stableRecoveryMs, windowMs } from './service.ts'
+import { type HealthyPeriod, restoredTiming, type ServiceHistory } from './service.ts'
 import { awaitEveryGroup } from './stuck-clients.ts'
 
 /** Candidate ends of the observation period (horizons), ascending. Service must recover and stay good until one of them. */
 function observationEnds(context: MeasurementContext, scope: IncidentScope): readonly number[] {
   const { causes, endsMs, load } = context
   // Observe at least one window after the last fault of a group, or its effect could be missed.
-  const ends = endsMs.filter((at) => at >= scope.lastMs + windowMs)
+  const ends = endsMs.filter((at) => at >= scope.lastMs + policy.windowMs)
   const ackedMs = firstWriteOf(context, scope, load.toMs)?.ack.doneMs ?? scope.t0Ms
   const isMoving = (at: number): boolean => at < ackedMs && scope.changedMs <= at
   const later = [...ends, ...causes.map((each) => each.t0Ms)].filter(
@@ -62,7 +63,7 @@ interface RecoveryQuery {
 function refineWithProbes({ context, area, horizonMs }: RecoveryQuery, stretch: HealthyPeriod): HealthyPeriod {
   const { p99Ms } = context.thresholds
   const probes = context.probes
-    .filter(({ intendedMs }) => intendedMs > stretch.fromMs && intendedMs < stretch.fromMs + windowMs)
+    .filter(({ intendedMs }) => intendedMs > stretch.fromMs && intendedMs < stretch.fromMs + policy.windowMs)
     .filter((probe) => probe.area === area && outcomeTimeMs(probe, p99Ms) < horizonMs)
   const badMs = probes.filter((probe) => isBadOperation(probe, p99Ms)).map(({ intendedMs }) => intendedMs)
   const fromMs = Math.max(stretch.fromMs, ...badMs)
@@ -98,10 +99,10 @@ function areWritesServed({ writes }: MeasurementContext, area: Area, { fromMs, t
 function settledBy(query: RecoveryQuery, stretch: HealthyPeriod): Recovery | null {
   const { context, area, scope } = query
   const endMs = Math.min(query.horizonMs, stretch.brokenByMs ?? Number.POSITIVE_INFINITY)
-  if (stretch.byMs + stableRecoveryMs >= endMs) return null
-  const own = firstWriteOf(context, scope, stretch.byMs + stableRecoveryMs, area)
+  if (stretch.byMs + policy.stableRecoveryMs >= endMs) return null
+  const own = firstWriteOf(context, scope, stretch.byMs + policy.stableRecoveryMs, area)
   const recoveredMs = Math.max(stretch.byMs, own?.ack.doneMs ?? stretch.byMs)
-  const horizonMs = recoveredMs + stableRecoveryMs
+  const horizonMs = recoveredMs + policy.stableRecoveryMs
   if (horizonMs >= endMs || !areWritesServed(context, area, { fromMs: recoveredMs, toMs: horizonMs })) return null
   return recoveryBy({ ...query, horizonMs }, stretch)
 }
@@ -143,7 +144,7 @@ function ongoingOutageTiming(
   { hasFullWindow, isWriteless }: { readonly hasFullWindow: boolean; readonly isWriteless: boolean },
 ): Timing {
   const lastBadMs = service.lastBadMs(t0Ms, load.toMs)
-  if (!hasFullWindow || lastBadMs === null || (load.toMs - lastBadMs > windowMs && !isWriteless))
+  if (!hasFullWindow || lastBadMs === null || (load.toMs - lastBadMs > policy.windowMs && !isWriteless))
     return unknownTiming(
       'too few operations before the load ended (a 3 s window with at least 5 operations is required)',
     )

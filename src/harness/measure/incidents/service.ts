@@ -1,5 +1,6 @@
 // Finds the periods in which a client area met the steady-state hypothesis, using a sliding window over its operations.
 import type { Runbook } from '#schema/runbook.ts'
+import { policy } from '#harness/policy.ts'
 import { measuredTiming, type Timing } from '../timing.ts'
 import { isBadOperation, outcomeTimeMs, type ClientOperation } from '../history/operations.ts'
 import { firstAbove, firstAtOrAbove } from '../sorted.ts'
@@ -14,14 +15,6 @@ export interface Thresholds {
 export function thresholdsOf({ 'steady-state-hypothesis': hypothesis }: Runbook): Thresholds {
   return { successRate: hypothesis['success-rate'], p99Ms: hypothesis.p99 }
 }
-
-/** A window spans this long, and is extended until it contains at least `minWindowOperations` operations. */
-export const windowMs = 3000
-export const minWindowOperations = 5
-/** Minimum number of failed operations that counts as an outage. */
-export const minFailures = 2
-/** After this long of continuous good service, recovery is final and later errors belong to another incident. */
-export const stableRecoveryMs = 30_000
 
 /** Nearest-rank percentile of unsorted values; null if there are none. */
 export function percentile(values: readonly number[], quantile: number): number | null {
@@ -96,7 +89,7 @@ export class ServiceHistory {
     const all = end - first
     const ok = (this.#ok[end] ?? 0) - (this.#ok[first] ?? 0)
     const fast = ok - ((this.#slow[end] ?? 0) - (this.#slow[first] ?? 0))
-    return ok > 0 && ok / all >= this.thresholds.successRate && fast >= Math.ceil(0.99 * ok)
+    return ok > 0 && ok / all >= this.thresholds.successRate && fast >= Math.ceil((1 - policy.slowRatio) * ok)
   }
 
   /**
@@ -126,11 +119,11 @@ export class ServiceHistory {
       // If several operations have the same time, start one window after the last of them.
       if (index >= from && this.#intended[first] === startMs) continue
       end = Math.max(end, first)
-      while (end < until && (this.#intended[end] ?? 0) < startMs + windowMs) end += 1
-      if (end - first >= minWindowOperations) {
-        if (startMs + windowMs <= horizonMs) yield { startMs, first, end, untilMs: startMs + windowMs }
-      } else if (first + minWindowOperations <= until) {
-        const long = this.#withTies(first + minWindowOperations)
+      while (end < until && (this.#intended[end] ?? 0) < startMs + policy.windowMs) end += 1
+      if (end - first >= policy.minWindowOperations) {
+        if (startMs + policy.windowMs <= horizonMs) yield { startMs, first, end, untilMs: startMs + policy.windowMs }
+      } else if (first + policy.minWindowOperations <= until) {
+        const long = this.#withTies(first + policy.minWindowOperations)
         yield { startMs, first, end: long, untilMs: this.#intended[long - 1] ?? startMs }
       }
     }
@@ -147,7 +140,7 @@ export class ServiceHistory {
   isOutage(fromMs: number, toMs: number): boolean {
     const inside = this.operations.slice(this.indexAt(fromMs), this.indexAt(toMs, true))
     const failed = inside.filter(({ outcome }) => outcome !== 'ok').length
-    return failed >= minFailures || toMs - fromMs >= windowMs
+    return failed >= policy.minFailures || toMs - fromMs >= policy.windowMs
   }
 
   /** Scheduled time of the last failed or slow operation in [fromMs, untilMs); null if there is none. */

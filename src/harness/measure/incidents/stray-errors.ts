@@ -1,10 +1,10 @@
 // Errors that are not alone extend the outage of an emulated failover, however long the app had served before them.
 import { isWithin, type Span } from '#schema/nanoseconds.ts'
 import { appRecoveryLimitMs } from '#schema/runbook.ts'
+import { policy } from '#harness/policy.ts'
 import type { MeasurementContext } from './context.ts'
-import { windowMs } from './service.ts'
 
-const minServedMs = 2 * windowMs
+const minServedMs = 2 * policy.windowMs
 
 interface StrayErrors {
   /** From the start of the span until the end of the outage before these errors. */
@@ -24,7 +24,7 @@ export function findStrayErrors({ record, services, thresholds }: MeasurementCon
     .flatMap(({ service }) => service.bad().map(({ intendedMs }) => intendedMs))
     .filter((atMs) => isWithin(atMs, span))
     .sort((left, right) => left - right)
-  const lateMs = badMs.filter((atMs) => atMs > badMs.at(-1)! - windowMs)
+  const lateMs = badMs.filter((atMs) => atMs > badMs.at(-1)! - policy.windowMs)
   const recoveredMs = badMs.at(-lateMs.length - 1) ?? span.fromMs
   if (lateMs[0] === undefined || lateMs[0] - recoveredMs < minServedMs) return null
   const recoveredInMs = recoveredMs - span.fromMs

@@ -2,6 +2,7 @@
 // The same applies to one named request among several.
 import { isNamedRequest } from '#schema/http-template.ts'
 import type { Span } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import { type Timing, unrecoveredTiming } from '../timing.ts'
 import type { ClientOperation } from '../history/operations.ts'
 
@@ -13,11 +14,9 @@ export interface FailureRun extends Span {
   readonly isStuck: boolean
 }
 
-/** A run is no coincidence if its probability is below this: 2 failures at 99.9 %, 3 at 99 % and 5 at 95 %. */
-const coincidence = 2e-6
-
 /** Whether independent errors at `errorRatio` can explain `length` of them in a row. */
-export const isCoincidence = (errorRatio: number, length: number): boolean => errorRatio ** length >= coincidence
+export const isCoincidence = (errorRatio: number, length: number): boolean =>
+  errorRatio ** length >= policy.coincidenceProbability
 
 /** @param operations those of one area in scheduled order; either reads or writes if they are steered separately */
 export function failureRuns(

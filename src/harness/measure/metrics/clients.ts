@@ -2,11 +2,9 @@
 import type { Journal } from '#schema/journal.ts'
 import type { Area } from '#schema/sites.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
-
-/** Shorter periods would mostly measure the phase of a stack's batches. */
-const minTrafficPeriodMs = 5000
 
 function firstDisturbanceMs({ record: { faults, originNs }, causes }: MeasurementContext): number {
   return Math.min(...faults.map(({ firstNs }) => sinceMs(originNs, firstNs)), ...causes.map(({ t0Ms }) => t0Ms))
@@ -24,7 +22,7 @@ export function healthyTrafficOf(context: MeasurementContext): Pick<Journal, 'he
   const [first, last] = [readings[0], readings.at(-1)]
   if (first === undefined || last === undefined || missing !== null || record.wanBytes === null) return {}
   const periodMs = last.atMs - first.atMs
-  if (periodMs < minTrafficPeriodMs) return {}
+  if (periodMs < policy.minTrafficPeriodMs) return {}
   const writes = acks.filter(({ doneMs }) => doneMs >= first.atMs && doneMs < last.atMs).length
   const perSecond = (count: number): number => (1000 * count) / periodMs
   return { healthyTraffic: { bytesPerS: perSecond(last.bytes - first.bytes), writesPerS: perSecond(writes) } }

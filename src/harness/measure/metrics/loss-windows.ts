@@ -1,14 +1,10 @@
 // Divides the writes that one cause lost into windows, and bounds each by the neighboring writes.
 import type { LossWindow } from '#schema/journal.ts'
+import { policy } from '#harness/policy.ts'
 import { type AckedWrite, type ClientOperation, isAcked } from '../history/operations.ts'
 import { type FaultEnd, faultEnds } from '../history/fault-spans.ts'
-import { type Cause, healAftermathMs } from '../incidents/causes.ts'
+import type { Cause } from '../incidents/causes.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
-
-/** A loss has stopped only if writes show that for at least this long. */
-const minPauseMs = 3000
-/** Two unsuccessful writes show that service was down between them only if they are at most this far apart. */
-const maxAttemptGapMs = 1000
 
 /** Splits only at a pause that is long in relation to the loss, so that a sparse but continuous loss stays whole. */
 function split(
@@ -18,14 +14,15 @@ function split(
 ): readonly (readonly AckedWrite[])[] {
   const pauses = lost.map(({ doneMs }, index) => doneMs - (lost[index - 1]?.doneMs ?? doneMs))
   const pauseMs = pauses.reduce((longest, ms) => Math.max(longest, ms))
-  if (pauseMs < minPauseMs) return [lost]
+  if (pauseMs < policy.windowMs) return [lost]
   const at = pauses.indexOf(pauseMs)
   const [last, next] = [lost[at - 1]!, lost[at]!]
   const [beforeMs, afterMs] = [last.doneMs - lost[0]!.doneMs, lost.at(-1)!.doneMs - next.doneMs]
   const hasHeal = heals.some(({ fromMs }) => fromMs > last.doneMs && fromMs <= next.doneMs)
   const between = others.filter(({ sentMs }) => sentMs > last.doneMs && sentMs < next.sentMs)
   const evidence = between.filter((write) => write.area === next.area && (hasHeal || isAcked(write)))
-  const hasStopped = between.some(isAcked) && (evidence.at(-1)?.sentMs ?? 0) - (evidence[0]?.sentMs ?? 0) >= minPauseMs
+  const hasStopped =
+    between.some(isAcked) && (evidence.at(-1)?.sentMs ?? 0) - (evidence[0]?.sentMs ?? 0) >= policy.windowMs
   if (!hasStopped || pauseMs <= (hasHeal ? Math.min(beforeMs, afterMs) : beforeMs + afterMs)) return [lost]
   return [lost.slice(0, at), lost.slice(at)].flatMap((part) => split(part, others, heals))
 }
@@ -44,9 +41,9 @@ function precedingOutageMs(
     .filter((sentMs) => sentMs > lastAckMs && sentMs >= previous.sentMs && sentMs < oldest.doneMs)
   const outageMs = attemptsMs
     .map((sentMs, index) => sentMs - (attemptsMs[index - 1] ?? sentMs))
-    .filter((gapMs) => gapMs <= maxAttemptGapMs)
+    .filter((gapMs) => gapMs <= policy.minOutageMs)
     .reduce((sum, gapMs) => sum + gapMs, 0)
-  return outageMs < minPauseMs ? 0 : outageMs
+  return outageMs < policy.windowMs ? 0 : outageMs
 }
 
 /**
@@ -73,7 +70,7 @@ export function lossWindows(
     const next = others.find(({ area, sentMs }) => area === newest.area && sentMs > newest.sentMs)
     const latestMs = endMs > newest.doneMs ? endMs : Math.max(endMs, next?.sentMs ?? Infinity)
     const heal = heals.findLast(
-      ({ fromMs, toMs }) => oldest.doneMs >= fromMs && oldest.doneMs <= toMs + healAftermathMs,
+      ({ fromMs, toMs }) => oldest.doneMs >= fromMs && oldest.doneMs <= toMs + policy.stableRecoveryMs,
     )
     return {
       incident: heal === undefined ? id : `heal-of-${heal.fault.id}`,

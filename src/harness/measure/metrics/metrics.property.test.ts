@@ -1,13 +1,14 @@
 // Property-based tests of the metrics.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { policy } from '#harness/policy.ts'
 import { goodRecord, write } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { firstWrite } from '../incidents/first-write.ts'
 import { writesOf } from '../incidents/context.ts'
 import { longestGap } from './gaps.ts'
 import { ackedWrites, type ClientOperation } from '../history/operations.ts'
-import { meetsThresholds, minWindowOperations, percentile, ServiceHistory, windowMs } from '../incidents/service.ts'
+import { meetsThresholds, percentile, ServiceHistory } from '../incidents/service.ts'
 import { supersededAcks } from './split-brain.ts'
 import * as fc from 'fast-check'
 
@@ -116,9 +117,9 @@ function windowAfter(
   const later = operations
     .filter(({ intendedMs }) => intendedMs > afterMs && intendedMs < untilMs)
     .toSorted((left, right) => left.intendedMs - right.intendedMs)
-  const inside = later.filter(({ intendedMs }) => intendedMs < afterMs + windowMs)
-  if (inside.length >= minWindowOperations) return afterMs + windowMs <= untilMs ? inside : null
-  const last = later[minWindowOperations - 1]
+  const inside = later.filter(({ intendedMs }) => intendedMs < afterMs + policy.windowMs)
+  if (inside.length >= policy.minWindowOperations) return afterMs + policy.windowMs <= untilMs ? inside : null
+  const last = later[policy.minWindowOperations - 1]
   return last === undefined ? null : later.filter(({ intendedMs }) => intendedMs <= last.intendedMs)
 }
 
@@ -146,8 +147,9 @@ void test('a healthy period starts at the first good window and ends at the next
       const judged = starts.flatMap((at) => {
         const window = windowAfter(operations, at, untilMs)
         if (window === null) return []
-        const isShort = window.filter(({ intendedMs }) => intendedMs < at + windowMs).length < minWindowOperations
-        const endMs = isShort ? Math.max(...window.map(({ intendedMs }) => intendedMs)) : at + windowMs
+        const isShort =
+          window.filter(({ intendedMs }) => intendedMs < at + policy.windowMs).length < policy.minWindowOperations
+        const endMs = isShort ? Math.max(...window.map(({ intendedMs }) => intendedMs)) : at + policy.windowMs
         return [{ at, endMs, good: meetsThresholds(window, strict) }]
       })
       assert.equal(isShort, judged.length === 0)

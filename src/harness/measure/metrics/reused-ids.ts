@@ -1,9 +1,7 @@
 // Finds the IDs that were acknowledged for different writes.
+import { policy } from '#harness/policy.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { type AckedWrite, ackedWrites, toClientOperation } from '../history/operations.ts'
-
-/** Fewer writes cannot show that sharing an ID is normal. */
-const minSample = 4
 
 const inArea = ({ area, id }: AckedWrite): string => `${area} ${id}`
 const anywhere = ({ id }: AckedWrite): string => `${id}`
@@ -17,7 +15,7 @@ function isUsual(sample: readonly AckedWrite[], groups: readonly AckedWrite[][])
   const grouped = new Set(groups.flat())
   return [...Map.groupBy(sample, ({ area }) => area).values()].some((own) => {
     const { length } = own.filter((write) => grouped.has(write))
-    return length >= minSample && length > own.length / 2
+    return length >= policy.minSharedIdWrites && length > own.length / 2
   })
 }
 
@@ -30,7 +28,7 @@ export function findReusedIds({ record, acks, causes }: MeasurementContext): rea
   const markers = (record.markers ?? []).map((marker) => toClientOperation(marker, record.originNs))
   const writes = ackedWrites([...markers, ...acks]).filter(({ id }) => id !== null)
   const baseline = writes.filter(({ doneMs }) => doneMs < (causes[0]?.t0Ms ?? Infinity))
-  const isConstant = writes.length >= minSample && new Set(writes.map(anywhere)).size === 1
+  const isConstant = writes.length >= policy.minSharedIdWrites && new Set(writes.map(anywhere)).size === 1
   if (writes.length === 0 || isConstant || isUsual(baseline, sharing(baseline, inArea))) return null
 
   const kept = writes.filter(({ key }) => record.finalReads.primary?.keys.has(key))

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { RoleChange } from '#schema/diagnosis.ts'
 import { formatMs } from '#schema/values.ts'
 import { sinceMs, sortByTime, type Span } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import type { History } from '../history/history.ts'
 import type { DrillRecord } from '../record.ts'
 
@@ -13,8 +14,6 @@ const roleByEvent = new Map([
   ['member-down', 'unreachable'],
   ['member-up', 'resumed'],
 ])
-/** A sample's probes run up to this long before or after its timestamp, so its order with a closer event is unknown. */
-const sampleErrorMs = 1000
 
 export function promotionTimes({ events, originNs }: DrillRecord): readonly number[] {
   return events.filter(({ kind }) => kind === 'promoted').map(({ atNs }) => sinceMs(originNs, atNs))
@@ -29,7 +28,9 @@ export function roleChangesOf({ events, samples, stack }: DrillRecord): readonly
     return { atNs, service: String(detail['service']), region: String(detail['region']), role }
   })
   const isNearEvent = ({ atNs, service }: RoleChange): boolean =>
-    reported.some((event) => event.service === service && Math.abs(sinceMs(BigInt(atNs), event.atNs)) < sampleErrorMs)
+    reported.some(
+      (event) => event.service === service && Math.abs(sinceMs(BigInt(atNs), event.atNs)) < policy.roleSampleErrorMs,
+    )
   const sampled = samples.flatMap(({ atNs, members = [] }, index) =>
     members
       .map(({ service, region, role }) => ({ atNs, service, region, role: role === 'down' ? 'unreachable' : role }))

@@ -1,14 +1,12 @@
 // Split brain: writes that an old primary acknowledged although they were sent after its successor's first ack, or
 // that only some of several remaining primaries have.
+import { policy } from '#harness/policy.ts'
 import type { History } from '../history/history.ts'
 import type { AckedWrite } from '../history/operations.ts'
 import type { Cause } from '../incidents/causes.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { increasing } from '../sorted.ts'
 import { promotionTimes } from './roles.ts'
-
-/** A fault and its heal can each discard writes without an observed promotion. */
-const minRollbacks = 2
 
 /** A write sent before the new epoch's first ack does not count, because its response may simply have been delayed. */
 export function supersededAcks(acks: readonly AckedWrite[]): readonly AckedWrite[] {
@@ -48,7 +46,8 @@ function provenAcks(
       lost,
     )
     const [, successor] = chain
-    if (successor === undefined || Math.ceil(chain.length / 2) <= Math.max(minRollbacks, promotions)) return []
+    if (successor === undefined || Math.ceil(chain.length / 2) <= Math.max(policy.maxUnexplainedRollbacks, promotions))
+      return []
     return own.filter(({ sentMs }) => sentMs > successor.doneMs)
   })
 }

@@ -2,8 +2,8 @@
 import type { FaultRecord } from '#schema/journal.ts'
 import { isWithin, sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { loadClients } from '#schema/traffic.ts'
+import { policy } from '#harness/policy.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import { minFailures } from '../incidents/service.ts'
 import type { DrillRecord } from '../record.ts'
 import { type Edge, edgesOf, intervalMs, totalOf } from './dependencies.ts'
 
@@ -40,7 +40,7 @@ export function reusesReadOnlyConnections(
   const toMs = sinceMs(record.originNs, fault.healBeganNs ?? fault.firstNs)
   function outnumber(fromMs: number, connections: number): boolean {
     const refusals = operations.filter((write) => isRefusedWrite(write) && isWithin(write.sentMs, { fromMs, toMs }))
-    return refusals.length >= minFailures + maxRefusalsPerConnection * connections
+    return refusals.length >= policy.minFailures + maxRefusalsPerConnection * connections
   }
   return (
     outnumber(downtime.fromMs, opened + (fault.connections?.open ?? 0)) || outnumber(backMs, fault.demotedConnections)

@@ -2,8 +2,8 @@
 import type { Area } from '#schema/sites.ts'
 import { type Population, populationNames, type SteeringSettings } from '#schema/steering/settings.ts'
 import type { Span } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import { windowMs } from '../incidents/service.ts'
 
 export interface Observation extends Span {
   /** The regions that clients have to leave. */
@@ -47,13 +47,15 @@ function boundsOf(
   if (next === undefined) {
     const later = own.find(({ intendedMs }) => intendedMs > last.intendedMs)
     const canCompare = later?.group !== undefined && last.region !== undefined
-    const hasStayed = canCompare ? later.region === last.region : last.intendedMs >= toMs - windowMs
+    const hasStayed = canCompare ? later.region === last.region : last.intendedMs >= toMs - policy.windowMs
     return hasStayed || last.population === 'resolve-once' ? never : bounds
   }
   // While failures are intermittent, a success is no recovery.
   const recent = peers.filter(
     (each) =>
-      each.intendedMs >= toMs - windowMs && isInside(each) && (each.group === undefined || each.region === next.region),
+      each.intendedMs >= toMs - policy.windowMs &&
+      isInside(each) &&
+      (each.group === undefined || each.region === next.region),
   )
   const relapses = recent.slice(1).filter((each, before) => isBad(each) && !isBad(recent[before]!))
   return relapses.length > 1 ? never : bounds

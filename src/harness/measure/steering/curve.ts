@@ -1,12 +1,11 @@
 // Sums the clients' bounds into a recovery curve, and compares it with the prediction.
 import type { Prediction, Recovery, SteeringTime } from '#schema/steering/results.ts'
+import { policy } from '#harness/policy.ts'
 import { percentile } from '../incidents/service.ts'
 import type { Bounds, Client } from './clients.ts'
 
 type Summary = Omit<Recovery, 'population' | 'requests' | 'prediction'>
 
-/** Resolvers count a TTL in whole seconds. */
-const ttlGranularityMs = 1000
 const tooFew = 'too few operations'
 
 export const unknownTime = (reason: string): SteeringTime => ({ status: 'unknown', reason })
@@ -55,11 +54,11 @@ export function predictUniform(
   const tolerance = 100 / groups
   let deviation = 0
   for (const [index, { ms, low, high }] of curve.entries()) {
-    const due = expired((curve[index + 1]?.ms ?? ms) - changed.highMs - ttlGranularityMs)
+    const due = expired((curve[index + 1]?.ms ?? ms) - changed.highMs - policy.ttlGranularityMs)
     if (due === 100 && high < 100) return { uniform, matches: false, reason: 'some clients took longer than the TTL' }
-    deviation = Math.max(deviation, due - high, low - expired(ms - changed.lowMs + ttlGranularityMs))
+    deviation = Math.max(deviation, due - high, low - expired(ms - changed.lowMs + policy.ttlGranularityMs))
   }
-  const isCoarse = resolutionMs === null || resolutionMs > Math.max(ttlMs / 2, ttlGranularityMs)
+  const isCoarse = resolutionMs === null || resolutionMs > Math.max(ttlMs / 2, policy.ttlGranularityMs)
   if (deviation <= tolerance && isCoarse) return { uniform, matches: null, reason: tooFew }
   const reason = `off by ${deviation.toFixed(0)} % of the clients`
   return { uniform, matches: deviation <= tolerance, reason }

@@ -6,12 +6,12 @@ import type { Recovery, SteeringChange, SteeringTime } from '#schema/steering/re
 import { populationNames, routesWrites, steeringOf, type SteeringSettings } from '#schema/steering/settings.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import { missingIn } from '../history/collection.ts'
 import { type ClientOperation, failuresIn, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import type { Cause } from '../incidents/causes.ts'
 import { faultSpans } from '../history/fault-spans.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
-import { windowMs } from '../incidents/service.ts'
 import { coveredMs } from '../span.ts'
 import { type Observation, observeClients } from './clients.ts'
 import { predictUniform, summarize, unknownTime } from './curve.ts'
@@ -27,8 +27,10 @@ function observeFault({ record, causes, load, operations, thresholds: { p99Ms } 
   const fromMs = cause.t0Ms
   // A crash can be healed before its effects are over, so its heal ends the observation only after a quiet window.
   const isQuietAt = (ms: number): boolean =>
-    ms - windowMs > fromMs &&
-    !operations.some((each) => each.doneMs > ms - windowMs && each.intendedMs < ms && isBadOperation(each, p99Ms))
+    ms - policy.windowMs > fromMs &&
+    !operations.some(
+      (each) => each.doneMs > ms - policy.windowMs && each.intendedMs < ms && isBadOperation(each, p99Ms),
+    )
   const own = faultSpans(record).filter(
     (each) => each.fromMs >= fromMs && each.fromMs <= cause.lastMs && (!each.fault.momentary || isQuietAt(each.toMs)),
   )

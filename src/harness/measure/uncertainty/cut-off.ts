@@ -3,6 +3,7 @@ import type { AwaitedEvent } from '#schema/runbook.ts'
 import { allLeaves, methodLeaves, rollbackLeaves } from '#schema/runbook-steps.ts'
 import { formatMs } from '#schema/values.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import type { Timing } from '../timing.ts'
 import { commandKind, failoverOf, specOf } from '../incidents/causes.ts'
 import { faultEnds } from '../history/fault-spans.ts'
@@ -10,9 +11,6 @@ import type { MeasurementContext } from '../incidents/context.ts'
 import type { PlainIncident } from '../metrics/metrics.ts'
 import { promotionTimes } from '../metrics/roles.ts'
 import type { DrillRecord } from '../record.ts'
-
-/** Errors that lingered may only have paused, so service must stay good for up to this long. */
-export const maxConfirmationMs = 6000
 
 /** For each recovery time of an incident, the reason why it is a lower bound; null if it is not. */
 export interface CutOff {
@@ -55,7 +53,8 @@ export function timeoutsOf({ runbook, steps, originNs }: DrillRecord, event: Awa
   const waits = new Map(allLeaves(runbook).map(({ at, step }) => [at, step['wait-for']]))
   return steps.flatMap(({ at, failed, fromNs, toNs }) => {
     const wait = waits.get(at)
-    const isTimeout = failed !== null && wait?.event === event && sinceMs(BigInt(fromNs), toNs) >= 0.95 * wait.within
+    const isTimeout =
+      failed !== null && wait?.event === event && sinceMs(BigInt(fromNs), toNs) >= policy.timedOutRatio * wait.within
     return isTimeout ? sinceMs(originNs, toNs) : []
   })
 }
@@ -87,7 +86,7 @@ export function findCutOff(context: MeasurementContext, incident: PlainIncident,
   const backMs = isServed ? restored.lowMs : restored.highMs + thresholds.p99Ms
   // Errors that lingered after the first write may only have paused.
   const lingeredMs = t0Ms + restored.lowMs - (firstAck?.doneMs ?? t0Ms)
-  const confirmedMs = Math.max(backMs, restored.lowMs + Math.min(lingeredMs, maxConfirmationMs))
+  const confirmedMs = Math.max(backMs, restored.lowMs + Math.min(lingeredMs, policy.maxOutagePauseMs))
   const wasDown = restored.ms !== 0 && restored.unknown === null && t0Ms + confirmedMs > endMs
   const wereWritesDown =
     firstAck === null

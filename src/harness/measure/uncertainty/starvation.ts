@@ -3,6 +3,7 @@ import type { CpuWaitInterval } from '#schema/cpu-wait.ts'
 import type { CpuWait } from '#schema/journal.ts'
 import { formatMs } from '#schema/values.ts'
 import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
 import { exitsOf } from '../history/exits.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'
@@ -10,12 +11,6 @@ import { firstAfter } from '../sorted.ts'
 
 /** Advice for a machine that could not carry the load. */
 export const reduceLoadHint = 'stop other work, reduce the load (--set load.rate=N/s) or use a faster machine'
-/** An operation can fail or be slow because of what preceded it: a health check that timed out, or a backlog. */
-const lookbacksMs = [1000, 5000, 20_000]
-/** Below this fraction of the CPUs, other programs did not overload the machine. The harness itself uses less. */
-const minOutsideUsage = 0.25
-/** A thread that waits for this fraction of the time is overloaded. Its backlog can delay a request by any amount. */
-const overloadedRatio = 0.5
 
 interface Interval extends Span {
   readonly waitMs: number
@@ -26,7 +21,7 @@ interface Interval extends Span {
 /** On an idle machine, the world would have had the other programs' CPU time too. That limits the delay due to them. */
 function outsideWaitMs({ waitMs, usage }: CpuWaitInterval, { fromMs, toMs }: Span): number {
   if (usage === undefined) return waitMs
-  if (usage.others < minOutsideUsage) return 0
+  if (usage.others < policy.minOutsideCpuRatio) return 0
   return Math.min(waitMs, ((toMs - fromMs) * usage.others) / (usage.others + usage.world))
 }
 
@@ -80,11 +75,13 @@ export class Starvation {
   explains({ outcome, intendedMs, doneMs }: ClientOperation): boolean {
     const excessMs = doneMs - intendedMs - this.#p99Ms
     if (outcome === 'ok' && this.#outsideMs({ fromMs: intendedMs, toMs: doneMs }) >= excessMs) return true
-    return lookbacksMs.some((ms) => this.#wasOverloaded({ fromMs: Math.min(intendedMs, doneMs - ms), toMs: doneMs }))
+    return policy.starvationLookbacksMs.some((ms) =>
+      this.#wasOverloaded({ fromMs: Math.min(intendedMs, doneMs - ms), toMs: doneMs }),
+    )
   }
 
   #wasOverloaded(span: Span): boolean {
-    return this.#outsideMs(span) >= overloadedRatio * (span.toMs - span.fromMs)
+    return this.#outsideMs(span) >= policy.overloadedRatio * (span.toMs - span.fromMs)
   }
 
   #outsideMs(span: Span): number {

@@ -4,6 +4,7 @@ import type { Area } from '#schema/sites.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import { expectsFinalOutage } from '#schema/runbook-steps.ts'
 import { countOrLowerBound, type MeasuredCount } from '#schema/counts.ts'
+import { policy } from '#harness/policy.ts'
 import { type Timing, unknownTiming, widenBounds, widenLowerBound, worstOf } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import { whyCheckIsBlind } from '../history/downtime.ts'
@@ -16,11 +17,6 @@ import { gapTime, type PlainIncident, type PlainMetrics, type PlainTime } from '
 import { coveredMs } from '../span.ts'
 import { type CutOff, findCutOff } from './cut-off.ts'
 import { reduceLoadHint, Starvation } from './starvation.ts'
-
-/** Maximum fraction of an outage that stalls and late clients may cover before its duration becomes unknown. */
-const maxDisturbedRatio = 0.1
-/** Client lateness up to this long only widens the uncertainty range. */
-const lateForMs = 1000
 
 export interface MeasuredIncident extends Omit<PlainIncident, 'areas' | 'firstWrite'> {
   readonly areas: ReadonlyMap<Area, ObservedArea & { readonly firstWrite: Timing }>
@@ -76,8 +72,8 @@ function disturbance(context: MeasurementContext, { fromMs, toMs }: Span, label:
     { fromMs, toMs: Number.POSITIVE_INFINITY },
   )
   const stalledMs = coveredMs(stalled, { fromMs, toMs })
-  const maxMs = maxDisturbedRatio * (toMs - fromMs)
-  if (stalledMs <= maxMs && (ms <= maxMs || ms <= lateForMs)) return { unknown: null, ms }
+  const maxMs = policy.maxDisturbedRatio * (toMs - fromMs)
+  if (stalledMs <= maxMs && (ms <= maxMs || ms <= policy.maxClientDelayMs)) return { unknown: null, ms }
   const seconds = (value: number): string => `${(value / 1000).toFixed(2)} s`
   const advice = stalledMs === 0 ? `: ${reduceLoadHint}` : ''
   const reason = `a stall or delay of the machine, a client or the WAN covered ${seconds(ms)} of the ${seconds(toMs - fromMs)} ${label}${advice}`

@@ -3,7 +3,6 @@ import { formatTiming } from '#harness/measure/format.ts'
 import { bypassDatabase, countMisses, downtimeOf, readsBypassDatabase } from '#harness/measure/history/downtime.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { failoverOf } from '#harness/measure/incidents/causes.ts'
-import { minFailures } from '#harness/measure/incidents/service.ts'
 import { findStrayErrors } from '#harness/measure/incidents/stray-errors.ts'
 import { isRefusedWrite } from '#harness/measure/services/demotion.ts'
 import { hasBacklog } from '#harness/measure/services/store-users.ts'
@@ -17,6 +16,7 @@ import type { Impact } from '#schema/rules.ts'
 import { appRecoveryLimitMs } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import { policy } from '#harness/policy.ts'
 import { describeExemptAccount } from '../excuses.ts'
 import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule.ts'
 import { atMostMs } from './objective.ts'
@@ -175,7 +175,7 @@ function findConnectionDefects({ context }: Drill, { connections }: FaultRecord,
   const defects: Defect[] = []
   if (hung + connecting > 0)
     defects.push({ impact: 'hung', text: `${formatCount(hung + connecting, 'connection')} hung` })
-  if (active > 0 && refusedWrites.length >= minFailures)
+  if (active > 0 && refusedWrites.length >= policy.minFailures)
     defects.push({ impact: 'degraded', text: `${formatCount(active, 'read-only connection')} in use` })
   if (isServerFull) defects.push({ impact: 'degraded', text: "the app used up the database's connections" })
   return defects

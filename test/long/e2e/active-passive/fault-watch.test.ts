@@ -1,6 +1,6 @@
 // Monitoring of faults in a real world: early ends, outside interference and overlapping faults on one container.
 import assert from 'node:assert/strict'
-import { maxUnmonitoredMs } from '#harness/rules/evidence.ts'
+import { policy } from '#harness/policy.ts'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { healFault, injectFault, renewFault } from '#chaos/inject.ts'
 import { c } from '#test/fixtures/layouts.ts'
@@ -184,6 +184,6 @@ describe('fault monitoring', () => {
       ['container-pause', 'bridge.c', true],
       ['docker-disconnect', 'bridge.c', true],
     ])
-    assert.ok(unmonitoredMs <= maxUnmonitoredMs, `${unmonitoredMs} ms`)
+    assert.ok(unmonitoredMs <= policy.maxUnmonitoredMs, `${unmonitoredMs} ms`)
   })
 })

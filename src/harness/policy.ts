@@ -1,0 +1,119 @@
+/**
+ * Every threshold that can change a verdict, with its reason. A name ends in its unit; a ratio is between 0 and 1, and a
+ * name without a unit is a count. Read a value where it is used, so that an experiment can vary it in one process.
+ */
+export const policy = {
+  // Outages and recovery
+
+  /** Service is judged in windows of this length: long enough to span a pause between retries, and short beside an RTO. */
+  windowMs: 3000,
+  /** At a low rate, a window is extended until it has this many operations, so that one lucky success is no recovery. */
+  minWindowOperations: 5,
+  /** The hypothesis limits the 99th percentile of latency, so this fraction of the operations may be slower. */
+  slowRatio: 0.01,
+  /** An outage needs this many failed operations, because a healthy system also loses a single one now and then. */
+  minFailures: 2,
+  /** A shorter outage may fall between two operations, and cannot be distinguished from an unrelated error. */
+  minOutageMs: 1000,
+  /** A shorter wait for a response also occurs in normal operation, so it does not show that a store was down. */
+  minInterruptionMs: 500,
+  /** On a slow system, a wait is an interruption only if it is also this many times the median latency. */
+  interruptionLatencyFactor: 2,
+  /** Errors can pause for two windows while clients back off. Only a longer pause separates two outages. */
+  maxOutagePauseMs: 6000,
+  /** Containers start and replicas catch up for this long after a recovery or a heal. Later errors are a new incident. */
+  stableRecoveryMs: 30_000,
+  /** This many stale reads in a row are an outage if they include a key found before the fault, which lag cannot hide. */
+  minBlindReads: 10,
+
+  // Errors that are no outage
+
+  /** Errors at the start of the load are not counted as noise, because clients connect and caches fill. */
+  warmUpMs: 5000,
+  /** A run of errors that is less probable than this is no coincidence: 2 failures at 99.9 %, 3 at 99 % and 5 at 95 %. */
+  coincidenceProbability: 2e-6,
+  /** Sporadic errors cluster by chance, so their local ratio may be this many times the allowed ratio. */
+  sporadicErrorFactor: 10,
+  /** With a lenient hypothesis that factor would hide an outage, so the local ratio may exceed it by no more than this. */
+  maxSporadicExcessRatio: 0.1,
+  /** Fewer bursts of errors, a window apart, are isolated events rather than a noisy service. */
+  minNoiseBursts: 3,
+
+  // The sample after the last change
+  //
+  // Its size is measured in the errors that the limit expects in it. At a limit of 1 %, the stages are no error in 250
+  // operations, one in 350, and so on up to four in 650, and the full sample allows 7 in 790. Half the allowed rate then
+  // passes 96 % of the time, and twice that rate 2 %.
+
+  /** The size of the first stage, which passes only without an error. */
+  firstStageExpectedErrors: 2.5,
+  /** With more errors, the rate is too close to the limit to stop before the full sample. */
+  maxStageErrors: 4,
+  /** The size of the full sample. It is just below 8, so that the eighth error fails. */
+  fullSampleExpectedErrors: 7.9,
+  /** A strict limit would otherwise need a sample of many minutes. */
+  maxSampleOperations: 1000,
+  /** A low rate would otherwise need a sample of many minutes. */
+  maxSampleSeconds: 30,
+  /** The load continues for at least this long after the last change, to reveal a late relapse. */
+  minWatchMs: 7000,
+
+  // Services, jobs and their logs
+
+  // Connections and subscriptions
+
+  // Lost and stale data
+
+  /** An app may apply its writes asynchronously, so a read misses a key only if the write is older than this. */
+  visibleWithinMs: 3000,
+  /** Writes from different areas can reach a replica this far out of the order in which they were sent. */
+  maxReorderingMs: 1000,
+  /** A backup of several shards is not taken at one instant, so it may lack writes this much older than its newest. */
+  backupSkewMs: 2000,
+  /** Fewer writes cannot show that an app normally returns the same ID for several of them. */
+  minSharedIdWrites: 4,
+
+  // Roles
+
+  /** A sample's probes run up to this long before or after its timestamp, so its order with a closer event is unknown. */
+  roleSampleErrorMs: 1000,
+  /** Servers behind a load balancer take turns, so only one that answers alone for this long has taken over. */
+  minTenureMs: 1000,
+  /** The requests that are in flight during a switchover can alternate between the two servers this many times. */
+  maxSwitchoverTurns: 9,
+  /** A fault and its heal can each discard writes without an observed promotion. More rollbacks are a split brain. */
+  maxUnexplainedRollbacks: 2,
+
+  // Traffic steering
+
+  /** Resolvers count a TTL in whole seconds. */
+  ttlGranularityMs: 1000,
+  /** The traffic of a shorter period would mostly measure the phase of a stack's batches. */
+  minTrafficPeriodMs: 5000,
+
+  // The load and the observers
+
+  /** Timers jitter by less than this. An operation that the client starts later than this after its schedule is late. */
+  lateFromMs: 100,
+  /** If more of an area's planned operations are missing, late or shed, they could hide the errors that a limit allows. */
+  maxLoadDeviationRatio: 0.01,
+  /** At a lowered rate, that ratio may be less than one operation. The measured intervals include these delays. */
+  maxLateAtLowRate: 5,
+  /** A load client that is late or paused for up to this long only widens the interval of a time. */
+  maxClientDelayMs: 1000,
+  /** If stalls and late clients cover more of an outage, they may have caused it, and its duration is unknown. */
+  maxDisturbedRatio: 0.1,
+  /** If the monitoring of a fault is interrupted for longer, the fault may have ended and returned unnoticed. */
+  maxUnmonitoredMs: 10_000,
+  /** A step's recorded duration is inexact, so a wait that lasted this fraction of its limit has timed out. */
+  timedOutRatio: 0.95,
+
+  // An overloaded machine
+
+  /** An operation can fail or be slow because of what preceded it: a health check that timed out, or a backlog. */
+  starvationLookbacksMs: [1000, 5000, 20_000],
+  /** Below this fraction of the CPUs, other programs did not overload the machine. firedrill itself uses less. */
+  minOutsideCpuRatio: 0.25,
+  /** A thread that waits for this fraction of the time is overloaded. Its backlog can delay a request by any amount. */
+  overloadedRatio: 0.5,
+}
