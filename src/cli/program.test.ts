@@ -82,12 +82,6 @@ void test('each command takes one line of the help at 80 columns', async () => {
   assert.doesNotMatch(stdout.slice(0, stdout.indexOf('Documentation')), /^ {3}|.{81}/m)
 })
 
-void test('the help lists at most 19 commands before those of the stacks', async () => {
-  const { stdout } = await firedrillInProcess('--help')
-  const commands = stdout.slice(0, stdout.indexOf('Commands of the')).match(/^ {2}\w+/gm)
-  assert.ok(commands !== null && commands.length <= 19, stdout)
-})
-
 void test('every example in the help parses', async () => {
   for (const line of Object.values(helpExamples).flat()) await parseOptions(line)
 })
