@@ -15,7 +15,7 @@ test('the core type-checks without the shipped stacks, apart from a planted impo
     "export { referenceStack } from '#shipped-stacks/reference/stack.ts'\n",
   )
   const config = { categories: { correctness: 'off' }, ignorePatterns: ['node_modules', '.firedrill'] }
-  writeFileSync(join(copy.path, '.oxlintrc.json'), JSON.stringify(config))
+  writeFileSync(join(copy.path, 'oxlint.config.ts'), `export default ${JSON.stringify(config)}`)
   const argv = ['node_modules/.bin/oxlint', '--type-aware', '--type-check', '--format=unix']
   const { stdout } = await runProcess([process.execPath, ...argv], { cwd: copy.path })
   assert.deepEqual(stdout.match(/^[^:\s]+(?=:\d)/gm), ['src/cli/planted.ts'], stdout)

@@ -1,0 +1,186 @@
+// The linter's rules. Its import restrictions are derived from the table of layers.
+import manifest from './package.json' with { type: 'json' }
+
+interface Layer {
+  /** Other layers, which include the layers below them, or globs for a part of a layer. */
+  readonly imports: readonly string[]
+  /** Packages and other specifiers that the layer may not import. A leading `!` makes an exception. */
+  readonly forbids?: readonly string[]
+}
+
+const storeClients = ['pg', 'ioredis', 'kafkajs']
+const io = ['node:fs', 'node:fs/*', ...storeClients]
+const pluginInterface = 'src/harness/plugin.ts'
+const cores = '{orchestrator,services}/*/core'
+
+/** A key is a folder or a glob of files. The last row that matches a file applies. */
+const layers: Readonly<Record<string, Layer>> = {
+  'src/schema': { imports: [], forbids: ['node:*', 'node:*/**', ...storeClients] },
+  'src/util': { imports: ['src/schema'] },
+
+  // In containers
+  'src/containers': { imports: ['src/util'] },
+  'src/containers/client/*.ts': { imports: ['src/containers', 'src/databases/*.ts'] },
+  'src/databases': { imports: ['src/util', 'src/containers/client/drivers/**'] },
+  services: { imports: ['src/containers', 'src/databases'] },
+  'services/multi-writer': { imports: ['services'], forbids: ['**/reference/**'] },
+  orchestrator: { imports: ['src/util', 'services/shared/**'] },
+
+  // On the host
+  'src/world': { imports: ['src/util'], forbids: storeClients },
+  chaos: { imports: ['src/world'], forbids: storeClients },
+  'src/harness': { imports: ['chaos', 'src/databases'], forbids: storeClients },
+  'src/harness/runbook': {
+    imports: ['src/harness'],
+    forbids: [...storeClients, '**/{measure,rules,journal,diagnose,record,report,drill}/**'],
+  },
+  'src/harness/{measure,workloads}': {
+    imports: ['src/util', 'src/harness/**'],
+    forbids: [...io, '**/registry.ts', '**/{rules,journal,diagnose,advice,products,record,report,drill}/**'],
+  },
+  'src/harness/{rules,journal,diagnose}': {
+    imports: ['src/util', 'src/harness/**'],
+    forbids: [...io, '**/registry.ts', '**/{advice,products,record,report,drill}/**'],
+  },
+  'src/harness/record': { imports: ['src/harness'], forbids: [...storeClients, '**/{report,drill}/**'] },
+  'src/harness/report': { imports: ['src/harness'], forbids: [...storeClients, '**/drill/**'] },
+  'src/tools': { imports: ['src/harness'], forbids: storeClients },
+  'src/cli': { imports: ['src/tools', 'src/stacks/{compose,external}/**'] },
+  'src/cli/plugins.ts': { imports: ['src/harness/**', 'src/stacks/**', 'shipped-stacks/**'] },
+
+  // Stacks are independent of each other, and reach the core only through the plug-in interface.
+  'src/stacks': {
+    imports: ['src/databases', pluginInterface],
+    forbids: ['#stacks/*/**', '../**/compose/**', '!../compose/{definition,http-workload,source-file}.ts'],
+  },
+  'shipped-stacks': {
+    imports: ['src/databases', pluginInterface, 'services/shared/**'],
+    forbids: ['#shipped-stacks/**', '../**/{reference,multi-writer}/**'],
+  },
+  'shipped-stacks/reference': {
+    imports: ['src/databases', pluginInterface, 'services/shared/**'],
+    forbids: ['**/multi-writer/**'],
+  },
+
+  // A core decides without I/O, clock or randomness, so that the simulator can drive it.
+  [cores]: {
+    imports: ['src/schema'],
+    forbids: ['node:*', 'node:*/**', '../**/*.ts', '!**/{core,shared}/*.ts', '!**/shared/{reference,multi-writer}/**'],
+  },
+  'test/simulate': { imports: ['src/util', 'orchestrator/*/core/**', 'services/*/core/**', 'services/shared/**'] },
+}
+
+const aliases = Object.entries(manifest.imports).map(([alias, path]) => ({
+  name: alias.slice('#'.length, -'/*'.length),
+  folder: path.slice('./'.length, -'/*'.length),
+}))
+const globOf = (layer: string): string => (layer.endsWith('.ts') ? layer : `${layer}/**`)
+
+function layersBelow(layer: string): readonly string[] {
+  return layers[layer]!.imports.filter((path) => path in layers).flatMap((lower) => [lower, ...layersBelow(lower)])
+}
+
+function importRestrictions(layer: string, { imports, forbids = [] }: Layer) {
+  const parts = imports.filter((path) => !(path in layers))
+  const allowed = [...new Set([layer, ...layersBelow(layer)].map(globOf)), ...parts]
+  const aliased = aliases.flatMap(({ name, folder }) =>
+    allowed.filter((glob) => glob.startsWith(`${folder}/`)).map((glob) => glob.replace(folder, `#${name}`)),
+  )
+  const outside = aliases.filter(({ folder }) => !globOf(layer).startsWith(`${folder}/`)).map(({ name }) => name)
+  const group = ['#*/**', `../**/{${outside.join(',')}}/**`, ...aliased.map((glob) => `!${glob}`), ...forbids]
+  if (!imports.includes(pluginInterface)) group.push('**/plugin.ts')
+  const message = `${layer} may import only ${allowed.join(', ')}; see the layers in oxlint.config.ts`
+  // Other layers reach Docker through src/world.
+  const paths = [{ name: 'dockerode', allowTypeImports: true }]
+  return { paths: layer === 'src/world' ? [] : paths, patterns: [{ group, message }] }
+}
+
+const layerOverrides = Object.entries(layers).map(([layer, definition]) => ({
+  files: [globOf(layer)],
+  rules: { 'no-restricted-imports': ['error', importRestrictions(layer, definition)] },
+}))
+
+export default {
+  plugins: ['typescript', 'unicorn', 'import', 'node', 'promise', 'oxc'],
+  categories: { correctness: 'error', suspicious: 'error' },
+  ignorePatterns: ['node_modules', '.firedrill', 'drills'],
+  rules: {
+    'typescript/no-floating-promises': [
+      'error',
+      {
+        allowForKnownSafeCalls: [{ from: 'package', package: 'node:test', name: ['test', 'describe', 'it', 'suite'] }],
+      },
+    ],
+    'typescript/no-misused-promises': 'error',
+    'typescript/switch-exhaustiveness-check': 'error',
+    'typescript/consistent-type-imports': 'error',
+    'typescript/no-explicit-any': 'error',
+    'import/no-cycle': ['error', { ignoreTypes: false }],
+    'import/no-unassigned-import': 'off',
+    'no-await-in-loop': 'off',
+    'no-shadow': 'off',
+    'unicorn/consistent-function-scoping': 'off',
+    'unicorn/no-array-sort': 'off',
+    'no-underscore-dangle': 'off',
+    'typescript/no-unsafe-type-assertion': 'off',
+    'typescript/no-unsafe-enum-assignment': 'off',
+    'max-lines': ['error', { max: 450, skipBlankLines: true, skipComments: true }],
+    'node/no-process-env': 'error',
+  },
+  overrides: [
+    ...layerOverrides,
+    {
+      files: ['src/**', 'services/**', 'orchestrator/**', 'chaos/**', 'test/simulate/**'],
+      rules: {
+        'no-restricted-properties': [
+          'error',
+          { object: 'Date', property: 'now', message: 'use a monotonic clock for waits, locks and metrics' },
+        ],
+      },
+    },
+    {
+      files: [globOf(cores)],
+      rules: {
+        'no-restricted-globals': [
+          'error',
+          'Date',
+          'globalThis',
+          'crypto',
+          'Intl',
+          'performance',
+          'setTimeout',
+          'setInterval',
+          'process',
+          'fetch',
+        ],
+        'no-restricted-properties': [
+          'error',
+          { object: 'Math', property: 'random', message: 'cores draw no random numbers' },
+        ],
+      },
+    },
+    {
+      files: [
+        'src/util/control-listener.ts',
+        'src/containers/wan/{gateway,host-estimates,uplink}.ts',
+        'src/util/hybrid-clock.ts',
+        'src/world/docker/docker-files.ts',
+        'src/harness/drill/live-drill.ts',
+        'src/harness/drill/monitors/stall-watch.ts',
+        'src/tools/dashboard/**',
+        'src/world/steering/traffic.ts',
+        'src/cli/commands/up.ts',
+        'src/cli/commands/fault.ts',
+        '**/*.test.ts',
+      ],
+      rules: { 'no-restricted-properties': 'off' },
+    },
+    {
+      files: ['src/util/config.ts', 'services/shop/main.ts', 'examples/**', 'test/**', '**/*.test.ts'],
+      rules: { 'node/no-process-env': 'off' },
+    },
+    { files: ['src/cli/host-agent.ts'], rules: { 'no-restricted-imports': 'off', 'no-restricted-properties': 'off' } },
+    { files: ['test/simulate/{main,mutations,transcript}.ts'], rules: { 'no-restricted-imports': 'off' } },
+    { files: ['**/*.test.ts'], rules: { 'no-restricted-imports': 'off', 'no-restricted-globals': 'off' } },
+  ],
+}
