@@ -1,5 +1,11 @@
-// Finds the regions and client areas that a fault or an external Docker action affects.
-import { regionInTarget, regionsDependingOn } from '#schema/fault-target.ts'
+// Finds the containers, regions and client areas that a fault or an external Docker action affects.
+import {
+  allRegions,
+  linkEndpointsOf,
+  parseFaultTarget,
+  regionInTarget,
+  regionsDependingOn,
+} from '#schema/fault-target.ts'
 import type { FaultSpec } from '#schema/faults.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { areasOf, electorateOf, isRemoteArea, majorityOf } from '#schema/layout.ts'
@@ -7,8 +13,38 @@ import type { Area, Region, Site } from '#schema/sites.ts'
 import type { Topology } from '#schema/topology.ts'
 import { listServices } from '#world/registry.ts'
 import { targetName } from '#schema/service.ts'
-import { namespaceOwner } from './proof/targets.ts'
+import { endpointSetsOf, namespaceOwner, targetableServices } from './proof/targets.ts'
 import { faultOf } from './library.ts'
+
+/** The structured form of a fault's target. @throws RangeError if the target is invalid */
+export function resolveTargets(topology: Topology, fault: FaultRecord): Pick<FaultRecord, 'targets' | 'links'> {
+  const { kind, target, regions } = fault
+  const all = targetableServices(topology).map(({ service, site }) => ({ service, site }))
+  const inSites = (sites: readonly string[]) => all.filter(({ site }) => sites.includes(site!))
+  if (regions?.length) return { targets: inSites(regions) }
+  if (target === allRegions) return { targets: all }
+  const parsed = parseFaultTarget(target)
+  if (parsed.form === 'other') return { targets: [] }
+  if (parsed.form === 'services') {
+    const targets = parsed.services.flatMap(({ service, site }) =>
+      site === '*' ? all.filter((container) => container.service === service) : { service, site: site as Site | null },
+    )
+    return { targets }
+  }
+  const targets = parsed.form === 'region' ? inSites([parsed.region]) : []
+  if (parsed.form === 'region') {
+    const handler = faultOf(topology, kind)
+    if (handler.cuts === undefined || handler.takesRegion) return { targets }
+  }
+  // A site stands for its containers that the target does not name.
+  const named = linkEndpointsOf(parsed)
+  const among = (endpoints: readonly string[]) =>
+    all.filter((container) =>
+      endpoints.includes(named.includes(targetName(container)) ? targetName(container) : container.site!),
+    )
+  const directions = endpointSetsOf(topology, target, 'cut')
+  return { targets, links: directions.map(({ from, to }) => ({ callers: among(from), callees: among(to) })) }
+}
 
 /** The regions that become unfit to be primary. @throws RangeError if the kind or target is invalid */
 export function regionsAffectedBy(

@@ -3,7 +3,7 @@ import type { z } from 'zod'
 import type { Target } from '#schema/service.ts'
 import type { Topology } from '#schema/topology.ts'
 import type { FaultSettings, FaultSpec } from '#schema/faults.ts'
-import type { FaultRecord } from '#schema/journal.ts'
+import type { FaultRecord, FaultTraits } from '#schema/journal.ts'
 import type { Region } from '#schema/sites.ts'
 import type { LedgerEntry } from '#schema/wan.ts'
 import { UserError } from '#util/errors.ts'
@@ -126,8 +126,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, N
   restarts?(topology: T, entry: LedgerEntry): readonly Target[]
   /** Set if the fault may change the stack in a way that neither its heal nor a reset undoes. */
   readonly outlastsHeal?: true
-  /** Set if the fault deletes data until it is healed. Meanwhile, a read that finds nothing counts as failed. */
-  readonly deletesData?: true
+  /** Copied into the fault's record. */
+  readonly traits?: FaultTraits
   /** Runs the option checks that the schema cannot express. */
   validate?(topology: T, spec: Spec): readonly FaultOptionError[]
   /**

@@ -157,7 +157,7 @@ test('a check that does not need the database has no RTO, but hung connections s
 test('cached reads pass only with verified writes, and reads that fail or hide an error never do', async () => {
   const record = await modelledFailover({})
   const { key } = record.operations.find(({ kind, outcome }) => kind === 'write' && outcome === 'ok')!
-  const backMs = Number(record.faults[0]!.databaseBackNs) / 1e6
+  const backMs = Number(record.faults[0]!.availableNs) / 1e6
   const withReads = (fromMs: number, toMs: number, result: Partial<Operation>): DrillRecord => ({
     ...record,
     operations: record.operations.map((operation) => {
@@ -302,7 +302,7 @@ test('a wait that is shorter than the objective gives unknown', async () => {
 
 test('missing evidence gives unknown', async () => {
   const record = await modelledFailover({})
-  for (const key of ['connections', 'databaseBackNs']) {
+  for (const key of ['connections', 'mode']) {
     const partial = { ...record, faults: record.faults.map((fault) => ({ ...fault, [key]: undefined })) }
     assert.equal(measure(partial).verdict, 'unknown')
   }
@@ -311,7 +311,7 @@ test('missing evidence gives unknown', async () => {
 test("the diagnosis separates the downtime from the app's time, and quotes its error", async () => {
   const record = await modelledFailover({ respond: recoversAfter(8000) })
   const logs = [1000, 4000, 7000].map((ms) => {
-    const atNs = String(BigInt(record.faults[0]!.databaseBackNs!) + BigInt(ns(ms)))
+    const atNs = String(BigInt(record.faults[0]!.availableNs!) + BigInt(ns(ms)))
     return { atNs, service: 'app', text: 'Error: the pool is exhausted' }
   })
   const journal = measure({ ...record, logs })
@@ -338,8 +338,15 @@ test('runbooks that could not be measured are refused', async () => {
 test('a restart during the failover leaves the recovery unproven', async () => {
   const record = await modelledFailover({ respond: recoversAfter(4000) }, withVerify)
   const failover = record.faults[0]!
-  const atNs = `${BigInt(failover.databaseBackNs!) + 15_000_000_000n}`
-  const times = { firstNs: atNs, lastNs: atNs, healBeganNs: atNs, healedNs: atNs, databaseBackNs: undefined }
+  const atNs = `${BigInt(failover.availableNs!) + 15_000_000_000n}`
+  const times = {
+    firstNs: atNs,
+    lastNs: atNs,
+    healBeganNs: atNs,
+    healedNs: atNs,
+    mode: undefined,
+    returnsBeforeHeal: false,
+  }
   const restart = { ...failover, ...times, id: 'restart', kind: 'container-kill', target: 'app.local' }
   assert.match(statusAndReason({ ...record, faults: [failover, restart] }), /^unknown app\.local was restarted/)
 })

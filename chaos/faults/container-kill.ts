@@ -18,6 +18,7 @@ const options = {
 
 export const containerKill: Fault<Topology, typeof options> = {
   kind: 'container-kill',
+  traits: { killsProcesses: true },
   options,
   offers: () => ({ Kill: {}, 'Stop gracefully': { signal: 'stop' } }),
   examples: [{ target: 'app.b, bridge.b' }, { target: 'controller.b, postgres.b', signal: 'stop' }],

@@ -96,6 +96,7 @@ const options = {
 
 export const powerLoss: Fault<Topology, typeof options> = {
   kind: 'power-loss',
+  traits: { cutsPower: true },
   target: regionsTarget,
   options,
   offers: () => ({ 'Cut the power': {} }),

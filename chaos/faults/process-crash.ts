@@ -86,6 +86,7 @@ const options = {
 
 export const processCrash: Fault<Topology, typeof options> = {
   kind: 'process-crash',
+  traits: { killsProcesses: true },
   options,
   examples: [
     { target: 'postgres.b', process: 'walreceiver' },

@@ -73,8 +73,6 @@ export const failoverEvidence = z.object({
   store: z.object({ service: z.string(), port: z.number(), isOptional: z.boolean() }).optional(),
   /** From `lastNs` to this time, the database was certainly down. In the mode `read-only`, it could still be read. */
   databaseDownUntilNs: z.string().optional(),
-  /** From this time, new connections certainly worked. */
-  databaseBackNs: z.string().optional(),
   /** The commits whose replies were dropped before the cut. The cut itself may add others by chance. */
   commitsInDoubt: z.number().optional(),
   /** The server's error, if it could not hold commits in order to put them in doubt. */

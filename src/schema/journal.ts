@@ -12,7 +12,7 @@ import { entryName, operatorCommands } from './names.ts'
 import { consistency, resultTable } from './consistency.ts'
 import { restartEvidence } from './restart.ts'
 import { ruleResult } from './rules.ts'
-import { areaName, regionName } from './sites.ts'
+import { areaName, regionName, siteName } from './sites.ts'
 import { trafficKinds } from './steering/commands.ts'
 import { steeringResults } from './steering/results.ts'
 import { storedTopology, type Topology } from './topology.ts'
@@ -88,11 +88,36 @@ const areaRto = z.object({
 })
 export type AreaRto = z.infer<typeof areaRto>
 
+/** The properties of a kind of fault that affect the measurement. The judge reads these, and never the kind's name. */
+const faultTraits = z.object({
+  /** It deletes data, so that a read which finds nothing counts as failed until the heal. */
+  deletesData: z.boolean().optional(),
+  /** It ends the processes of its targets, and leaves their disks and links alone. */
+  killsProcesses: z.boolean().optional(),
+  /** Its targets lose the data that they have not synced. */
+  cutsPower: z.boolean().optional(),
+  /** Only the clients' operations show whether and when it took effect. */
+  hasUnknownEffect: z.boolean().optional(),
+  /** Its targets return before the heal, but the old connections stay broken until the heal closes them. */
+  returnsBeforeHeal: z.boolean().optional(),
+})
+export type FaultTraits = z.infer<typeof faultTraits>
+
+const containers = z.array(z.object({ service: z.string(), site: siteName.nullable() })).readonly()
+
 /** A fault as it was injected. `firstNs` to `lastNs` is the span in which it took effect (the width of t0). */
 export const faultRecord = z.object({
   id: z.string(),
   kind: z.string(),
+  /** In runbook syntax, for display. */
   target: z.string(),
+  /** The containers that `target` names; a region stands for all of its own. Empty if it names only links. */
+  targets: containers.default([]),
+  /** For a link fault, the containers at the ends of each direction, beginning with the one that `target` states. */
+  links: z
+    .array(z.object({ callers: containers, callees: containers }))
+    .readonly()
+    .optional(),
   /** The role that was resolved to `target`, such as `region of primary`. */
   requestedTarget: z.string().optional(),
   /** For a role, the database members in `target` before the fault, such as `db2 (synchronous standby)`. */
@@ -101,8 +126,6 @@ export const faultRecord = z.object({
   regions: z.array(regionName).optional(),
   /** The regions that the fault made unfit to be primary. Set when the drill is recorded. */
   affectedRegions: z.array(regionName).readonly().optional(),
-  /** Set if the fault deleted data, so that a read which found nothing counts as failed until the heal. */
-  deletesData: z.boolean().optional(),
   /** For a disk fault, or a `power-loss` with real disks, a phrase for each member that had data outside them. */
   offDisks: z.array(z.string()).optional(),
   /** The local client areas that the fault took down or cut off together with their region. */
@@ -122,8 +145,8 @@ export const faultRecord = z.object({
   healBeganNs: z.string().nullable().default(null),
   /** True for a fault without a duration, such as a process crash. */
   momentary: z.boolean().default(false),
-  /** For a momentary fault, when the target had recovered. Later errors are not attributed to the fault. */
-  recoveredNs: z.string().nullable().default(null),
+  /** When the targets were certainly available again: their own return or restart, the expiry, or the verified heal. */
+  availableNs: z.string().nullable().default(null),
   /** When the fault was first observed to have ended prematurely, fully or in part. `endedBy` is the evidence. */
   endedNs: z.string().nullable().default(null),
   endedBy: z.string().nullable().default(null),
@@ -143,10 +166,32 @@ export const faultRecord = z.object({
   notRestarted: z.array(z.string()).optional(),
   /** For any other `power-loss`, the services that only an operator would start. */
   withoutRestartPolicy: z.array(z.string()).optional(),
+  ...faultTraits.shape,
   ...failoverEvidence.shape,
   ...restartEvidence.shape,
 })
 export type FaultRecord = z.infer<typeof faultRecord>
+
+/** Also works on the record of a running drill, which has `availableNs` only if the targets returned without a heal. */
+export function availableNsOf({ availableNs, expired, endedNs, healedNs }: Partial<FaultRecord>): string | null {
+  return availableNs ?? (expired === true ? endedNs : healedNs) ?? null
+}
+
+/** When the targets of a momentary fault had restarted without a heal. Later errors are not attributed to the fault. */
+export function ownRestartNs({ momentary, availableNs, healedNs }: FaultRecord): string | null {
+  return momentary && availableNs !== healedNs ? availableNs : null
+}
+
+export function hasTarget({ targets }: FaultRecord, service: string): boolean {
+  return targets.some((target) => target.service === service)
+}
+
+export const isHostLoss = ({ regions }: FaultRecord): boolean => regions !== undefined
+
+/** When the store of a verified emulated failover returned; null for any other fault. */
+export function storeReturnNs({ mode, availableNs }: FaultRecord): string | null {
+  return mode === undefined ? null : availableNs
+}
 
 export const stepRecord = z.object({
   /** The step's path in the runbook: `method[3]`, `method[4].parallel[0][1]`, `rollback[0]`. */

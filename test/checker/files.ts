@@ -53,7 +53,7 @@ const singleStep = z.object({
 const step = singleStep.extend({ parallel: z.array(z.union([singleStep, z.array(singleStep)])).optional() })
 export type MethodStep = z.infer<typeof step>
 
-const fault = z.object({
+const faultFields = z.object({
   id: text,
   kind: text.optional(),
   target: text.optional(),
@@ -64,7 +64,7 @@ const fault = z.object({
   healBeganNs: monotonic.nullable(),
   endedNs: monotonic.nullable(),
   deletesData: z.boolean().optional(),
-  recoveredNs: monotonic.nullable().optional(),
+  availableNs: monotonic.nullable().optional(),
   lastNs: monotonic.optional(),
   healedNs: monotonic.nullish(),
   isolatedAreas: z.array(text).optional(),
@@ -73,11 +73,15 @@ const fault = z.object({
   unmonitoredMs: z.number().optional(),
   mode: z.string().optional(),
   store: z.unknown().optional(),
-  databaseBackNs: monotonic.optional(),
   databaseDownUntilNs: monotonic.optional(),
   connections: z.record(text, z.unknown()).optional(),
 })
-export type RecordedFault = z.infer<typeof fault>
+/** `recoveredNs` is the time at which the target of a momentary fault had restarted without a heal. */
+export type RecordedFault = z.infer<typeof faultFields> & { recoveredNs?: string | null | undefined }
+const fault = faultFields.transform((fields): RecordedFault => {
+  const hasRestarted = fields.momentary === true && fields.availableNs !== fields.healedNs
+  return { ...fields, recoveredNs: hasRestarted ? fields.availableNs : null }
+})
 
 /** The fields of record.json that affect metrics. */
 const recordFile = z.object({

@@ -65,7 +65,7 @@ const causes: Record<Excuse, { readonly add: (record: DrillRecord) => DrillRecor
     evidence: 'but the app limited the request rate',
   },
   'host-loss': {
-    add: (record) => withOutsideFault(record, { kind: 'host-loss', target: 'worker' }),
+    add: (record) => withOutsideFault(record, { kind: 'host-loss', target: 'worker', regions: [] }),
     evidence: 'but host worker had been lost',
   },
 }

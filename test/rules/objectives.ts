@@ -211,7 +211,7 @@ const appExamples: Examples = {
     ),
     isUnknown(
       'the return was not verified',
-      emulatedFailover([downtime], { databaseBackNs: undefined }),
+      emulatedFailover([downtime], { mode: undefined }),
       'could not be verified',
     ),
     isUnknown('the failover did not run', { ...recovered, faults: [] }, 'there was no failover'),

@@ -223,7 +223,8 @@ export function emulatedFailover(periods: readonly Period[], changes: Partial<Fa
     // Otherwise they are looked up in a compose topology, if another test has registered that stack.
     regions: [],
     databaseDownUntilNs: at(15),
-    databaseBackNs: at(15),
+    availableNs: at(15),
+    returnsBeforeHeal: true,
     connections: { open: 10, used: 1, hung: 0, active: 0, idle: 0, connecting: 0 },
     ...changes,
   })

@@ -141,7 +141,7 @@ const drillExamples: Examples = {
 
 const sameServer: Period = ['on db1', 0, 50]
 const series = (toS: number) => withObjectives(watch([failover, ['down', 20, toS]]), { rto: '12s' })
-const commanded = (periods: readonly Period[]) => withFault(drill(periods), { kind: 'command' })
+const commanded = (periods: readonly Period[]) => withFault(drill(periods), { kind: 'command', hasUnknownEffect: true })
 const sleep = { part: 'machine', kind: 'suspend', fromNs: at(40), toNs: at(40), ms: 60_000 } as const
 
 const watchExamples: Examples = {

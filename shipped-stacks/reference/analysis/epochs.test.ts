@@ -83,7 +83,7 @@ void test('a power loss explains an epoch taken shortly after the controller res
   assert.equal(falseFailovers(30_000, lost), 1)
   // The fault was ended externally, long before its planned heal.
   assert.equal(falseFailovers(27_000, { ...lost, healedNs: ns(39_500) }), 1)
-  assert.equal(falseFailovers(22_000, { ...lost, kind: 'partition' }), 1)
+  assert.equal(falseFailovers(22_000, { ...lost, kind: 'partition', cutsPower: false }), 1)
 })
 
 void test('a failover long after recovery from a crash is a false failover', () => {
@@ -98,14 +98,14 @@ void test('a failover long after recovery from a crash is a false failover', () 
   const event = (atMs: number, kind: string, epoch: number) =>
     ({ atNs: ns(atMs), source: 'controller', site: 'b', kind, epoch, reason: kind }) as const
   const events = [event(200_300, 'suspect', 1), event(200_400, 'epoch-taken', 2)]
-  const journal = (recoveredNs: string | null) =>
+  const journal = (availableNs: string | null) =>
     measure({
       ...record,
       events,
       faults: record.faults.map((fault) => ({
         ...fault,
         momentary: true,
-        recoveredNs,
+        availableNs,
         healBeganNs: ns(310_000),
         healedNs: ns(310_500),
       })),
@@ -161,7 +161,7 @@ void test('a gap in the reported epochs makes false failovers unknown', () => {
 void test('a fault explains an epoch taken after its heal if the suspicion began during the fault', () => {
   const good = goodRecord()
   const healedMs = t0Ms + 2000
-  const faults = good.faults.map((fault) => ({ ...fault, kind: 'partition', healedNs: ns(healedMs) }))
+  const faults = good.faults.map((fault) => ({ ...fault, kind: 'partition', cutsPower: false, healedNs: ns(healedMs) }))
   const of = (kind: string, atMs: number, epoch: number) =>
     ({ atNs: ns(atMs), source: 'controller', site: 'c', kind, epoch, reason: kind }) as const
   const falseFailovers = (...events: readonly TimelineEvent[]): number | null =>
@@ -183,7 +183,12 @@ void test('a command that orphans an epoch also explains the next epoch', () => 
   const falseFailovers = (rule: string): number | null => {
     const orphan = of('suspect', answeredMs + 300, 4, rule)
     const events = [of('attempt-ended', answeredMs - 10, 4), orphan, of('epoch-taken', answeredMs + 900, 5)]
-    const faults = good.faults.map((fault) => ({ ...fault, kind: 'partition', healedNs: ns(answeredMs - 2000) }))
+    const faults = good.faults.map((fault) => ({
+      ...fault,
+      kind: 'partition',
+      cutsPower: false,
+      healedNs: ns(answeredMs - 2000),
+    }))
     return measure({ ...good, faults, events: [...good.events, ...events] }).falseFailovers
   }
   assert.equal(falseFailovers('orphan'), 0)

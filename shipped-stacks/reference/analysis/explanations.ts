@@ -1,6 +1,6 @@
 // Decides whether faults justify a failover: they must affect the primary's region or a majority of regions.
 import { servicesInTarget } from '#schema/fault-target.ts'
-import { type FaultRecord, isUnproven } from '#schema/journal.ts'
+import { type FaultRecord, isHostLoss, isUnproven, ownRestartNs } from '#schema/journal.ts'
 import { isRegion, majorityOf } from '#schema/layout.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
@@ -23,10 +23,13 @@ export interface FaultImpactPeriod {
 }
 
 /** How long after its end a fault can still cause a failover. */
-function aftermathMs({ kind, target, recoveredNs }: FaultRecord): number {
-  const hasRestarted = kind === 'host-loss' || kind === 'power-loss'
-  const isOfVoters = servicesInTarget(target).some(({ service }) => service === 'controller' || service === 'etcd')
-  return recoveredNs !== null || hasRestarted || isOfVoters ? restartAftermathMs : maxDetectionLagMs
+function aftermathMs(fault: FaultRecord): number {
+  const hasRestarted = isHostLoss(fault) || fault.cutsPower || ownRestartNs(fault) !== null
+  // `targets` would include the voters of a region that was only cut off.
+  const isOfVoters = servicesInTarget(fault.target).some(
+    ({ service }) => service === 'controller' || service === 'etcd',
+  )
+  return hasRestarted || isOfVoters ? restartAftermathMs : maxDetectionLagMs
 }
 
 /** Whether the faults active at `atMs` could have caused a failover away from `primary`. */
@@ -55,7 +58,7 @@ function recoveredBeforeHeal({ healedNs, healBeganNs }: FaultRecord): boolean {
 /** Returns, for each non-background fault, the period in which it could cause a failover. */
 export function explainingFaults(record: DrillRecord): readonly FaultImpactPeriod[] {
   const overNs = (fault: FaultRecord): string | bigint =>
-    fault.recoveredNs ??
+    ownRestartNs(fault) ??
     (isUnproven(fault) || recoveredBeforeHeal(fault) ? null : fault.endedNs) ??
     fault.healedNs ??
     record.endNs

@@ -99,7 +99,7 @@ function handlerFor({ damage, effect }: OperatorError) {
 
 export const badDelete: Fault<ReferenceTopology> = {
   kind: 'bad-delete',
-  deletesData: true,
+  traits: { deletesData: true },
   target: namedTarget('table orders'),
   examples: [{ target: 'table orders' }],
   ...handlerFor({

@@ -31,6 +31,7 @@ const symptomsOfMode: Record<FailoverMode, readonly Symptom[]> = {
 const harmfulStates: readonly HeldState[] = ['hung', 'connecting', 'active']
 
 const serviceOf = (container: string): string => container.replace(/\.[^.]+$/, '')
+const storeOf = ({ targets }: FaultRecord): string => targets[0]!.service
 const hasFailed = (journal: Journal, rule: string): boolean => wasViolated(resultOf(journal, rule))
 
 /** The user's services that sent anything to the store. */
@@ -62,7 +63,7 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
   const { mode, store, connections, target } = fault
   const exits = exitsDuring(record, fault).filter(({ container }) => container !== target)
   const crashes = exits.map(({ container }): Finding => ({ service: serviceOf(container), symptoms: ['exited'] }))
-  const handlers = requestHandlers(record, serviceOf(target))
+  const handlers = requestHandlers(record, storeOf(fault))
   if (store?.isOptional) {
     const symptoms = mode === 'silent' ? (['hung', 'not-optional'] as const) : (['not-optional'] as const)
     return crashes.length > 0 ? crashes : handlers.map((service) => ({ service, symptoms }))
@@ -81,8 +82,8 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
 }
 
 function findFailedServices(record: DrillRecord, fault: FaultRecord): readonly Finding[] {
-  const { mode, connections, target } = fault
-  const callers = callersOf(record, serviceOf(target))
+  const { mode, connections } = fault
+  const callers = callersOf(record, storeOf(fault))
   const failed = findAffectedServices(record.runbook, record.evidence).filter(({ state }) => state === 'failed')
   return failed.flatMap((affected): readonly Finding[] => {
     const { name, hasRecovered = false } = affected
@@ -94,7 +95,7 @@ function findFailedServices(record: DrillRecord, fault: FaultRecord): readonly F
 }
 
 function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly FailedClient[] {
-  const store = serviceOf(fault.target)
+  const store = storeOf(fault)
   const recovery = resultOf(journal, 'app-recovery')
   const { status } = recovery.parts?.find(({ subject }) => subject === fault.id) ?? recovery
   const findings = status === 'fail' ? [...findFailedRequests(record, journal, fault)] : []

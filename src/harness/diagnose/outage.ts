@@ -150,8 +150,8 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
     stuckUntilMs: isStuck ? limitMs : null,
   }
   const failover = failoverOf(context.record, cause)
-  if (failover?.databaseBackNs === undefined) return outage
-  const availableMs = sinceMs(cause.t0Ns, failover.databaseBackNs)
+  if (failover?.mode === undefined) return outage
+  const availableMs = sinceMs(cause.t0Ns, failover.availableNs!)
   return { ...outage, failover, availableMs, newPrimary: null, stuckUntilMs: null }
 }
 

@@ -258,7 +258,12 @@ void test('real disks make the RPO exact, unless a member has data outside them'
   assert.partialDeepStrictEqual(withData([]), { rpoIsLowerBound: false, verdict: 'pass' })
   const journal = withData(['db writes to /wal'])
   assert.deepEqual([journal.rpoIsLowerBound, problems(journal)], [true, ['data-on-real-disks']])
-  const faults = record.faults.map((fault) => ({ ...fault, kind: 'disk-loss', offDisks: ['db writes to /wal'] }))
+  const faults = record.faults.map((fault) => ({
+    ...fault,
+    kind: 'disk-loss',
+    cutsPower: false,
+    offDisks: ['db writes to /wal'],
+  }))
   assert.ok(problems(measure({ ...record, faults })).includes('data-on-real-disks'))
 })
 

@@ -1,7 +1,7 @@
 // Adds to a record everything that measuring would otherwise have to ask the stack and the faults for.
-import { regionsAffectedBy } from '#chaos/affected-regions.ts'
+import { regionsAffectedBy, resolveTargets } from '#chaos/affected-regions.ts'
 import { describeStack, loadTargetOf, watchedServicesOf } from '#harness/registry.ts'
-import type { FaultRecord } from '#schema/journal.ts'
+import { availableNsOf, type FaultRecord } from '#schema/journal.ts'
 import type { Region } from '#schema/sites.ts'
 import type { StackFacts } from '#schema/stack-facts.ts'
 import type { Topology } from '#schema/topology.ts'
@@ -57,9 +57,14 @@ function affectedRegionsOf(topology: Topology, fault: FaultRecord): readonly Reg
 }
 
 function withFaultFacts(topology: Topology, fault: FaultRecord): FaultRecord {
-  const described = { ...fault, affectedRegions: affectedRegionsOf(topology, fault) }
-  if (supportsFault(topology, fault.kind) && faultOf(topology, fault.kind).deletesData) described.deletesData = true
-  return described
+  const traits = supportsFault(topology, fault.kind) ? faultOf(topology, fault.kind).traits : undefined
+  return {
+    ...fault,
+    ...traits,
+    ...parseOrDefault(() => resolveTargets(topology, fault), { targets: [] }),
+    affectedRegions: affectedRegionsOf(topology, fault),
+    availableNs: availableNsOf(fault),
+  }
 }
 
 export function withStackFacts<Own extends Omit<DataSetRecord, 'stack'>>(

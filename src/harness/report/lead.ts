@@ -80,10 +80,10 @@ export function faultClause(journal: Journal, fault: FaultRecord): string {
 }
 
 function detailedClause(journal: Journal, fault: FaultRecord): string {
-  const { mode, firstNs, databaseBackNs } = fault
+  const { mode, firstNs, availableNs } = fault
   const clause = faultClause(journal, fault)
-  if (mode === undefined || databaseBackNs === undefined) return clause
-  return `${clause} in ${formatMs(sinceMs(BigInt(firstNs), databaseBackNs))} ${failoverManners[mode]}`
+  if (mode === undefined || availableNs === null) return clause
+  return `${clause} in ${formatMs(sinceMs(BigInt(firstNs), availableNs))} ${failoverManners[mode]}`
 }
 
 /** Omits background conditions, and what the team of a blind game day did to repair the hidden fault. */

@@ -2,14 +2,15 @@
 import { exitsOf } from '#harness/measure/history/exits.ts'
 import type { Evidence, RoleChange } from '#schema/diagnosis.ts'
 import {
-  allRegions,
-  linkEndpointsOf,
-  parseFaultTarget,
-  regionInTarget,
-  servicesInTarget,
-} from '#schema/fault-target.ts'
-import { type FaultRecord, type Incident, isUnproven, type Journal } from '#schema/journal.ts'
+  type FaultRecord,
+  type Incident,
+  isUnproven,
+  type Journal,
+  ownRestartNs,
+  storeReturnNs,
+} from '#schema/journal.ts'
 import { formatCount } from '#schema/values.ts'
+import { targetName } from '#schema/service.ts'
 import { clockOf } from './clock.ts'
 import { truncate } from './format.ts'
 import type { ReportInput } from './report-input.ts'
@@ -45,13 +46,23 @@ const maxErrorTicks = 200
 
 /** Targets and exits always name the site. Logs and roles do so only where the name would be ambiguous. */
 function hasName({ service, site }: Service, name: string): boolean {
-  return [service, `${service}.${site}`, `${service.split('.')[0]}.*`].includes(name)
+  return [service, `${service}.${site}`].includes(name)
 }
 
-function isTarget(own: Service, { target, regions = [] }: FaultRecord): boolean {
-  if (target === allRegions) return own.site !== ''
-  const isInRegion = [regionInTarget(target), ...regions].includes(own.site)
-  return isInRegion || servicesInTarget(target).some(({ name }) => hasName(own, name))
+function isTarget(own: Service, { targets }: FaultRecord): boolean {
+  return targets.some((target) => hasName(own, targetName(target)))
+}
+
+/** Omits a set that is a whole site of several containers, because each would get a lane. */
+function namedContainers({ logSources }: Journal, { targets, links = [] }: FaultRecord): readonly string[] {
+  const isWholeSite = (names: readonly string[], site: string | null): boolean =>
+    logSources.every(
+      (source) => source.isTestbed || source.site !== site || names.some((name) => hasName(source, name)),
+    )
+  return [targets, ...links.flatMap(({ callers, callees }) => [callers, callees])].flatMap((containers) => {
+    const names = containers.map(targetName)
+    return containers.filter(({ site }) => names.length === 1 || !isWholeSite(names, site)).map(targetName)
+  })
 }
 
 /** The topic `logs` has errors that need not explain anything. */
@@ -68,8 +79,7 @@ function namesThatMattered({ journal, events }: ReportInput): readonly string[] 
     ...exitsOf({ events }).map(({ container }) => container),
     ...advice.flatMap(({ services }) => services),
     ...(journal.mapRow ? [] : roles.map(({ service }) => service).toSorted()),
-    ...faults.flatMap(({ target }) => servicesInTarget(target).map(({ name }) => name)),
-    ...faults.flatMap(({ target }) => linkEndpointsOf(parseFaultTarget(target))),
+    ...faults.flatMap((fault) => namedContainers(journal, fault)),
     ...incidents.flatMap(quotedLines).map(({ service }) => service),
     ...(isAppDrill(journal) || (journal.topology.regions.length === 1 && !journal.mapRow) ? exercised : []),
   ]
@@ -104,8 +114,8 @@ function stoppedBars(journal: Journal, own: Service, endS: number): Bar[] {
     const text = stoppedStates[fault.kind]
     if (text === undefined || isUnproven(fault) || !isTarget(own, fault)) return []
     const healedNs = fault.notRestarted?.some((name) => hasName(own, name)) ? null : fault.healedNs
-    const endNs = fault.momentary ? (fault.recoveredNs ?? fault.lastNs) : (fault.endedNs ?? healedNs)
-    const backNs = fault.databaseBackNs ?? endNs
+    const endNs = fault.momentary ? (ownRestartNs(fault) ?? fault.lastNs) : (fault.endedNs ?? healedNs)
+    const backNs = storeReturnNs(fault) ?? endNs
     const answeredS = answers.find((atS) => atS > secondsOf(fault.lastNs)) ?? endS
     const toS = Math.min(backNs === null ? endS : secondsOf(backNs), answeredS)
     return { range: [secondsOf(fault.firstNs), toS], kind: 'down', text }
@@ -134,13 +144,13 @@ function exitBars(input: ReportInput, own: Service, endS: number): Bar[] {
 
 function hungBars(journal: Journal, own: Service): Bar[] {
   const { secondsOf } = clockOf(journal)
-  return journal.faults.flatMap(({ connections, databaseBackNs, healBeganNs }): Bar | [] => {
+  return journal.faults.flatMap(({ connections, availableNs, healBeganNs }): Bar | [] => {
     const { length } = (connections?.owners ?? []).filter(
       ({ service, state }) => hasName(own, service) && (state === 'hung' || state === 'connecting'),
     )
-    if (length === 0 || databaseBackNs === undefined || healBeganNs === null) return []
+    if (length === 0 || availableNs === null || healBeganNs === null) return []
     const text = `${formatCount(length, 'connection')} hung`
-    return { range: [secondsOf(databaseBackNs), secondsOf(healBeganNs)], kind: 'impaired', text }
+    return { range: [secondsOf(availableNs), secondsOf(healBeganNs)], kind: 'impaired', text }
   })
 }
 

@@ -235,7 +235,7 @@ function listRows(results: readonly NamedResult[]): readonly Row[] {
 
 /** Lets the slowest recovery stand for a store's passed cases. One with a warning of its own keeps its row. */
 function oneCaseForEachStore(cases: readonly CaseResult[]): readonly NamedResult[] {
-  const storeOf = ({ journal }: CaseResult) => journal?.faults.find(({ mode }) => mode)?.target.split('.')[0]
+  const storeOf = ({ journal }: CaseResult) => journal?.faults.find(({ mode }) => mode)?.targets[0]?.service
   if (new Set(cases.flatMap((result) => storeOf(result) ?? [])).size < 2) return cases
   const groups = Map.groupBy(cases, (result) =>
     storeOf(result) ? JSON.stringify([storeOf(result), doubtRows(result.journal!)]) : (result.reason ?? result.name),
@@ -249,8 +249,8 @@ function oneCaseForEachStore(cases: readonly CaseResult[]): readonly NamedResult
 
 /** The time for which the app stayed down after a required store had returned. */
 function recoveryMsOf({ journal }: CaseResult): number {
-  const failover = journal?.faults.find(({ databaseBackNs, store }) => databaseBackNs && !store?.isOptional)
-  return failover ? (journal!.rto.restoredMs ?? 0) - sinceMs(BigInt(failover.firstNs), failover.databaseBackNs!) : 0
+  const failover = journal?.faults.find(({ mode, store }) => mode && !store?.isOptional)
+  return failover ? (journal!.rto.restoredMs ?? 0) - sinceMs(BigInt(failover.firstNs), failover.availableNs!) : 0
 }
 
 /** The line that appears as soon as a case, a runbook or a run has ended. */

@@ -1,5 +1,5 @@
 // The timeline's lanes: the services, the background work, and each area's requests.
-import type { Journal } from '#schema/journal.ts'
+import { type Journal, storeReturnNs } from '#schema/journal.ts'
 import { implicitRegion, siteKeys } from '#schema/layout.ts'
 import { effectColumn } from '#schema/map.ts'
 import type { Area } from '#schema/sites.ts'
@@ -18,7 +18,7 @@ const maxPauseS = 2
 export function faultBars(journal: Journal, endS: number): Bar[] {
   const { secondsOf } = clockOf(journal)
   return journal.faults.map((fault) => {
-    const endNs = fault.databaseBackNs ?? faultEndNs(fault)
+    const endNs = storeReturnNs(fault) ?? faultEndNs(fault)
     return {
       range: [secondsOf(fault.firstNs), endNs === null ? endS : secondsOf(endNs)],
       kind: fault.background ? 'background' : 'fault',

@@ -1,6 +1,6 @@
 // The moments that the chart marks, and the phases of each outage.
 import { exitsOf } from '#harness/measure/history/exits.ts'
-import type { FaultRecord, Journal } from '#schema/journal.ts'
+import { type FaultRecord, type Journal, storeReturnNs } from '#schema/journal.ts'
 import type { MapRow } from '#schema/map.ts'
 import { commandKinds } from '#schema/runbook.ts'
 import { formatMs } from '#schema/values.ts'
@@ -19,8 +19,9 @@ const markAt = (atS: number, kind: string, text: string): Bar => ({ range: [atS,
 function faultMarks(journal: Journal, fault: FaultRecord): Bar[] {
   const { secondsOf } = clockOf(journal)
   const start = markAt(secondsOf(fault.firstNs), 'fault', faultClause(journal, fault))
-  if (fault.databaseBackNs !== undefined)
-    return [start, markAt(secondsOf(fault.databaseBackNs), 'step', `${shortName(journal, fault.target)} returned`)]
+  const returnNs = storeReturnNs(fault)
+  if (returnNs !== null)
+    return [start, markAt(secondsOf(returnNs), 'step', `${shortName(journal, fault.target)} returned`)]
   const endNs = faultEndNs(fault)
   if (endNs === null || fault.momentary || journal.exercise !== undefined) return [start]
   const isAmbiguous = plannedFaults(journal).length > 1
@@ -46,8 +47,10 @@ function recoveryMarks(journal: Journal): Bar[] {
     if (!restoredMs) return []
     const duration = isAppDrill(journal) || restoredRange?.highMs === null ? '' : ` after ${formatMs(restoredMs)}`
     // Requests that began before the database's return can succeed by waiting for it.
-    const backNs = journal.faults.find((fault) => fault.id === id && !fault.store?.isOptional)?.databaseBackNs
-    const earliestS = isAppDrill(journal) && backNs !== undefined ? secondsOf(backNs) : -Infinity
+    const backNs = journal.faults.find(
+      (fault) => fault.id === id && fault.mode && !fault.store?.isOptional,
+    )?.availableNs
+    const earliestS = isAppDrill(journal) && backNs != null ? secondsOf(backNs) : -Infinity
     return markAt(Math.max(secondsOf(t0.ns, restoredMs), earliestS), 'recovery', `serving again${duration}`)
   })
 }

@@ -9,6 +9,7 @@ import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { isTimeout } from '#schema/operation.ts'
 import { formatMs } from '#schema/values.ts'
 import { policy } from '#harness/policy.ts'
+import { isHostLoss } from '#schema/journal.ts'
 import type { Excuse, Miss } from './rule.ts'
 
 interface ExcuseDefinition {
@@ -56,7 +57,7 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
     explain(miss, { context: { record } }) {
       const certainMs = (miss.kind === 'delay' ? miss.certainMs : undefined) ?? Infinity
       const details = faultSpans(record)
-        .filter(({ fault, fromMs }) => fault.outside && (fault.kind !== 'host-loss' || fromMs <= certainMs))
+        .filter(({ fault, fromMs }) => fault.outside && (!isHostLoss(fault) || fromMs <= certainMs))
         .filter(({ fromMs, toMs }) => fromMs <= miss.toMs && toMs + policy.stableRecoveryMs >= miss.fromMs)
         .map(({ fault }) => describeExternalFault(record, fault))
       return details.length === 0
@@ -124,7 +125,7 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
   'host-loss': {
     summary: 'A Docker host had been lost unexpectedly before the failure.',
     explain(miss, { context: { record } }) {
-      const loss = record.faults.find(({ kind, outside }) => kind === 'host-loss' && outside)
+      const loss = record.faults.find((fault) => isHostLoss(fault) && fault.outside)
       const certainMs = (miss.kind === 'delay' ? miss.certainMs : undefined) ?? miss.fromMs
       if (loss === undefined || sinceMs(record.originNs, loss.firstNs) > certainMs) return null
       return `host ${loss.target} had been lost`

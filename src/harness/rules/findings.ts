@@ -27,7 +27,7 @@ import { describeSymptoms, whyServicesAreUnjudged } from './services.ts'
 const needsWrites = ({ context }: Drill) => (context.stack.isAvailabilityOnly ? 'the workload does not write' : null)
 
 function needsEmulation({ context }: Drill): string | null {
-  return context.record.faults.some(({ kind }) => kind === 'database-failover') ? null : 'no failover was emulated'
+  return context.record.faults.some(({ returnsBeforeHeal }) => returnsBeforeHeal) ? null : 'no failover was emulated'
 }
 
 function needsEmulatedWrites(drill: Drill): string | null {

@@ -9,13 +9,13 @@ import { worstOf } from '#harness/measure/timing.ts'
 import { timeoutsOf } from '#harness/measure/uncertainty/cut-off.ts'
 import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
 import type { WorldDifferences } from '#schema/evidence.ts'
-import { servicesInTarget } from '#schema/fault-target.ts'
 import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
 import { allLeaves, expectsFinalOutage } from '#schema/runbook-steps.ts'
 import type { Area } from '#schema/sites.ts'
 import { formatMs } from '#schema/values.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { policy } from '#harness/policy.ts'
+import { targetName } from '#schema/service.ts'
 import { notRecorded, whyNotCollected } from './evidence.ts'
 import {
   eventAt,
@@ -222,7 +222,7 @@ const noLateRelapse: Rule = {
   remedy: "Read the app's log, and add a `hold` to the end of the case to measure the relapse.",
   excusedBy: [],
   notApplicable({ context: { record }, incidents }) {
-    const failover = record.faults.findLast(({ databaseBackNs }) => databaseBackNs !== undefined)
+    const failover = record.faults.findLast(({ mode }) => mode !== undefined)
     if (failover === undefined || record.evidence.appExits === undefined) return 'no failover was emulated'
     const { hung = 1, connecting = 0, active = 0, idle = 0 } = failover.connections ?? {}
     if (hung + connecting + active + idle > 0) return 'the heal closed broken connections, which can cause errors'
@@ -352,7 +352,7 @@ function describeInspection({ runbook }: DrillRecord, { isOfSurvivors }: WorldDi
 function isDamageFromOutside({ faults }: DrillRecord, { dead, state, left, hasSeveralPrimaries }: WorldDifferences) {
   const killed = faults
     .filter(({ outside, healedNs }) => outside && healedNs === null)
-    .flatMap(({ target }) => servicesInTarget(target).map(({ name }) => name))
+    .flatMap(({ targets }) => targets.map(targetName))
   const isOfTestbed = (container: string): boolean => container === 'wan' || container.startsWith('client.')
   const isStateExplained = state.length === 0 || (dead.some((name) => killed.includes(name)) && !hasSeveralPrimaries)
   return left.length === 0 && isStateExplained && dead.every((name) => isOfTestbed(name) || killed.includes(name))

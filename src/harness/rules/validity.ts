@@ -257,7 +257,7 @@ const dataOnRealDisks: Rule = {
   notApplicable: ({ context: { record } }) =>
     record.faults.every(({ offDisks }) => offDisks === undefined) ? 'no fault affected a real disk' : null,
   judge({ context }) {
-    const others = context.record.faults.filter(({ kind }) => kind !== 'power-loss')
+    const others = context.record.faults.filter(({ cutsPower }) => !cutsPower)
     const places = new Set([...faultsKeepingUnsyncedData(context), ...others].flatMap(({ offDisks = [] }) => offDisks))
     if (places.size === 0) return pass('no data outside the real disks affected the result')
     return unknown(

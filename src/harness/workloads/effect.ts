@@ -41,7 +41,9 @@ const latest = (timesMs: readonly number[]): number => timesMs.reduce((max, ms) 
 /** No worker can deliver while the managed database is down, or while a fault makes the effects unreadable. */
 function outagesOf(record: DrillRecord, { unreadable }: EffectEvidence): readonly Span[] {
   const faults = faultSpans(record)
-  const failovers = record.faults.flatMap(({ firstNs: fromNs, databaseBackNs: toNs }) => (toNs ? { fromNs, toNs } : []))
+  const failovers = record.faults.flatMap(({ mode, firstNs, availableNs }) =>
+    mode ? { fromNs: firstNs, toNs: availableNs! } : [],
+  )
   return [...failovers, ...unreadable]
     .map((span) => spanSince(record.originNs, span))
     .filter((span) => faults.some(({ fromMs, toMs }) => fromMs <= span.toMs && span.fromMs <= toMs))
@@ -52,7 +54,7 @@ function drainTimeOf(record: DrillRecord, waits: readonly Wait[]): EffectResult[
   const drains = faultSpans(record)
     .filter(({ fault }) => !fault.permanent)
     .map(({ fault, toMs }) => {
-      const fromMs = fault.databaseBackNs === undefined ? toMs : sinceMs(record.originNs, fault.databaseBackNs)
+      const fromMs = fault.mode === undefined ? toMs : sinceMs(record.originNs, fault.availableNs!)
       const earlier = waits.filter(({ write }) => write.doneMs < fromMs)
       const until = (side: 'absentMs' | 'foundMs') => Math.max(0, latest(earlier.map((wait) => wait[side])) - fromMs)
       return { fromMs, minMs: until('absentMs'), maxMs: until('foundMs') }

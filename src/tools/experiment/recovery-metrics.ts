@@ -34,8 +34,9 @@ type Kind = Operation['kind']
 
 /** The region that the first fault names first, or else the home region. */
 function targetRegion({ faults, topology }: Journal): Region {
-  const words = faults.find(({ outside, background }) => !outside && !background)?.target.split(/[ ,|.]/) ?? []
-  return words.flatMap((word) => topology.regions.filter((region) => region === word))[0] ?? topology.home
+  const fault = faults.find(({ outside, background }) => !outside && !background)
+  const site = (fault?.targets[0] ?? fault?.links?.[0]?.callers[0] ?? fault?.links?.[0]?.callees[0])?.site
+  return topology.regions.find((region) => region === site) ?? topology.home
 }
 
 function areasOn(journal: Journal, side: Side): readonly Area[] {

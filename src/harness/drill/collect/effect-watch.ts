@@ -1,6 +1,6 @@
 // Looks up the effect of each acknowledged write until it appears, and waits for the backlog after the load.
 import { backlogReply, type EffectEvidence, type EffectFacts, type EffectLookup, effectsReply } from '#schema/effect.ts'
-import type { FaultRecord } from '#schema/journal.ts'
+import { type FaultRecord, storeReturnNs } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { Operation } from '#schema/operation.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
@@ -143,7 +143,7 @@ export class EffectWatch implements Disposable {
     const absentNs = this.#byKey.get(key)?.absentNs ?? null
     if (absentNs === null) return true
     // The limit starts again after these; see src/harness/workloads/effect.ts.
-    const returnsNs = this.#source.faults().flatMap(({ databaseBackNs }) => databaseBackNs ?? [])
+    const returnsNs = this.#source.faults().flatMap((fault) => storeReturnNs(fault) ?? [])
     const startsNs = [doneNs, this.#unreadable.at(-1)?.toNs ?? doneNs, ...returnsNs]
     const startMs = Math.max(...startsNs.map((ns) => sinceMs(nowNs, ns)))
     const timesMs = checkpoints.map((fraction) => startMs + fraction * this.#facts.withinMs)

@@ -8,7 +8,7 @@ import { belongsTo, type Member } from '#schema/data-set.ts'
 import { hiddenFaultId } from '#schema/exercise.ts'
 import { faultName } from '#schema/faults.ts'
 import type { GameDayReply, LiveGameDay } from '#schema/game-day.ts'
-import type { FaultRecord } from '#schema/journal.ts'
+import { type FaultRecord, ownRestartNs } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { AwaitedEvent } from '#schema/runbook.ts'
 import type { LeafStep } from '#schema/runbook-steps.ts'
@@ -29,7 +29,7 @@ const untilRecovered: Entry = {
   source: { hold: '20s', until: 'recovered' },
 }
 
-const hasEnded = ({ endedNs, recoveredNs }: FaultRecord): boolean => (endedNs ?? recoveredNs) !== null
+const hasEnded = (fault: FaultRecord): boolean => (fault.endedNs ?? ownRestartNs(fault)) !== null
 export const refusal = (message: string): GameDayReply => ({ outcome: 'refused', message })
 
 export class StepExecutor {
@@ -197,7 +197,7 @@ export class StepExecutor {
   /** A finished failover would be blamed for the next fault's effects, and a process that has restarted is still claimed. */
   async #healSpentFaults(): Promise<void> {
     const { failover } = this.#run.steps.liveFaults
-    for (const { id, recoveredNs } of this.#unhealed) if (recoveredNs !== null) await this.heal(id)
+    for (const fault of this.#unhealed) if (ownRestartNs(fault) !== null) await this.heal(fault.id)
     if (failover === undefined) return
     await this.heal(failover.id)
     await this.perform(untilRecovered)

@@ -91,7 +91,7 @@ export async function repairApps(
 ): Promise<Repair> {
   // A permanent fault is still being monitored, so a restart would count as interference.
   if (context.signal.aborted || faults.some(({ permanent }) => permanent)) return { restarts: [] }
-  const failover = faults.findLast(({ databaseBackNs }) => databaseBackNs !== undefined)
+  const failover = faults.findLast(({ mode }) => mode !== undefined)
   const repairs = await repairServices(context, runbook, faults).catch(() => [])
   if (failover === undefined || repairs.length > 0) return { restarts: repairs }
 

@@ -53,7 +53,7 @@ export class FailoverWaits {
     const failover = this.#faults.failover!
     const { objectives, load } = this.#collector.loads[0].runbook
     const limitMs = appRecoveryLimitMs(objectives)
-    const backNs = BigInt(failover.databaseBackNs!)
+    const backNs = BigInt(failover.availableNs!)
     const elapsedMs = async (): Promise<number> => sinceMs(backNs, (await this.#collector.clock.now()).atNs)
     const dueMs = limitMs + marginMs
     const deadlines = new ConnectionDeadlines(dueMs)
@@ -88,14 +88,14 @@ export class FailoverWaits {
 
   async #hasOverdueOutage(): Promise<boolean> {
     const dueMs = appRecoveryLimitMs(this.#collector.loads[0].runbook.objectives) + marginMs
-    const dueNs = BigInt(this.#faults.failover!.databaseBackNs!) + BigInt(Math.round(dueMs * 1e6))
+    const dueNs = BigInt(this.#faults.failover!.availableNs!) + BigInt(Math.round(dueMs * 1e6))
     return (await this.#events.missingForSteadyState(dueNs, describeOutagesSince)).length > 0
   }
 
   /** Apps that have not recovered would never complete the sample. */
   async waitForSample(changesNs: readonly bigint[], signal: AbortSignal, note: Note): Promise<Evidence> {
     if (this.#hasGivenUp) return {}
-    const backNs = BigInt(this.#faults.failover!.databaseBackNs!)
+    const backNs = BigInt(this.#faults.failover!.availableNs!)
     const isOnlyChange = changesNs.length === 1
     const options = { minMs: minWatchMs, isHopeless: () => this.#hasOverdueOutage() }
     return this.#events.waitForSample([...changesNs, backNs], signal, note, isOnlyChange ? options : {})

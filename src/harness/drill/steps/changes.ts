@@ -44,7 +44,7 @@ export function lastChangeOf(changes: Changes): LastChange | null {
 export function disturbedPeriodOf(changes: Changes): Record<'fromNs' | 'toNs', bigint> | null {
   const { faults, firstNs } = changes
   if (firstNs === null) return null
-  const endsNs = [...faults.isolating.map(({ endNs }) => endNs), faults.failover?.databaseBackNs]
+  const endsNs = faults.isolating.map(({ endNs }) => endNs)
   const timesNs = [...completionTimes(changes), ...endsNs.map((ns) => BigInt(ns ?? 0))]
   return { fromNs: firstNs, toNs: timesNs.reduce((latest, ns) => (ns > latest ? ns : latest), firstNs) }
 }

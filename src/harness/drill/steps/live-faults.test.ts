@@ -145,11 +145,11 @@ void test('records when a killed process restarts, without waiting for the heal'
     return `90\n1\t0\tS\t5\ttini\ttini\n${line}`
   }
   await rig.faults.inject(spec({ kind: 'process-crash', target: 'app.b', process: 'node' }), noteIn(rig))
-  const recoveredNs = (): string | null | undefined => rig.faults.records[0]?.recoveredNs
-  assert.equal(recoveredNs(), null)
+  const availableNs = (): string | null | undefined => rig.faults.records[0]?.availableNs
+  assert.equal(availableNs(), null)
   started = 80
-  while (recoveredNs() === null) await new Promise((resolve) => setTimeout(resolve, 50))
-  assert.ok(BigInt(recoveredNs() ?? 0) > BigInt(rig.faults.records[0]?.lastNs ?? 0))
+  while (availableNs() === null) await new Promise((resolve) => setTimeout(resolve, 50))
+  assert.ok(BigInt(availableNs() ?? 0) > BigInt(rig.faults.records[0]?.lastNs ?? 0))
 })
 
 void test('retries a failed heal at the end', async () => {

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isolatedAreas } from '#chaos/affected-regions.ts'
 import { faultName, type FaultSpec, isPermanent } from '#schema/faults.ts'
-import type { FaultRecord } from '#schema/journal.ts'
+import { availableNsOf, type FaultRecord } from '#schema/journal.ts'
 import type { LedgerEntry } from '#schema/wan.ts'
 import { sanitizeLine } from '#schema/names.ts'
 import { listServices } from '#world/registry.ts'
@@ -111,10 +111,10 @@ export class LiveFaults {
   /** Includes the faults that are still being injected. */
   get isolating(): readonly IsolatingFault[] {
     const all: readonly (FaultIdentity & Partial<FaultRecord>)[] = [...this.#injecting, ...this.records]
-    return all.map(({ isolatedAreas: areas, background, recoveredNs, expired, endedNs, healedNs }) => ({
-      areas,
-      background,
-      endNs: recoveredNs ?? (expired === true ? endedNs : healedNs) ?? null,
+    return all.map((fault) => ({
+      areas: fault.isolatedAreas,
+      background: fault.background,
+      endNs: availableNsOf(fault),
     }))
   }
 
@@ -259,7 +259,7 @@ export class LiveFaults {
       const nowNs = isBack ? await world.wan.clockNs().catch(() => null) : null
       // If a heal has started in the meantime, the heal determines the end time.
       if (nowNs === null || fault.healing !== null) continue
-      fault.record = { ...fault.record, recoveredNs: nowNs.toString() }
+      fault.record = { ...fault.record, availableNs: nowNs.toString() }
       return
     }
   }
@@ -307,7 +307,7 @@ export class LiveFaults {
 
   /** The emulated failover that has been proven and is still active, if any. */
   get failover(): FaultRecord | undefined {
-    return this.records.findLast(({ databaseBackNs, healedNs }) => databaseBackNs !== undefined && healedNs === null)
+    return this.records.findLast(({ mode, healedNs }) => mode !== undefined && healedNs === null)
   }
 
   /** Reads the evidence that would be recorded if the fault were healed now. */
@@ -420,6 +420,7 @@ function leaseFrom(atNs: bigint): Pick<LedgerEntry, 'injectedNs' | 'expiresNs'> 
 function newRecord(identity: FaultIdentity, { firstNs, lastNs }: FaultEffect): FaultRecord {
   return {
     ...identity,
+    targets: [],
     outside: false,
     firstNs: firstNs.toString(),
     lastNs: lastNs.toString(),
@@ -428,7 +429,7 @@ function newRecord(identity: FaultIdentity, { firstNs, lastNs }: FaultEffect): F
     healProof: null,
     healBeganNs: null,
     momentary: false,
-    recoveredNs: null,
+    availableNs: null,
     endedNs: null,
     endedBy: null,
     unmonitoredMs: 0,

@@ -1,6 +1,6 @@
 // The periods in which a drill's faults were active.
 import { allLeaves } from '#schema/runbook-steps.ts'
-import { type FaultRecord, isUnproven } from '#schema/journal.ts'
+import { type FaultRecord, isUnproven, ownRestartNs } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { DrillRecord } from '../record.ts'
 
@@ -40,7 +40,8 @@ export function faultEnds(record: DrillRecord): readonly FaultEnd[] {
   )
   const at = (ns: string): number => sinceMs(record.originNs, ns)
   return record.faults.flatMap((fault) => {
-    if (fault.recoveredNs !== null) return [{ fault, fromMs: at(fault.recoveredNs), toMs: at(fault.recoveredNs) }]
+    const restartNs = ownRestartNs(fault)
+    if (restartNs !== null) return [{ fault, fromMs: at(restartNs), toMs: at(restartNs) }]
     const step = record.steps.find((each) => each.at === leafOfHeal.get(fault.id))
     const began = fault.healBeganNs ?? step?.fromNs ?? fault.healedNs
     const ends = [began, isUnproven(fault) ? null : fault.endedNs].filter((ns) => ns !== null)
@@ -52,6 +53,6 @@ export function faultEnds(record: DrillRecord): readonly FaultEnd[] {
 
 /** When an emulated failover was healed after the load; Infinity if none was. The apps' reaction to that is no evidence. */
 export function lateHealMs({ faults, load, originNs }: DrillRecord): number {
-  const healNs = faults.findLast(({ kind }) => kind === 'database-failover')?.healBeganNs ?? null
+  const healNs = faults.findLast(({ returnsBeforeHeal }) => returnsBeforeHeal)?.healBeganNs ?? null
   return healNs !== null && load !== null && BigInt(healNs) >= load.toNs ? sinceMs(originNs, healNs) : Infinity
 }

@@ -170,7 +170,7 @@ function withEffects({ record, operations }: History, causes: readonly Cause[]):
   const all = causes.map((cause): Cause => {
     const { t0Ms, lastMs, endMs } = cause
     const requestedNs = cause.t0Ns.toString()
-    if (!faults.some(({ kind, firstNs }) => kind === 'command' && firstNs === requestedNs)) return cause
+    if (!faults.some(({ hasUnknownEffect, firstNs }) => hasUnknownEffect && firstNs === requestedNs)) return cause
     const effectMs = firstEffectMs(runbook, operations, { fromMs: t0Ms, toMs: nextChangeMs(lastMs) })
     if (effectMs === undefined) return { ...cause, hasNoEffect: true }
     const moved = observedCause(originNs, Math.max(t0Ms, effectMs), cause)
@@ -221,9 +221,9 @@ export function specOf({ runbook }: DrillRecord, { id, outside }: FaultRecord): 
 
 /** The last emulated database failover among the faults of a cause. */
 export function failoverOf({ faults, originNs }: DrillRecord, cause: Cause): FaultRecord | undefined {
-  return faults.findLast(({ kind, firstNs }) => {
+  return faults.findLast(({ returnsBeforeHeal, firstNs }) => {
     const atMs = sinceMs(originNs, firstNs)
-    return kind === 'database-failover' && cause.kind === 'fault' && atMs >= cause.t0Ms && atMs <= cause.lastMs
+    return returnsBeforeHeal && cause.kind === 'fault' && atMs >= cause.t0Ms && atMs <= cause.lastMs
   })
 }
 

@@ -125,7 +125,7 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const tried = (area: Area, all = served) => all.filter((each) => each.area === area && each.shed !== true)
   // After a database failover, scattered errors come from a broken connection in the pool.
   const waitedOut = faultSpans(record, true).filter(
-    ({ fault }) => fault.kind === 'database-failover' || specOf(record, fault)?.['wait-out'],
+    ({ fault }) => fault.returnsBeforeHeal || specOf(record, fault)?.['wait-out'],
   )
   const services = new Map(
     areas.map((area) => [area, observeService(tried(area), record.runbook, record.stack.hasEpochs, causes, waitedOut)]),

@@ -13,7 +13,7 @@ void test('an outage long after recovery from a crash is unexplained', () => {
     ],
     regularOperations({ everyMs: 100, endMs: 310_000, out: [[200_000, 203_000]], epochs: [203_000] }),
   )
-  const recovered = { momentary: true, recoveredNs: ns(12_000), healBeganNs: ns(310_000), healedNs: ns(310_500) }
+  const recovered = { momentary: true, availableNs: ns(12_000), healBeganNs: ns(310_000), healedNs: ns(310_500) }
   const { incidents } = measure({ ...record, faults: record.faults.map((fault) => ({ ...fault, ...recovered })) })
   assert.deepEqual(
     incidents.map(({ cause }) => cause),

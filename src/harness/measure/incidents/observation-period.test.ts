@@ -8,7 +8,9 @@ import type { DrillRecord } from '../record.ts'
 const operations = regularOperations({ everyMs: 100, endMs: 40_000, out: [[16_000, 17_000]], epochs: [17_000] })
 
 function firstWriteMs(record: DrillRecord, endedMs: number): unknown {
-  const faults = record.faults.map((each) => (each.id === 'first' ? { ...each, recoveredNs: ns(endedMs) } : each))
+  const faults = record.faults.map((each) =>
+    each.id === 'first' ? { ...each, momentary: true, availableNs: ns(endedMs) } : each,
+  )
   return measure({ ...record, faults }).incidents.map((each) => [each.id, each.firstWriteMs])
 }
 

@@ -17,6 +17,6 @@ function didSurvivorsSuffice(context: MeasurementContext, { id, lastNs, endedNs,
 export function faultsKeepingUnsyncedData(context: MeasurementContext): readonly FaultRecord[] {
   if (context.stack.isAvailabilityOnly) return []
   return context.record.faults
-    .filter(({ kind, offDisks, permanent }) => kind === 'power-loss' && offDisks?.length !== 0 && !permanent)
+    .filter(({ cutsPower, offDisks, permanent }) => cutsPower && offDisks?.length !== 0 && !permanent)
     .filter((fault) => !didSurvivorsSuffice(context, fault))
 }

@@ -1,5 +1,5 @@
 // How the apps treated the read-only server of an emulated demotion (contributing/fault-injection.md#demotion).
-import type { FaultRecord } from '#schema/journal.ts'
+import { type FaultRecord, hasTarget } from '#schema/journal.ts'
 import { isWithin, sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { loadClients } from '#schema/traffic.ts'
 import { policy } from '#harness/policy.ts'
@@ -16,9 +16,9 @@ export function isRefusedWrite({ kind, shed, outcome, sentMs, doneMs }: ClientOp
   return kind === 'write' && !shed && outcome !== 'ok' && doneMs - sentMs < promptMs
 }
 
-function edgesToStore({ evidence }: DrillRecord, { target }: FaultRecord): readonly Edge[] {
+function edgesToStore({ evidence }: DrillRecord, fault: FaultRecord): readonly Edge[] {
   const edges = edgesOf(evidence.traffic ?? [])
-  return edges.filter(({ caller, callee }) => caller !== loadClients && target.startsWith(`${callee}.`))
+  return edges.filter(({ caller, callee }) => caller !== loadClients && hasTarget(fault, callee))
 }
 
 function periodOf({ originNs }: DrillRecord, { firstNs, databaseDownUntilNs = firstNs }: FaultRecord): Span {
@@ -36,7 +36,7 @@ export function reusesReadOnlyConnections(
   if (fault.isMultiplexed || !fault.demotedConnections || edges.length === 0) return false
   const downtime = periodOf(record, fault)
   const opened = totalOf(edges, 'connections', { ...downtime, toMs: downtime.toMs + intervalMs })
-  const backMs = sinceMs(record.originNs, fault.databaseBackNs!)
+  const backMs = sinceMs(record.originNs, fault.availableNs!)
   const toMs = sinceMs(record.originNs, fault.healBeganNs ?? fault.firstNs)
   function outnumber(fromMs: number, connections: number): boolean {
     const refusals = operations.filter((write) => isRefusedWrite(write) && isWithin(write.sentMs, { fromMs, toMs }))

@@ -1,6 +1,6 @@
 // Determines whether each service of a compose stack has recovered (contributing/measuring.md#the-recovery-of-each-service).
 import type { Evidence } from '#schema/evidence.ts'
-import type { FaultRecord } from '#schema/journal.ts'
+import { type FaultRecord, hasTarget } from '#schema/journal.ts'
 import { appRecoveryLimitMs, regionReturnLimitMs, type Runbook } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import { loadClients } from '#schema/traffic.ts'
@@ -96,7 +96,7 @@ export function clientsBehindError(
   faults: readonly FaultRecord[],
 ): readonly string[] {
   if (error === undefined) return []
-  const own = faults.filter(({ target }) => target.startsWith(`${name}.`))
+  const own = faults.filter((fault) => hasTarget(fault, name))
   const owners = own.flatMap(({ connections }) => connections?.owners ?? [])
   return [...new Set(owners.filter(({ state }) => state === 'active').map(({ service }) => service))]
 }

@@ -1,6 +1,6 @@
 // Finds the services through which the workload reaches a store (contributing/fault-injection.md#other-stores).
 import { idleBeforeLoadMs } from '#schema/database-failover.ts'
-import type { FaultRecord } from '#schema/journal.ts'
+import { type FaultRecord, hasTarget } from '#schema/journal.ts'
 import { isWithin, sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { appRecoveryLimitMs } from '#schema/runbook.ts'
 import { loadClients } from '#schema/traffic.ts'
@@ -28,7 +28,7 @@ export function findStoreUsers(record: DrillRecord, fault: FaultRecord): readonl
   const { service: store, port } = fault.store!
   const idle = { fromMs: 0, toMs: idleBeforeLoadMs }
   const before = { fromMs: sinceMs(originNs, load.fromNs), toMs: sinceMs(originNs, fault.firstNs) }
-  const after = { fromMs: sinceMs(originNs, fault.databaseBackNs!), toMs: sinceMs(originNs, load.toNs) }
+  const after = { fromMs: sinceMs(originNs, fault.availableNs!), toMs: sinceMs(originNs, load.toNs) }
   const edges = edgesOf(evidence.traffic).filter(
     (edge) => edge.callee === store && edge.port === port && edge.protocol === 'tcp' && edge.caller !== loadClients,
   )
@@ -50,7 +50,7 @@ function keepsUsingStore({ originNs, load, evidence }: DrillRecord, fault: Fault
       0.5,
     ) ?? 0
   const used = edgesOf(evidence.traffic ?? []).filter(
-    (edge) => fault.target.startsWith(`${edge.callee}.`) && edge.caller !== loadClients && rateOf(edge, before) > 0,
+    (edge) => hasTarget(fault, edge.callee) && edge.caller !== loadClients && rateOf(edge, before) > 0,
   )
   return used.length > 0 && used.every((edge) => rateOf(edge, span) >= rateOf(edge, before) / 2)
 }
@@ -59,7 +59,7 @@ function keepsUsingStore({ originNs, load, evidence }: DrillRecord, fault: Fault
 export function hasBacklog(record: DrillRecord, fault: FaultRecord): boolean {
   const { originNs, runbook, operations } = record
   const limitMs = appRecoveryLimitMs(runbook.objectives)
-  const toMs = sinceMs(originNs, fault.databaseBackNs!) + limitMs
+  const toMs = sinceMs(originNs, fault.availableNs!) + limitMs
   const span = { fromMs: toMs - limitMs / 2, toMs }
   const latenciesMs = operations
     .map((line) => toClientOperation(line, originNs))

@@ -4,6 +4,7 @@ import { allLeaves, methodLeaves, rollbackLeaves } from '#schema/runbook-steps.t
 import { formatMs } from '#schema/values.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { policy } from '#harness/policy.ts'
+import { ownRestartNs } from '#schema/journal.ts'
 import type { Timing } from '../timing.ts'
 import { commandKind, failoverOf, specOf } from '../incidents/causes.ts'
 import { faultEnds } from '../history/fault-spans.ts'
@@ -39,10 +40,10 @@ function cleanupTimes(record: DrillRecord): readonly number[] {
 function firstRelief(record: DrillRecord, t0Ms: number): { readonly id: string; readonly atMs: number } | undefined {
   const reliefs = faultEnds(record).flatMap(({ fault, fromMs }) => {
     const spec = specOf(record, fault)
-    if (fault.outside || fault.recoveredNs !== null || spec?.['wait-out']) return []
+    if (fault.outside || ownRestartNs(fault) !== null || spec?.['wait-out']) return []
     // An expiry can be observed late, and a flapping link already works during its last cycle.
     const endMs = Math.min(fromMs, sinceMs(record.originNs, fault.firstNs) + (spec?.for ?? Infinity))
-    const cycleMs = spec?.kind === 'partition' && spec.flap ? spec.flap.down + spec.flap.up : 0
+    const cycleMs = spec?.flap ? spec.flap.down + spec.flap.up : 0
     return endMs > t0Ms ? { id: fault.id, atMs: Math.max(t0Ms, endMs - cycleMs) } : []
   })
   return reliefs.sort((left, right) => left.atMs - right.atMs)[0]

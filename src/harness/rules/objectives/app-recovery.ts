@@ -47,8 +47,8 @@ export const appRecovery = {
     const outcomes: Outcome[] = []
     for (const incident of drill.incidents) {
       const fault = failoverOf(record, incident.cause)
-      if (fault?.databaseBackNs !== undefined) {
-        const backMs = sinceMs(record.originNs, fault.databaseBackNs)
+      if (fault?.mode !== undefined) {
+        const backMs = sinceMs(record.originNs, fault.availableNs!)
         verified.push({ incident, fault, backMs, healMs: sinceMs(record.originNs, fault.healBeganNs ?? fault.firstNs) })
       } else if (fault !== undefined)
         outcomes.push({ ...unknown('unknown: the failover could not be verified'), subject: fault.id })
@@ -215,7 +215,7 @@ function findRecoveryDoubt(
   const { faults, originNs } = context.record
   const period = { fromMs: sinceMs(originNs, fault.firstNs), toMs: healMs }
   const kill = faults.find(
-    ({ kind, firstNs }) => kind === 'container-kill' && isWithin(sinceMs(originNs, firstNs), period),
+    ({ killsProcesses, firstNs }) => killsProcesses && isWithin(sinceMs(originNs, firstNs), period),
   )
   if (kill !== undefined) return `${kill.target} was restarted, so the app may not recover without help`
   if (countMisses(context, { fromMs: backMs + recoveredInMs, toMs: healMs }) > 0)

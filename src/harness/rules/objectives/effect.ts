@@ -46,10 +46,8 @@ export function findKilledWorkers({ context: { record, stack } }: Drill): readon
   if (stack.writeHosts === undefined) return []
   const workers = findBusyWorkers(record.runbook, record.evidence)
   const victims = record.faults
-    .filter(
-      ({ kind, background, moved }) => ['container-kill', 'process-crash'].includes(kind) && !background && !moved,
-    )
-    .map(({ target }) => target.split(/, ?/).map((name) => name.split('.')[0]!))
+    .filter(({ killsProcesses, background, moved }) => killsProcesses && !background && !moved)
+    .map(({ targets }) => targets.map(({ service }) => service))
   return [...new Set(victims.filter((names) => names.every((name) => workers.includes(name))).flat())]
 }
 

@@ -51,7 +51,7 @@ function findDisruption(drill: Drill, span: Span, when: string): Outcome | null 
 export function judgeOptionalStore(drill: Drill, fault: FaultRecord): Outcome {
   const { record, load, thresholds } = drill.context
   const store = fault.store!.service
-  const down = spanSince(record.originNs, { fromNs: fault.firstNs, toNs: fault.databaseBackNs! })
+  const down = spanSince(record.originNs, { fromNs: fault.firstNs, toNs: fault.availableNs! })
   const laterFaultsMs = record.faults
     .map(({ firstNs }) => sinceMs(record.originNs, firstNs))
     .filter((atMs) => atMs > down.toMs)

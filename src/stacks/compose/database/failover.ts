@@ -105,6 +105,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
   claims: () => ['broken:database'],
   affectedRegions: (topology) => membersOf(topology).map(({ site }) => site),
   sparesProcesses: true,
+  traits: { returnsBeforeHeal: true },
   validate(topology, { target, downtime, for: durationMs = Infinity }) {
     const { managedStores: stores, driver, apps = [], bypassed = [] } = topology
     if (stores === undefined) return []
@@ -209,7 +210,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
         mode,
         ...describeStore(world.topology, store),
         databaseDownUntilNs: `${downUntilNs}`,
-        databaseBackNs: `${backNs}`,
+        availableNs: `${backNs}`,
         commitsInDoubt: inDoubt.commits,
         commitGateError: inDoubt.problem,
         emptiedTables,
