@@ -11,7 +11,7 @@ import { renderTerminalSummary } from '#harness/report/summary.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
 import { recomputeDrill } from '#harness/drill/recompute.ts'
 import { checkFolder } from './checker/check-record.ts'
-import { unpackRecording } from './fixtures/unpack-recording.ts'
+import { unpackRecording } from './fixtures/recordings.ts'
 
 const recordings = join(import.meta.dirname, 'golden')
 

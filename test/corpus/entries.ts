@@ -1,0 +1,151 @@
+// The corpus: how to record each entry, and its true outcome. See "The corpus" in HACKING.md.
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Journal } from '#schema/journal.ts'
+import { catalog, pitfalls } from '../rigs/pitfalls.ts'
+
+/** It follows from the construction of the system or the state of its servers, never from firedrill's answer. */
+export interface Truth {
+  readonly verdict: Journal['verdict']
+  /** Matches the ID and the reason of a rule that does not pass. */
+  readonly caughtBy?: RegExp
+  /** The ID of a fault that caused no outage. */
+  readonly harmlessFault?: string
+  readonly why: string
+}
+
+export interface Entry {
+  readonly name: string
+  /** A runbook file, which is run with long holds before and after its steps. */
+  readonly runbook?: string
+  /** The arguments of firedrill. Paths are relative to the checkout. */
+  readonly command: readonly string[]
+  readonly environment?: Readonly<Record<string, string>>
+  readonly truth: Truth
+}
+
+const notes = 'test/fixtures/lasting-defects'
+
+function pitfallEntries(name: string): Entry[] {
+  const [, verdict, reason] = /^(\w+) (.+)/.exec(readFileSync(join(catalog, name, 'expected'), 'utf8'))!
+  const why = 'See examples/pitfalls/README.md.'
+  const truths: Record<string, Truth> = {
+    broken: { verdict: verdict as Truth['verdict'], caughtBy: new RegExp(reason!), why },
+    fixed: { verdict: 'pass', why },
+  }
+  return Object.entries(truths).map(([variant, truth]) => ({
+    name: `${name}-${variant}`,
+    runbook: `examples/pitfalls/${name}/${name}.yaml`,
+    command: ['run', '--topology', `examples/pitfalls/${name}/${variant}.yaml`],
+    truth,
+  }))
+}
+
+function failover(name: string, topology: string, mode: string, truth: Truth): Entry {
+  const command = ['run', '--topology', topology, '--case', mode]
+  return { name, runbook: 'runbooks/database-failover.yaml', command, truth }
+}
+
+function defectInRun(name: string, defect: string, truth: Truth): Entry {
+  return { ...failover(name, `${notes}/topology.yaml`, 'reset', truth), environment: { DEFECT: defect } }
+}
+
+function defectInMap(name: string, defect: string, truth: Truth): Entry {
+  const command = ['map', '--topology', `${notes}/topology.yaml`, '--case', 'app-db-refused']
+  return { name, command, environment: { DEFECT: defect }, truth }
+}
+
+function logicalSlot(name: string, environment: Record<string, string>, truth: Truth): Entry {
+  const folder = 'test/fixtures/logical-slot'
+  const command = ['run', '--topology', `${folder}/topology.yaml`]
+  return { name, runbook: `${folder}/promote.yaml`, command, environment, truth }
+}
+
+function kill(name: string, service: string, truth: Truth): Entry {
+  const command = ['run', '--topology', `${notes}/with-mail.yaml`, '--set', `service=${service}`]
+  return { name, runbook: `${notes}/kill.yaml`, command, truth }
+}
+
+export const entries: readonly Entry[] = [
+  defectInRun('job-timer', 'timer', {
+    verdict: 'fail',
+    caughtBy: /^service-recovery /,
+    why: 'After the first database error, a job fails every 2 s forever.',
+  }),
+  defectInRun('job-jitter', 'jitter', {
+    verdict: 'fail',
+    caughtBy: /^service-recovery /,
+    why: 'After the first database error, a job fails every 1.8 to 2.2 s forever.',
+  }),
+  defectInRun('job-transient', 'transient', {
+    verdict: 'pass',
+    why: 'The job fails three times, and then works again.',
+  }),
+  defectInRun('job-noisy', 'noisy', {
+    verdict: 'pass',
+    why: 'The job logs the same error at the same rate before and after the failover.',
+  }),
+  defectInRun('flaky-query', 'flaky', {
+    verdict: 'fail',
+    caughtBy: /^(app-recovery|error-rate) /,
+    why: 'After the first database error, every 50th query fails forever.',
+  }),
+  defectInRun('healthy-query', 'none', { verdict: 'pass', why: 'The pool replaces each broken connection.' }),
+  defectInMap('map-flaky-query', 'flaky', {
+    verdict: 'fail',
+    caughtBy: /recovery |^error-rate /,
+    why: 'After the first database error, every 50th query fails forever.',
+  }),
+  defectInMap('map-healthy-query', 'none', { verdict: 'pass', why: 'The pool replaces each broken connection.' }),
+  defectInMap('map-job-jitter', 'jitter', {
+    verdict: 'fail',
+    caughtBy: /^service-recovery /,
+    why: 'After the first database error, a job fails every 1.8 to 2.2 s forever.',
+  }),
+  {
+    name: 'map-not-found',
+    command: ['map', '--topology', `${notes}/with-reads.yaml`, '--case', 'app-db-refused'],
+    truth: { verdict: 'pass', why: 'The app is healthy. A 404 is the right answer for a key whose write failed.' },
+  },
+  logicalSlot(
+    'logical-slot-lost',
+    { FAILOVER: 'false' },
+    {
+      verdict: 'fail',
+      caughtBy: /^service-recovery .*warehouse/,
+      why: 'The promoted standby has no slot, so the subscriber never receives another row.',
+    },
+  ),
+  logicalSlot(
+    'logical-slot-kept',
+    { FAILOVER: 'true' },
+    { verdict: 'pass', why: 'The standby has a copy of the slot, so the subscriber continues from it.' },
+  ),
+  kill('unused-service-killed', 'mail', {
+    verdict: 'unknown',
+    why: 'Nothing ever connects to the service, so the drill has tested nothing.',
+  }),
+  kill('used-service-killed', 'db', {
+    verdict: 'pass',
+    why: 'Every request uses the database, and the pool reconnects once it is back.',
+  }),
+  {
+    name: 'harmless-fault',
+    runbook: `${notes}/harmless-fault.yaml`,
+    command: ['run', '--topology', `${notes}/topology.yaml`],
+    truth: {
+      verdict: 'pass',
+      harmlessFault: 'roomy',
+      why: 'The app needs a tenth of the memory limit. Only the two later faults interrupt it.',
+    },
+  },
+  {
+    name: 'etcd-blackout',
+    command: ['run', 'blackout', '--topology', 'examples/etcd/topology.yaml'],
+    truth: {
+      verdict: 'pass',
+      why: "etcd syncs each write, and elects a leader after the power returns. The topology's RTO is for a failover.",
+    },
+  },
+  ...pitfalls.flatMap(pitfallEntries),
+]

@@ -1,0 +1,50 @@
+// Records entries of the corpus on real containers. Usage: npm run corpus NAME...
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { parse, stringify } from 'yaml'
+import { checkout } from '#world/host/checkout.ts'
+import { packRecording } from '../fixtures/recordings.ts'
+import { entries, type Entry } from './entries.ts'
+
+/** A symptom after the recovery can be compared with a healthy period of the same length. */
+const holds = { before: { hold: '25s' }, after: { hold: '20s' } }
+const usageError = 3
+
+interface Steps {
+  method?: object[]
+}
+
+/** Copies a runbook into a folder, with a hold before and after its steps or those of each case. */
+function withLongHolds(file: string, folder: string): string {
+  const runbook = parse(readFileSync(join(checkout, file), 'utf8')) as Steps & { cases?: Steps[] }
+  for (const steps of runbook.cases ?? [runbook]) steps.method = [holds.before, ...steps.method!, holds.after]
+  const copy = join(folder, basename(file))
+  writeFileSync(copy, stringify(runbook, { aliasDuplicateObjects: false }))
+  return copy
+}
+
+function record({ name, runbook, command, environment }: Entry): void {
+  const out = join(checkout, 'drills/corpus', name)
+  rmSync(out, { recursive: true, force: true })
+  mkdirSync(out, { recursive: true })
+  const firedrill = (...argv: string[]) =>
+    spawnSync('./firedrill', [...argv, '--world', `corpus-${process.pid}`], {
+      cwd: checkout,
+      env: { ...process.env, ...environment },
+      stdio: ['ignore', 'inherit', 'inherit'],
+    })
+  const runbooks = runbook === undefined ? [] : [withLongHolds(runbook, out)]
+  const { status } = firedrill(...command, ...runbooks, '--out', out, '--no-dashboard')
+  firedrill('down')
+  if (status === null || status >= usageError) throw new Error(`${name} was not recorded. See the output above`)
+  packRecording(realpathSync(join(out, 'latest')), join(import.meta.dirname, 'records', name))
+}
+
+const names = process.argv.slice(2)
+const selected = entries.filter(({ name }) => names.includes(name))
+if (names.length === 0 || selected.length < names.length) {
+  console.error(`Name one or more of these entries:\n${entries.map(({ name }) => name).join('\n')}`)
+  process.exit(usageError)
+}
+for (const entry of selected) record(entry)
