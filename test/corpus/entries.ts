@@ -9,6 +9,8 @@ export interface Truth {
   readonly verdict: Journal['verdict']
   /** Matches the ID and the reason of a rule that does not pass. */
   readonly caughtBy?: RegExp
+  /** Matches the diagnosis, as `--verbose` prints it. */
+  readonly cause?: RegExp
   /** The ID of a fault that caused no outage. */
   readonly harmlessFault?: string
   readonly why: string
@@ -24,13 +26,14 @@ export interface Entry {
   readonly truth: Truth
 }
 
+export const records = join(import.meta.dirname, 'records')
 const notes = 'test/fixtures/lasting-defects'
 
 function pitfallEntries(name: string): Entry[] {
-  const [, verdict, reason] = /^(\w+) (.+)/.exec(readFileSync(join(catalog, name, 'expected'), 'utf8'))!
+  const [, verdict, reason, cause] = /^(\w+) (.+)\n(.+)/.exec(readFileSync(join(catalog, name, 'expected'), 'utf8'))!
   const why = 'See examples/pitfalls/README.md.'
   const truths: Record<string, Truth> = {
-    broken: { verdict: verdict as Truth['verdict'], caughtBy: new RegExp(reason!), why },
+    broken: { verdict: verdict as Truth['verdict'], caughtBy: new RegExp(reason!), cause: new RegExp(cause!), why },
     fixed: { verdict: 'pass', why },
   }
   return Object.entries(truths).map(([variant, truth]) => ({
@@ -66,6 +69,36 @@ function kill(name: string, service: string, truth: Truth): Entry {
   return { name, runbook: `${notes}/kill.yaml`, command, truth }
 }
 
+/** The rates are those of docs/applications.md. */
+function realAppEntries(app: string, rate: number): Entry[] {
+  const command = ['run', '--topology', `examples/apps/${app}/topology.yaml`, '--rate', String(rate)]
+  const runbook = 'runbooks/database-failover.yaml'
+  return [
+    {
+      name: `${app}-no-fault`,
+      runbook: 'test/corpus/no-fault.yaml',
+      command,
+      truth: { verdict: 'pass', why: 'Nothing disturbs the app.' },
+    },
+    {
+      name: `${app}-reset`,
+      runbook,
+      command: [...command, '--case', 'reset'],
+      truth: { verdict: 'pass', why: 'The driver replaces a connection that the server has closed.' },
+    },
+    {
+      name: `${app}-silent`,
+      runbook,
+      command: [...command, '--case', 'silent'],
+      truth: {
+        verdict: 'fail',
+        caughtBy: /hung/,
+        why: 'The driver has no timeout, so it waits forever for a reply from the old server.',
+      },
+    },
+  ]
+}
+
 export const entries: readonly Entry[] = [
   defectInRun('job-timer', 'timer', {
     verdict: 'fail',
@@ -77,6 +110,16 @@ export const entries: readonly Entry[] = [
     caughtBy: /^service-recovery /,
     why: 'After the first database error, a job fails every 1.8 to 2.2 s forever.',
   }),
+  {
+    name: 'job-jitter-short-baseline',
+    command: ['run', 'database-failover', '--topology', `${notes}/topology.yaml`, '--case', 'reset'],
+    environment: { DEFECT: 'jitter' },
+    truth: {
+      verdict: 'fail',
+      caughtBy: /^service-recovery /,
+      why: 'The job fails forever, however short the healthy period before the fault was.',
+    },
+  },
   defectInRun('job-transient', 'transient', {
     verdict: 'pass',
     why: 'The job fails three times, and then works again.',
@@ -102,6 +145,17 @@ export const entries: readonly Entry[] = [
     caughtBy: /^service-recovery /,
     why: 'After the first database error, a job fails every 1.8 to 2.2 s forever.',
   }),
+  {
+    name: 'map-whole',
+    command: ['map', '--topology', 'test/fixtures/mapped-app/topology.yaml'],
+    truth: { verdict: 'pass', why: 'The app keeps no state, and opens a new connection when one fails.' },
+  },
+  {
+    name: 'map-stuck-request',
+    command: ['map', '--topology', 'test/fixtures/mapped-app/topology.yaml', '--case', 'app-prices-refused'],
+    environment: { DEFECT: 'sticks' },
+    truth: { verdict: 'fail', caughtBy: /recovery .*product/, why: 'After one error, `product` fails forever.' },
+  },
   {
     name: 'map-not-found',
     command: ['map', '--topology', `${notes}/with-reads.yaml`, '--case', 'app-db-refused'],
@@ -147,5 +201,9 @@ export const entries: readonly Entry[] = [
       why: "etcd syncs each write, and elects a leader after the power returns. The topology's RTO is for a failover.",
     },
   },
+  ...realAppEntries('miniflux', 5),
+  ...realAppEntries('synapse', 10),
+  ...realAppEntries('gitea', 5),
+  ...realAppEntries('wordpress', 3),
   ...pitfalls.flatMap(pitfallEntries),
 ]

@@ -1,11 +1,11 @@
 // Records entries of the corpus on real containers. Usage: npm run corpus NAME...
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { parse, stringify } from 'yaml'
 import { checkout } from '#world/host/checkout.ts'
 import { packRecording } from '../fixtures/recordings.ts'
-import { entries, type Entry } from './entries.ts'
+import { entries, type Entry, records } from './entries.ts'
 
 /** A symptom after the recovery can be compared with a healthy period of the same length. */
 const holds = { before: { hold: '25s' }, after: { hold: '20s' } }
@@ -38,13 +38,14 @@ function record({ name, runbook, command, environment }: Entry): void {
   const { status } = firedrill(...command, ...runbooks, '--out', out, '--no-dashboard')
   firedrill('down')
   if (status === null || status >= usageError) throw new Error(`${name} was not recorded. See the output above`)
-  packRecording(realpathSync(join(out, 'latest')), join(import.meta.dirname, 'records', name))
+  packRecording(realpathSync(join(out, 'latest')), join(records, name))
 }
 
 const names = process.argv.slice(2)
 const selected = entries.filter(({ name }) => names.includes(name))
 if (names.length === 0 || selected.length < names.length) {
-  console.error(`Name one or more of these entries:\n${entries.map(({ name }) => name).join('\n')}`)
+  const lines = entries.map(({ name }) => (existsSync(join(records, name)) ? name : `${name} (not recorded)`))
+  console.error(`Name one or more of these entries:\n${lines.join('\n')}`)
   process.exit(usageError)
 }
 for (const entry of selected) record(entry)

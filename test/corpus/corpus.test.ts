@@ -1,0 +1,33 @@
+// Judges each record of the corpus, and compares the result with the truth. See "The corpus" in HACKING.md.
+import assert from 'node:assert/strict'
+import { mkdtempDisposableSync, readdirSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { renderTerminalReport } from '#harness/report/screen.ts'
+import { judgeRecording } from '../fixtures/recordings.ts'
+import { entries, records } from './entries.ts'
+
+for (const name of readdirSync(records))
+  test(`the record ${name} gets its true verdict`, async () => {
+    const { truth } = entries.find((entry) => entry.name === name) ?? assert.fail('entries.ts does not list it')
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-corpus-'))
+    const journal = await judgeRecording(join(records, name), folder.path)
+    const unmet = journal.rules.filter(({ status }) => status === 'fail' || status === 'unknown')
+    const message = [
+      `The verdict is ${journal.verdict}, and the truth is ${truth.verdict}. ${truth.why}`,
+      ...unmet.map(({ id, status, reason }) => `${status}: ${id} ${reason}`),
+    ].join('\n')
+    assert.equal(journal.verdict, truth.verdict, message)
+
+    const { caughtBy, cause, harmlessFault } = truth
+    if (caughtBy !== undefined) {
+      const isCaught = unmet.some(({ id, status, reason }) => status === truth.verdict && caughtBy.test(`${id} ${reason}`))
+      assert.ok(isCaught, `No rule matches ${caughtBy}. ${message}`)
+    }
+    if (cause !== undefined) assert.match(renderTerminalReport(journal, '').replaceAll(/\s+/g, ' '), cause)
+    if (harmlessFault !== undefined) {
+      const incident = journal.incidents.find(({ id }) => id === harmlessFault)
+      assert.equal(incident?.restoredMs ?? 0, 0, `${harmlessFault} caused no outage`)
+    }
+  })
