@@ -22,7 +22,9 @@ for (const name of readdirSync(records))
 
     const { caughtBy, cause, harmlessFault } = truth
     if (caughtBy !== undefined) {
-      const isCaught = unmet.some(({ id, status, reason }) => status === truth.verdict && caughtBy.test(`${id} ${reason}`))
+      const isCaught = unmet.some(
+        ({ id, status, reason }) => status === truth.verdict && caughtBy.test(`${id} ${reason}`),
+      )
       assert.ok(isCaught, `No rule matches ${caughtBy}. ${message}`)
     }
     if (cause !== undefined) assert.match(renderTerminalReport(journal, '').replaceAll(/\s+/g, ' '), cause)
