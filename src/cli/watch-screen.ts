@@ -1,6 +1,7 @@
 // Shows a watch on standard error, and reads the user's notes. Its times are estimates; the report has the exact ones.
 import { clearScreenDown, createInterface, cursorTo, type Interface } from 'node:readline'
 import type { DrillLines } from '#harness/record/drill-folder.ts'
+import { secondPrimary } from '#schema/external-data.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { Operation } from '#schema/operation.ts'
 import type { Sample } from '#schema/sample.ts'
@@ -16,6 +17,9 @@ import { printNotice } from './shared.ts'
 const silenceMs = 2000
 /** For one outage. Some errors differ every time. */
 const maxReasons = 10
+
+const fenceAdvice =
+  'FENCE THE OLD PRIMARY: stop it, or block its clients. This watch now follows the name. The writes that only the old primary has are lost, so an outage before them lasted until now'
 
 export class WatchScreen implements DrillLines, Disposable {
   readonly #files: DrillLines
@@ -53,6 +57,7 @@ export class WatchScreen implements DrillLines, Disposable {
   timeline(event: TimelineEvent): void {
     this.#files.timeline(event)
     this.#print(BigInt(event.atNs), `${event.kind}: ${event.reason}`)
+    if (event.kind === secondPrimary) this.#print(BigInt(event.atNs), fenceAdvice)
   }
 
   operations(batch: readonly Operation[]): void {

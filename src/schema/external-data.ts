@@ -38,6 +38,21 @@ export const inspection = z.object({
 })
 export type Inspection = z.infer<typeof inspection>
 
+/** POST /reconnect closes the connections to one of the URL's hosts, so that the next ones follow its name. */
+export const reconnectRequest = z.object({ host: z.string() })
+
+/**
+ * POST /new-connection only reads. It reports which server a new connection to the host reaches, and whether that has
+ * the key. `node` is null unless the server accepts writes. The reply is null if the load cannot write to the host.
+ */
+export const newConnectionRequest = reconnectRequest.extend({ key: z.string() })
+export const newConnection = z.object({ node: z.string().nullable(), hasKey: z.boolean() })
+export type NewConnection = z.infer<typeof newConnection>
+export const newConnectionTimeoutMs = 10_000
+
+/** The event of a name that has moved to a second primary. Its `key` is a write that only the first one had. */
+export const secondPrimary = 'second-primary'
+
 /** POST /leftovers lists the runs that have data, and the temporary tables. It returns 503 if it cannot. */
 export const leftovers = z.object({ runs: z.array(runName), tables: z.array(z.string()) })
 export type Leftovers = z.infer<typeof leftovers>

@@ -1,4 +1,5 @@
 // Examples of the rules of the kind `safety`.
+import { secondPrimary } from '#schema/external-data.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import type { BadRows } from '#schema/final-reads.ts'
 import { areasOf } from '#schema/layout.ts'
@@ -87,12 +88,19 @@ const withEarlierIds = (...ids: string[]): DrillRecord => ({
   markers: ids.map((id, index) => ({ ...counted.operations[0]!, key: `earlier-${index}`, id })),
 })
 
+function withSecondPrimary(key: string): DrillRecord {
+  const event = { atNs: '1', source: 'harness', site: 'harness', kind: secondPrimary, detail: { key } } as const
+  return { ...good, events: [...good.events, { ...event, reason: 'two servers accept writes' }] }
+}
+
 export const safetyExamples: Examples = {
   'no-split-brain': [
     passes('each epoch ends before the next', withEpochs, 'superseded epoch: 0'),
     fails('a superseded epoch acks writes', oldEpochAcks, 'superseded epoch: 3'),
     fails('the old primary acks writes that are lost', drill([['lost on db1', 10, 20, 2]]), 'by a superseded primary'),
     fails('two primaries have different writes', withReads(good, { sides }), '5 acked writes only on db2'),
+    fails('a name moves to a second primary', withSecondPrimary('lost'), 'two servers accept writes'),
+    doesNotApply('that server gets the write later', withSecondPrimary(keys[0]!), 'none was observed'),
     isUnknown('operations are missing', { ...withEpochs, operations: withEpochs.operations.slice(1) }, 'not collected'),
     isUnknown(
       'an unnamed server loses writes while there are two primaries',

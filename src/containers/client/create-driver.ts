@@ -45,7 +45,7 @@ async function openDatabase(url: DatabaseUrl, options: DatabaseOptions, clients:
   }
   if (run === undefined) return open((address) => driver.connect(url, address, poolSize))
   const external = await requireExternal(url).load()
-  return protectSystem(open(guardConnections(external.connector(url, { run, isReadOnly }, poolSize))))
+  return protectSystem(open(guardConnections(external.connector(url, { run, isReadOnly }, poolSize))), run)
 }
 
 async function createUrlDriver(options: DatabaseOptions & { url: string }, clients: number): Promise<ConfiguredDriver> {

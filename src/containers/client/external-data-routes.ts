@@ -1,6 +1,6 @@
 // Serves the routes of src/schema/external-data.ts.
 import type { FastifyInstance } from 'fastify'
-import { teardownRequest } from '#schema/external-data.ts'
+import { newConnectionRequest, reconnectRequest, teardownRequest } from '#schema/external-data.ts'
 import { messageOf } from '#util/errors.ts'
 import { mapStrings } from '#util/json-strings.ts'
 import { expectShape } from '#util/malformed.ts'
@@ -16,6 +16,15 @@ export function addTestDataRoutes(control: FastifyInstance, data: TestData, reda
       plan,
       problem: problem && { ...problem, message: redact(problem.message) },
     }
+  })
+  control.post('/new-connection', async ({ body }) => {
+    const { host, key } = expectShape(newConnectionRequest, body)
+    const found = await data.inspectHost(host, key).catch(() => ({ node: null, hasKey: false }))
+    return found && { ...found, node: found.node && redact(found.node) }
+  })
+  control.post('/reconnect', ({ body }) => {
+    data.reconnect(expectShape(reconnectRequest, body).host)
+    return {}
   })
   control.post('/leftovers', (_incoming, reply) =>
     data.list().catch((error: unknown) => reply.code(503).send({ reason: redact(messageOf(error)) })),

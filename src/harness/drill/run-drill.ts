@@ -459,7 +459,7 @@ async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>
 async function conductWatched(run: Run): Promise<ExecutionResult & Pick<Outcome, 'stalls'>> {
   const watch = new StallWatch(run.collector.clock)
   watch.start()
-  using endpoints = new EndpointWatch(run.collector, run.options.world.topology.external?.hosts)
+  using endpoints = new EndpointWatch(run.options.world, run.collector)
   try {
     return { ...(await executeDrill(run)), stalls: [...(await watch.stop()), ...endpoints.offline] }
   } finally {

@@ -7,6 +7,7 @@ import { rivalPeriods } from '#harness/measure/metrics/roles.ts'
 import { acksBySide } from '#harness/measure/metrics/split-brain.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { countAmongAcks, countOrLowerBound } from '#schema/counts.ts'
+import { secondPrimary } from '#schema/external-data.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { allLeaves } from '#schema/runbook-steps.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
@@ -22,12 +23,12 @@ const noSplitBrain: Rule = {
   remedy: 'Fence the old primary before a promotion, and never let a restarted member form a cluster of its own.',
   excusedBy: [],
   notApplicable: ({ context, split }) =>
-    split === null && acksBySide(context).length === 0 && countSuspectLosses(context) === 0
+    split === null && describeRivals(context).length === 0 && countSuspectLosses(context) === 0
       ? 'none was observed, but only epochs can rule one out'
       : null,
   judge({ context, split }) {
-    const sides = acksBySide(context).map(([name, own]) => `${own.length} acked writes only on ${name}`)
-    if (sides.length > 0) return fail(`the primaries have diverged: ${sides.join(', ')}`)
+    const [rivals] = describeRivals(context)
+    if (rivals !== undefined) return fail(rivals)
     if (split === null)
       return unknown(
         `${countSuspectLosses(context)} acked writes were lost while two members claimed to be primary, and the responses do not name the server; add "verify" to the workload`,
@@ -35,6 +36,16 @@ const noSplitBrain: Rule = {
     const where = context.stack.hasEpochs ? 'in a superseded epoch' : 'by a superseded primary'
     return noneOf(`writes acked ${where}`, countAmongAcks(context, split.length))
   },
+}
+
+/** The observations of two primaries with different data. A write that reached the second one later refutes its event. */
+function describeRivals(history: History): readonly string[] {
+  const { events, finalReads } = history.record
+  const sides = acksBySide(history).map(([name, own]) => `${own.length} acked writes only on ${name}`)
+  if (sides.length > 0) return [`the primaries have diverged: ${sides.join(', ')}`]
+  return events
+    .filter(({ kind, detail }) => kind === secondPrimary && !finalReads.primary?.keys.has(String(detail?.['key'])))
+    .map(({ reason }) => reason)
 }
 
 /** Counts the lost writes that an unknown server acknowledged while several members claimed to be primary. */

@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import type { Deliveries } from '#schema/delivery.ts'
 import type { VerifyProblem, WrittenKey } from '#schema/driver.ts'
 import type { EffectFacts } from '#schema/effect.ts'
-import type { Inspection, Leftovers, TeardownRequest } from '#schema/external-data.ts'
+import type { Inspection, Leftovers, NewConnection, TeardownRequest } from '#schema/external-data.ts'
 import type { ResponseSummary } from '#schema/http-template.ts'
 import type { Operation } from '#schema/operation.ts'
 import type { SharedInvocation, WorkloadName } from '#schema/workload.ts'
@@ -124,6 +124,9 @@ export interface EffectReader extends Pick<EffectFacts, 'withinMs' | 'isRead'> {
 export interface TestData {
   /** Only reads, and never rejects. */
   inspect(): Promise<Inspection>
+  /** Only reads. @throws if the host is unreachable */
+  inspectHost(host: string, key: string): Promise<NewConnection | null>
+  reconnect(host: string): void
   /** Only reads. @throws unless the system has exactly one primary */
   list(): Promise<Leftovers>
   /** Idempotent. Returns a sentence for each object that remains by design. @throws if a run's data may remain */

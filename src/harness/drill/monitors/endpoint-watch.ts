@@ -7,9 +7,15 @@ import type { Stall } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { repeat } from '#util/repeat.ts'
+import { pause } from '#util/wait.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import type { Collector } from '../collect/collector.ts'
+import { MovedName } from './moved-name.ts'
 
 const pollMs = 500
+const movedPollMs = 100
+/** Each inspection opens a connection, and some names rotate through their addresses all the time. */
+const inspectionPauseMs = 1000
 /** Servers that take turns more often than this share the load, and are reported once. */
 const absenceMs = 5000
 
@@ -23,10 +29,15 @@ async function sourceOf(address: string): Promise<string | null> {
   )
 }
 
+const nameOf = (host: string): string => host.replaceAll(/:\d+$|[[\]]/g, '')
+
 export class EndpointWatch {
   /** The periods in which this machine had lost its route. The last one may still grow. */
   readonly offline: Stall[] = []
+  readonly #world: RunningWorld
   readonly #collector: Collector
+  /** The hosts whose addresses have changed, until it is known where they lead. */
+  readonly #moved = new Map<string, MovedName>()
   readonly #addresses = new Map<string, string>()
   readonly #answeredNs = new Map<string, bigint>()
   readonly #stopping = new AbortController()
@@ -34,13 +45,15 @@ export class EndpointWatch {
   #route: { readonly address: string; readonly source: string } | null = null
   #current: Stall | null = null
 
-  /** @param hosts as `host` or `host:port`; without any, nothing is watched */
-  constructor(collector: Collector, hosts: readonly string[] = []) {
+  /** Does nothing unless the system is external. */
+  constructor(world: RunningWorld, collector: Collector) {
+    const { hosts = [] } = world.topology.external ?? {}
+    this.#world = world
     this.#collector = collector
     if (hosts.length === 0) return
     const polling = { everyMs: pollMs, immediate: true, signal: this.#stopping.signal }
-    const names = new Set(hosts.map((host) => host.replaceAll(/:\d+$|[[\]]/g, '')))
-    for (const name of names) repeat(polling, () => this.#resolve(name))
+    for (const [name, own] of Map.groupBy(hosts, nameOf)) repeat(polling, () => this.#resolve(name, own))
+    for (const host of hosts) repeat({ ...polling, everyMs: movedPollMs }, () => this.#inspectIfMoved(host))
     repeat(polling, () => this.#followServers())
     repeat(polling, () => this.#checkRoute())
   }
@@ -49,9 +62,20 @@ export class EndpointWatch {
     this.#stopping.abort()
   }
 
-  async #resolve(name: string): Promise<void> {
+  async #inspectIfMoved(host: string): Promise<void> {
+    const moved = this.#moved.get(host)
+    if (moved === undefined) return
+    const isDecided = await moved.inspect().catch(() => false)
+    // The name can move again during the inspection.
+    if (isDecided && this.#moved.get(host) === moved) this.#moved.delete(host)
+    await pause(inspectionPauseMs, this.#stopping.signal)
+  }
+
+  async #resolve(name: string, hosts: readonly string[]): Promise<void> {
     const addresses = (await lookup(name, { all: true }).catch(() => [])).map(({ address }) => address)
     const [previous = '', list] = [this.#addresses.get(name), addresses.toSorted().join(', ')]
+    if (list !== previous && this.#addresses.has(name))
+      for (const host of hosts) this.#moved.set(host, new MovedName(this.#world, this.#collector, host))
     this.#addresses.set(name, list)
     if (list !== previous && !isIP(name) && !this.#stopping.signal.aborted)
       await this.#collector.note('address', `${name} resolves to ${list || 'nothing'}`, {}, monotonicNs())

@@ -104,7 +104,7 @@ export async function recordWatch(options: WatchOptions): Promise<void> {
   await load.writeMarkers(drill)
   const record = await initialRecord(options, load, originNs)
   const stalls = new StallWatch(collector.clock)
-  using endpoints = new EndpointWatch(collector, world.topology.external!.hosts)
+  using endpoints = new EndpointWatch(world, collector)
   async function save(changes: Partial<DrillRecord> = {}): Promise<void> {
     const current = { ...record, endNs: monotonicNs(), stalls: [...stalls.spans(), ...endpoints.offline], ...changes }
     await writeFile(`${file}.new`, recordText(current), { flush: true })

@@ -1,12 +1,19 @@
 // The precautions that apply to every external database: inspect first, require one primary, and never write elsewhere.
-import { type Inspection, type ServerReport, teardownTimeoutMs } from '#schema/external-data.ts'
+import {
+  type Inspection,
+  type NewConnection,
+  newConnectionTimeoutMs,
+  type ServerReport,
+  teardownTimeoutMs,
+} from '#schema/external-data.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { messageOf } from '#util/errors.ts'
 import { Attempt, connectTimeoutMs } from '../attempt.ts'
-import { type DatabaseDriver, itemsOn, refusalOf } from '../database.ts'
+import { type DatabaseDriver, itemsOn, refusalOf, type Server } from '../database.ts'
 import { DriverError, MissingTable, problemOf } from '../driver.ts'
 import { open } from '../endpoint.ts'
 import type { Items } from '../items.ts'
+import { requestLimit } from '../request-limit.ts'
 import { explainTlsError } from '../tls.ts'
 import { type Connect, type ExternalConnection, type ExternalStatus, Unsafe } from './connection.ts'
 
@@ -210,9 +217,24 @@ async function inspect(driver: DatabaseDriver): Promise<Inspection> {
   }
 }
 
+async function inspectHost(server: Server, key: string): Promise<NewConnection> {
+  if (requestLimit.spareAtMs('check') > monotonicMs()) throw new Error('over the maximum rate')
+  const attempt = new Attempt(newConnectionTimeoutMs)
+  const link = server.connect()
+  try {
+    await open(link)
+    if (!(await link.status(attempt)).acceptsWrites) return { node: null, hasKey: false }
+    const { node = null } = await link.ping(attempt)
+    return { node, hasKey: (await link.find([key], attempt)).length > 0 }
+  } finally {
+    link.close()
+  }
+}
+
 /** Adds `testData` to a driver of `guardDatabase`, and makes its setup require one primary. */
-export function protectSystem(driver: DatabaseDriver): DatabaseDriver {
+export function protectSystem(driver: DatabaseDriver, run: string): DatabaseDriver {
   let isInspected = false
+  const serverAt = (host: string) => driver.discovery.servers().find(({ name }) => name === host)
   async function onPrimary<Reply>(work: (link: ExternalConnection, hasReplica: boolean) => Promise<Reply>) {
     using found = await survey(driver)
     const hasReplica = found.contacts.some(({ status }) => status?.acceptsWrites === false)
@@ -230,12 +252,19 @@ export function protectSystem(driver: DatabaseDriver): DatabaseDriver {
     },
     testData: {
       inspect: () => inspect(driver),
+      async inspectHost(host, key) {
+        const server = serverAt(host)
+        // Sentinels and Kafka's brokers name the primary, wherever the URL's hosts lead.
+        if (driver.discovery.monitors !== undefined || !server?.status?.acceptsWrites) return null
+        return inspectHost(server, `${run}:${key}`)
+      },
+      reconnect: (host) => serverAt(host)?.disconnect(),
       list: () => onPrimary((link) => link.list(new Attempt(teardownTimeoutMs))),
       async teardown({ runs, forcesDrop }) {
         if (driver.isAvailabilityOnly) return []
         const attempt = new Attempt(teardownTimeoutMs)
         return onPrimary(async (link, hasReplica) => {
-          for (const run of runs) await link.deleteRun(attempt, run)
+          for (const name of runs) await link.deleteRun(attempt, name)
           return (await link.release?.(attempt, { forcesDrop, hasReplica })) ?? []
         })
       },
