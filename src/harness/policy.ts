@@ -95,14 +95,12 @@ export const policy = {
 
   /** Timers jitter by less than this. An operation that the client starts later than this after its schedule is late. */
   lateFromMs: 100,
-  /** If more of an area's planned operations are missing, late or shed, they could hide the errors that a limit allows. */
-  maxLoadDeviationRatio: 0.01,
-  /** At a lowered rate, that ratio may be less than one operation. The measured intervals include these delays. */
-  maxLateAtLowRate: 5,
-  /** A load client that is late or paused for up to this long only widens the interval of a time. */
-  maxClientDelayMs: 1000,
-  /** If stalls and late clients cover more of an outage, they may have caused it, and its duration is unknown. */
-  maxDisturbedRatio: 0.1,
+  /** If more of an area's planned operations are missing from the record, they could hide the errors that a limit allows. */
+  maxMissingRatio: 0.01,
+  /** Late and shed operations only widen the intervals, but a load that was mostly not sent on time proves little. */
+  maxUnsentRatio: 0.5,
+  /** If stalls of the machine or the WAN cover more of an outage, they may have caused all of it. */
+  maxStalledRatio: 0.1,
   /** If the monitoring of a fault is interrupted for longer, the fault may have ended and returned unnoticed. */
   maxUnmonitoredMs: 10_000,
   /** A step's recorded duration is inexact, so a wait that lasted this fraction of its limit has timed out. */

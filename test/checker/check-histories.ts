@@ -1,9 +1,9 @@
 // Compares the product and the checker on 10,000 generated histories with epochs and 10,000 without:
-// `npm run -s check-histories [epochs|plain [SEED]]`. A seed shows a single history.
+// `npm run -s check-histories [epochs|plain [SEED]]`. A seed shows a single history. HISTORIES sets another count.
 import { compareHistories, evaluateHistory, families, type Agreement, type Family } from './agreement.ts'
 import { differences } from './journal-metrics.ts'
 
-const histories = 10_000
+const histories = Number(process.env['HISTORIES'] ?? 10_000)
 const maxListed = 20
 
 const print = (line: string): boolean => process.stdout.write(`${line}\n`)

@@ -29,6 +29,7 @@ const operationLine = z.object({
   id: text.nullable(),
   epoch: z.number().nullable(),
   shed: z.boolean().optional(),
+  backedOff: z.boolean().optional(),
 })
 export type OperationLine = z.infer<typeof operationLine>
 
@@ -231,6 +232,7 @@ export interface Op {
   readonly id: string | null
   readonly epoch: number | null
   readonly shed: boolean
+  readonly hasBackedOff?: boolean
 }
 
 /** An acked write. */
@@ -290,6 +292,7 @@ export function toOp(line: OperationLine, origin: bigint): Op {
     id: isShared ? `${line.key} ${line.type} ${JSON.stringify(line.value)}` : line.id,
     epoch: line.epoch,
     shed: line.shed === true,
+    hasBackedOff: line.backedOff === true,
   }
 }
 

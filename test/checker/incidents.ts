@@ -5,13 +5,20 @@ import { hasEpochs, isAck, nanoseconds, sentOf, type Ack, type DrillFiles, type 
 import { longestGap, type Gap } from './gaps.ts'
 import { firstInterruption } from './interruption.ts'
 import { isolationsIn, type Isolation } from './isolation.ts'
-import { outcomeTime, firstWriteLowerBound, computeRecovery, type RecoveryResult, type Thresholds } from './restored.ts'
+import { lastPauseEnd } from './pauses.ts'
+import {
+  apartFromLaterCauses,
+  resolutionOf,
+  outcomeTime,
+  firstWriteLowerBound,
+  computeRecovery,
+  type RecoveryResult,
+  type Thresholds,
+} from './restored.ts'
 import { untilAllSucceeded } from './stuck.ts'
 import { unprocessedKeys } from './unprocessed.ts'
 
-const maxDisturbedRatio = 0.1
-/** Client lateness up to this long is tolerated even above `maxDisturbedRatio`. */
-const toleratedLatenessNs = 1e9
+const maxStalledRatio = 0.1
 
 /** The checker's view of a drill. Times are in ns since the origin. */
 export interface Drill {
@@ -127,7 +134,7 @@ function areaRestored(
   )
   const operations = (drill.judged.get(name) ?? []).filter(({ intended, isSporadic }) => !isSporadic && intended >= t0)
   const newAcks = area.operations.filter((op) => change.isNew(op))
-  const ofWindows = computeRecovery({
+  const query = {
     operations,
     writes: area.operations,
     t0,
@@ -136,8 +143,10 @@ function areaRestored(
     thresholds: drill.thresholds,
     newAcks,
     firstWrite: change.first?.done ?? Infinity,
-  })
-  return untilAllSucceeded(drill, windowOperations(area.operations), t0, ofWindows)
+  }
+  const ofWindows = computeRecovery(query)
+  const own = apartFromLaterCauses(ofWindows, query, cause.lastFault)
+  return untilAllSucceeded(drill, windowOperations(area.operations), t0, own)
 }
 
 const rank = (each: RecoveryResult | null): number =>
@@ -145,8 +154,7 @@ const rank = (each: RecoveryResult | null): number =>
 const size = (each: RecoveryResult | null): number =>
   each === null || each.kind === 'few' ? 0 : each.kind === 'out' ? each.atLeast : each.at
 
-const uncertainty = (each: RecoveryResult | null): number =>
-  each?.kind === 'time' ? Math.max(each.at - each.from, each.to - each.at) : 0
+const uncertainty = (each: RecoveryResult | null): number => (each?.kind === 'time' ? resolutionOf(each) : 0)
 
 /** Ranks unknown above still down, and still down above any time. Ties go to the larger uncertainty. */
 function worstOf(areas: readonly (RecoveryResult | null)[]): RecoveryResult | null {
@@ -159,12 +167,13 @@ function missingMeets({ areas }: Drill, span: Span): boolean {
   return [...areas.values()].some(({ missingSpans }) => missingSpans.some((each) => overlaps(each, span)))
 }
 
-/** Returns null if an uncollected write may have been acked during the gap, or if stalls cover too much of it. */
+/** Returns null if an uncollected write may have been acked during the gap. */
 export function gapWithUncertainty(drill: Drill, gap: Gap): Gap | null {
   const before = gap.from - drill.files.record.runbook.load.timeout * 1e6
-  const disturbed = disturbance(drill, gap, gap.to)
-  if (missingMeets(drill, { from: before, to: gap.to }) || disturbed === 'too much') return null
-  return { ...gap, resolution: Math.min(gap.resolution + disturbed, gap.to - gap.from) }
+  if (missingMeets(drill, { from: before, to: gap.to })) return null
+  const { earlier, isUnseen } = disturbance(drill, gap, gap.to)
+  if (isUnseen) return null
+  return { ...gap, resolution: Math.min(gap.resolution + earlier, gap.to - gap.from) }
 }
 
 function gapOf(drill: Drill, span: Span): IncidentMetrics['gap'] {
@@ -203,36 +212,40 @@ function covered(parts: readonly Span[], span: Span): number {
   return total
 }
 
-/** Time after the start of `span` that is covered by stalls and client lateness beginning no later than `latest`. */
-function disturbance(drill: Drill, span: Span, latest: number): number | 'too much' {
+/** How much earlier and later than measured something may have ended. */
+type Disturbance = Readonly<{ earlier: number; later: number; isUnseen?: boolean }>
+
+/** Takes the time after the start of `span` that is covered by stalls and client lateness beginning no later than `latest`. */
+function disturbance(drill: Drill, span: Span, latest: number): Disturbance {
   const origin = BigInt(drill.files.record.originNs)
   const stood = drill.files.record.stalls.filter(({ part, kind }) => part !== 'harness' && kind !== 'clock-step')
-  const stalls = stood.map(({ fromNs, toNs, ms = 0 }) => {
+  const stalls = stood.map(({ part, fromNs, toNs, ms = 0 }) => {
     const from = nanoseconds(fromNs, origin)
-    return { from, to: Math.max(nanoseconds(toNs, origin), from + ms * 1e6) }
+    return { part, from, to: Math.max(nanoseconds(toNs, origin), from + ms * 1e6) }
   })
   const late = drill.operations
     .filter((op) => isLate(op))
     .map((op) => ({ from: op.intended, to: op.started ?? op.intended }))
   const startedDelays = [...stalls, ...late].filter(({ from }) => from <= latest)
   const all = covered(startedDelays, { from: span.from, to: Infinity })
-  const max = maxDisturbedRatio * (span.to - span.from)
-  if (covered(stalls, span) > max || all > Math.max(max, toleratedLatenessNs)) return 'too much'
-  return all
+  const max = maxStalledRatio * (span.to - span.from)
+  const ofMachine = stalls.filter(({ part }) => part === 'machine')
+  return { earlier: covered(stalls, span) > max ? Infinity : all, later: all, isUnseen: covered(ofMachine, span) > max }
 }
 
-function disturbanceOf(drill: Drill, t0: number, restored: RecoveryResult | null): number | 'too much' {
-  if (restored === null || restored.kind === 'few') return 0
+function disturbanceOf(drill: Drill, t0: number, restored: RecoveryResult | null): Disturbance {
+  if (restored === null || restored.kind === 'few') return { earlier: 0, later: 0 }
   const isOut = restored.kind === 'out'
   const to = isOut ? drill.load.to : t0 + restored.at
   return disturbance(drill, { from: t0, to }, isOut ? to : t0 + restored.to)
 }
 
-/** Widens the uncertainty range by `by` in both directions. */
-function widened(each: RecoveryResult | null, by: number): RecoveryResult | null {
+/** @param least the lowest upper bound that the result may have */
+function widened(each: RecoveryResult | null, { earlier, later }: Disturbance, least: number): RecoveryResult | null {
   if (each === null || each.kind === 'few') return each
-  if (each.kind === 'out') return { ...each, atLeast: Math.max(0, each.atLeast - by) }
-  return { ...each, from: Math.max(0, each.from - by), to: each.to + by }
+  if (each.kind === 'time')
+    return { ...each, from: Math.max(0, each.from - earlier), to: Math.max(least, each.to + later) }
+  return earlier === Infinity ? null : { ...each, atLeast: Math.max(0, each.atLeast - earlier) }
 }
 
 /** Whether the operation's outcome was still open when the next incident started. */
@@ -319,8 +332,7 @@ export function computeIncidentMetrics(drill: Drill, cause: Cause): IncidentMetr
   const horizon = Math.min(drill.load.to, Math.max(...served.map((name) => horizons.get(name) ?? Infinity)))
   const gap = gapOf(drill, { from: t0, to: horizon })
   const disturbed = disturbanceOf(drill, t0, restored)
-  const by = disturbed === 'too much' ? 0 : disturbed
-  const firstWrite = firstWriteOf(drill, t0, change, { horizon, gap, by })
+  const firstWrite = firstWriteOf(drill, t0, change, { horizon, gap, by: disturbed.earlier })
   const hasNewAck = change.first !== undefined && (horizon === drill.load.to || change.first.done <= horizon)
   const failed = drill.counted.filter(
     (op) =>
@@ -343,9 +355,20 @@ export function computeIncidentMetrics(drill: Drill, cause: Cause): IncidentMetr
     plain: restored,
     failed: missingMeets(drill, span) ? null : failed,
   }
-  if (disturbed !== 'too much' && !isBlind(drill, t0, restored)) {
-    const sure = new Map([...areas].map(([name, each]) => [name, widened(each, by)] as const))
-    return { ...common, areas: sure, restored: widened(restored, by), firstWrite, gap }
+  if (!disturbed.isUnseen && !isBlind(drill, t0, restored)) {
+    const sure = new Map(
+      [...areas].map(
+        ([name, each]) =>
+          [
+            name,
+            widened(each, disturbed, lastPauseEnd(drill.files, drill.operations, name, horizons.get(name)!) - t0),
+          ] as const,
+      ),
+    )
+    const latest = Math.max(
+      ...served.map((name) => sure.get(name)).map((each) => (each?.kind === 'time' ? each.to : 0)),
+    )
+    return { ...common, areas: sure, restored: widened(restored, disturbed, latest), firstWrite, gap }
   }
   const unknown = new Map([...areas.keys()].map((name) => [name, null] as const))
   return { ...common, areas: unknown, restored: null, firstWrite: null, gap: null }

@@ -33,7 +33,7 @@ import { upperBoundOf, windowsOf } from './loss-windows.ts'
 import { isExcluded, isolationsOf } from './isolation.ts'
 import { withEffects, withScriptEffects } from './effects.ts'
 import { watchCauses } from './outages.ts'
-import { thresholdsOf } from './restored.ts'
+import { resolutionOf, thresholdsOf } from './restored.ts'
 import { unprocessedKeys } from './unprocessed.ts'
 
 /** Counts and times in ms, by metric name. Null means unknown or not measured. */
@@ -251,8 +251,7 @@ function incidentValues({ cause, areas, restored, firstWrite, gap, failed, until
     ...[...areas].map(([area, it]) => [`areas.${area}.`, it] as const),
   ]) {
     values[`${name} ${where}restoredMs`] = each?.kind === 'time' ? ms(each.at) : null
-    values[`${name} ${where}resolutionMs`] =
-      each?.kind === 'time' ? ms(Math.max(each.at - each.from, each.to - each.at)) : null
+    values[`${name} ${where}resolutionMs`] = each?.kind === 'time' ? ms(resolutionOf(each)) : null
     values[`${name} ${where}ongoingOutageMs`] = each?.kind === 'out' ? ms(each.atLeast) : null
   }
   return values
@@ -265,7 +264,7 @@ function rangeValues(drill: Drill, incident: IncidentMetrics): Values {
   const values: Values = {}
   if (restored?.kind === 'time') {
     values[`${name} restoredRange.lowMs`] = ms(restored.from)
-    values[`${name} restoredRange.highMs`] = isCutOff.restored ? null : ms(restored.to)
+    values[`${name} restoredRange.highMs`] = isCutOff.restored || restored.to === Infinity ? null : ms(restored.to)
   }
   if (firstWrite !== null) {
     const mayGrow = firstWrite === gap && gap.mayGrow

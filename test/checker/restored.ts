@@ -38,6 +38,11 @@ export type RecoveryResult =
   | { readonly kind: 'out'; readonly atLeast: number }
   | { readonly kind: 'few' }
 
+/** The largest error of the estimate. Without an upper bound, only the lower one counts. */
+export function resolutionOf({ at, from, to }: Readonly<Record<'at' | 'from' | 'to', number>>): number {
+  return Math.max(at - from, to === Infinity ? 0 : to - at)
+}
+
 /** Inputs for one area and one incident. Operations are sorted by scheduled time. */
 export interface RecoveryQuery {
   readonly operations: readonly Op[]
@@ -255,6 +260,31 @@ export function computeRecovery(query: RecoveryQuery): RecoveryResult {
     }
   }
   return unrecovered(windows, query, isWriteless)
+}
+
+/** Removes the outage of a later cause from the result of the windows. */
+export function apartFromLaterCauses(result: RecoveryResult, query: RecoveryQuery, lastFault: number): RecoveryResult {
+  if (result.kind === 'few') return result
+  const { t0, operations, writes, begins = [], horizons, thresholds } = query
+  const length = result.kind === 'time' ? result.at : result.atLeast
+  const tried = writes.filter((op) => op.isWrite && !op.shed)
+  for (const next of begins.filter((at) => at > t0)) {
+    const end = firstOpen(query, next)?.intended ?? next
+    if (length === 0 || t0 + length < end) return result
+    const bad = [...operations, ...tried.filter(({ isProbe }) => isProbe)]
+      .filter((op) => op.intended >= t0 && op.intended < end)
+      .filter((op) => isFailedOrSlow(op, thresholds) && outcomeTime(op, thresholds) < next)
+    const last = Math.max(t0, ...bad.map(({ intended }) => intended))
+    const after = Math.max(last, lastFault)
+    const good = operations.filter(({ intended }) => intended > after && intended < end)
+    const isWritable = tried.length === 0 || tried.some((op) => isAck(op) && op.sent > after && op.done < next)
+    const isServed = good.length > 0 && horizons.includes(next) && isWritable
+    if (bad.length === 0 && isServed) return { kind: 'time', at: 0, from: 0, to: good[0]!.intended - t0, horizon: next }
+    if (bad.length > 0 && !(isServed && good.length >= minWindowOperations)) continue
+    const rest = result.kind === 'time' ? result : { to: Infinity, horizon: horizons.at(-1)! }
+    return { ...rest, kind: 'time', at: last - t0, from: last - t0 }
+  }
+  return result
 }
 
 /** The first stretch with the span's start as t0. Null if there is none. */

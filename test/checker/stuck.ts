@@ -42,7 +42,7 @@ export function untilAllSucceeded(
   t0: number,
   result: RecoveryResult,
 ): RecoveryResult {
-  if (result.kind !== 'time') return result
+  if (result.kind !== 'time' || result.to === Infinity) return result
   const tails = tailsOf(setting, operations).filter(({ from, to }) => to >= t0 && from < t0 + result.to)
   const to = Math.max(result.to, ...tails.map(({ next }) => next - t0))
   return to === Infinity ? { kind: 'out', atLeast: result.from } : { ...result, to }

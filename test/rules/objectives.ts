@@ -91,7 +91,7 @@ const recoveryExamples: Examples = {
     passes('service is back in time', rto('3s'), '1.91-2.03 s'),
     fails('service is back too late', rto('1s'), '1.91-2.03 s', 'outside-fault', 'cpu', 'rate-limit'),
     fails('service never returns', rto('3s', neverBack), 'not recovered', 'outside-fault', 'cpu', 'rate-limit'),
-    isUnknown('the limit lies between two operations', rto('1950ms'), 'raise load.rate to at least 30/s'),
+    isUnknown('the limit lies between two operations', rto('1950ms'), 'raise --rate to at least 30'),
     isUnknown('only the heal ends the outage', rto('60s', endsWithHeal), 'before fault kill ended'),
     isUnknown('operations of the outage are missing', rto('9s', incomplete), 'not collected'),
     isUnknown('the acks that ended the outage may be lost', rto('3s', unread), 'unverified'),

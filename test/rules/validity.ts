@@ -8,6 +8,7 @@ import {
   drill,
   external,
   failover,
+  faultPlan,
   good,
   incomplete,
   interrupted,
@@ -30,6 +31,8 @@ const onSwarm = { ...good, environment: { hosts: [] } as unknown as Environment 
 const readFailing = (isSystemAtFault: boolean) =>
   withEvidence(unread, { readFailures: [{ reason: 'db2: timeout', isSystemAtFault }] })
 
+const sleep = { part: 'machine', kind: 'suspend', fromNs: at(40), toNs: at(40), ms: 60_000 } as const
+
 const drillExamples: Examples = {
   'drill-complete': [
     passes('every step runs', good, 'ran to its end'),
@@ -48,9 +51,27 @@ const drillExamples: Examples = {
     isUnknown('there are none', { ...withOperations([]), load: null }, '0 operations'),
   ],
   'load-as-planned': [
-    passes('1 % is shed', drill([failover, ['shed', 40, 40.5]]), '5 shed by the client'),
-    isUnknown('more is shed', drill([failover, ['shed', 40, 40.6]]), '6 shed by the client'),
-    isUnknown('more is missing', incomplete, '20 missing'),
+    passes('2 s are shed', drill([failover, ['shed', 40, 42]]), '20 shed by the client'),
+    isUnknown('most is shed', drill([['shed', 0, 50, 2], ['shed', 0, 50, 3]]), '333 shed by the client'),
+    isUnknown('a pause is longer than the RTO', withObjectives(drill([['shed', 1, 5]]), { rto: '3s' }), 'an outage'),
+    isUnknown('the load never resumes', drill([failover, ['shed', 48, 50]]), 'until its end'),
+    isUnknown('the machine sleeps', { ...watch([failover]), stalls: [sleep] }, 'asleep'),
+    isUnknown(
+      'no write precedes the fault',
+      withObjectives(drill([['shed', 8, 10], failover]), { rpo: '0s' }),
+      'could hide lost writes',
+    ),
+    isUnknown(
+      'a watch misses the start of an outage',
+      withObjectives(watch([['shed', 8, 10], failover]), { rto: '3s' }),
+      'the start of an outage',
+    ),
+    isUnknown(
+      'a hold that counts failures has a pause',
+      drill([['shed', 20, 22]], { plan: faultPlan({}, { expect: { failed: 0 } }) }),
+      'could hide failed operations',
+    ),
+    isUnknown('more than 1 % is missing', incomplete, '20 missing'),
     isUnknown(
       'an operation was not planned',
       withOperations([...good.operations, { ...first!, seq: 500 }]),
@@ -142,7 +163,6 @@ const drillExamples: Examples = {
 const sameServer: Period = ['on db1', 0, 50]
 const series = (toS: number) => withObjectives(watch([failover, ['down', 20, toS]]), { rto: '12s' })
 const commanded = (periods: readonly Period[]) => withFault(drill(periods), { kind: 'command', hasUnknownEffect: true })
-const sleep = { part: 'machine', kind: 'suspend', fromNs: at(40), toNs: at(40), ms: 60_000 } as const
 
 const watchExamples: Examples = {
   'outage-observed': [
@@ -167,12 +187,6 @@ const watchExamples: Examples = {
       'a manual step',
     ),
     doesNotApply('firedrill injects the fault', good, 'proves its own faults'),
-  ],
-  'observed-throughout': [
-    passes('the load never pauses', watch([failover]), 'did not pause'),
-    isUnknown('the machine sleeps', { ...watch([failover]), stalls: [sleep] }, 'this machine was asleep'),
-    isUnknown('the client withholds writes', watch([failover, ['shed', 40, 42]]), 'the server is full'),
-    doesNotApply('the system is local', good, 'runs on this machine'),
   ],
 }
 

@@ -6,7 +6,6 @@ import { ServiceHistory } from './incidents/service.ts'
 import {
   compareWithLimit,
   measuredTiming,
-  widenBounds,
   widenLowerBound,
   unrecoveredTiming,
   unknownTiming,
@@ -23,14 +22,13 @@ void test('of two timings that are equal up to rounding, the less certain one is
 
 void test('measurement error widens the bounds, but never below zero', () => {
   assert.deepEqual(widenLowerBound(measuredTiming(100, 80, 120), 30), measuredTiming(100, 50, 120))
-  assert.deepEqual(widenBounds(measuredTiming(100, 80, 120), 90), measuredTiming(100, 0, 210))
+  assert.deepEqual(widenLowerBound(measuredTiming(100, 80, 120), 90), measuredTiming(100, 0, 120))
   assert.deepEqual(widenLowerBound(unknownTiming('x'), 30), unknownTiming('x'))
-  for (const each of [widenLowerBound, widenBounds])
-    assert.deepEqual(each(unrecoveredTiming(100), 30), unrecoveredTiming(70))
+  assert.deepEqual(widenLowerBound(unrecoveredTiming(100), 30), unrecoveredTiming(70))
 })
 
 void test('a target between the bounds is neither met nor missed', () => {
-  const timing = widenBounds(measuredTiming(100), 10)
+  const timing = measuredTiming(100, 90, 110)
   assert.deepEqual(
     [89, 90, 109, 110].map((target) => compareWithLimit(timing, target)),
     ['above', 'undecided', 'undecided', 'within'],

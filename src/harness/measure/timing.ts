@@ -12,6 +12,8 @@ export interface Timing {
   readonly unknown: string | null
   /** The reason why the acks that ended the outage may have been lost. Such a time cannot meet an objective. */
   readonly unverified?: string
+  /** The reason why the bounds are wider than the spacing of the operations, and what to do about it. */
+  readonly doubt?: string
 }
 
 export function measuredTiming(ms: number, lowMs = ms, highMs = ms): Timing {
@@ -48,22 +50,10 @@ export function laterOf(left: Timing, right: Timing): Timing {
 }
 
 /** Reduces the lower bound by a delay that the measurement itself may have added. */
-export function widenLowerBound({ ms, lowMs, highMs, ongoingOutageMs, unknown }: Timing, byMs: number): Timing {
-  if (unknown !== null) return unknownTiming(unknown)
-  const less = (each: number): number => Math.max(0, each - byMs)
-  return {
-    ms,
-    lowMs: less(lowMs),
-    highMs,
-    ongoingOutageMs: ongoingOutageMs === null ? null : less(ongoingOutageMs),
-    unknown,
-  }
-}
-
-/** Widens both bounds by a measurement error. */
-export function widenBounds(timing: Timing, byMs: number): Timing {
-  const less = widenLowerBound(timing, byMs)
-  return less.ms === null ? less : { ...less, highMs: less.highMs + byMs }
+export function widenLowerBound(timing: Timing, byMs: number): Timing {
+  const { lowMs, ongoingOutageMs } = timing
+  const less = (ms: number): number => Math.max(0, ms - byMs)
+  return { ...timing, lowMs: less(lowMs), ongoingOutageMs: ongoingOutageMs === null ? null : less(ongoingOutageMs) }
 }
 
 const rank = ({ ms, unknown }: Timing): number => (unknown !== null ? 2 : ms === null ? 1 : 0)

@@ -140,7 +140,11 @@ export function fixesOf(journal: Journal, drill: readonly Journal[] = [journal])
   const objective = failed.find(({ kind, id }) => kind === 'objective' && !(safety && id === 'rpo'))
   const main = [safety ?? [], objective ?? []].flat()
   // After an interruption, the other doubts follow from it.
-  const other = failed[0] ?? problems.find(({ kind }) => kind === 'validity' && journal.interruption === null)
+  const doubt = problems.find(({ kind }) => kind === 'validity' && journal.interruption === null)
+  // Lost data needs a fix even if the drill could not tell whether an objective allows it.
+  const hasLoss = storeLosses(journal).some(({ lostCount, windowRange }) => lostCount || windowRange?.highMs === null)
+  const loss = ['earlier-data-survives', 'rpo'].flatMap((name) => problems.filter(({ id }) => hasLoss && id === name))
+  const other = failed[0] ?? loss[0] ?? doubt
   const chosen = main.length > 0 || other === undefined ? main : [other]
   const general = chosen.flatMap((problem) => fixFor(journal, problem) ?? []).map((text) => ({ text }))
   const fixes = distinctFixes([...fixesForClients(journal.advice ?? [], drill), ...general, ...fixesForTeam(journal)])

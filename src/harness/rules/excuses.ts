@@ -118,7 +118,7 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
       const remaining = failed.filter(({ intendedMs }) => !rejectedMs.has(intendedMs))
       const isExplained = miss.kind === 'operations' ? miss.isTolerable(remaining) : remaining.length === 0
       if (!isExplained || remaining.length === failed.length) return null
-      return 'the app limited the request rate (status 429); raise its limit, or lower load.rate'
+      return 'the app limited the request rate (status 429); raise its limit, or lower --rate'
     },
   },
 

@@ -54,7 +54,7 @@ export const unexplainedIncidents = {
     )
     const reason = details.join('; ')
     if (found.length <= allowed) return pass(`${reason}; at most ${allowed} are allowed`)
-    const certain = found.filter(({ restored }) => restored.unknown === null)
+    const certain = found.filter(({ restored, mayBeOurs }) => restored.unknown === null && !mayBeOurs)
     if (certain.length <= allowed) return unknown(reason)
     // Stop at the next fault or command: later conditions cannot explain why the outage started.
     const misses = certain.map(({ cause, restored, untilMs }): Miss => ({
@@ -136,7 +136,7 @@ function findLastingOutage({ context }: Drill, { cause, areas, firstWrite, cutOf
   const withoutAckMs = firstWrite.ongoingOutageMs
   if (withoutAckMs === null) {
     if (names.some(hasSilentGroup))
-      return unknown('a client group sent nothing after its last failure; hold for longer or raise load.rate')
+      return unknown('a client group sent nothing after its last failure; hold for longer or raise --rate')
     return cutOff.isByCleanup ? unknown(`${cutOff.restored}`) : null
   }
   // Writes that the client withheld until the end do not show whether the service had recovered.

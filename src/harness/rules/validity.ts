@@ -1,10 +1,11 @@
 // The drill happened as its runbook says, and its measurements can be trusted.
-import { isRateLowered } from '#schema/calibration.ts'
 import { describeExternalFault, formatMoment } from '#harness/measure/format.ts'
+import type { Pause } from '#harness/measure/history/pauses.ts'
+import type { Drill } from '#harness/measure/measure.ts'
 import { faultsKeepingUnsyncedData } from '#harness/measure/metrics/unsynced-data.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { type FaultRecord, isUnproven } from '#schema/journal.ts'
-import { sinceMs } from '#schema/nanoseconds.ts'
+import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
 import { allLeaves } from '#schema/runbook-steps.ts'
 import { formatMs } from '#schema/values.ts'
 import { policy } from '#harness/policy.ts'
@@ -41,7 +42,7 @@ const loadRan: Rule = {
   id: 'load-ran',
   kind: 'validity',
   summary: 'The clients perform operations.',
-  remedy: 'Read the logs of the load clients, or raise `load.rate`.',
+  remedy: 'Read the logs of the load clients, or raise `--rate`.',
   excusedBy: [],
   notApplicable: alwaysApplies,
   judge({ context: { account, acks } }) {
@@ -50,19 +51,21 @@ const loadRan: Rule = {
   },
 }
 
+/** Late and shed operations widen the measured ranges, so a few of them are no reason to doubt a verdict. */
 const loadAsPlanned: Rule = {
   id: 'load-as-planned',
   kind: 'validity',
-  summary: `In each area, at most ${policy.maxLoadDeviationRatio * 100} % of the planned operations are missing, late or shed, and none is unplanned.`,
-  remedy: 'Lower `load.rate`, or use a machine with idle CPUs.',
+  summary: `In each area, most operations are sent on time, at most ${policy.maxMissingRatio * 100} % are missing, and none is unplanned. No pause of the load could hide a miss.`,
+  remedy: 'Keep this machine awake and online, stop other work, or lower `--rate`.',
   excusedBy: [],
   notApplicable: alwaysApplies,
-  judge({ context: { account, record } }) {
+  judge(drill) {
+    const { account, operations, pauses, load } = drill.context
     const details: string[] = []
     let total = 0
     let isUnreliable = false
-    for (const [area, { planned, missing, outside, late, shed: unsent, reason }] of account.areas) {
-      const shed = Math.max(0, unsent - record.operations.filter((own) => own.backedOff && own.area === area).length)
+    for (const [area, { planned, missing, outside, late, reason }] of account.areas) {
+      const shed = operations.filter((own) => own.shedFor !== undefined && own.area === area).length
       total += planned
       const counts = Object.entries({
         'that were not planned': outside,
@@ -74,12 +77,38 @@ const loadAsPlanned: Rule = {
       const ratio = planned === 0 ? 0 : (missing + late + shed) / planned
       const detail = `${area}: ${counts.join(', ')} of ${planned} (${(ratio * 100).toFixed(1)} %)`
       details.push(reason === null ? detail : `${detail}: ${reason}`)
-      const isHiccup = isRateLowered(record.runbook) && missing + shed === 0 && late <= policy.maxLateAtLowRate
-      isUnreliable ||= (ratio > policy.maxLoadDeviationRatio && !isHiccup) || outside > 0
+      isUnreliable ||= outside > 0 || missing > policy.maxMissingRatio * planned || ratio > policy.maxUnsentRatio
+    }
+    for (const pause of pauses) {
+      const hidden = whatPauseCouldHide(drill, pause)
+      if (hidden === null) continue
+      const length = pause.toMs === Infinity ? 'until its end' : `for ${formatMs(pause.toMs - pause.fromMs)}`
+      const start = formatMs(pause.fromMs - load.fromMs)
+      return unknown(`the load paused after ${start} ${length}, which could hide ${hidden}: ${pause.reason}`)
     }
     const reason = [`${total} operations planned`, ...details].join('; ')
     return isUnreliable ? unknown(reason) : pass(reason)
   },
+}
+
+/** Returns null if no limit could have been missed in the pause. The upper bound of a recovery time includes later ones. */
+function whatPauseCouldHide({ context: { record, acks }, incidents }: Drill, { fromMs, toMs }: Pause): string | null {
+  const { objectives } = record.runbook
+  const limitMs = objectives.rto ?? objectives['app-recovery'] ?? policy.stableRecoveryMs
+  if (toMs - fromMs > limitMs) return 'an outage'
+  const next = incidents.find(({ cause }) => fromMs < cause.t0Ms && cause.t0Ms <= toMs + policy.windowMs)
+  if (next !== undefined) {
+    const { kind, t0Ms } = next.cause
+    // A failover loses the last writes before it, and a watch dates an outage by its first bad operation.
+    const lastAckMs = acks.findLast(({ doneMs }) => doneMs <= t0Ms)?.doneMs ?? fromMs
+    if (t0Ms - lastAckMs > Math.max(objectives.rpo ?? Infinity, policy.minOutageMs)) return 'lost writes'
+    if (kind === 'outage' && t0Ms - fromMs + next.restored.highMs > limitMs) return 'the start of an outage'
+  }
+  const counting = allLeaves(record.runbook).flatMap(({ at, step }) =>
+    step.expect !== undefined || (step.action?.kind === 'failback' && 'failback-failed' in objectives) ? at : [],
+  )
+  const counted = record.steps.filter(({ at }) => counting.includes(at)).map((step) => spanSince(record.originNs, step))
+  return counted.some((span) => span.fromMs < toMs && fromMs < span.toMs) ? 'failed operations' : null
 }
 
 const eachOperationOnce: Rule = {

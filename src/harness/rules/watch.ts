@@ -93,24 +93,4 @@ const effectObserved: Rule = {
   },
 }
 
-const observedThroughout: Rule = {
-  id: 'observed-throughout',
-  kind: 'validity',
-  summary: 'The load on an external system never pauses for more than a second, in which an outage could go unnoticed.',
-  remedy: 'Keep this machine awake and online, preferably close to the system.',
-  excusedBy: [],
-  notApplicable: ({ context }) => (context.record.runbook.topology.external ? null : 'the system runs on this machine'),
-  judge({ context: { record, stalled, account, load } }) {
-    const pauses = [...account.areas.values()].flatMap(({ holes }) => holes)
-    const blind = [...stalled, ...pauses].find(({ fromMs, toMs }) => toMs - fromMs > policy.maxClientDelayMs)
-    if (blind === undefined) return pass('the load did not pause')
-    const period = `for ${formatMs(blind.toMs - blind.fromMs)}, from ${formatMs(blind.fromMs - load.fromMs)} into the load`
-    const withheld = record.operations.find(
-      ({ shed, probe, intendedNs }) => shed && !probe && sinceMs(record.originNs, intendedNs) === blind.fromMs,
-    )
-    if (withheld !== undefined) return unknown(`firedrill sent no writes ${period}: ${withheld.reason}`)
-    return unknown(`this machine was asleep, stalled or offline ${period}`)
-  },
-}
-
-export const watchRules: readonly Rule[] = [outageObserved, stableRecovery, effectObserved, observedThroughout]
+export const watchRules: readonly Rule[] = [outageObserved, stableRecovery, effectObserved]

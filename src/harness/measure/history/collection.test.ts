@@ -9,6 +9,7 @@ import { measure } from '#test/fixtures/measure.ts'
 import type { ClientOperation } from './operations.ts'
 import type { DrillRecord } from '../record.ts'
 import { reasonOf, statusOf } from '#test/fixtures/results.ts'
+import { drill, failover, withObjectives, withRunbook } from '#test/rules/records.ts'
 
 function without(
   record: DrillRecord,
@@ -106,14 +107,15 @@ function late(
   )
 }
 
-void test('a long client stall makes the result unknown instead of failing the service', () => {
+void test('a long client stall widens the interval, and decides nothing unless that includes the limit', () => {
   const record = goodRecord()
   const inSpan = (each: Operation): boolean => each.area === eu && each.seq >= 60 && each.seq < 90
-  const journal = measure({ ...record, operations: late(record.operations, 2000, inSpan) })
-  assert.equal(journal.collection[eu]?.late, 30)
-  assert.equal(statusOf(journal, 'load-as-planned'), 'unknown')
-  assert.match(journal.unknown['incidents[0].areas.eu.restoredMs'] ?? '', /a stall or delay of the machine, a client/)
-  assert.equal(journal.verdict, 'unknown')
+  const stalled = { ...record, operations: late(record.operations, 2000, inSpan) }
+  const within = (rto: number) => measure(withRunbook(stalled, { objectives: { rto } }))
+  assert.equal(within(30_000).collection[eu]?.late, 30)
+  assert.equal(within(30_000).verdict, 'pass')
+  assert.equal(within(5000).verdict, 'unknown')
+  assert.match(reasonOf(within(5000), 'rto'), /a load client or the WAN was delayed by 4\.90 s: .*--rate/)
   const little = measure({
     ...record,
     operations: late(record.operations, 150, (each) => each.area === eu && each.seq === 200),
@@ -191,16 +193,12 @@ void test('a brief machine stall widens the uncertainty by its duration', () => 
   assert.deepEqual([outage?.restoredMs, outage?.resolutionMs], [1050, 230])
 })
 
-void test('too many shed operations make the load check unknown', () => {
-  const record = goodRecord()
-  const operations = record.operations.map((each): Operation =>
-    each.area === eu && each.seq >= 52 && each.seq < 60
-      ? { ...each, shed: true, sentNs: null, outcome: 'failed', reason: 'shed: 1000 operations in flight' }
-      : each,
-  )
-  const journal = measure({ ...record, operations })
-  assert.equal(journal.collection[eu]?.shed, 8)
-  assert.equal(statusOf(journal, 'load-as-planned'), 'unknown')
+void test('a pause of the load after the recovery could hide a relapse', () => {
+  const paused = (rto: string) => measure(withObjectives(drill([failover, ['shed', 20, 25]]), { rto }))
+  assert.equal(paused('20s').verdict, 'pass')
+  assert.deepEqual([paused('10s').verdict, paused('10s').rto.restoredMs], ['unknown', paused('20s').rto.restoredMs])
+  assert.match(reasonOf(paused('10s'), 'rto'), /-14\.9\d* s; the load paused: the server is full$/)
+  assert.equal(paused('1s').verdict, 'fail')
 })
 
 void test('an expectation includes hanging requests, and is unknown without operations', () => {
@@ -227,16 +225,13 @@ void test('a machine stall makes metrics unknown only if it overlaps an outage',
   const stall = (fromMs: number, ms: number) =>
     ({ part: 'machine', kind: 'suspend', fromNs: ns(fromMs), toNs: ns(fromMs + ms), ms }) as const
   const inside = measure({ ...record, stalls: [stall(t0Ms + 200, 600)] })
-  assert.match(
-    inside.unknown['rto.restoredMs'] ?? '',
-    /a stall or delay of the machine, a client or the WAN covered 0\.60 s/,
-  )
+  assert.match(inside.unknown['rto.restoredMs'] ?? '', /this machine was asleep or offline for up to 600 ms/)
   const outside = measure({ ...record, stalls: [stall(1000, 600)] })
   assert.equal(outside.verdict, 'pass')
   assert.equal(outside.stalls.length, 1)
 })
 
-void test('the longest gap is unknown only if a WAN stall overlaps it', () => {
+void test('a WAN stall may have caused the gap that it overlaps', () => {
   const record = recordOf(
     [[0, { hold: '20s' }]],
     regularOperations({ everyMs: 100, endMs: 20_000, out: [[8000, 11_000]] }),
@@ -245,8 +240,8 @@ void test('the longest gap is unknown only if a WAN stall overlaps it', () => {
     const stall = { part: 'wan', kind: 'stall', fromNs: ns(fromMs), toNs: ns(fromMs + 2000), ms: 2000 } as const
     return measure({ ...record, stalls: [stall] })
   }
-  assert.equal(silent(8500).outage.longestMs, null)
-  assert.match(silent(8500).unknown['outage.longestMs'] ?? '', /the WAN covered 2\.00 s of the 3\.10 s of a gap/)
+  assert.deepEqual([silent(8500).outage.longestMs, silent(8500).outage.resolutionMs], [3098, 3098])
+  assert.ok((silent(14_000).outage.resolutionMs ?? Infinity) < 100)
   assert.ok((silent(14_000).outage.longestMs ?? 0) > 3000)
 })
 

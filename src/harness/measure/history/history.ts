@@ -9,6 +9,7 @@ import type { DrillRecord } from '../record.ts'
 import { auditOperations, describeMissingOperations, isLate, loadSpan, type OperationAudit } from './collection.ts'
 import { hasCachedReads } from './downtime.ts'
 import { type AckedWrite, ackedWrites, type ClientOperation, findMisses, identityOf } from './operations.ts'
+import { findPauses, type Pause } from './pauses.ts'
 
 export interface History extends WorkloadResult {
   readonly record: DrillRecord
@@ -26,24 +27,24 @@ export interface History extends WorkloadResult {
   /** The acked markers that the final read did not find. */
   readonly lostMarkers: readonly Operation[]
   /** Stalls of the machine or the WAN, in chronological order. */
-  readonly stalled: readonly Span[]
+  readonly stalled: readonly (Span & Pick<Stall, 'part'>)[]
   /** `stalled`, plus the periods in which a client was late. */
   readonly disturbed: readonly Span[]
+  readonly pauses: readonly Pause[]
 }
 
-const inOrder = (spans: readonly Span[]): readonly Span[] => spans.toSorted((left, right) => left.fromMs - right.fromMs)
+const byStart = (left: Span, right: Span): number => left.fromMs - right.fromMs
 
 /** Ignores harness event-loop stalls and wall-clock steps, which do not affect the clients' measurements. */
-function stalledSpans(stalls: readonly Stall[], originNs: bigint): readonly Span[] {
-  return inOrder(
-    stalls
-      .filter(({ part, kind }) => part !== 'harness' && kind !== 'clock-step')
-      .map((each) => {
-        const { fromMs, toMs } = spanSince(originNs, each)
-        // The monotonic clock stops while the machine sleeps.
-        return { fromMs, toMs: Math.max(toMs, fromMs + each.ms) }
-      }),
-  )
+function stalledSpans(stalls: readonly Stall[], originNs: bigint): History['stalled'] {
+  return stalls
+    .filter(({ part, kind }) => part !== 'harness' && kind !== 'clock-step')
+    .map((stall) => {
+      const { fromMs, toMs } = spanSince(originNs, stall)
+      // The monotonic clock stops while the machine sleeps.
+      return { part: stall.part, fromMs, toMs: Math.max(toMs, fromMs + stall.ms) }
+    })
+    .sort(byStart)
 }
 
 function lateSpans(operations: readonly ClientOperation[]): readonly Span[] {
@@ -91,7 +92,11 @@ export function buildHistory(record: DrillRecord): History {
       ({ outcome, key }) => outcome === 'ok' && finalReads.primary?.keys.has(key) === false,
     ),
     stalled,
-    disturbed: inOrder([...stalled, ...lateSpans(account.operations)]),
+    disturbed: [...stalled, ...lateSpans(account.operations)].sort(byStart),
+    pauses: findPauses(
+      account.operations,
+      stalled.filter(({ part }) => part === 'machine'),
+    ),
   }
 }
 

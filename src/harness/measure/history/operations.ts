@@ -34,6 +34,8 @@ export interface ClientOperation extends Readonly<
   readonly outcome: 'ok' | 'failed' | 'unknown'
   /** The client dropped the operation because too many were in flight. */
   readonly shed?: boolean
+  /** The reason for that, unless the client backed off on purpose from an app that was down. */
+  readonly shedFor?: string | undefined
 }
 
 /** A write for which the client received a success response. */
@@ -66,6 +68,7 @@ export function toClientOperation(operation: Operation, originNs: bigint): Clien
     population: operation.population,
     group: operation.group,
     shed: operation.shed,
+    shedFor: operation.shed && !operation.backedOff ? (operation.reason ?? 'shed') : undefined,
   }
 }
 

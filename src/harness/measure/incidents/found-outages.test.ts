@@ -230,7 +230,7 @@ void test('writes that firedrill withheld make the result unknown, with their re
     'fail',
   )
   assert.equal(verdict, 'unknown')
-  assert.match(resultOf({ rules }, 'observed-throughout').reason, /sent no writes .*: the server is full/)
+  assert.match(resultOf({ rules }, 'load-as-planned').reason, /paused .* until its end, .*: the server is full/)
 })
 
 void test('a new primary that lacks all writes has an RTO, and fails only if that loss misses the RPO', () => {

@@ -2,7 +2,7 @@
 import type { Area } from '#schema/sites.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import { policy } from '#harness/policy.ts'
-import { laterOf, type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
+import { laterOf, measuredTiming, type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import { type AckedWrite, isAcked, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import { firstAfter } from '../sorted.ts'
@@ -151,6 +151,43 @@ function ongoingOutageTiming(
   return unrecoveredTiming(lastBadMs - t0Ms)
 }
 
+/**
+ * A later cause may leave no time for a good window, but its outage is still its own.
+ * @param whole the recovery as the windows show it
+ */
+function withoutLaterOutages(context: MeasurementContext, area: Area, scope: IncidentScope, whole: Recovery): Recovery {
+  const { t0Ms } = scope
+  const { service } = context.services.get(area)!
+  const { p99Ms } = context.thresholds
+  const { acks, sent } = context.writes(area)
+  const backMs = t0Ms + (whole.timing.ms ?? whole.timing.ongoingOutageMs ?? 0)
+  for (const next of context.causes.filter((cause) => cause.t0Ms > t0Ms)) {
+    const untilMs = service.decidedUntil(t0Ms, next.t0Ms)
+    if (backMs === t0Ms || backMs < untilMs) break
+    const seen = [
+      ...service.operations.slice(service.indexAt(t0Ms), service.indexAt(untilMs)),
+      ...context.probes.filter(
+        (probe) => probe.area === area && probe.intendedMs >= t0Ms && probe.intendedMs < untilMs,
+      ),
+    ]
+    const bad = seen.filter((own) => isBadOperation(own, p99Ms) && outcomeTimeMs(own, p99Ms) < next.t0Ms)
+    const fromMs = bad.reduce((latest, { intendedMs }) => Math.max(latest, intendedMs), t0Ms)
+    const sinceMs = Math.max(fromMs, scope.lastMs)
+    const good = service.operations.slice(service.indexAt(sinceMs, true), service.indexAt(untilMs))
+    const hasAck = sent.length === 0 || acks.some(({ sentMs, doneMs }) => sentMs > sinceMs && doneMs < next.t0Ms)
+    const isServed = good.length > 0 && hasAck && observationEnds(context, scope).includes(next.t0Ms)
+    if (bad.length === 0 && isServed)
+      return { timing: measuredTiming(0, 0, good[0]!.intendedMs - t0Ms), horizonMs: next.t0Ms }
+    // Without a whole window, the errors may only have paused, so the upper bound remains.
+    if (bad.length === 0 || (isServed && good.length >= policy.minWindowOperations)) {
+      const doubt = `${next.id} followed too soon to confirm the recovery; hold for ${policy.windowMs / 1000} s before it`
+      const timing = measuredTiming(fromMs - t0Ms, fromMs - t0Ms, whole.timing.highMs)
+      return { ...whole, timing: { ...timing, doubt } }
+    }
+  }
+  return whole
+}
+
 export interface ObservedArea {
   readonly restored: Timing
   /** End of the observation period. If operations in it are `missing`, it lasts until the load ends. */
@@ -179,7 +216,7 @@ export function observeIncident(context: MeasurementContext, cause: Cause): Obse
   const { load, account, isolations, causes } = context
   const scope = incidentScope(context, cause)
   const observed = mapAreas(context.services, ({ service, runs }, area) => {
-    const recovery = restoredIn(context, area, service, scope)
+    const recovery = withoutLaterOutages(context, area, scope, restoredIn(context, area, service, scope))
     const restored = awaitEveryGroup(recovery.timing, runs, t0Ms)
     const horizonMs = restored.ms === null ? load.toMs : recovery.horizonMs
     const span = { fromMs: t0Ms, toMs: horizonMs }

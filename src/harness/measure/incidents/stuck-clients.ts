@@ -57,7 +57,7 @@ export function failWhileStuck(
 
 /** Extends the upper bound of a restored time until every group that failed has succeeded again. */
 export function awaitEveryGroup(restored: Timing, runs: readonly FailureRun[], t0Ms: number): Timing {
-  if (restored.ms === null) return restored
+  if (restored.highMs === Infinity) return restored
   const own = runs.filter(({ fromMs, toMs }) => toMs >= t0Ms && fromMs - t0Ms < restored.highMs)
   const highMs = own.reduce((latest, { nextMs }) => Math.max(latest, nextMs - t0Ms), restored.highMs)
   return highMs === Infinity ? unrecoveredTiming(restored.lowMs) : { ...restored, highMs }

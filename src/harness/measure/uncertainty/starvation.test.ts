@@ -64,7 +64,7 @@ void test('clients that are late for 2 s do not hide a 10 s outage', () => {
   assert.deepEqual(statuses(record), ['fail'])
   const gap = (limit: number) =>
     objectivesOf(measure({ ...record, runbook: { ...record.runbook, objectives: { 'longest-gap': limit } } }))[0]
-  assert.match(gap(2000)?.reason ?? '', /^at least 8\.0\d s$/)
+  assert.match(gap(2000)?.reason ?? '', /^8\.0\d-10\.\d+ s$/)
   assert.equal(gap(9000)?.status, 'unknown')
 })
 

@@ -10,7 +10,7 @@ import type { DrillRecord } from '../record.ts'
 import { firstAfter } from '../sorted.ts'
 
 /** Advice for a machine that could not carry the load. */
-export const reduceLoadHint = 'stop other work, reduce the load (--set load.rate=N/s) or use a faster machine'
+export const reduceLoadHint = 'stop other work, reduce the load (--rate) or use a faster machine'
 
 interface Interval extends Span {
   readonly waitMs: number

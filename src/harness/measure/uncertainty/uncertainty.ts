@@ -4,8 +4,9 @@ import type { Area } from '#schema/sites.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import { expectsFinalOutage } from '#schema/runbook-steps.ts'
 import { countOrLowerBound, type MeasuredCount } from '#schema/counts.ts'
+import { formatMs } from '#schema/values.ts'
 import { policy } from '#harness/policy.ts'
-import { type Timing, unknownTiming, widenBounds, widenLowerBound, worstOf } from '../timing.ts'
+import { type Timing, unknownTiming, widenLowerBound, worstOf } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import { whyCheckIsBlind } from '../history/downtime.ts'
 import type { History } from '../history/history.ts'
@@ -25,6 +26,8 @@ export interface MeasuredIncident extends Omit<PlainIncident, 'areas' | 'firstWr
   readonly gap: Timing
   readonly failed: MeasuredCount
   readonly cutOff: CutOff
+  /** Stalls and late clients can explain the outage. */
+  readonly mayBeOurs: boolean
 }
 
 /** An isolation that was healed while the load ran. */
@@ -48,47 +51,55 @@ export interface DrillMetrics extends Omit<PlainMetrics, 'incidents'> {
   readonly starvation: Starvation
 }
 
-/** Effect of stalls and late clients on a duration: `ms` of added uncertainty, or a reason why it is `unknown`. */
+/** The effect of stalls and late clients on a duration. */
 interface Disturbance {
-  readonly unknown: string | null
   readonly ms: number
-  /** The machine or the WAN stalled, which can cause an outage of any length. */
-  readonly hasStall?: boolean
+  /** The machine or the WAN stalled for so long that it could have caused an outage of any length. */
+  readonly hasStall: boolean
+  /** The machine alone did, so the outage may not have happened at all. */
+  readonly wasBlind: boolean
 }
 
-/** Makes a disturbed time unknown. Late clients add no more than their lateness, so the lower bound survives them. */
-function unlessDisturbed(timing: Timing, { unknown, hasStall }: Disturbance): Timing {
-  return unknown === null ? timing : { ...unknownTiming(unknown), lowMs: hasStall === true ? 0 : timing.lowMs }
+const undisturbed: Disturbance = { ms: 0, hasStall: false, wasBlind: false }
+
+/** @param latestMs upper bound of the span's end; disturbances that start by then are included */
+function disturbance({ stalled, disturbed }: MeasurementContext, span: Span, latestMs = span.toMs): Disturbance {
+  const begun = disturbed.filter(({ fromMs }) => fromMs <= latestMs)
+  const areLong = (stalls: readonly Span[]) =>
+    coveredMs(stalls, span) > policy.maxStalledRatio * (span.toMs - span.fromMs)
+  return {
+    ms: coveredMs(begun, { ...span, toMs: Infinity }),
+    hasStall: areLong(stalled),
+    wasBlind: areLong(stalled.filter(({ part }) => part === 'machine')),
+  }
 }
 
-/**
- * Computes how much stalls and late clients affected the measurement of a span.
- * @param latestMs upper bound of the span's end; disturbances that start by then are included
- */
-function disturbance(context: MeasurementContext, { fromMs, toMs }: Span, label: string, latestMs = toMs): Disturbance {
-  const { stalled, disturbed } = context
-  const ms = coveredMs(
-    disturbed.filter((each) => each.fromMs <= latestMs),
-    { fromMs, toMs: Number.POSITIVE_INFINITY },
-  )
-  const stalledMs = coveredMs(stalled, { fromMs, toMs })
-  const maxMs = policy.maxDisturbedRatio * (toMs - fromMs)
-  if (stalledMs <= maxMs && (ms <= maxMs || ms <= policy.maxClientDelayMs)) return { unknown: null, ms }
-  const seconds = (value: number): string => `${(value / 1000).toFixed(2)} s`
-  const advice = stalledMs === 0 ? `: ${reduceLoadHint}` : ''
-  const reason = `a stall or delay of the machine, a client or the WAN covered ${seconds(ms)} of the ${seconds(toMs - fromMs)} ${label}${advice}`
-  return { unknown: reason, ms, hasStall: stalledMs > 0 }
+/** Lowers the lower bound. After a stall, an outage that did not end proves nothing. */
+function allowFor({ ms, hasStall, wasBlind }: Disturbance, timing: Timing): Timing {
+  if (ms === 0 || timing.unknown !== null) return timing
+  if (wasBlind) return unknownTiming(`this machine was asleep or offline for up to ${formatMs(ms)} of that time`)
+  const doubt = `a load client or the WAN was delayed by ${formatMs(ms)}: ${reduceLoadHint}`
+  if (hasStall && timing.ms === null) return unknownTiming(doubt)
+  return { ...widenLowerBound(timing, hasStall ? timing.lowMs : ms), doubt: timing.doubt ?? doubt }
 }
 
-/** @param byMs the delay that stalls and late clients may have added to an ack; a gap uses its own interval */
-function adjust(context: MeasurementContext, time: PlainTime, byMs: number, area?: Area): Timing {
+/** @param ofIncident the delay that may have been added to an ack; a gap uses its own interval */
+function adjust(context: MeasurementContext, time: PlainTime, ofIncident: Disturbance, area?: Area): Timing {
   const { basis, timing, toMs } = time
   // An uncollected earlier write may have been acked during a gap.
   const fromMs = time.fromMs - (basis === 'gap' ? context.record.runbook.load.timeout : 0)
   const missing = missingIn(context.account, { fromMs, toMs }, area)
   if (missing !== null) return unknownTiming(missing)
-  const disturbed = basis === 'gap' ? disturbance(context, time, 'of a gap') : { unknown: null, ms: byMs }
-  return unlessDisturbed(widenLowerBound(timing, disturbed.ms), disturbed)
+  return allowFor(basis === 'gap' ? disturbance(context, time) : ofIncident, timing)
+}
+
+/** Service may have gone down again during a pause of the load, so the upper bound extends to the end of the last one. */
+function beyondPauses({ pauses }: MeasurementContext, timing: Timing, observed: Span, area: Area): Timing {
+  const [last] = pauses
+    .filter((pause) => (pause.area ?? area) === area && pause.fromMs < observed.toMs)
+    .toSorted((left, right) => right.toMs - left.toMs)
+  if (last === undefined || last.toMs - observed.fromMs <= timing.highMs) return timing
+  return { ...timing, highMs: last.toMs - observed.fromMs, doubt: `the load paused: ${last.reason}` }
 }
 
 /** Without a final read, the acks that ended an outage may have been lost. That can only lengthen it. */
@@ -109,29 +120,30 @@ function adjustIncident(context: MeasurementContext, incident: PlainIncident): M
   const worst = worstOf(countedAreas(areas).map(complete)) ?? unknownTiming('there was no load')
   const endMs = t0Ms + (worst.ms ?? load.toMs - t0Ms)
   const latestMs = worst.ms === null ? load.toMs : t0Ms + worst.highMs
-  const until = worst.ms === null ? 'until the load ended' : 'until service was back'
-  const disturbed =
-    worst.unknown === null
-      ? disturbance(context, { fromMs: t0Ms, toMs: endMs }, until, latestMs)
-      : { unknown: null, ms: 0 }
+  const disturbed = worst.unknown === null ? disturbance(context, { fromMs: t0Ms, toMs: endMs }, latestMs) : undisturbed
   const hasNewEpoch = stack.hasEpochs && firstAck !== null
   const fault = context.record.faults.find(({ firstNs }) => BigInt(firstNs) === cause.t0Ns)
   const blindness = fault === undefined ? null : whyCheckIsBlind(context, fault, worst.ms)
   const sure = (timing: Timing): Timing => {
     if (blindness !== null) return unknownTiming(blindness)
-    return unlessDisturbed(hasNewEpoch ? timing : unlessUnverified(context, timing), disturbed)
+    return hasNewEpoch ? timing : unlessUnverified(context, timing)
   }
+  const widen = (timing: Timing): Timing => allowFor(disturbed, { ...timing, highMs: timing.highMs + disturbed.ms })
+  const measured = mapAreas(areas, (own, area) => ({
+    ...own,
+    firstWrite: sure(adjust(context, own.firstWrite, disturbed, area)),
+    restored: sure(beyondPauses(context, widen(complete(own)), { fromMs: t0Ms, toMs: own.horizonMs }, area)),
+  }))
+  const restored = sure(widen(worst))
+  const latest = Math.max(restored.highMs, ...countedAreas(measured).map((own) => own.restored.highMs))
   const missing = missingIn(account, { fromMs: t0Ms - thresholds.p99Ms, toMs: untilMs })
   return {
     ...incident,
-    areas: mapAreas(areas, (each, area) => ({
-      ...each,
-      firstWrite: sure(adjust(context, each.firstWrite, disturbed.ms, area)),
-      restored: sure(widenBounds(complete(each), disturbed.ms)),
-    })),
-    firstWrite: sure(adjust(context, incident.firstWrite, disturbed.ms)),
-    restored: sure(widenBounds(worst, disturbed.ms)),
-    gap: sure(adjust(context, gapTime(gapSpan, { fromMs: t0Ms, toMs: horizonMs }), 0)),
+    areas: measured,
+    firstWrite: sure(adjust(context, incident.firstWrite, disturbed)),
+    restored: { ...restored, highMs: latest },
+    gap: sure(adjust(context, gapTime(gapSpan, { fromMs: t0Ms, toMs: horizonMs }), undisturbed)),
+    mayBeOurs: disturbed.ms > restored.lowMs,
     failed: countOrLowerBound(missing, failures.length),
     cutOff: findCutOff(context, incident, worst),
   }
@@ -144,8 +156,8 @@ function returnsOf(context: MeasurementContext): readonly RegionReturn[] {
   return isolations.flatMap(({ area, fault, healMs, isBlackout, eventual: { afterHeal, isSuperseded } }) => {
     if (healMs >= load.toMs || fault.outside || isBlackout) return []
     // A disturbance can only delay the return, so the upper bound remains valid.
-    const disturbed = disturbance(context, { fromMs: healMs, toMs: healMs + afterHeal.lowMs }, 'of the return')
-    const timing = widenLowerBound(afterHeal, disturbed.hasStall === true ? afterHeal.lowMs : disturbed.ms)
+    const disturbed = disturbance(context, { fromMs: healMs, toMs: healMs + afterHeal.lowMs })
+    const timing = widenLowerBound(afterHeal, disturbed.hasStall ? afterHeal.lowMs : disturbed.ms)
     const isUnawaited = isSuperseded || (afterHeal.ms === null && mayEndInOutage)
     return { area, faultId: fault.id, healMs, afterHeal: timing, isUnawaited }
   })
@@ -164,7 +176,7 @@ export function addUncertainty(plain: PlainMetrics): DrillMetrics {
     ...plain,
     incidents: incidents.map((each) => adjustIncident(context, each)),
     returns: returnsOf(context),
-    gap: unlessUnverified(context, adjust(context, gapTime(gapSpan, context.load), 0)),
+    gap: unlessUnverified(context, adjust(context, gapTime(gapSpan, context.load), undisturbed)),
     stores: Object.fromEntries(losses.map((each) => [each.name, adjustLoss(context, each, each.loss)])),
     starvation: new Starvation(context.record),
   }

@@ -112,7 +112,7 @@ function judgeTime(drill: Drill, { timings, cutOff, misses }: Time, limitMs: num
   const worst = (worstOf(above) ?? worstOf(undecided) ?? worstOf(within))!
   const lowerBound = `at least ${formatMs(worst.lowMs)}`
   const isMeasured = worst.ms !== null
-  const isOpen = isMeasured && worst.highMs === Infinity
+  const isOpen = isMeasured && worst.highMs === Infinity && worst.doubt === undefined
   const isCutOff = isMeasured && cutOff !== null
 
   let text = formatTiming(worst)
@@ -122,14 +122,16 @@ function judgeTime(drill: Drill, { timings, cutOff, misses }: Time, limitMs: num
   if (above.length > 0) return fail(worst.unknown === null ? text : lowerBound, misses)
   if (isCutOff || isOpen) return unknown(text)
   if (undecided.length === 0) return pass(text)
-  return unknown(isMeasured && worst.unverified === undefined ? `${text}; ${raiseLoadHint(drill)}` : text)
+  return unknown(
+    isMeasured && worst.unverified === undefined ? `${text}; ${worst.doubt ?? raiseLoadHint(drill)}` : text,
+  )
 }
 
 function raiseLoadHint({ context: { account, load } }: Drill): string {
-  const hint = 'the load is too low to resolve this objective, so raise load.rate'
+  const hint = 'the load is too low to resolve this objective, so raise --rate'
   const fewest = Math.min(...[...account.areas.values()].map(({ planned }) => planned))
   if (!Number.isFinite(fewest) || fewest === 0) return hint
-  return `${hint} to at least ${Math.ceil((3 * 1000 * fewest) / (load.toMs - load.fromMs))}/s per area`
+  return `${hint} to at least ${Math.ceil((3 * 1000 * fewest * account.areas.size) / (load.toMs - load.fromMs))}`
 }
 
 /** @param none the reason for `unknown` if there is no incident */
