@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measure } from '#test/fixtures/measure.ts'
-import { resultOf } from '#test/fixtures/results.ts'
+import { resultOf } from '#schema/rules.ts'
 import { drill, kill, type Period, withObjectives } from '#test/rules/records.ts'
 
 /** The first fault begins at 10 s. Returns each fault's recovery time in whole seconds, and its status. */
