@@ -52,7 +52,14 @@ const drillExamples: Examples = {
   ],
   'load-as-planned': [
     passes('2 s are shed', drill([failover, ['shed', 40, 42]]), '20 shed by the client'),
-    isUnknown('most is shed', drill([['shed', 0, 50, 2], ['shed', 0, 50, 3]]), '333 shed by the client'),
+    isUnknown(
+      'most is shed',
+      drill([
+        ['shed', 0, 50, 2],
+        ['shed', 0, 50, 3],
+      ]),
+      '333 shed by the client',
+    ),
     isUnknown('a pause is longer than the RTO', withObjectives(drill([['shed', 1, 5]]), { rto: '3s' }), 'an outage'),
     isUnknown('the load never resumes', drill([failover, ['shed', 48, 50]]), 'until its end'),
     isUnknown('the machine sleeps', { ...watch([failover]), stalls: [sleep] }, 'asleep'),
