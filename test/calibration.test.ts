@@ -51,7 +51,7 @@ test('a load is stopped if it has only timed out for a while, but not for errors
     const nowNs = BigInt(ns(nowMs))
     const endedSince = (fromNs: bigint) =>
       operations.filter(({ doneNs }) => BigInt(doneNs) >= fromNs && BigInt(doneNs) < nowNs)
-    return describeOverload({ runbook, nowNs, endedSince }).join()
+    return describeOverload({ runbook, endedSince }, nowNs).join()
   }
   assert.match(await overloadAt(11_000, 'hang'), /cannot carry 40 requests\/s.*load\.rate/)
   assert.deepEqual([await overloadAt(8000, 'hang'), await overloadAt(11_000, 'error')], ['', ''])
@@ -79,7 +79,8 @@ test('an app that did not pass is restarted only if it may be damaged', async ()
     disturbed: { fromMs: 4000, toMs: 9000 },
     isServing: true,
   }
-  const unharmed = measure({ ...record, evidence: { ...record.evidence, services, unmetAtEnd: [] } })
+  const finalWait = { changedNs: ns(9100), fromNs: ns(9100) }
+  const unharmed = measure({ ...record, evidence: { ...record.evidence, services, finalWait } })
   assert.deepEqual([unharmed.verdict, mayBeDamaged(unharmed, false)], ['unknown', false])
   const down = measure(await modelledFailover({ respond: recoversAfter(Infinity) }))
   assert.deepEqual([mayBeDamaged(down, false), mayBeDamaged(down, true)], [true, false])

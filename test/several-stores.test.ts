@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { minBaselineMs } from '#harness/drill/steps/awaited-events.ts'
+import { minBaselineMs } from '#harness/rules/observation-time.ts'
 import { journalOfCases } from '#harness/journal/cases.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
-import { stackFactsOf } from '#harness/record/stack-facts.ts'
+import { withStackFacts } from '#harness/record/stack-facts.ts'
+import { goodRecord } from '#test/fixtures/histories.ts'
 import { appsOf } from '#harness/registry.ts'
 import { renderTerminalSummary } from '#harness/report/summary.ts'
 import { casesOf, runbooksToRun } from '#harness/runbook/cases.ts'
@@ -20,6 +21,7 @@ import { computeCheckerMetrics } from './checker/metrics.ts'
 import { writeProject } from './fixtures/compose-project.ts'
 import { measure } from './fixtures/measure.ts'
 import { type AppModel, modelledFailover, recoversAfter } from './fixtures/modelled-failovers.ts'
+import { stackFactsOf } from '#harness/record/stack-facts.ts'
 
 async function load(context: TestContext, settings: object = {}) {
   const services = {
@@ -162,7 +164,7 @@ test('the baseline shows the use of a cache, although the load begins without re
   const options = { topology: await loadTopology(join(folder, 'fixed.yaml')), set: [], canApprove: false }
   const { runbook } = await loadRunbook(join(folder, 'optional-cache.yaml'), options)
   const msWithoutReads = 2000
-  assert.ok(minBaselineMs(runbook) > 2 * msWithoutReads)
+  assert.ok(minBaselineMs(withStackFacts({ ...goodRecord(), runbook, faults: [] })) > 2 * msWithoutReads)
 })
 
 test('an outage that a request could wait out does not pass', async (context) => {

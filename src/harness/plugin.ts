@@ -45,7 +45,8 @@ export type { DrillRecord } from './measure/record.ts'
 export type { StackDescription } from './stack.ts'
 
 // Rules.
-export { alwaysApplies, fail, noneOf, type Outcome, pass, type Rule, unknown } from './rules/rule.ts'
+export { alwaysApplies, fail, noneOf, type Outcome, pass, pending, type Rule, unknown } from './rules/rule.ts'
+export type { Observer } from './observer.ts'
 
 // Status and fuzzing.
 export type { StatusContext } from './stack.ts'

@@ -58,6 +58,25 @@ export const policy = {
   /** The load continues for at least this long after the last change, to reveal a late relapse. */
   minWatchMs: 7000,
 
+  // How long a drill observes its clients
+
+  /** The load runs for this long before the first fault, so that pools are open and there are writes to lose. */
+  minBaselineMs: 2000,
+  /** Workers and further stores are judged by their typical traffic, and the first second of the load has no reads. */
+  trafficBaselineMs: 6000,
+  /** Without an RPO, the marker keys get this long to reach the other regions. */
+  assumedLagMs: 5000,
+  /** A generous RPO would otherwise delay the first fault by minutes. */
+  maxBaselineMs: 15_000,
+  /** A steady state outlasts one window by this much, so that the step which follows leaves a complete window before it. */
+  steadyMarginMs: 1000,
+  /** An outage is followed this far beyond its limit, so that a near miss still gets its exact time. */
+  nearMissMs: 10_000,
+  /** A failover that comes within this time is measured whatever the limit, because its phases explain the miss. */
+  minFailoverWaitMs: 60_000,
+  /** The deadline: while clients are served, a rule may stay pending for this long beyond the recovery limits. */
+  maxPendingMs: 60_000,
+
   // Services, jobs and their logs
 
   // Connections and subscriptions

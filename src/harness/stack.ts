@@ -20,6 +20,7 @@ import type { DrillRecord } from './measure/record.ts'
 import type { Rule } from './rules/rule.ts'
 import type { Problem } from './runbook/problems.ts'
 import type { FuzzProfile } from './fuzz-profile.ts'
+import type { Observer } from './observer.ts'
 
 export interface TopologyDraft {
   /** The settings, with the defaults that depend on other settings, and with paths resolved against the file's folder. */
@@ -214,6 +215,8 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
   readonly faults?: readonly Fault<T, z.ZodRawShape, Needs>[]
   /** The stack's own rules. They count towards the verdict, and appear in each of its journals. */
   readonly rules?: readonly Rule<AnalysisInput<T>>[]
+  /** Further sources of evidence for its rules. They write to `evidence.custom`. */
+  readonly observers?: readonly Observer[]
   /** The stack's own phases and tables for one data set of a drill. Pure. */
   analyze?(input: AnalysisInput<T>): Analysis
 

@@ -59,15 +59,18 @@ export const evidence = z.object({
     })
     .optional(),
   rollbackFailures: z.array(failure).readonly().optional(),
-  /** When the last fault, command or heal was complete, and when the wait at the end of the load began. */
-  finalWait: z.object({ changedNs: nanoseconds, fromNs: nanoseconds }).optional(),
-  /** The conditions of a steady state that were still unmet when the wait at the end of the load ended. */
-  unmetAtEnd: texts.optional(),
+  /**
+   * When the last fault, command or heal was complete, when the wait at the end of the load began, and the time up to
+   * which it had judged the operations when it ended.
+   */
+  finalWait: z.object({ changedNs: nanoseconds, fromNs: nanoseconds, toNs: nanoseconds.optional() }).optional(),
   /** Read under load, and before the drill restarts any service. */
   services: serviceEvidence.optional(),
   traffic: z.array(callerTraffic).readonly().optional(),
   effects: effectEvidence.optional(),
   clients: z.array(clientFacts).readonly().optional(),
+  /** The readings of a plug-in's observers, under names that it chooses. */
+  custom: z.record(z.string(), z.unknown()).optional(),
   world: worldDifferences.optional(),
   /** The final reads that failed. */
   readFailures: z.array(failure).readonly().optional(),

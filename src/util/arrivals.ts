@@ -59,6 +59,11 @@ export class ArrivalSchedule {
     }
     return low
   }
+
+  /** The time of an arrival that `before` has counted. */
+  timeOf(seq: number): bigint {
+    return this.#startNs + BigInt(this.#offsets[seq]!)
+  }
 }
 
 /** Maps an arrival at the constant rate to its time under the ramp, by inverting the cumulative rate. */

@@ -43,7 +43,7 @@ export async function waitUntil(
   withinMs: number,
   signal: AbortSignal,
   note: (text: string) => void = () => {},
-  intervalMs = 250,
+  intervalMs: number | (() => number) = 250,
   isHopeless?: () => Promise<boolean>,
 ): Promise<readonly string[]> {
   const deadline = performance.now() + withinMs
@@ -51,7 +51,8 @@ export async function waitUntil(
     const missing = await check()
     if (missing.length === 0 || performance.now() > deadline || (await isHopeless?.())) return missing
     note(missing[0] ?? '')
-    await pause(Math.min(intervalMs, Math.max(1, deadline - performance.now())), signal)
+    const pauseMs = typeof intervalMs === 'number' ? intervalMs : intervalMs()
+    await pause(Math.min(pauseMs, Math.max(1, deadline - performance.now())), signal)
   }
 }
 

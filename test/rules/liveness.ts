@@ -3,7 +3,7 @@ import type { DrillRecord } from '#harness/measure/record.ts'
 import type { Evidence, Failure, WorldDifferences } from '#schema/evidence.ts'
 import { areaName } from '#schema/sites.ts'
 import { populationNames } from '#schema/steering/settings.ts'
-import { cleanEvidence } from '#test/fixtures/histories.ts'
+import { cleanEvidence, ns } from '#test/fixtures/histories.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
@@ -92,6 +92,10 @@ const deadMember = { dead: ['db2.eu-central-1'], state: ['db2 does not replicate
 const lateExit = { appExits: [{ container: 'app', atMs: 52_000 }] }
 const afterFailover = (evidence: Evidence) =>
   withEvidence(emulatedFailover([['down', 10, 16]]), { appExits: [], ...evidence })
+
+function waitedFrom(seconds: number): Evidence {
+  return { finalWait: { changedNs: ns(1000 * seconds), fromNs: ns(1000 * seconds) } }
+}
 
 export const livenessExamples: Examples = {
   'unexplained-incidents': [
@@ -212,8 +216,18 @@ export const livenessExamples: Examples = {
     ),
   ],
   'stable-at-end': [
-    passes('the wait succeeds', withEvidence(good, { unmetAtEnd: [] }), 'was reached'),
-    isUnknown('the wait times out', withEvidence(good, { unmetAtEnd: [`${us} has errors`] }), `timed out: ${us}`),
+    passes('the sample is complete', withEvidence(good, waitedFrom(20)), 'was reached'),
+    isUnknown('the load ends too soon', withEvidence(good, waitedFrom(48)), 'of load after the last change'),
+    isUnknown(
+      'the load ends in an outage',
+      withEvidence(drill([failover, ['down', 45, 50]]), waitedFrom(35)),
+      'not steady',
+    ),
+    isUnknown(
+      'an outage recurs',
+      withEvidence(drill([failover, ['down', 42, 44]]), waitedFrom(35)),
+      'without another outage',
+    ),
     doesNotApply('the drill does not wait', good, 'did not wait'),
   ],
   'restart-policy': [

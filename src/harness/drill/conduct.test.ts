@@ -116,6 +116,8 @@ async function run(
     redact: (text) => text,
     collector,
     epochsBefore: [0],
+    originNs: 0n,
+    observations: [],
     progress,
     approve: () => Promise.resolve({ approved: false, by: 'kim' }),
     signal: AbortSignal.any([signal, abortWatch.signal]),

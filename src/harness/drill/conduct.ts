@@ -15,12 +15,10 @@ import type { Collector } from './collect/collector.ts'
 import { type EffectWatch, watchEffects } from './collect/effect-watch.ts'
 import type { SharedCpuMonitor } from './collect/shared-cpu-monitor.ts'
 import type { LiveDrillFile } from './live-drill.ts'
-import type { Note, Progress } from './progress.ts'
-import { disturbedPeriodOf } from './steps/changes.ts'
+import type { Progress } from './progress.ts'
 import { StepFailed } from './steps/branch.ts'
 import type { StepRunner } from './steps/steps.ts'
 import type { AbortWatch } from './monitors/abort-watch.ts'
-import type { ServiceWatch } from './monitors/service-watch.ts'
 
 /** Lead times that let every client receive the start and end times before they occur. */
 const beginsInNs = 300_000_000n
@@ -53,7 +51,6 @@ export interface ExecutionContext {
   readonly abortWatches: readonly AbortWatch[]
   readonly steps: StepRunner
   readonly live: LiveDrillFile
-  readonly services?: ServiceWatch | undefined
   /** Aborted on Ctrl-C, on the loss of a host, or when writing to the drill's folder fails. */
   readonly signal: AbortSignal
 }
@@ -103,8 +100,8 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
       await heal(({ permanent, id }) => permanent === true || id === failover?.id)
       await steps.waitForCommands()
       try {
-        if (interruptions.length === 0) Object.assign(evidence, await steps.waitForSample(note))
-        await settleServices(run, { evidence, interruptions }, note)
+        if (interruptions.length === 0) await steps.waitForVerdict(note)
+        if (!run.signal.aborted && collector.loads[0].hasStarted) await steps.judge.completeEvidence()
       } catch (error) {
         interruptions.push(describeInterruption(error))
       }
@@ -125,23 +122,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
     if (!steps.faults.some(({ permanent }) => permanent)) evidence.unmonitoredMs = await steps.liveFaults.stop()
     live.checking()
   }
-  return { evidence: { ...evidence, ...run.services?.evidence }, interruptions }
-}
-
-/** @throws Interrupted */
-async function settleServices(run: ExecutionContext, { evidence, interruptions }: ExecutionResult, note: Note) {
-  const { services, steps, collector, options, signal } = run
-  if (services === undefined || signal.aborted || !collector.loads[0].hasStarted) return
-  const isServing = interruptions.length === 0 && (evidence.unmetAtEnd?.length === 0 || (await steps.isServing()))
-  const lostRegions = lostRegionsOf(options.world.topology, steps.faults)
-  const course = {
-    loadFromNs: collector.loads[0].fromNs,
-    disturbed: disturbedPeriodOf(steps.changes),
-    lostRegions,
-    isServing,
-    events: () => collector.events,
-  }
-  await services.settle(course, signal, note)
+  return { evidence: { ...steps.judge.evidence, ...evidence }, interruptions }
 }
 
 /** Heals the permanent faults, which stayed active and monitored during the final reads. Awaits no recovery. */

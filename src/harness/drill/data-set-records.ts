@@ -1,11 +1,8 @@
 // Assembles the record of each data set from the components of a drill.
-import { regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { type DataSetRecord, emptyFinalReads } from '#harness/measure/record.ts'
-import { withStackFacts } from '#harness/record/stack-facts.ts'
-import { belongsTo, type DataSet } from '#schema/data-set.ts'
+import { faultsOfDataSet, withStackFacts } from '#harness/record/stack-facts.ts'
+import { belongsTo } from '#schema/data-set.ts'
 import type { Evidence } from '#schema/evidence.ts'
-import { parseOrDefault } from '#schema/fault-target.ts'
-import type { FaultRecord } from '#schema/journal.ts'
 import type { ExecutionContext } from './conduct.ts'
 import type { InspectedState } from './final-state/final-state.ts'
 import type { DataSetBaseline } from './reset/preflight.ts'
@@ -17,12 +14,6 @@ export interface RecordedRun extends ExecutionContext {
 
 /** Used when the final reads are skipped, e.g. after Ctrl-C. */
 export const unread: InspectedState = { finalReads: emptyFinalReads }
-
-/** A background fault for the first data set is a foreground fault for one whose home region it affects. */
-function faultForDataSet({ topology }: DataSet, fault: FaultRecord): FaultRecord {
-  const isHome = parseOrDefault(() => regionsAffectedBy(topology, fault), []).some((region) => region === topology.home)
-  return fault.background && isHome ? { ...fault, background: false } : fault
-}
 
 export function dataSetRecordsOf(
   run: RecordedRun,
@@ -39,7 +30,7 @@ export function dataSetRecordsOf(
       load: result,
       epochBefore: baselines[index]!.epoch,
       exports: finalState.exports ?? [],
-      faults: index === 0 ? steps.faults : steps.faults.map((fault) => faultForDataSet(dataSet, fault)),
+      faults: faultsOfDataSet(steps.faults, dataSet, index),
       steps: steps.takenFor(dataSet.name),
       markers,
       survivorReads: steps.survivors.resultsOf(dataSet.name),

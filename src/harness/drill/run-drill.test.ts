@@ -19,6 +19,9 @@ import { checksOf, findingsOf, objectivesOf, problemsOf } from '#harness/report/
 import { resultOf } from '#schema/rules.ts'
 import { statusOf } from '#test/fixtures/results.ts'
 import { load, simulate, topology } from '#test/fixtures/simulated-world.ts'
+import { alwaysApplies, type AnalysisInput, type Observer, pass, pending, type Rule } from '#harness/plugin.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import type { Progress } from './progress.ts'
 
 async function drill(
   fields: object,
@@ -321,5 +324,48 @@ method:
   void test('fails its step if it has no effect', async () => {
     const { journal } = await drillFlag({ isWritable: false })
     assert.match(journal.steps.find(({ kind }) => kind === 'fault')?.failed ?? '', /has no flag/)
+  })
+})
+
+void describe("a plug-in's observer and rule", { concurrency: true }, () => {
+  const neededMs = 20_000
+  const observer: Observer = {
+    start: async ({ world, originNs }) => ({
+      read: async () => ({ custom: { observedMs: sinceMs(originNs, await world.wan.clockNs()) } }),
+    }),
+  }
+  const rule: Rule<AnalysisInput> = {
+    id: 'long-observation',
+    kind: 'liveness',
+    summary: 'The observer runs for long enough.',
+    remedy: 'Wait.',
+    excusedBy: [],
+    notApplicable: alwaysApplies,
+    judge({ record }) {
+      const isEnough = record.runbook.title !== 'Never' && Number(record.evidence.custom?.['observedMs']) >= neededMs
+      return isEnough ? pass('observed') : pending('needs more evidence')
+    },
+  }
+  const stack = stackOf(topology)
+  before(() => registerStack({ ...stack, observers: [observer], rules: [rule] }))
+  after(() => registerStack(stack))
+
+  void test('keep the load running until the rule has its evidence', async () => {
+    const { journal } = await drill({ method: [{ hold: '1ms' }] })
+    assert.equal(statusOf(journal, rule.id), 'pass')
+  })
+
+  void test('leave the verdict unknown if the drill ends first', async () => {
+    const ending = new AbortController()
+    const note = (text: string) => text === 'needs more evidence' && ending.abort(new Error('interrupted'))
+    const options = { signal: ending.signal, progress: { step: (_title, work) => work(note) } satisfies Progress }
+    const { journal } = await drill(
+      { title: 'Never', method: [{ hold: '1ms' }] },
+      undefined,
+      undefined,
+      undefined,
+      options,
+    )
+    assert.partialDeepStrictEqual(resultOf(journal, rule.id), { status: 'unknown', reason: 'needs more evidence' })
   })
 })

@@ -54,7 +54,7 @@ import {
   type StepProvider,
 } from './conduct.ts'
 import { dataSetRecordsOf, type RecordedRun, unread } from './data-set-records.ts'
-import { watchOutages } from './monitors/outage-watch.ts'
+import { announceOutages } from './monitors/outage-watch.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
 import { emptyDnsCaches, mayBeDamaged, type Repair, repairApps } from './reset/repair-apps.ts'
 import { restartAffectedServices, type RestartContext } from './reset/restart-apps.ts'
@@ -73,9 +73,13 @@ import { evaluateProbe } from './monitors/probes.ts'
 import { findRunbookSecrets, findStepSecrets, redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
 import type { Progress } from './progress.ts'
 import { EndpointWatch } from './monitors/endpoint-watch.ts'
-import { watchServices } from './monitors/service-watch.ts'
+import { serviceObserver } from './monitors/service-watch.ts'
 import { StallWatch } from './monitors/stall-watch.ts'
-import { hangThresholdMs } from './steps/steadiness.ts'
+import { hangThresholdMs } from './monitors/abort-conditions.ts'
+import { disturbedPeriodOf } from './steps/changes.ts'
+import type { Observation } from '#harness/observer.ts'
+import { createMeasurementContext } from '#harness/measure/incidents/context.ts'
+import { findUnsteadyAreas } from '#harness/measure/incidents/steady-state.ts'
 import { StepRunner } from './steps/steps.ts'
 
 export interface DrillOptions extends Pick<RestartContext, 'startup'> {
@@ -151,6 +155,7 @@ interface Run extends RecordedRun {
   readonly options: DrillOptions
   readonly folder: DrillFolder
   readonly hosts: HostWatch
+  readonly observations: readonly Observation[]
 }
 
 /**
@@ -183,12 +188,31 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
     startedAt: startedAt.toISOString(),
   })
   await live.open()
-  const services = await watchServices(world, { runbook, redact, originNs, originWallMs })
-  const run = prepare({ options, drill, folder, live, parts, baselines: before.dataSets, redact, services })
+  const scope = { world, runbook, redact, originNs, originWallMs }
+  const services = serviceObserver((record) => ({
+    disturbed: disturbedPeriodOf(run.steps.changes),
+    isServing:
+      run.steps.mapWaits?.isServing ?? findUnsteadyAreas(createMeasurementContext(buildHistory(record))).length === 0,
+  }))
+  const observers = [services, ...(stackOf(world.topology).observers ?? [])]
+  const observations = (await Promise.all(observers.map((observer) => observer.start(scope)))).flatMap(
+    (own) => own ?? [],
+  )
+  const run: Run = prepare({
+    options,
+    drill,
+    folder,
+    live,
+    parts,
+    baselines: before.dataSets,
+    redact,
+    originNs,
+    observations,
+  })
   const { collector } = run
   options.gameDay?.attach(run, [runbook, ...parts.map((part) => part.runbook)])
   collector.start(originNs, (runbook['abort-when'] ?? runbook.map ?? options.gameDay) !== undefined)
-  using _outages = options.gameDay && watchOutages(run, { redact, originNs, originWallMs })
+  using _outages = announceOutages(run, scope)
   const outcome = await performOnHosts(run).catch(async (error: unknown) => {
     await live.close(null, describeInterruption(error))
     throw error
@@ -280,13 +304,24 @@ function describeRemainingFaults({ steps, options: { world } }: Run): string {
   return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ./firedrill fault heal --world ${world.name}`
 }
 
-interface PrepareOptions extends Pick<Run, 'options' | 'drill' | 'live' | 'folder' | 'baselines' | 'services'> {
+interface PrepareOptions extends Pick<Run, 'options' | 'drill' | 'live' | 'folder' | 'baselines' | 'observations'> {
+  readonly originNs: bigint
   readonly parts: readonly LoadPart[]
   readonly redact: Redact
 }
 
 /** Creates the drill's components without starting them. */
-function prepare({ options, drill, folder, live, parts, baselines, redact, services }: PrepareOptions): Run {
+function prepare({
+  options,
+  drill,
+  folder,
+  live,
+  parts,
+  baselines,
+  redact,
+  originNs,
+  observations,
+}: PrepareOptions): Run {
   const { runbook } = options.loaded
   const collector = new Collector(options.world, parts, folder.files, redact)
   const epochsBefore = baselines.map(({ epoch }) => epoch?.epoch ?? 0)
@@ -313,6 +348,8 @@ function prepare({ options, drill, folder, live, parts, baselines, redact, servi
     hosts,
     collector,
     epochsBefore,
+    originNs,
+    observations,
     // An abort condition stops only the method. Final reads and checks still run.
     signal: AbortSignal.any([signal, ...abortWatches.map((abortWatch) => abortWatch.signal)]),
     drill,
@@ -324,7 +361,7 @@ function prepare({ options, drill, folder, live, parts, baselines, redact, servi
       return { approved, by: `${options.operator ?? userName()} ${place}` }
     },
   })
-  return { options, signal, drill, folder, baselines, collector, abortWatches, steps, live, hosts, services }
+  return { options, signal, drill, folder, baselines, collector, abortWatches, steps, live, hosts, observations }
 }
 
 /** Adapts the runbook's load and topology to one data set. The `expect` of a hold step applies only to the first. */
@@ -464,5 +501,6 @@ async function conductWatched(run: Run): Promise<ExecutionResult & Pick<Outcome,
     return { ...(await executeDrill(run)), stalls: [...(await watch.stop()), ...endpoints.offline] }
   } finally {
     await watch.stop()
+    await Promise.allSettled(run.observations.map(async (observation) => observation.stop?.()))
   }
 }

@@ -11,6 +11,8 @@ import type { DataSetRecord } from '#harness/measure/record.ts'
 import type { Service } from '#schema/service.ts'
 import { capacityBySite } from '#schema/capacity.ts'
 import { parseOrDefault } from '#schema/fault-target.ts'
+import type { DataSet } from '#schema/data-set.ts'
+import { needsIdleStart } from '#harness/runbook/store-cases.ts'
 
 /** Each part of the stack that no drill tests, as an item of the list "Not tested". */
 function describeNotCovered(services: readonly Service[]): readonly string[] {
@@ -56,6 +58,18 @@ function affectedRegionsOf(topology: Topology, fault: FaultRecord): readonly Reg
   return [...new Set(parseOrDefault(() => regionsAffectedBy(topology, fault), []))]
 }
 
+/** A background fault for the first data set is a foreground fault for a later one whose home region it affects. */
+export function faultsOfDataSet(
+  faults: readonly FaultRecord[],
+  { topology }: DataSet,
+  index: number,
+): readonly FaultRecord[] {
+  const affectsHome = (fault: FaultRecord): boolean => affectedRegionsOf(topology, fault).includes(topology.home)
+  return faults.map((fault) =>
+    index > 0 && fault.background && affectsHome(fault) ? { ...fault, background: false } : fault,
+  )
+}
+
 function withFaultFacts(topology: Topology, fault: FaultRecord): FaultRecord {
   const traits = supportsFault(topology, fault.kind) ? faultOf(topology, fault.kind).traits : undefined
   return {
@@ -73,5 +87,8 @@ export function withStackFacts<Own extends Omit<DataSetRecord, 'stack'>>(
 ): Own & DataSetRecord {
   const { topology } = record.runbook
   const faults = record.faults.map((fault) => withFaultFacts(topology, fault))
-  return { ...record, faults, stack: stackFactsOf(topology, deployed) }
+  const stack = stackFactsOf(topology, deployed)
+  const programs = watchedServicesOf(topology).filter(({ role, product }) => role !== 'replica' && !product)
+  if (programs.length > 1 || needsIdleStart(record.runbook)) stack.isJudgedByTraffic = true
+  return { ...record, faults, stack }
 }

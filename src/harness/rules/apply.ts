@@ -29,6 +29,18 @@ export function applyRule<Input>(rule: Rule<Input>, input: Input, drill: Drill):
   }
 }
 
+/** The outcomes of a rule in a running drill. Never throws: the final judgment reports an error. */
+export function interimOutcomes(rule: Rule, drill: Drill): readonly Outcome[] {
+  try {
+    if (typeof rule.notApplicable(drill) === 'string') return []
+    return [rule.judge(drill)]
+      .flat()
+      .map((outcome) => (outcome.isDecisive ? unlessExcused(outcome, rule, drill) : outcome))
+  } catch {
+    return []
+  }
+}
+
 /** A failure becomes a warning if the saved map lists its defects for this case. */
 function unlessKnown(outcome: Outcome, { map, context }: Drill): Outcome {
   const known = map && context.record.runbook.map!.saved?.['known-defects']?.[map.row.name]

@@ -25,11 +25,13 @@ import {
   outcomeOf,
   pass,
   passUnless,
+  provisional,
   type Rule,
   timedOut,
   tooMany,
   unknown,
 } from './rule.ts'
+import { findBaselineNeed, stableAtEnd } from './observation-time.ts'
 
 function needsBearableLoad({ context: { record } }: Drill): string | null {
   return wasOverloaded(record) ? 'the app could not carry the load' : null
@@ -80,7 +82,9 @@ const steadyState: Rule = {
         { kind: 'operations', ...context.load, operations: bad, isTolerable },
       ]),
     )
-    return passUnless(problems, 'the steady-state hypothesis was met within random variation')
+    const outcomes = passUnless(problems, 'the steady-state hypothesis was met within random variation')
+    const need = findBaselineNeed(context)
+    return need === undefined ? outcomes : outcomes.map((outcome) => provisional(outcome, need, 'baseline'))
   },
 }
 
@@ -198,20 +202,6 @@ const latencyAfterRecovery: Rule = {
     const span = { fromMs: slow[0]!.intendedMs, toMs: slow.at(-1)!.intendedMs }
     if (span.toMs - span.fromMs < policy.windowMs) return pass(`${reason}, all at one moment`)
     return fail(`${reason}, which is more than 1 %`, [tooMany(slow, allowed, span)])
-  },
-}
-
-const stableAtEnd: Rule = {
-  id: 'stable-at-end',
-  kind: 'liveness',
-  summary: 'After the last change, the drill sees a steady state before its wait times out.',
-  remedy: 'Read the results of `outage-ended` and `error-rate`, or hold for longer at the end.',
-  excusedBy: [],
-  notApplicable: ({ context: { record } }) =>
-    record.evidence.unmetAtEnd === undefined ? 'the drill did not wait for a steady state at the end' : null,
-  judge({ context: { record } }) {
-    const unmet = record.evidence.unmetAtEnd!
-    return unmet.length === 0 ? pass('a steady state was reached') : unknown(`timed out: ${unmet.join('; ')}`)
   },
 }
 

@@ -46,6 +46,8 @@ export interface Outcome {
   readonly toleratedMisses?: number
   /** Set if more evidence could change the outcome. A running drill then waits, and judges again. */
   readonly pending?: Pending
+  /** Set on a failure that no further evidence can change or explain. Unless it is excused, the drill stops waiting. */
+  readonly isDecisive?: boolean
 }
 
 /** The parts of a drill that the runner can prolong: before the first fault, a `hold` with `until`, and the end of the load. */

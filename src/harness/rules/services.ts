@@ -3,7 +3,7 @@ import type { Drill } from '#harness/measure/measure.ts'
 import { type AffectedService, clientsBehindError, serviceRecoveryLimitMs } from '#harness/measure/services/services.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { notRecorded, whyNotCollected } from './evidence.ts'
-import { defect, fail, type Outcome, passUnless, type Rule, unknown } from './rule.ts'
+import { defect, fail, type Outcome, passUnless, provisional, type Rule, unknown } from './rule.ts'
 
 /** Quotes no log line, because a rule's reason also appears in the summaries for CI. The diagnosis has the line. */
 export function describeSymptoms({ name, error, stopped, keepsExiting }: AffectedService): string {
@@ -49,6 +49,12 @@ export const serviceRecovery = {
       return isErratic ? unknown(`${symptoms}, but too irregularly to judge; hold for longer`) : []
     })
     if (problems.length === 0 && !isServing) return { status: 'not-applicable', reason: 'requests had not recovered' }
-    return passUnless(problems, `none of ${formatCount(services.length, 'service')} had a lasting new symptom`)
+    const outcomes = passUnless(
+      problems,
+      `none of ${formatCount(services.length, 'service')} had a lasting new symptom`,
+    )
+    const undecided = affectedServices.find(({ state }) => state === 'undecided')
+    if (undecided === undefined || !isServing) return outcomes
+    return outcomes.map((outcome) => provisional(outcome, `watching whether ${undecided.name} recovers`))
   },
 } as const satisfies Rule

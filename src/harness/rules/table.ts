@@ -3,7 +3,7 @@ import type { AnalysisInput } from '#harness/measure/analysis.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import type { RuleResult } from '#schema/rules.ts'
 import type { Objectives } from '#schema/runbook.ts'
-import { applyRule } from './apply.ts'
+import { applyRule, interimOutcomes } from './apply.ts'
 import { findingRules } from './findings.ts'
 import { livenessRules, unexplainedIncidents } from './liveness.ts'
 import { appliesInMap, mapRules } from './map.ts'
@@ -14,7 +14,7 @@ import { expectations } from './objectives/expectations.ts'
 import { lostWrites, rpo } from './objectives/loss.ts'
 import { failbackFailed, failbackGap, longestGap, rto, rtoFirstWrite } from './objectives/recovery.ts'
 import { regionReturn } from './objectives/region-return.ts'
-import type { Rule } from './rule.ts'
+import type { Period, Rule } from './rule.ts'
 import { safetyRules } from './safety.ts'
 import { serviceRecovery } from './services.ts'
 import { validityRules } from './validity.ts'
@@ -52,17 +52,47 @@ export const coreRules: readonly Rule[] = [
   ...findingRules,
 ]
 
-/** Returns one result for each core rule, and then one for each of `stackRules`. */
-export function applyRules(drill: Drill, stackRules: readonly Rule<AnalysisInput>[]): RuleResult[] {
+/** The core rules and then the stack's own. Those that the plan omits do not apply. */
+function rulesOf(drill: Drill, stackRules: readonly Rule<AnalysisInput>[]): readonly Rule[] {
   const { omittedRules = {} } = drill.context.record.runbook
-  const scoped = <Input>(rule: Rule<Input>): Rule<Input> => {
-    const reason = omittedRules[rule.id] ?? omittedRules[rule.kind]
-    return reason === undefined ? rule : { ...rule, notApplicable: () => reason }
-  }
   const inMap = (rule: Rule): Rule =>
     drill.map === undefined || appliesInMap(rule) ? rule : { ...rule, notApplicable: () => 'the drill is a map' }
-  return [
-    ...coreRules.map((rule) => applyRule(scoped(inMap(rule)), drill, drill)),
-    ...stackRules.map((rule) => applyRule(scoped(rule), drill.analysisInput, drill)),
-  ]
+  return [...coreRules.map(inMap), ...stackRules.map(asCoreRule)].map((rule) => {
+    const reason = omittedRules[rule.id] ?? omittedRules[rule.kind]
+    return reason === undefined ? rule : { ...rule, notApplicable: () => reason }
+  })
+}
+
+function asCoreRule(rule: Rule<AnalysisInput>): Rule {
+  return {
+    ...rule,
+    target: ({ analysisInput }) => rule.target?.(analysisInput),
+    notApplicable: ({ analysisInput }) => rule.notApplicable(analysisInput),
+    judge: ({ analysisInput }) => rule.judge(analysisInput),
+  }
+}
+
+/** Returns one result for each core rule, and then one for each of `stackRules`. */
+export function applyRules(drill: Drill, stackRules: readonly Rule<AnalysisInput>[]): RuleResult[] {
+  return rulesOf(drill, stackRules).map((rule) => applyRule(rule, drill, drill))
+}
+
+export interface InterimJudgment {
+  /** The evidence that rules still need from the current period. */
+  readonly pending: readonly { readonly rule: string; readonly need: string }[]
+  /** The reasons of the failures after which nothing is worth waiting for. */
+  readonly decisive: readonly string[]
+}
+
+/** Applies the same rules to a running drill. */
+export function judgeSoFar(drill: Drill, stackRules: readonly Rule<AnalysisInput>[], period: Period): InterimJudgment {
+  const judged = rulesOf(drill, stackRules).flatMap((rule) =>
+    interimOutcomes(rule, drill).map((outcome) => ({ ...outcome, rule: rule.id })),
+  )
+  return {
+    pending: judged.flatMap(({ rule, pending }) => (pending?.period === period ? { rule, need: pending.need } : [])),
+    decisive: judged.flatMap(({ rule, status, isDecisive, reason }) =>
+      isDecisive && status === 'fail' ? `${rule} is missed: ${reason}` : [],
+    ),
+  }
 }

@@ -81,6 +81,14 @@ export class OperationReader {
     return count
   }
 
+  /** The scheduled time of the first operation in the interval whose completion has not been reported. */
+  firstInFlightNs(fromNs: bigint, untilNs: bigint): bigint | undefined {
+    const until = this.#schedule?.before(untilNs) ?? 0
+    for (let seq = this.#schedule?.before(fromNs) ?? 0; seq < until; seq += 1)
+      if (!this.#has(seq)) return this.#schedule!.timeOf(seq)
+    return undefined
+  }
+
   /** All operations that completed before this `performance.now()` time have been fetched. */
   get readAtMs(): number {
     return this.#readAtMs
@@ -91,14 +99,19 @@ export class OperationReader {
     return this.#repeated
   }
 
-  /** Returns the operations that completed at or after `ns`, without probe writes. */
-  endedSince(ns: bigint): readonly Operation[] {
+  /** Returns the operations that completed at or after `ns`. */
+  recordedSince(ns: bigint): readonly Operation[] {
     return this.#ended.slice(firstIndex(this.#ended.length, (index) => BigInt(this.#ended[index]!.doneNs) >= ns))
+  }
+
+  /** The same, without probe writes. */
+  endedSince(ns: bigint): readonly Operation[] {
+    return this.recordedSince(ns).filter(({ probe }) => !probe)
   }
 
   /** Frees the operations that completed before `ns`. */
   forget(ns: bigint): void {
-    this.#ended.splice(0, this.#ended.length - this.endedSince(ns).length)
+    this.#ended.splice(0, this.#ended.length - this.recordedSince(ns).length)
     while (this.#numbers.delete(this.#firstMissing)) this.#firstMissing += 1
   }
 
@@ -210,7 +223,7 @@ export class OperationReader {
     })
     this.#repeated += operations.length - fresh.length
     if (fresh.length === 0) return
-    for (const each of fresh) if (!each.probe) this.#ended.push(each)
+    for (const each of fresh) this.#ended.push(each)
     this.#options.keep(fresh)
   }
 }

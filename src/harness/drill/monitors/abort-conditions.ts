@@ -7,10 +7,19 @@ import type { Area } from '#schema/sites.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
 import { formatMs } from '#schema/values.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
-import type { CompletedOperationsQuery, PendingOperationCounter } from '../steps/steadiness.ts'
+import type { Operation } from '#schema/operation.ts'
+import type { Runbook } from '#schema/runbook.ts'
+
+const minHangMs = 1000
+
+/** The time after which an operation in flight counts as hanging. */
+export function hangThresholdMs({ 'steady-state-hypothesis': { p99 } }: Runbook): number {
+  return Math.max(minHangMs, p99)
+}
 
 export interface AbortView {
-  readonly endedSince: CompletedOperationsQuery
+  /** Returns the operations that completed at or after `ns`, without scanning the whole history. */
+  readonly endedSince: (ns: bigint) => readonly Operation[]
   readonly events: readonly TimelineEvent[]
   /** Client areas whose operations are up to date. */
   readonly areas: readonly Area[]
@@ -25,7 +34,8 @@ export interface AbortView {
   readonly epochBefore: number
   /** An operation that has not completed after this long counts as hanging. */
   readonly endsWithinMs: number
-  readonly hangingIn: PendingOperationCounter
+  /** Counts an area's operations that were scheduled in the interval and have not completed. */
+  readonly hangingIn: (area: Area, fromNs: bigint, untilNs: bigint) => number
 }
 
 export interface AbortTrigger {

@@ -1,147 +1,97 @@
-// Measures and explains each outage of a game day as soon as it has ended. It computes the journal of a short part of
-// the record, so the result is that of the report, and a long drill does not delay it. For display only.
+// Announces each outage as soon as the judge has measured it, long before the final reads. For display only.
 import { computeJournal } from '#harness/journal/journal.ts'
-import { commandKind } from '#harness/measure/incidents/causes.ts'
-import { type AreaLoad, type DrillRecord, recordOfDataSet } from '#harness/measure/record.ts'
 import { policy } from '#harness/policy.ts'
 import { diagnoseWithProducts } from '#harness/products/products.ts'
 import { collectLogs } from '#harness/record/collect-logs.ts'
 import { stackOf } from '#harness/registry.ts'
 import { summarizeDiagnosis } from '#harness/report/diagnosis.ts'
 import type { Incident, Journal } from '#schema/journal.ts'
-import { sinceMs } from '#schema/nanoseconds.ts'
-import type { Operation } from '#schema/operation.ts'
-import type { Area } from '#schema/sites.ts'
 import { formatMs } from '#schema/values.ts'
 import { repeat } from '#util/repeat.ts'
-import type { Redact } from '#util/secrets.ts'
 import type { DataSetLoad } from '../collect/data-set-load.ts'
-import { dataSetRecordsOf, type RecordedRun } from '../data-set-records.ts'
-import { hangThresholdMs, unmetSteadyStateConditions } from '../steps/steadiness.ts'
+import { findUnsteadyAreas } from '#harness/measure/incidents/steady-state.ts'
+import { failoverOf, specOf } from '#harness/measure/incidents/causes.ts'
+import type { Drill } from '#harness/measure/measure.ts'
+import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
+import type { ObserverScope } from '#harness/observer.ts'
+import { isBadOperation, toClientOperation } from '#harness/measure/history/operations.ts'
+import type { ExecutionContext } from '../conduct.ts'
 
 const toNs = (ms: number): bigint => BigInt(Math.ceil(ms * 1e6))
 
-const pollMs = 500
-/** Long enough for the incident of an earlier fault to settle, as it does in the whole record. */
-const leadNs = toNs(policy.stableRecoveryMs + 10_000)
-/** An older fault or command is not measured again. */
-const maxCauseAgeNs = toNs(180_000)
-/** An outage is noticed at most this late. */
-const noticeNs = toNs(10_000)
-const maxAttempts = 5
-
-interface WatchScope {
-  readonly redact: Redact
-  readonly originNs: bigint
-  /** The hub's wall clock at `originNs`. */
-  readonly originWallMs: number
-}
-
-interface OutageSource extends WatchScope {
-  readonly run: RecordedRun
-  readonly load: DataSetLoad
-}
+const pollMs = 1000
+/** The logs are read from this long before an outage, which shows the lines of normal operation. */
+const leadMs = 40_000
 
 /** Runs until the load ends or the result is disposed. */
-export function watchOutages(run: RecordedRun, scope: WatchScope): Disposable {
-  const watches = new DisposableStack()
-  for (const load of run.collector.loads) watches.use(watchDataSet({ ...scope, run, load }))
-  return watches
-}
-
-function watchDataSet(source: OutageSource): Disposable {
-  const { run, load } = source
-  const { runbook } = load
-  let unsteadyNs: bigint | null = null
-  let attempts = 0
+export function announceOutages(run: ExecutionContext, scope: ObserverScope): Disposable {
+  const { collector, steps, options } = run
+  /** The durations that were shown, by data set and t0. A relapse can extend an outage. */
+  const shown = new Map<string, number>()
   return repeat({ everyMs: pollMs, fixedDelay: true, unref: true }, async () => {
-    const estimateNs = run.collector.clock.estimate()
-    if (!estimateNs || !load.hasStarted || load.result !== null) return
-    const areas = run.steps.countedAreas(runbook.load.from, unsteadyNs ?? estimateNs)
-    const nowNs = estimateNs - toNs(load.readAgoMs(areas))
-    const queries = { endedSince: load.endedSince.bind(load), hangingIn: load.hangingIn.bind(load) }
-    if (unmetSteadyStateConditions({ ...queries, areas, runbook, nowNs, disturbedNs: null }).length > 0) {
-      unsteadyNs ??= nowNs
-      attempts = 0
-      return
+    const [load] = collector.loads
+    const hasAudience = options.gameDay !== undefined || options.progress.announce !== undefined
+    if (!hasAudience || !load.hasStarted || load.result !== null) return
+    if (!collector.loads.some((own) => hadBadOperation(own, collector.clock.estimate()!))) return
+    for (const drill of await steps.judge.measure()) {
+      if (findUnsteadyAreas(drill.context).length > 0) continue
+      for (const incident of drill.incidents.filter((own) => isWorthShowing(drill, own))) {
+        const key = `${drill.context.record.dataSet} ${incident.cause.t0Ns}`
+        const [shownMs, durationMs] = [shown.get(key), incident.restored.ms!]
+        if (shownMs !== undefined && durationMs < shownMs + policy.windowMs) continue
+        shown.set(key, durationMs)
+        // Only a game day has a page that explains its outages. It also shows those that the fault's duration decided.
+        if (options.gameDay !== undefined) await showOutage(run, scope, drill, incident)
+        else if (isWaitedOut(drill, incident)) continue
+        // Without the cause, which a blind game day hides.
+        if (shownMs === undefined)
+          options.progress.announce?.(`service is back after an outage of ${formatMs(durationMs)}`)
+      }
     }
-    if (unsteadyNs === null) return
-    const sinceNs = unsteadyNs - noticeNs
-    if (areas.some((area) => load.hangingIn(area, sinceNs, nowNs - toNs(hangThresholdMs(runbook))) > 0)) return
-    attempts += 1
-    if (attempts > maxAttempts || (await measure(source, { unsteadyNs, nowNs }))) unsteadyNs = null
   })
 }
 
-/** Returns false if more operations are needed. */
-async function measure(source: OutageSource, { unsteadyNs, nowNs }: Record<'unsteadyNs' | 'nowNs', bigint>) {
-  const { options, collector, live } = source.run
-  const { world, progress } = options
-  const whole = recordUntil(source, nowNs)
-  const earliestNs = latestCauseNs(whole, unsteadyNs) - leadNs
-  const fromNs = earliestNs > source.load.fromNs ? earliestNs : source.load.fromNs
-  const part = sliceRecord(whole, fromNs)
+/** Spares a healthy drill the cost of measuring. */
+function hadBadOperation(load: DataSetLoad, nowNs: bigint): boolean {
+  const { p99 } = load.runbook['steady-state-hypothesis']
+  const recent = load.endedSince(nowNs - toNs(load.runbook.load.timeout + 3 * policy.windowMs))
+  return recent.some((operation) => isBadOperation(toClientOperation(operation, nowNs), p99))
+}
+
+function isWorthShowing({ context }: Drill, { cause, restored, failures }: MeasuredIncident): boolean {
+  // A planned move only delays writes, and for much less than its restored time.
+  if (failures.length === 0 && ['switchover', 'failback'].includes(cause.kind)) return false
+  // An outage that ended before the judged part of the record was shown when it was whole.
+  return Boolean(restored.ms) && cause.t0Ms + restored.lowMs > context.load.toMs - policy.stableRecoveryMs
+}
+
+/** The recovery then counts from the target's return, so that the outage would be a second duration for it. */
+function isWaitedOut({ context: { record } }: Drill, { cause }: MeasuredIncident): boolean {
+  const fault = record.faults.find(({ firstNs }) => BigInt(firstNs) === cause.t0Ns)
+  return (
+    failoverOf(record, cause) !== undefined || (fault !== undefined && specOf(record, fault)?.['wait-out'] === true)
+  )
+}
+
+async function showOutage(run: ExecutionContext, scope: ObserverScope, drill: Drill, { cause }: MeasuredIncident) {
+  const { world, redact, originWallMs } = scope
+  const { record } = drill.context
+  const fromMs = Math.max(cause.t0Ms - leadMs, 0)
+  const originNs = record.originNs + toNs(fromMs)
+  const changesNs = record.faults.map(({ firstNs }) => firstNs).filter((ns) => BigInt(ns) >= originNs)
   const logs = await collectLogs({
     world,
-    redact: source.redact,
-    originNs: fromNs,
-    originWallMs: source.originWallMs + sinceMs(whole.originNs, fromNs),
-    endNs: nowNs,
-    changesNs: part.faults.map(({ firstNs }) => firstNs).filter((ns) => BigInt(ns) >= fromNs),
+    redact,
+    originNs,
+    originWallMs: originWallMs + fromMs,
+    endNs: record.endNs,
+    changesNs,
   })
-  const journal = computeJournal({ ...part, ...logs }, stackOf(world.topology), diagnoseWithProducts)
-  const incidents = journal.incidents.filter(({ t0 }) => BigInt(t0.ns) >= fromNs)
-  for (const incident of incidents) {
-    const { t0, restoredMs, title } = incident
-    // A planned move only delays writes, and for much less than its restored time.
-    if (incident.failed === 0 && ['switchover', 'failback'].includes(incident.cause)) continue
-    // An earlier outage may be only partly in the slice.
-    if (!restoredMs || BigInt(t0.ns) + toNs(restoredMs) < unsteadyNs - noticeNs) continue
-    const cause = collector.loads.length === 1 ? title : `${title} (data set ${whole.dataSet})`
-    const isNew = live.showOutage({ t0Ns: t0.ns, durationMs: restoredMs, cause, diagnosis: explain(journal, incident) })
-    // Without the cause, which a blind game day hides.
-    if (isNew) progress.announce?.(`service is back after an outage of ${formatMs(restoredMs)}`)
-  }
-  return incidents.every(({ restoredMs }) => restoredMs !== null)
-}
-
-/** Lacks the logs, the final reads and the description of the drill. */
-function recordUntil({ run, load, originNs }: OutageSource, endNs: bigint): DrillRecord {
-  const { collector, drill, options } = run
-  const { events, samples } = collector
-  const observed = { drill, world: options.world.name, originNs, endNs, operations: load.operations, events, samples }
-  const undescribed = { runbookName: '', startedAt: '', command: null, environment: null, wanBytes: null }
-  const shared = { ...observed, ...undescribed, logs: [], logSources: [], stalls: [], interruption: null }
-  return recordOfDataSet(shared, dataSetRecordsOf(run, [], {})[collector.loads.indexOf(load)]!)
-}
-
-function latestCauseNs({ faults, steps }: DrillRecord, untilNs: bigint): bigint {
-  const commands = steps.filter((step) => commandKind(step) !== null)
-  const timesNs = [...faults.map(({ firstNs }) => firstNs), ...commands.map(({ fromNs }) => fromNs)].map(BigInt)
-  const recent = timesNs.filter((ns) => ns <= untilNs && ns > untilNs - maxCauseAgeNs)
-  return recent.sort((left, right) => Number(left - right)).at(-1) ?? untilNs
-}
-
-/** The record of a drill whose load began at `fromNs`, and consisted of the operations that have been collected. */
-function sliceRecord(record: DrillRecord, fromNs: bigint): DrillRecord {
-  const isInside = (ns: string): boolean => BigInt(ns) >= fromNs && BigInt(ns) < record.endNs
-  const inside = record.operations.filter(({ intendedNs }) => isInside(intendedNs))
-  const operations: Operation[] = inside.filter(({ probe }) => probe)
-  const areas: Record<Area, AreaLoad> = {}
-  for (const area of record.runbook.load.from) {
-    const planned = inside.filter((operation) => operation.area === area && !operation.probe)
-    planned.sort((left, right) => left.seq - right.seq)
-    for (const [seq, operation] of planned.entries()) operations.push({ ...operation, seq })
-    areas[area] = { planned: planned.length, sent: planned.length, reason: null }
-  }
-  return {
-    ...record,
-    operations,
-    load: { fromNs, toNs: record.endNs, areas },
-    samples: record.samples.filter(({ atNs }) => isInside(atNs)),
-    faults: record.faults.filter(({ healedNs }) => healedNs === null || BigInt(healedNs) >= fromNs),
-    steps: record.steps.filter((step) => BigInt(step.toNs) >= fromNs),
-  }
+  const journal = computeJournal({ ...record, ...logs }, stackOf(world.topology), diagnoseWithProducts)
+  const incident = journal.incidents.find(({ id }) => id === cause.id)!
+  const title = run.collector.loads.length === 1 ? cause.title : `${cause.title} (data set ${record.dataSet})`
+  const diagnosis = explain(journal, incident)
+  run.live.showOutage({ t0Ns: incident.t0.ns, durationMs: incident.restoredMs!, cause: title, diagnosis })
 }
 
 function explain(journal: Journal, incident: Incident): string[] {

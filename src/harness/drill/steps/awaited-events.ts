@@ -1,40 +1,24 @@
 // Evaluates the events of `wait-for` steps across all data sets.
 import { toClientOperation } from '#harness/measure/history/operations.ts'
 import { firstEffectMs } from '#harness/measure/incidents/effects.ts'
-import { Starvation } from '#harness/measure/uncertainty/starvation.ts'
 import { policy } from '#harness/policy.ts'
-import {
-  describeStack,
-  loadTargetOf,
-  readProblems,
-  stackOfWorld,
-  waitLimitMs,
-  watchedServicesOf,
-} from '#harness/registry.ts'
-import { needsIdleStart } from '#harness/runbook/store-cases.ts'
-import { isRateLowered } from '#schema/calibration.ts'
-import type { Evidence } from '#schema/evidence.ts'
+import { describeStack, loadTargetOf, readProblems, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
-import { appRecoveryLimitMs, type AwaitedEvent, type Runbook } from '#schema/runbook.ts'
+import { appRecoveryLimitMs, type AwaitedEvent } from '#schema/runbook.ts'
 import { messageOf } from '#util/errors.ts'
 import { Interrupted, labelledConditions, pause, waitUntil } from '#util/wait.ts'
 import { targetName } from '#schema/service.ts'
 import type { DataSet } from '#schema/data-set.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { allLeaves, expectsFinalOutage } from '#schema/runbook-steps.ts'
+import { allLeaves } from '#schema/runbook-steps.ts'
 import type { Collector } from '../collect/collector.ts'
 import { waitForResync } from '../final-state/recovery-wait.ts'
 import type { CountedAreas } from './isolation.ts'
-import { describeMissedLimits, type LastChange } from './missed-limit.ts'
+import type { Condition, LiveJudge } from '../live-judge.ts'
 import type { Note } from '../progress.ts'
-import {
-  sampleDurationMs,
-  unmetRecoveryConditions,
-  unmetSampleConditions,
-  unmetSteadyStateConditions,
-} from './steadiness.ts'
 import { readPrimaries, readPrimaryRegions } from './primaries.ts'
+import { findUnconfirmedAreas, findUnsteadyAreas } from '#harness/measure/incidents/steady-state.ts'
 
 /** The state from which a failover is counted. */
 export interface Baseline {
@@ -55,33 +39,12 @@ export interface Disturbance {
 interface Wait extends Disturbance {
   readonly signal: AbortSignal
   readonly note: Note
-  /** Returns null if the wait must not give up on a missed objective. */
-  readonly lastChange: () => LastChange | null
+  /** A rollback must wait for its event, whatever the verdict. */
+  readonly rollingBack: boolean
 }
 
-interface SampleOptions {
-  readonly minMs?: number
-  readonly lastChange?: Wait['lastChange']
-  /** Replaces the test for a missed RTO. */
-  readonly isHopeless?: () => Promise<boolean>
-}
-
-const samplePollMs = 500
-/** `assumedLagMs` applies to several regions without an RPO. */
-const baseline = { minMs: 2000, trafficMs: 6000, assumedLagMs: 5000, maxMs: 15_000 }
-
-/**
- * The load must run for a while before the first disturbance, so that pools are open and there are writes to lose. If
- * the RPO allows a lag, the marker keys need that time to replicate.
- */
-export function minBaselineMs(runbook: Runbook): number {
-  const lagMs = runbook.objectives.rpo ?? (runbook.topology.regions.length > 1 ? baseline.assumedLagMs : 0)
-  const programs = watchedServicesOf(runbook.topology).filter(({ role, product }) => role !== 'replica' && !product)
-  // Workers and further stores are judged by their typical traffic, and the first second of the load has no reads.
-  const minMs = programs.length > 1 || needsIdleStart(runbook) ? baseline.trafficMs : baseline.minMs
-  const windowFilledMs = isRateLowered(runbook) ? (1000 * policy.minWindowOperations) / runbook.load.rate : 0
-  return Math.min(Math.max(lagMs, minMs, windowFilledMs), baseline.maxMs)
-}
+/** A wait for an event asks the judge this often whether it is still of any use. */
+const giveUpPollMs = 2000
 
 type Unmet = Promise<readonly string[]>
 
@@ -89,19 +52,19 @@ export class AwaitedEvents {
   readonly #world: RunningWorld
   readonly #collector: Collector
   readonly #counted: CountedAreas
+  readonly #judge: LiveJudge
   /** A request that clients have not noticed yet. It is awaited until `untilMs`, on the clock of `performance`. */
   #request: { readonly fromNs: bigint; readonly untilMs: number } | null = null
   #effectNs = 0n
-  /** When the members last finished catching up. A returning member can still cause a relapse then. */
-  #resyncedNs = 0n
   /** When a wait last found a new primary. */
   #failedOverNs = 0n
   #lastPrimaries: readonly string[] = []
 
-  constructor(world: RunningWorld, collector: Collector, counted: CountedAreas) {
+  constructor(world: RunningWorld, collector: Collector, counted: CountedAreas, judge: LiveJudge) {
     this.#world = world
     this.#collector = collector
     this.#counted = counted
+    this.#judge = judge
   }
 
   async readBaseline(previous: Baseline): Promise<Baseline> {
@@ -174,12 +137,11 @@ export class AwaitedEvents {
       },
       'write-acked': () => this.#afterEffect(disturbedNs, (sinceNs) => this.#missingAck(sinceNs)),
       'home-primary': () => labelledConditions(dataSets, (dataSet) => missingForHome(this.#world, dataSet)),
-      resynced: async () => {
-        const problems = await readProblems(this.#world, { atHome: false })
-        if (problems.length === 0) this.#resyncedNs = (await this.#collector.clock.now()).atNs
-        return problems
-      },
-      steady: () => this.#afterEffect(disturbedNs, (sinceNs) => this.missingForSteadyState(sinceNs)),
+      resynced: () => readProblems(this.#world, { atHome: false }),
+      steady: () =>
+        this.#afterEffect(disturbedNs, (sinceNs) =>
+          this.#judge.check((context) => findUnsteadyAreas(context, sinceMs(context.record.originNs, sinceNs))),
+        ),
     }
     return checks[event]
   }
@@ -187,7 +149,8 @@ export class AwaitedEvents {
   /** @returns why the event did not occur, or null. @throws Interrupted */
   async waitFor(event: AwaitedEvent, withinMs: number, wait: Wait): Promise<string | null> {
     const check = this.checkFor(event, wait.before, wait.disturbedNs)
-    const mayGiveUp = withinMs === waitLimitMs(this.#world.topology, event, 0)
+    const mayGiveUp = !wait.rollingBack && withinMs === waitLimitMs(this.#world.topology, event, 0)
+    let judgedMs = performance.now()
     let missed: readonly string[] = []
     const poll = async (): Unmet => {
       // Keep polling after an error, because the host may recover before the timeout.
@@ -195,7 +158,10 @@ export class AwaitedEvents {
         if (error instanceof Interrupted) throw error
         return [messageOf(error)]
       })
-      if (mayGiveUp && unmet.length > 0) missed = await this.#findMissedLimits(wait.lastChange())
+      if (mayGiveUp && unmet.length > 0 && performance.now() - judgedMs > giveUpPollMs) {
+        missed = await this.#judge.findDecisiveFailures()
+        judgedMs = performance.now()
+      }
       return missed.length > 0 ? [] : unmet
     }
     const waitForPoll = event === 'resynced' ? waitForResync.bind(null, this.#world) : waitUntil
@@ -204,90 +170,34 @@ export class AwaitedEvents {
     return unmet.length > 0 ? `timed out after ${formatMs(withinMs)}: ${unmet.join('; ')}` : null
   }
 
-  async missingForBaseline(): Unmet {
-    const [{ fromNs, runbook }] = this.#collector.loads
-    const baselineMs = minBaselineMs(runbook)
-    const loadedMs = sinceMs(fromNs, (await this.#collector.clock.now()).atNs)
-    return loadedMs < baselineMs ? [`${formatMs(baselineMs)} of load`] : this.missingForSteadyState(null)
-  }
-
-  async missingForSteadyState(disturbedNs: bigint | null, conditions = unmetSteadyStateConditions): Unmet {
-    // Read the time first. Catching up can take seconds, and misses operations completed meanwhile.
-    const { atNs: nowNs } = await this.#collector.clock.now()
-    await this.#collector.catchUp()
-    return this.#collector.loads.flatMap((load) =>
-      conditions({
-        endedSince: (ns) => load.endedSince(ns),
-        hangingIn: (...span) => load.hangingIn(...span),
-        areas: this.#counted(load.runbook.load.from),
-        runbook: load.runbook,
-        nowNs,
-        disturbedNs,
-      }),
-    )
-  }
-
-  /** Does not fail after `withinMs`, because the measurement judges the recovery. */
-  async holdUntilRecovered(withinMs: number, signal: AbortSignal, note: Note, disturbance: Disturbance): Promise<void> {
-    const { before, disturbedNs } = disturbance
-    const { topology } = this.#world
+  /**
+   * Does not fail after `withinMs`, because the measurement judges the recovery.
+   * @param backNs when the target of an active fault was available again, if it is
+   * @throws Interrupted
+   */
+  async holdUntilRecovered(withinMs: number, wait: Wait, backNs: bigint | undefined): Promise<void> {
+    const { before, disturbedNs, signal, note } = wait
+    const { objectives, load } = this.#collector.loads[0].runbook
+    const limitMs = appRecoveryLimitMs(objectives)
     // Until a new primary has taken over, the outage may be yet to come. An app may meet a broken connection even later.
-    const isDecided = this.#failedOverNs > before.atNs && loadTargetOf(topology) !== 'app'
-    const minMs = isDecided ? 0 : Math.min(withinMs, appRecoveryLimitMs(this.#collector.loads[0].runbook.objectives))
+    const hasFailedOver = this.#failedOverNs > before.atNs && loadTargetOf(this.#world.topology) !== 'app'
+    const minMs = hasFailedOver || backNs !== undefined ? 0 : Math.min(withinMs, limitMs)
+    // A hold that ended sooner could not show that the limit was missed.
+    const maxMs = Math.max(withinMs, backNs === undefined ? 0 : limitMs + load.timeout + 2 * policy.windowMs)
+    const deadlineMs = performance.now() + maxMs
     await pause(minMs, signal)
-    const poll = () =>
-      this.#afterEffect(disturbedNs, async (sinceNs) => {
-        const unmet = await this.missingForSteadyState(before.atNs, unmetRecoveryConditions)
-        return unmet.length > 0 ? unmet : this.missingForSteadyState(sinceNs)
-      })
-    const unmet = await waitUntil(poll, withinMs - minMs, signal, note, samplePollMs)
+    const noticed = () => this.#afterEffect(disturbedNs, async () => [])
+    let unmet = await waitUntil(noticed, deadlineMs - performance.now(), signal, note)
+    const condition: Condition = (context) => {
+      const at = (ns: bigint): number => sinceMs(context.record.originNs, ns)
+      const unconfirmed = findUnconfirmedAreas(context, at(backNs ?? before.atNs))
+      return unconfirmed.length > 0
+        ? unconfirmed
+        : findUnsteadyAreas(context, Math.max(at(disturbedNs), at(this.#effectNs)))
+    }
+    if (unmet.length === 0)
+      unmet = await this.#judge.waitForRules('fault', deadlineMs - performance.now(), wait, { condition })
     note(unmet.length === 0 ? 'requests succeed' : `not recovered: ${unmet.join('; ')}`)
-  }
-
-  /** Returns a message for each area whose outage has certainly missed its objective. */
-  async #findMissedLimits(change: LastChange | null): Unmet {
-    // A drill of a real system is too costly to repeat for the exact time, and has abort conditions instead.
-    if (change === null || this.#world.topology.external) return []
-    const collector = this.#collector
-    const describe = () =>
-      this.missingForSteadyState(change.atNs, (input) => {
-        const observed = { originNs: input.nowNs, runbook: input.runbook, samples: collector.samples }
-        return describeMissedLimits(input, change, new Starvation({ ...observed, events: collector.events }))
-      })
-    if ((await describe()).length === 0) return []
-    // The latest CPU waits may still excuse the miss.
-    await collector.sampleCpuWait()
-    return describe()
-  }
-
-  /** Waits until every area has recovered from the last change and the error rate has been sampled. */
-  async waitForSample(
-    changesNs: readonly bigint[],
-    signal: AbortSignal,
-    note: Note,
-    { minMs = policy.minWatchMs, lastChange, isHopeless }: SampleOptions = {},
-  ): Promise<Evidence> {
-    const [{ runbook }] = this.#collector.loads
-    if (expectsFinalOutage(runbook)) return {}
-    const sinceNs = changesNs.reduce((latest, ns) => (ns > latest ? ns : latest))
-    const { atNs: fromNs } = await this.#collector.clock.now()
-    const watchedMs = sinceMs(this.#resyncedNs > sinceNs ? this.#resyncedNs : sinceNs, fromNs)
-    if (watchedMs < minMs) {
-      note(`watching for ${formatMs(minMs)} after the last change`)
-      await pause(minMs - watchedMs, signal)
-    }
-    const sampleMs = sampleDurationMs(runbook, this.#counted(runbook.load.from).length)
-    const withinMs = sampleMs + waitLimitMs(runbook.topology, 'steady', 0)
-    const poll = () => this.missingForSteadyState(sinceNs, unmetSampleConditions)
-    const isMissed = async () => (await this.#findMissedLimits(lastChange?.() ?? null)).length > 0
-    let unmet = await waitUntil(poll, withinMs, signal, note, samplePollMs, isHopeless ?? isMissed)
-    if (unmet.length > 0) {
-      const unsteady = await this.missingForSteadyState(sinceNs)
-      // A service that has recovered in time may finish its sample.
-      unmet =
-        unsteady.length > 0 ? unsteady : await waitUntil(poll, policy.stableRecoveryMs, signal, note, samplePollMs)
-    }
-    return { finalWait: { changedNs: sinceNs.toString(), fromNs: fromNs.toString() }, unmetAtEnd: unmet }
   }
 
   async #primaries(): Promise<readonly string[]> {

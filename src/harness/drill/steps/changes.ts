@@ -2,14 +2,11 @@
 import { commandKind } from '#harness/measure/incidents/causes.ts'
 import type { ExecutedStep } from '#harness/measure/record.ts'
 import type { LiveFaults } from './live-faults.ts'
-import type { LastChange } from './missed-limit.ts'
 
 export interface Changes {
-  readonly faults: Pick<LiveFaults, 'records' | 'isolating' | 'failover'>
+  readonly faults: Pick<LiveFaults, 'isolating'>
   /** The finished steps, in order. */
   readonly steps: readonly ExecutedStep[]
-  /** When each command was sent, including those that are still running. */
-  readonly sentNs: readonly bigint[]
   /** When the first fault or command was about to begin; null if there was none. */
   readonly firstNs: bigint | null
   /** The main branch's latest disturbance, which stands in for the end of an active fault. */
@@ -17,27 +14,16 @@ export interface Changes {
 }
 
 /** The times at which the faults and commands were complete. */
-export function completionTimes({ faults, steps, disturbedNs }: Changes): readonly bigint[] {
+function completionTimes({ faults, steps, disturbedNs }: Changes): readonly bigint[] {
   const noticeable = faults.isolating.filter(({ areas, background }) => !background || areas.length > 0)
   const commands = steps.filter((step) => commandKind(step) ?? step.confirmedBy)
   return [...noticeable.map(({ endNs }) => endNs ?? disturbedNs), ...commands.map(({ toNs }) => toNs)].map(BigInt)
 }
 
-/** Null if no outage can be a certain miss: nothing has changed, any miss would be excused, or `app-recovery` applies. */
-export function lastChangeOf(changes: Changes): LastChange | null {
-  const { faults, steps, sentNs } = changes
-  if (faults.failover !== undefined || faults.records.some(({ outside }) => outside)) return null
-  const injectedNs = faults.records.flatMap(({ background, lastNs }) => (background ? [] : BigInt(lastNs)))
-  const times = [...completionTimes(changes), ...sentNs, ...injectedNs]
-  if (times.length === 0) return null
-  const foreground = faults.isolating.filter(({ background }) => !background)
-  const isFaultActive = foreground.some(({ endNs }) => endNs === null)
-  return {
-    atNs: times.reduce((latest, ns) => (ns > latest ? ns : latest)),
-    isFailback: steps.findLast((step) => commandKind(step) ?? step.kind === 'fault')?.action === 'failback',
-    isFaultActive,
-    returningAreas: isFaultActive ? [] : (foreground.at(-1)?.areas ?? []),
-  }
+/** When the last fault, command or heal was complete, or the target of an active fault was back; null if there was none. */
+export function lastChangeNs(changes: Changes): bigint | null {
+  const timesNs = completionTimes(changes)
+  return timesNs.length === 0 ? null : timesNs.reduce((latest, ns) => (ns > latest ? ns : latest))
 }
 
 /** From the first fault or command until the last one was complete or healed; null if there was none. */

@@ -18,8 +18,9 @@ export class MapWaits {
     this.#faults = faults
   }
 
-  async missingForBaseline(): Promise<readonly string[]> {
-    return unmetBeforeFault(await this.#read())
+  /** @throws Interrupted */
+  async waitForBaseline(signal: AbortSignal, note: Note): Promise<void> {
+    await waitUntil(async () => unmetBeforeFault(await this.#read()), 30_000, signal, note)
   }
 
   /** @throws Interrupted */

@@ -6,6 +6,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import type { HostWatch } from '../monitors/host-watch.ts'
 import type { Collector } from '../collect/collector.ts'
 import type { Progress, StepsWatcher } from '../progress.ts'
+import type { Observation } from '#harness/observer.ts'
 
 export interface StepsContext {
   readonly world: RunningWorld
@@ -19,6 +20,8 @@ export interface StepsContext {
   readonly collector: Collector
   /** The epoch of each data set at the start of the drill, or 0 if it has none. */
   readonly epochsBefore: readonly number[]
+  readonly originNs: bigint
+  readonly observations: readonly Observation[]
   readonly hosts: HostWatch
   readonly unreachedStore?: Target | undefined
   readonly seed: number

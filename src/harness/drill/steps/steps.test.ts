@@ -24,8 +24,10 @@ function steadyCollector(world: ContainerWorld, testRunbook: Runbook): Collector
   const collector = new Collector(world, [part], { timeline: () => {}, operations: () => {}, sample: () => {} }, String)
   collector.catchUp = async () => {}
   collector.loads[0].fromNs = -9_000_000_000n
-  collector.loads[0].endedSince = () =>
-    Array.from({ length: 120 }, (_, index) => toOperation(write(index * 100 - 9000, index * 100 - 8990, 1), index))
+  const operations = Array.from({ length: 120 }, (_, index) =>
+    toOperation(write(index * 100 - 9000, index * 100 - 8990, 1), index),
+  )
+  for (const reader of collector.loads[0].readers.values()) reader.recordedSince = () => operations
   return collector
 }
 
@@ -89,6 +91,8 @@ function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new Abo
     redact: (text) => text,
     collector: steadyCollector(world, testRunbook),
     epochsBefore: [0],
+    originNs: 0n,
+    observations: [],
     progress: { step: (_title, work) => work(() => {}) },
     approve: () => Promise.resolve({ approved: false, by: 'kim' }),
     signal,

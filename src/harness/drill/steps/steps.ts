@@ -20,18 +20,19 @@ import type { FaultRecord } from '#schema/journal.ts'
 import type { ActionSpec, AwaitedEvent } from '#schema/runbook.ts'
 import type { Overrides, TrafficCommand } from '#schema/steering/commands.ts'
 import { isRegion } from '#schema/layout.ts'
-import type { Evidence, Failure } from '#schema/evidence.ts'
+import type { Failure } from '#schema/evidence.ts'
 import { messageOf } from '#util/errors.ts'
 import { Interrupted, pause, throwIfInterrupted } from '#util/wait.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
 import { canChangeState } from '#schema/external.ts'
 import { belongsTo } from '#schema/data-set.ts'
-import { FailoverWaits } from './app-failover.ts'
+import { LiveJudge } from '../live-judge.ts'
+import { waitForConnections } from './app-failover.ts'
 import { AwaitedEvents } from './awaited-events.ts'
 import { waitForBaseline } from './baseline.ts'
 import { type Branch, requiresDisturbance, runParallel, settling, StepFailed, whySkipped } from './branch.ts'
-import { type Changes, completionTimes, lastChangeOf } from './changes.ts'
+import { type Changes, lastChangeNs } from './changes.ts'
 import { asTakenBy, type CommandProgress, mayHaveMoved, type PendingCommand } from './command-progress.ts'
 import {
   createTargetScopes,
@@ -48,7 +49,6 @@ import { confirmManualStep } from './manual-step.ts'
 import { MapWaits } from './map-waits.ts'
 import { moveTraffic } from './move-traffic.ts'
 import type { Note } from '../progress.ts'
-import { announceRecoveries } from './provisional-rto.ts'
 import { redactStep } from '../redaction.ts'
 import { trackStepStatus } from './step-status.ts'
 import type { StepsContext } from './steps-context.ts'
@@ -59,12 +59,12 @@ import { explainRedundancy } from './primaries.ts'
 export class StepRunner {
   readonly countedAreas: CountedAreas
   readonly liveFaults: LiveFaults
+  readonly judge: LiveJudge
   readonly survivors: SurvivorReader
   readonly mapWaits: MapWaits | undefined
   readonly scopeOf: ReturnType<typeof createTargetScopes>
   readonly #context: StepsContext
   readonly #events: AwaitedEvents
-  readonly #failoverWaits: FailoverWaits
   /** When each command or custom step was sent. The steady-state check before it takes seconds. */
   readonly #startedNs = new Map<string, bigint>()
   readonly #commands = new Map<string, Pick<ExecutedStep, 'command' | 'traffic' | 'confirmedBy'>>()
@@ -85,8 +85,8 @@ export class StepRunner {
     this.liveFaults = new LiveFaults(this.#context)
     this.survivors = new SurvivorReader(world, collector, () => this.faults)
     this.countedAreas = trackIsolation(context.runbook, collector.loads[0], () => this.liveFaults.isolating)
-    this.#events = new AwaitedEvents(world, collector, this.countedAreas)
-    this.#failoverWaits = new FailoverWaits(collector, this.#events, this.liveFaults)
+    this.judge = new LiveJudge({ ...context, steps: this, lastChangeNs: () => lastChangeNs(this.changes) })
+    this.#events = new AwaitedEvents(world, collector, this.countedAreas, this.judge)
     this.mapWaits = context.runbook.map && new MapWaits(collector, () => this.faults)
     const before = { epochs: context.epochsBefore, primaries: [], atNs: 0n }
     const signal = AbortSignal.any([context.signal, this.liveFaults.healFailed])
@@ -95,10 +95,6 @@ export class StepRunner {
 
   get faults(): readonly FaultRecord[] {
     return this.liveFaults.records
-  }
-
-  get #waits(): AwaitedEvents | FailoverWaits {
-    return this.liveFaults.failover === undefined ? this.#events : this.#failoverWaits
   }
 
   /** The executed steps for one data set, by start time. A command that did not apply to it has `action: null`. */
@@ -117,7 +113,6 @@ export class StepRunner {
     const backupMs = backupWaitMs(runbook)
     if (backupMs > 0)
       await progress.step(`Wait ${formatMs(backupMs)} for a backup of the marker keys`, () => pause(backupMs, signal))
-    using _recoveries = announceRecoveries(this.#context, () => this.faults, this.countedAreas)
     if (gameDay !== undefined) return await gameDay.conduct(signal)
     const leaves = methodLeaves(runbook)
     for (const [index, step] of runbook.method.entries()) {
@@ -173,7 +168,8 @@ export class StepRunner {
 
   /** @throws StepFailed without a steady state; Interrupted */
   async waitForBaseline(note: Note, signal = this.#main.signal): Promise<void> {
-    const problem = await waitForBaseline(this.#context, this.#events, signal, note, this.mapWaits)
+    await this.mapWaits?.waitForBaseline(signal, note)
+    const problem = await waitForBaseline(this.#context, this.judge, signal, note)
     if (problem !== null) throw new StepFailed(problem)
   }
 
@@ -284,28 +280,16 @@ export class StepRunner {
     }
   }
 
-  /** Keeps the load running for the error-rate sample, unless nothing was disturbed. @throws Interrupted */
-  async waitForSample(note: Note): Promise<Evidence> {
-    if (this.mapWaits !== undefined) return this.mapWaits.waitForRecovery(this.#context.signal, note)
-    const timesNs = completionTimes(this.changes)
-    const lastChange = () => lastChangeOf(this.changes)
-    return timesNs.length === 0 ? {} : this.#waits.waitForSample(timesNs, this.#context.signal, note, { lastChange })
-  }
-
-  /** Whether requests have succeeded lately in every client area that counts. */
-  async isServing(): Promise<boolean> {
-    return this.mapWaits?.isServing ?? (await this.#events.missingForSteadyState(null)).length === 0
+  /** Keeps the load running while a rule is pending. @throws Interrupted */
+  async waitForVerdict(note: Note): Promise<void> {
+    const { signal } = this.#context
+    await this.mapWaits?.waitForRecovery(signal, note)
+    await this.judge.waitForVerdict({ signal, note })
   }
 
   get changes(): Changes {
-    const [steps, sentNs] = [[...this.#taken.values()], [...this.#startedNs.values()]]
-    return {
-      faults: this.liveFaults,
-      steps,
-      sentNs,
-      firstNs: this.#firstDisturbedNs,
-      disturbedNs: this.#main.disturbedNs,
-    }
+    const steps = [...this.#taken.values()]
+    return { faults: this.liveFaults, steps, firstNs: this.#firstDisturbedNs, disturbedNs: this.#main.disturbedNs }
   }
 
   /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */
@@ -349,7 +333,7 @@ export class StepRunner {
     if (step.hold !== undefined) {
       if (step.until === undefined) await pause(step.hold, branch.signal)
       else if (step.until === 'measured') await this.mapWaits!.holdUntilMeasured(step.hold, branch.signal, note)
-      else await this.#waits.holdUntilRecovered(step.hold, branch.signal, note, branch)
+      else await this.#holdUntilRecovered(step.hold, branch, note)
     }
     if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
     if (step['wait-for'] !== undefined)
@@ -365,6 +349,16 @@ export class StepRunner {
       branch.isUnsettled = false
       if (branch.rollingBack && !this.liveFaults.isKnown(step.heal)) note('skipped: the fault was not injected')
     }
+  }
+
+  async #holdUntilRecovered(withinMs: number, branch: Branch, note: Note): Promise<void> {
+    const backNs = this.liveFaults.failover?.availableNs ?? undefined
+    await this.#events.holdUntilRecovered(
+      withinMs,
+      { ...branch, note },
+      backNs === undefined ? undefined : BigInt(backNs),
+    )
+    if (backNs !== undefined) await waitForConnections(this.#context.collector, this.liveFaults, branch.signal, note)
   }
 
   async #runManual(at: string, instruction: string, branch: Branch, note: Note): Promise<void> {
@@ -442,8 +436,7 @@ export class StepRunner {
     const { collector } = this.#context
     if (branch.rollingBack && branch.disturbedNs === 0n && requiresDisturbance.has(event))
       return note('skipped: no fault or operator command could have caused this event')
-    const lastChange = () => (branch.rollingBack ? null : lastChangeOf(this.changes))
-    const failure = await this.#events.waitFor(event, withinMs, { ...branch, note, lastChange })
+    const failure = await this.#events.waitFor(event, withinMs, { ...branch, note })
     if (failure !== null) throw new StepFailed(failure)
     if (settling.has(event)) branch.isUnsettled = false
     note(`reached ${event}`)

@@ -2,11 +2,12 @@
 // looked good would pass any service.
 import type { Journal } from '#schema/journal.ts'
 import type { Area } from '#schema/sites.ts'
-import { sampleSize } from '#harness/runbook/load-sample.ts'
+import { lowestRate, sampleSize } from '#harness/runbook/load-sample.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { AreaService } from '../incidents/area-service.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
+import type { Runbook } from '#schema/runbook.ts'
 
 /** The last `size` operations of the span, counting each area from its first return to service in it. */
 export function takeSample(areas: readonly AreaService[], span: Span, size: number): readonly ClientOperation[] {
@@ -17,6 +18,11 @@ export function takeSample(areas: readonly AreaService[], span: Span, size: numb
     )
   })
   return served.sort((left, right) => left.intendedMs - right.intendedMs).slice(-size)
+}
+
+/** The time that `areas` client areas need for a full sample, on average. */
+export function sampleDurationMs(runbook: Runbook, areas: number): number {
+  return (1000 * sampleSize(runbook, areas)) / lowestRate(runbook, areas)
 }
 
 /** The time of the last fault, command or heal. Only the drill's final wait records when that change was complete. */

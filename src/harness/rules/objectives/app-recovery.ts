@@ -21,6 +21,7 @@ import { describeExemptAccount } from '../excuses.ts'
 import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule.ts'
 import { atMostMs } from './objective.ts'
 import { findTrafficDoubt, judgeOptionalStore } from './other-stores.ts'
+import { isHopelessOutage } from '../observation-time.ts'
 
 const backlogHint = 'the app had reconnected, but was overloaded; try a lower load.rate'
 
@@ -82,6 +83,7 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   const strayErrors = comparison === 'above' ? describeStrayErrors(drill, failover) : null
   const time = strayErrors ?? describeRecovery(timing, fault.store?.service)
   const isLate = comparison === 'above' && strayErrors === null
+  const isHopeless = isHopelessOutage(drill, timing, limitMs, { marginMs: policy.minOutageMs, minMs: 0 })
   const outages: Impact[] = []
   if (isLate) outages.push(timing.ongoingOutageMs === null ? 'slow' : 'down')
 
@@ -89,7 +91,8 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   if (defect !== null) {
     const miss: Miss = { kind: 'event', fromMs: incident.cause.t0Ms, toMs: incident.untilMs }
     const impacts = defect.impact === 'crash' ? [defect.impact] : [...outages, defect.impact]
-    return { ...fail(`${defect.text}; ${time}`, [miss]), impacts }
+    const hasCrashed = defect.impact === 'crash' && drill.context.load.toMs > backMs + policy.windowMs
+    return { ...fail(`${defect.text}; ${time}`, [miss]), impacts, isDecisive: hasCrashed || isHopeless }
   }
   if (fault.store?.isOptional) return { ...judgeOptionalStore(drill, fault), impacts: ['degraded'] }
   const relapses = findRelapses(drill, failover)
@@ -112,7 +115,7 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   const reason = comparison === 'within' ? `${details.join('; ')}, although requests ${time}` : parts.join('; ')
   // During an outage, broken connections are its cause and no further impact.
   const impacts = outages.length > 0 ? outages : defects.map(({ impact }) => impact)
-  if (misses.length > 0) return { ...fail(reason, misses), impacts }
+  if (misses.length > 0) return { ...fail(reason, misses), impacts, isDecisive: isHopeless }
   if (timing.unknown !== null) return unknown(timing.unknown)
   if (strayErrors !== null) return unknown(`${time}; repeat the case to rule out a broken connection`)
   if (timing.highMs === Infinity) return unknown(`${time}; hold for longer, without "until"`)

@@ -13,6 +13,7 @@ import { allLeaves, type LeafStep, methodLeaves, trafficCommandOf } from '#schem
 import { formatMs } from '#schema/values.ts'
 import { atMost, fail, type Miss, type Outcome, pass, tooMany, unknown } from '../rule.ts'
 import { atMostMs, objective } from './objective.ts'
+import { isHopelessOutage } from '../observation-time.ts'
 
 export const rto = objective({
   id: 'rto',
@@ -119,7 +120,10 @@ function judgeTime(drill: Drill, { timings, cutOff, misses }: Time, limitMs: num
   if (isCutOff) text = `${lowerBound}; ${cutOff}`
   else if (isOpen) text += ', and writes had not resumed when the load ended'
 
-  if (above.length > 0) return fail(worst.unknown === null ? text : lowerBound, misses)
+  if (above.length > 0) {
+    const isDecisive = isHopelessOutage(drill, worst, limitMs)
+    return { ...fail(worst.unknown === null ? text : lowerBound, misses), isDecisive }
+  }
   if (isCutOff || isOpen) return unknown(text)
   if (undecided.length === 0) return pass(text)
   return unknown(

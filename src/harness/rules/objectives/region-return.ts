@@ -7,6 +7,7 @@ import { regionReturnLimitMs } from '#schema/runbook.ts'
 import { formatMs } from '#schema/values.ts'
 import { fail, type Outcome, pass, type Rule, unknown } from '../rule.ts'
 import { atMostMs } from './objective.ts'
+import { isHopelessOutage } from '../observation-time.ts'
 
 const unawaited = 'the drill did not wait for the clients after the heal'
 
@@ -29,7 +30,11 @@ export const regionReturn = {
   judge(drill) {
     const outcomes = judgedReturns(drill)
       .toSorted((left, right) => right.afterHeal.lowMs - left.afterHeal.lowMs)
-      .map((own) => ({ ...judgeReturn(own, limitOf(drill)), subject: own.faultId }))
+      .map((own) => ({
+        ...judgeReturn(own, limitOf(drill)),
+        subject: own.faultId,
+        isDecisive: !own.isUnawaited && isHopelessOutage(drill, own.afterHeal, limitOf(drill)),
+      }))
     return outcomes.length > 0 ? outcomes : unknown(`not measured: ${unawaited}`)
   },
 } as const satisfies Rule

@@ -7,12 +7,13 @@ import { thresholdsOf } from '#harness/measure/incidents/service.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { takeSample } from '#harness/measure/metrics/error-rate.ts'
 import { policy } from '#harness/policy.ts'
-import { livenessRules } from '#harness/rules/liveness.ts'
+import { livenessRules } from './liveness.ts'
 import { sampleSize } from '#harness/runbook/load-sample.ts'
-import { ns, recordOf, toOperation, write } from '#test/fixtures/histories.ts'
+import { recordOf, write } from '#test/fixtures/histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { createRandom } from '#util/random.ts'
-import { unmetSampleConditions } from './steadiness.ts'
+import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
+import { findSampleNeed } from './observation-time.ts'
 
 const intervalMs = 20
 /** One poll for each stage. More would take longer, and could not pass more often. */
@@ -24,11 +25,6 @@ const successes = Array.from({ length: maxMs / intervalMs }, (_, seq) =>
   write(seq * intervalMs + 1, seq * intervalMs + 10, 1),
 )
 const failures = successes.map((operation): ClientOperation => ({ ...operation, outcome: 'failed' }))
-const lines = new Map(
-  [successes, failures].flatMap((all) =>
-    all.map((operation, seq) => [operation, toOperation(operation, seq)] as const),
-  ),
-)
 const areas = [successes[0]!.area]
 const runbook = {
   ...recordOf([[0, { hold: '5s' }]], [], { load: { from: areas, rate: '50/s' } }).runbook,
@@ -42,9 +38,10 @@ function sampleService(errorRate: number, seed: number): { readonly isPass: bool
   const random = createRandom(seed, 0)
   const history = successes.map((success, seq) => (random() < errorRate ? failures[seq]! : success))
   const isComplete = (nowMs: number): boolean => {
-    const ended = history.slice(0, nowMs / intervalMs).map((operation) => lines.get(operation)!)
-    const times = { nowNs: BigInt(ns(nowMs)), disturbedNs: BigInt(ns(0)) }
-    return unmetSampleConditions({ endedSince: () => ended, hangingIn: () => 0, areas, runbook, ...times }).length === 0
+    const service = observeService(history.slice(0, nowMs / intervalMs), runbook, false, [])
+    const services = new Map([[areas[0], service]])
+    const context = { record: { runbook }, thresholds: thresholdsOf(runbook), services, isolations: [] }
+    return findSampleNeed(context as unknown as MeasurementContext, { fromMs: 0, toMs: nowMs }) === undefined
   }
   let endMs = policy.minWatchMs
   while (endMs < maxMs && !isComplete(endMs)) endMs += pollMs

@@ -1,0 +1,61 @@
+// Whether clients are served at the end of a record. The record of a running drill ends at the present.
+import { implicitRegion } from '#schema/layout.ts'
+import type { Area } from '#schema/sites.ts'
+import { policy } from '#harness/policy.ts'
+import type { AreaService } from './area-service.ts'
+import type { MeasurementContext } from './context.ts'
+import { percentile } from './service.ts'
+
+const inArea = (area: string, text: string): string => (area === implicitRegion ? text : `${area}: ${text}`)
+
+/** The loaded areas that no fault cuts off at this time, or all of them if there are none. */
+export function servableAreas(
+  { services, isolations }: MeasurementContext,
+  atMs: number,
+): ReadonlyMap<Area, AreaService> {
+  const isolated = isolations.filter(({ fromMs, healMs }) => fromMs <= atMs && atMs <= healMs).map(({ area }) => area)
+  const others = [...services].filter(([area]) => !isolated.includes(area))
+  return others.length === 0 ? services : new Map(others)
+}
+
+/**
+ * Returns a message for each servable area whose latest window is not good.
+ * @param sinceMs the window must begin after this time
+ */
+export function findUnsteadyAreas(
+  context: MeasurementContext,
+  sinceMs = -Infinity,
+  toMs = context.load.toMs,
+): readonly string[] {
+  const fromMs = toMs - policy.windowMs - policy.steadyMarginMs
+  if (sinceMs > fromMs) return [`${policy.windowMs / 1000} s of operations since the last fault or operator command`]
+  return [...servableAreas(context, toMs)].flatMap(([area, { service, runs }]) => {
+    if (runs.some((run) => run.fromMs < toMs && run.nextMs >= toMs))
+      return inArea(area, 'the last request of a client group failed')
+    const end = service.indexAt(toMs)
+    const first = Math.max(0, Math.min(service.indexAt(fromMs), end - policy.minWindowOperations))
+    if (service.meetsBetween(first, end)) return []
+    const succeeded = service.operations.slice(first, end).filter(({ outcome }) => outcome === 'ok')
+    const latenciesMs = succeeded.map(({ intendedMs, doneMs }) => doneMs - intendedMs)
+    const p99Ms = percentile(latenciesMs, 0.99)
+    const latency = p99Ms === null ? 'none' : `${Math.round(p99Ms)} ms`
+    return inArea(area, `${succeeded.length} of ${end - first} operations succeeded, p99 ${latency}`)
+  })
+}
+
+/**
+ * Like `findUnsteadyAreas`, but errors must also have stopped for as long as they had lingered since `sinceMs`, so that
+ * a heal which follows cannot be credited with the recovery.
+ */
+export function findUnconfirmedAreas(context: MeasurementContext, sinceMs: number): readonly string[] {
+  const { toMs } = context.load
+  const failing = [...servableAreas(context, toMs)].flatMap(([area, { service, sporadic }]) => {
+    const lastBadMs = sporadic.reduce(
+      (latestMs, { intendedMs }) => Math.max(latestMs, intendedMs),
+      service.lastBadMs(sinceMs, toMs) ?? sinceMs,
+    )
+    const confirmedMs = lastBadMs + Math.min(lastBadMs - sinceMs, policy.maxOutagePauseMs) + policy.steadyMarginMs
+    return confirmedMs > toMs ? inArea(area, 'requests have not succeeded for long enough') : []
+  })
+  return failing.length > 0 ? failing : findUnsteadyAreas(context, sinceMs)
+}
