@@ -38,6 +38,8 @@ export const liveDrill = z.object({
   title: z.string(),
   pid: z.number(),
   startedAt: z.string(),
+  /** The runbook's steady-state hypothesis, by which the dashboard judges the clients' operations. */
+  hypothesis: z.object({ 'success-rate': z.number(), p99: z.number() }),
   /** In the state `ended`, either `verdict` or `interruption` is set. */
   state: z.enum(['running', 'rolling-back', 'checking', 'ended']),
   steps: z.array(liveStep),

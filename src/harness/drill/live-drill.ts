@@ -64,6 +64,7 @@ export class LiveDrillFile {
       title: options.runbook.title,
       pid: process.pid,
       startedAt: options.startedAt,
+      hypothesis: options.runbook['steady-state-hypothesis'],
       state: 'running',
       steps: [...method.map((leaf) => waitingStep(leaf)), ...rollback.map((leaf) => waitingStep(leaf, 'Rollback: '))],
       approval: null,

@@ -1,5 +1,6 @@
 // Reads the operations of one load client. A client keeps its log, so a page that is opened late shows the whole drill.
 import { type ClientAccess, clientOf } from '#harness/drill/collect/load.ts'
+import { describeStack } from '#harness/registry.ts'
 import type { LoadStatus } from '#schema/operation.ts'
 import type { Area } from '#schema/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -23,13 +24,16 @@ export class ClientFollower {
     if (observed.clockOffsetMs === null) return
     const nowMs = Date.now() - observed.clockOffsetMs
     const access = clientOf(world, this.#area, this.#port)
-    const { drill, run, running, inFlight, done } = await this.#readStatus(access)
+    const { drill, run, running, planned, done } = await this.#readStatus(access)
     // A client that the current drill does not use still has the log of an earlier one.
     const isCurrent = running || (observed.clients.drill === null && drill === observed.drill?.drill)
     if (isCurrent && drill !== observed.clients.drill) observed.clients = new ClientHistory(drill)
     const history = observed.clients
     const client = history.clientOf(this.#area, this.#port)
-    client.status = { running, inFlight }
+    client.isRunning = running
+    const { hasEpochs, defaults } = describeStack(world.topology)
+    const hypothesis = observed.drill?.hypothesis ?? defaults['steady-state-hypothesis']
+    const criteria = { 'steady-state-hypothesis': hypothesis, hasEpochs }
     let hasMore = drill === history.drill && (running || client.next < done)
     while (hasMore) {
       const page = await access.operations(client.next)
@@ -38,8 +42,10 @@ export class ClientFollower {
       history.add(client, page.operations)
       client.next = page.next
       hasMore = page.next < page.end
+      if (hasMore) client.outages.judge(Number(page.operations.at(-1)!.doneNs) / 1e6, criteria)
     }
-    client.readAtMs = nowMs
+    if (running && drill === history.drill) client.outages.expect(planned, nowMs)
+    client.outages.judge(nowMs, criteria)
     if (running) history.series.extendTo(nowMs)
   }
 

@@ -1,59 +1,53 @@
 // The experience of all load clients in one drill, in bounded memory. Times are in ms on the world's monotonic clock.
-import { maxLiveOutages } from '#schema/live-drill.ts'
-import type { LoadStatus, Operation } from '#schema/operation.ts'
+import type { Operation } from '#schema/operation.ts'
 import type { Area } from '#schema/sites.ts'
 import { formatMs } from '#schema/values.ts'
-import { policy } from '#harness/policy.ts'
-import { ClientHealth, type Health, type Outcome } from './client-health.ts'
 import { LoadSeries } from './load-series.ts'
 import type { ClientsState, OutageState } from './model/state.ts'
+import { type ClientOutage, OutageTracker } from './outage-tracker.ts'
 
 /** A client whose operations were last read longer ago is in an unknown state. */
 const staleAfterMs = 4000
-const maxErrorLength = 120
+/** The operations of this period choose the words for an outage. */
+const recentMs = 1000
 const ratePoints = 3
-const unread = { condition: 'unknown', detail: 'Waiting for the load clients' } as const
+const unread: ClientsState = { condition: 'unknown', sinceMs: null, detail: 'Waiting for the load clients' }
+const worstFirst = ['down', 'partly-down', 'slow', 'recovering'] as const
 
 /** One area's client of one data set. */
 interface Client {
   readonly area: Area
-  readonly health: ClientHealth
+  readonly outages: OutageTracker
   /** The index of its next operation. */
   next: number
-  status: Pick<LoadStatus, 'running' | 'inFlight'>
-  /** All operations until this time have been added. */
-  readAtMs: number
+  isRunning: boolean
 }
 
-/** Failures without a good window between them, by scheduled time. */
-interface FailureRun {
-  fromMs: number
-  toMs: number
-  count: number
-  /** The first success of a later request. */
-  recovery?: Outcome | undefined
-  readonly error: string
-}
-
-function toOutcome({ request, kind, intendedNs, doneNs, outcome, reason }: Operation): Outcome {
-  return {
-    request: request ?? kind,
-    intendedMs: Number(intendedNs) / 1e6,
-    doneMs: Number(doneNs) / 1e6,
-    error: outcome === 'ok' ? null : (reason ?? outcome).slice(0, maxErrorLength),
+/** Only the tracker decides whether there is an outage. This describes its latest operations. */
+function stateOf({ outages, operations, judgedMs, waitingSinceMs }: OutageTracker): ClientsState {
+  const outage = outages.at(-1)
+  if (outage === undefined || outage.hasEnded) {
+    const silentSinceMs = operations.reduce((last, { doneMs }) => Math.max(last, doneMs), waitingSinceMs)
+    if (judgedMs - silentSinceMs <= recentMs) return { condition: 'serving', sinceMs: null, detail: '' }
+    return { condition: 'slow', sinceMs: waitingSinceMs, detail: 'Requests get no response' }
   }
+  const { fromMs: sinceMs, toMs, error } = outage
+  if (Math.min(operations.at(-1)!.intendedMs, waitingSinceMs) - toMs > recentMs)
+    return { condition: 'recovering', sinceMs, detail: 'Requests succeed again' }
+  const recent = operations.filter(({ intendedMs, doneMs }) => intendedMs >= sinceMs && doneMs > toMs - recentMs)
+  if (!recent.some(({ outcome, intendedMs }) => outcome === 'ok' && intendedMs <= toMs))
+    return { condition: 'down', sinceMs, detail: `Every request fails: ${error ?? 'no response'}` }
+  if (error === undefined) return { condition: 'slow', sinceMs, detail: 'Requests exceed the latency limit' }
+  const names = new Set(recent.flatMap((own) => (own.error === undefined ? [] : (own.request ?? own.kind))))
+  const which = names.size === 0 ? '' : ` (${[...names].sort().join(', ')})`
+  return { condition: 'partly-down', sinceMs, detail: `Some requests fail${which}: ${error}` }
 }
-
-const isFailing = ({ condition }: Pick<ClientsState, 'condition'>): boolean =>
-  condition === 'down' || condition === 'partly-down'
 
 export class ClientHistory {
   /** Null before any load was observed. */
   readonly drill: string | null
   readonly series = new LoadSeries()
   readonly #clients = new Map<string, Client>()
-  #runs: FailureRun[] = []
-  #latest: Omit<ClientsState, 'detail'> = { condition: 'idle', sinceMs: null }
 
   constructor(drill: string | null) {
     this.drill = drill
@@ -62,89 +56,58 @@ export class ClientHistory {
   /** @param port identifies the data set */
   clientOf(area: Area, port: number): Client {
     const key = `${area}:${port}`
-    const status = { running: true, inFlight: 0 }
     if (!this.#clients.has(key))
-      this.#clients.set(key, { area, health: new ClientHealth(), next: 0, status, readAtMs: -Infinity })
+      this.#clients.set(key, { area, outages: new OutageTracker(), next: 0, isRunning: true })
     return this.#clients.get(key)!
   }
 
-  add({ health }: Client, operations: readonly Operation[]): void {
-    for (const operation of operations) {
-      const outcome = toOutcome(operation)
-      const { doneMs, intendedMs, error } = outcome
-      if (!operation.probe) this.series.add(doneMs, error === null ? doneMs - intendedMs : null)
-      // A request that was never sent says nothing about the service.
-      if (operation.shed) continue
-      health.add(outcome)
-      if (error !== null) this.#addFailure(intendedMs, error)
-      else this.#addSuccess(outcome)
+  add({ outages }: Client, operations: readonly Operation[]): void {
+    for (const operation of operations.filter(({ probe }) => !probe)) {
+      const doneMs = Number(operation.doneNs) / 1e6
+      this.series.add(doneMs, operation.outcome === 'ok' ? doneMs - Number(operation.intendedNs) / 1e6 : null)
+      outages.add(operation)
     }
   }
 
-  /** The condition of one area's clients, or of all. */
-  healthAt(nowMs: number, area?: Area): Omit<ClientsState, 'sinceMs'> {
-    const running = [...this.#clients.values()].filter(({ status }) => status.running)
-    const clients = running.filter((client) => area === undefined || client.area === area)
+  /** The state of one area's clients, or of all. */
+  stateAt(nowMs: number, area?: Area): ClientsState {
     if (this.#clients.size === 0) return unread
-    if (clients.length === 0) return { condition: 'idle', detail: '' }
-    const known = clients.filter(({ readAtMs }) => nowMs - readAtMs < staleAfterMs)
-    const states = known.map((client) => ({ ...client.health.at(client.readAtMs, client.status.inFlight), client }))
-    if (known.length > 0 && states.every(({ condition }) => condition === 'down'))
-      return { condition: 'down', detail: states[0]!.detail }
-    const describe = (affected: readonly (Health & { client: Client })[]): string => {
-      const areas = [...new Set(affected.map(({ client }) => client.area))].sort().join(', ')
-      return affected.length === states.length ? affected[0]!.detail : `In ${areas}: ${affected[0]!.detail}`
+    const clients = [...this.#clients.values()].filter((own) => own.isRunning && own.area === (area ?? own.area))
+    if (clients.length === 0) return { condition: 'idle', sinceMs: null, detail: '' }
+    const known = clients.filter(({ outages }) => nowMs - outages.judgedMs < staleAfterMs)
+    const states = known.map((client) => ({ ...stateOf(client.outages), area: client.area }))
+    const worst = worstFirst.find((condition) => states.some((state) => state.condition === condition))
+    if (worst === undefined)
+      return known.length < clients.length
+        ? unread
+        : { condition: 'serving', sinceMs: null, detail: this.#describeRate() }
+    const sinceMs = Math.min(...states.flatMap((state) => state.sinceMs ?? []))
+    const affected = states.filter(({ condition }) => condition === worst)
+    const { detail } = affected[0]!
+    if (affected.length === states.length) return { condition: worst, sinceMs, detail }
+    const areas = [...new Set(affected.map((state) => state.area))].sort().join(', ')
+    return { condition: worst === 'down' ? 'partly-down' : worst, sinceMs, detail: `In ${areas}: ${detail}` }
+  }
+
+  /** Each lasts until the last client was served again. They are known before a drill attributes them to a cause. */
+  endedOutages(): readonly OutageState[] {
+    const all = [...this.#clients.values()].flatMap(({ outages }) => outages.outages)
+    const endOf = ({ hasEnded, toMs, servedMs }: ClientOutage): number => (hasEnded ? (toMs + servedMs!) / 2 : Infinity)
+    const merged: { fromMs: number; endMs: number; error: string | undefined }[] = []
+    for (const outage of all.sort((left, right) => left.fromMs - right.fromMs)) {
+      const last = merged.at(-1)
+      if (last !== undefined && outage.fromMs <= last.endMs) last.endMs = Math.max(last.endMs, endOf(outage))
+      else merged.push({ fromMs: outage.fromMs, endMs: endOf(outage), error: outage.error })
     }
-    if (states.some(isFailing)) return { condition: 'partly-down', detail: describe(states.filter(isFailing)) }
-    const slow = states.filter(({ condition }) => condition === 'slow')
-    if (slow.length > 0) return { condition: 'slow', detail: describe(slow) }
-    if (known.length < clients.length) return unread
-    return { condition: 'serving', detail: this.#describeRate() }
-  }
-
-  headlineAt(nowMs: number): ClientsState {
-    const health = this.healthAt(nowMs)
-    const { condition } = health
-    if (condition !== this.#latest.condition) this.#latest = { condition, sinceMs: nowMs }
-    const run = this.#runs.at(-1)
-    return { ...health, sinceMs: isFailing(health) && run !== undefined ? run.fromMs : this.#latest.sinceMs }
-  }
-
-  /** Estimates from the first failure to the next success. They are known before a drill can measure the outages. */
-  endedOutagesAt(nowMs: number): readonly OutageState[] {
-    const health = this.healthAt(nowMs)
-    const mayContinue = isFailing(health) || health.condition === 'unknown'
-    return (mayContinue ? this.#runs.slice(0, -1) : this.#runs)
-      .filter(({ count, recovery }) => count >= policy.minFailures && recovery !== undefined)
-      .map(({ fromMs, recovery, error }) => ({
+    return merged
+      .filter(({ endMs }) => endMs < Infinity)
+      .map(({ fromMs, endMs, error }) => ({
         sinceMs: fromMs,
-        durationMs: Math.round(recovery!.doneMs - fromMs),
+        durationMs: Math.round(endMs - fromMs),
         isEstimate: true,
         cause: null,
-        diagnosis: [`Clients saw "${error}".`],
+        diagnosis: [error === undefined ? 'Requests were slow.' : `Clients saw "${error}".`],
       }))
-  }
-
-  #addFailure(atMs: number, error: string): void {
-    // At a low rate, or while the client backs off, the failures of one outage are far apart.
-    const continues = ({ toMs, recovery }: FailureRun): boolean =>
-      atMs < toMs + policy.windowMs || recovery === undefined
-    const run = this.#runs.findLast((earlier) => atMs > earlier.fromMs - policy.windowMs && continues(earlier))
-    if (run === undefined) {
-      const runs = [...this.#runs, { fromMs: atMs, toMs: atMs, count: 1, error }]
-      this.#runs = runs.sort((left, right) => left.fromMs - right.fromMs).slice(-maxLiveOutages)
-      return
-    }
-    run.fromMs = Math.min(run.fromMs, atMs)
-    run.toMs = Math.max(run.toMs, atMs)
-    run.count += 1
-    // A request that was in flight at the recovery may still time out.
-    if (run.recovery !== undefined && atMs > run.recovery.doneMs) run.recovery = undefined
-  }
-
-  #addSuccess(success: Outcome): void {
-    const run = this.#runs.findLast(({ toMs }) => toMs < success.intendedMs)
-    if (run !== undefined) run.recovery ??= success
   }
 
   #describeRate(): string {

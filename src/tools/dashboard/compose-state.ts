@@ -18,7 +18,7 @@ export function composeState(observed: WorldObservations, wallMs: number): Dashb
   const offsetMs = observed.clockOffsetMs ?? 0
   const nowMs = wallMs - offsetMs
   const toWall = (atMs: number): number => Math.round(atMs + offsetMs)
-  const headline = clients.headlineAt(nowMs)
+  const headline = clients.stateAt(nowMs)
   const series = clients.series.view()
   const links = linksOf(observed)
   const services = targetableServices(topology).map((service) => serviceOf(observed, service))
@@ -35,7 +35,7 @@ export function composeState(observed: WorldObservations, wallMs: number): Dashb
     services: [...clientsOf(observed, nowMs), ...services],
     links,
     faults: faultsOf(observed, links),
-    outages: outagesOf(observed, nowMs).map((outage) => ({ ...outage, sinceMs: toWall(outage.sinceMs) })),
+    outages: outagesOf(observed).map((outage) => ({ ...outage, sinceMs: toWall(outage.sinceMs) })),
     timeline: timelineOf(observed),
     drill: observed.drill && { ...observed.drill, outages: undefined },
     busyWith: observed.busyWith,
@@ -60,7 +60,7 @@ function clientsOf({ topology, clients }: WorldObservations, nowMs: number): rea
     label: areas.length === 1 ? 'clients' : `clients ${area}`,
     region: null,
     isClient: true,
-    state: clients.healthAt(nowMs, area).condition,
+    state: clients.stateAt(nowMs, area).condition,
     role: null,
   }))
 }
@@ -99,12 +99,12 @@ function regionOf({ stack }: WorldObservations, name: Region, all: readonly Serv
 }
 
 /** The drill's measurement of an outage replaces the estimate. Times are on the world's clock. */
-function outagesOf({ drill, clients }: WorldObservations, nowMs: number): readonly OutageState[] {
+function outagesOf({ drill, clients }: WorldObservations): readonly OutageState[] {
   const published = drill?.drill === clients.drill ? (drill.outages ?? []) : []
   const measured = published.map(({ t0Ns, ...rest }) => ({ ...rest, sinceMs: Number(t0Ns) / 1e6, isEstimate: false }))
   const endOf = ({ sinceMs, durationMs }: OutageState): number => sinceMs + durationMs
   const estimates = clients
-    .endedOutagesAt(nowMs)
+    .endedOutages()
     .filter((estimate) => measured.every((other) => other.sinceMs > endOf(estimate) || endOf(other) < estimate.sinceMs))
   return [...measured, ...estimates].sort((left, right) => left.sinceMs - right.sinceMs)
 }

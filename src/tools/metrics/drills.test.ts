@@ -77,6 +77,7 @@ test('a running drill is reported with its current step, and a finished one is n
     title: 't',
     pid: 1,
     startedAt: '2026-01-01T00:00:00.000Z',
+    hypothesis: { 'success-rate': 0.99, p99: 2500 },
     state: 'running',
     steps: [step, { ...step, kind: 'fault', state: 'running' }],
     approval: null,

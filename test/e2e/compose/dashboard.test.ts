@@ -23,11 +23,12 @@ after(() => firedrill('down', '--world', world))
 async function slowDatabaseByMouse(page: Page): Promise<void> {
   await button(page, /^app\S* → db/).click()
   await offer(page, /^Slow by 300 ms/).dblclick()
-  await headline(page, /^Slow for/).waitFor()
+  // The latency stays within the hypothesis, so neither the headline nor the report shows an outage.
+  await page.getByText(/requests\/s, median (\d{3} ms|[\d.]+ s)$/).waitFor()
   const colleague = await page.context().newPage()
   await colleague.goto(dashboardUrl(world))
   await button(colleague, /^Heal/).click()
-  await headline(page, /^Serving/).waitFor()
+  await page.getByText(/requests\/s, median [\d.]{1,2} ms$/).waitFor()
   await colleague.close()
 }
 

@@ -1,10 +1,9 @@
 // Separates a client area's outages from its sporadic errors. The verdict and the running drill share this definition.
-import type { Runbook } from '#schema/runbook.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import { policy } from '#harness/policy.ts'
 import { isLate } from '../history/collection.ts'
 import { type ClientOperation, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
-import { ServiceHistory, thresholdsOf } from './service.ts'
+import { ServiceHistory, type StatedHypothesis, thresholdsOf } from './service.ts'
 import { type FailureRun, failureRuns, failWhileStuck, isCoincidence } from './stuck-clients.ts'
 
 export interface AreaService {
@@ -56,7 +55,7 @@ function sporadicIn(service: ServiceHistory, waitedOut: readonly Span[]): readon
  */
 export function observeService(
   operations: readonly ClientOperation[],
-  runbook: Runbook,
+  runbook: StatedHypothesis,
   hasEpochs: boolean,
   causes: readonly Record<'t0Ms' | 'lastMs', number>[],
   waitedOut: readonly Span[] = [],

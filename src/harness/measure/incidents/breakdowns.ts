@@ -63,30 +63,10 @@ function operationsInPeriod(
 
 function breakdownsIn(context: MeasurementContext, area: Area, zone: QuietPeriod): readonly Breakdown[] {
   const service = new ServiceHistory(operationsInPeriod(context, area, zone), context.thresholds)
-  const found: Breakdown[] = []
-  let wasAvailable = !zone.isFirst
-  let current: Omit<Breakdown, 'area'> | null = null
-  const close = (): void => {
-    if (current !== null && service.isOutage(current.fromMs, current.toMs)) found.push({ area, ...current })
-    current = null
-  }
-  for (const { first, end, startMs } of service.windows(zone.fromMs, zone.toMs)) {
-    if (service.meetsBetween(first, end)) {
-      wasAvailable = true
-      close()
-      continue
-    }
-    if (!wasAvailable && startMs < zone.fromMs + policy.warmUpMs) continue
-    let [from, to] = [first, end - 1]
-    while (from < to && !service.isBad(from)) from += 1
-    while (to > from && !service.isBad(to)) to -= 1
-    const fromMs = service.operations[from]?.intendedMs ?? zone.fromMs
-    const toMs = service.operations[to]?.intendedMs ?? fromMs
-    const since: Omit<Breakdown, 'area'> = current ?? { fromMs, toMs, isFromStart: !wasAvailable }
-    current = { ...since, toMs: Math.max(since.toMs, toMs) }
-  }
-  close()
-  return found
+  const periods = service.badPeriods(zone.fromMs, zone.toMs, zone.isFirst ? zone.fromMs + policy.warmUpMs : -Infinity)
+  return periods
+    .filter(({ fromMs, toMs }) => service.isOutage(fromMs, toMs))
+    .map(({ fromMs, toMs, isFromStart }) => ({ area, fromMs, toMs, isFromStart: zone.isFirst && isFromStart }))
 }
 
 /** Faults and heals that could explain a breakdown. */

@@ -1,4 +1,5 @@
 // Finds the periods in which a client area met the steady-state hypothesis, using a sliding window over its operations.
+import type { Span } from '#schema/nanoseconds.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { policy } from '#harness/policy.ts'
 import { measuredTiming, type Timing } from '../timing.ts'
@@ -12,7 +13,9 @@ export interface Thresholds {
   readonly p99Ms: number
 }
 
-export function thresholdsOf({ 'steady-state-hypothesis': hypothesis }: Runbook): Thresholds {
+export type StatedHypothesis = Pick<Runbook, 'steady-state-hypothesis'>
+
+export function thresholdsOf({ 'steady-state-hypothesis': hypothesis }: StatedHypothesis): Thresholds {
   return { successRate: hypothesis['success-rate'], p99Ms: hypothesis.p99 }
 }
 
@@ -42,6 +45,14 @@ export interface WindowAnalysis {
   readonly stretches: readonly HealthyPeriod[]
   /** The observation period was too short for a complete window. */
   readonly isShort: boolean
+}
+
+/** Consecutive windows that miss the thresholds. The span covers the scheduled times of their bad operations. */
+export interface BadPeriod extends Span {
+  /** No good window precedes it. */
+  readonly isFromStart: boolean
+  /** A good window follows it. */
+  readonly hasEnded: boolean
 }
 
 interface Window {
@@ -168,6 +179,28 @@ export class ServiceHistory {
     }
     if (good !== null) stretches.push(this.#stretchFrom(good, t0Ms, null))
     return { stretches, isShort }
+  }
+
+  /** @param warmUntilMs bad windows that start before this time are ignored, until there has been a good one */
+  badPeriods(t0Ms: number, horizonMs: number, warmUntilMs = -Infinity): readonly BadPeriod[] {
+    const periods: BadPeriod[] = []
+    let isFromStart = true
+    let current: BadPeriod | undefined
+    for (const { first, end, startMs } of this.windows(t0Ms, horizonMs)) {
+      if (this.meetsBetween(first, end)) {
+        if (current !== undefined) periods.push({ ...current, hasEnded: true })
+        current = undefined
+        isFromStart = false
+        continue
+      }
+      if (isFromStart && startMs < warmUntilMs) continue
+      let [from, to] = [first, end - 1]
+      while (from < to && !this.isBad(from)) from += 1
+      while (to > from && !this.isBad(to)) to -= 1
+      const toMs = Math.max(current?.toMs ?? -Infinity, this.#intended[to]!)
+      current = { fromMs: current?.fromMs ?? this.#intended[from]!, toMs, isFromStart, hasEnded: false }
+    }
+    return current === undefined ? periods : [...periods, current]
   }
 
   /** Counts the bad operations with indices in [first, end). */

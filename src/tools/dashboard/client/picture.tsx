@@ -27,6 +27,7 @@ const serviceTones: Readonly<Record<string, Tone>> = {
   dormant: 'faint',
   serving: 'good',
   slow: 'doubt',
+  recovering: 'doubt',
 }
 const regionTones = { primary: 'strong', standby: 'plain', down: 'bad', 'no data': 'plain', unknown: 'plain' } as const
 const linkTones = { active: 'strong', idle: 'faint', degraded: 'doubt', down: 'bad' } as const

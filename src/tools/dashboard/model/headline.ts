@@ -14,6 +14,7 @@ const conditions = {
   idle: { tone: 'plain', text: 'No load' },
   unknown: { tone: 'plain', text: 'No data from the clients' },
   serving: { tone: 'good', text: 'Serving' },
+  recovering: { tone: 'doubt', text: 'Recovering' },
   slow: { tone: 'doubt', text: 'Slow' },
   'partly-down': { tone: 'bad', text: 'Partly down' },
   down: { tone: 'bad', text: 'Down' },
@@ -23,7 +24,7 @@ const verdictTones = { pass: 'good', fail: 'bad', unknown: 'doubt' } as const
 
 function describeClients({ condition, sinceMs, detail }: ClientsState, nowMs: number): Headline {
   const headline = { ...conditions[condition], detail }
-  if (sinceMs === null || headline.tone === 'good' || headline.tone === 'plain') return headline
+  if (sinceMs === null || condition === 'recovering') return headline
   return { ...headline, duration: ` for ${formatSpan(Math.max(1000, nowMs - sinceMs))}` }
 }
 

@@ -3,9 +3,12 @@ import type { LiveDrill } from '#schema/live-drill.ts'
 import type { Fact, RegionState, StackState } from '#schema/stack-state.ts'
 
 export interface ClientsState {
-  /** `idle`: there is no load. `unknown`: the load clients cannot be read. */
-  readonly condition: 'idle' | 'unknown' | 'serving' | 'slow' | 'partly-down' | 'down'
-  /** The start of the condition. `down` and `partly-down` share the start of their outage. */
+  /**
+   * `idle`: there is no load. `unknown`: the load clients cannot be read. `recovering`: requests succeed again, but not
+   * yet for a whole window.
+   */
+  readonly condition: 'idle' | 'unknown' | 'serving' | 'recovering' | 'slow' | 'partly-down' | 'down'
+  /** The start of the outage; null if there is none. */
   readonly sinceMs: number | null
   /** Such as `20 requests/s, median 4 ms` or `Writes fail: HTTP 500`. */
   readonly detail: string
