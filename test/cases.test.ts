@@ -33,8 +33,8 @@ cases:
     runbooksToRun(runbook).map(({ method, objectives, rollback }) => [method.length, objectives, rollback[0]?.skipped]),
     [
       [2, { rto: 20_000 }, undefined],
-      [4, { 'app-recovery': 5000, rto: 20_000 }, 'the fault belongs to another case'],
-      [2, { 'app-recovery': 5000, rto: 20_000 }, 'the fault belongs to another case'],
+      [4, { 'app-recovery': 5000, rto: 20_000 }, 'it belongs to another case'],
+      [2, { 'app-recovery': 5000, rto: 20_000 }, 'it belongs to another case'],
     ],
   )
 })

@@ -1,4 +1,4 @@
-// The options that choose the outputs of `run` and `map`.
+// The options that choose the outputs of `run`, `map` and `fuzz`.
 import type { Command } from 'commander'
 import { outOption, type OutOptions, requireWritableOut } from './out-option.ts'
 import { writeJunitError } from './output-file.ts'

@@ -36,7 +36,7 @@ export { runInside, runningContainerNames, runningServicesOf } from '#chaos/proo
 export { ContainerProcesses } from '#chaos/proof/processes.ts'
 export { servicesOf } from '#chaos/proof/targets.ts'
 export { proveWanPath } from '#chaos/proof/wan-path.ts'
-export type { FuzzInvariants, FuzzScenario } from './fuzz-profile.ts'
+export type { FuzzScenario } from './fuzz-profile.ts'
 
 // Analysis.
 export type { Analysis, AnalysisInput, AnalyzedIncident } from './measure/analysis.ts'

@@ -98,12 +98,12 @@ export const actionSpec = z.union(
 )
 export type ActionSpec = z.infer<typeof actionSpec>
 
-/** Assertions about a `hold` step. Each becomes a separate objective. */
+/** Assertions about a step. Each becomes a separate objective. */
 export const expectation = z
   .strictObject({
     failed: z.number().int().nonnegative().optional().meta({
       description:
-        'Maximum number of operations that fail or have an unknown outcome. If the previous step is a fault or moves traffic, counting starts at that step.',
+        'Maximum number of operations that fail or have an unknown outcome. If the previous step is a fault or moves traffic, counting starts at that step. For an `action`, it lasts until the next action or fault.',
     }),
     acked: z
       .number()
@@ -112,8 +112,14 @@ export const expectation = z
       .optional()
       .meta({ description: 'Maximum number of writes that are both sent and acknowledged during the hold.' }),
     from: areaList.optional().meta({ description: 'Count exactly these client areas, even if a fault isolates them.' }),
+    reached: z
+      .literal(true)
+      .optional()
+      .describe('If a `wait-for` times out, the drill fails instead of being unknown.'),
   })
-  .refine(({ failed, acked }) => (failed ?? acked) !== undefined, { message: 'expected at least one of failed, acked' })
+  .refine(({ failed, acked, reached }) => (failed ?? acked ?? reached) !== undefined, {
+    message: 'expected at least one of failed, acked, reached',
+  })
 
 const awaited = z.strictObject({
   event: z.enum(awaitedEvents).meta({
@@ -172,7 +178,7 @@ const singleKeys = {
   manual: nonEmptyText.optional().describe('An instruction or a question that a person confirms or declines.'),
   expect: expectation
     .optional()
-    .meta({ description: 'Assertions about a `hold` step. Each is reported as an objective.' }),
+    .meta({ description: 'Assertions about a `hold`, an `action` or a `wait-for`. Each is reported as an objective.' }),
 }
 
 function exactlyOne(kinds: readonly string[]): [(value: object) => boolean, { readonly message: string }] {
@@ -180,10 +186,12 @@ function exactlyOne(kinds: readonly string[]): [(value: object) => boolean, { re
   return [(value) => has(value) === 1, { message: `expected exactly one of ${kinds.join(', ')} in a step` }]
 }
 
-const expectRequiresHold: [(value: object) => boolean, { readonly message: string }] = [
-  (value) => !('expect' in value) || 'hold' in value,
-  { message: 'expected "expect" only in a hold step' },
-]
+const kindsByAssertion = { failed: ['hold', 'action'], acked: ['hold'], reached: ['wait-for'] }
+
+function hasFittingAssertions(step: { readonly expect?: object }): boolean {
+  const stated = Object.entries(kindsByAssertion).filter(([name]) => name in (step.expect ?? {}))
+  return stated.every(([, kinds]) => kinds.some((kind) => kind in step))
+}
 
 function stepList<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {
   return z.array(item).min(1).max(maxSteps, `expected at most ${maxSteps} steps`)
@@ -193,7 +201,10 @@ function stepOf<Keys extends z.ZodRawShape>(keys: Keys, kinds: readonly string[]
   return z
     .strictObject(keys)
     .refine(...exactlyOne(kinds))
-    .refine(...expectRequiresHold)
+    .refine(
+      hasFittingAssertions,
+      'expected "expect" with failed in a hold or an action, with acked in a hold, or with reached in a wait-for',
+    )
     .refine((value) => !('until' in value) || 'hold' in value, 'expected "until" only in a hold step')
     .refine(
       (value) => !('until' in value && 'expect' in value),
@@ -257,6 +268,8 @@ export const maxCaseNameLength = 60
 const caseName = z
   .string()
   .regex(/^[a-z0-9][a-z0-9-]{0,59}$/, 'expected a name of up to 60 lower-case letters, digits and dashes')
+
+const caseKey = caseName.optional().describe('Run the step only after this case.')
 
 /** The keys of a runbook file that have steps. The caller supplies the schema of a fault, because stacks add kinds. */
 export function stepsShape(faultSchema: z.ZodType<FaultSpec>) {
@@ -439,7 +452,7 @@ export const runbookFile = z.strictObject({
   }),
   ...stepsShape(anyFault),
   rollback: z
-    .array(stepOf({ ...rollbackKeys, ...fileKeys }, rollbackKinds))
+    .array(stepOf({ ...rollbackKeys, ...fileKeys, case: caseKey }, rollbackKinds))
     .default([])
     .meta({ description: 'Cleanup steps that always run at the end, even after an abort, a failed step or Ctrl-C.' }),
 })
@@ -472,13 +485,15 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
         stepCount: z.int(),
         isSelected: z.boolean(),
         provider: providerChoice.optional(),
+        /** In addition to those of the whole runbook. */
+        omittedRules: z.record(z.string(), z.string()).optional(),
         skipped: z.string().optional(),
       }),
     )
     .optional(),
   /** Set if this is one case of a runbook. */
   case: z.object({ name: caseName }).optional(),
-  rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys }, rollbackKinds)).default([]),
+  rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys, case: caseKey }, rollbackKinds)).default([]),
 })
 export type Runbook<T extends Topology = Topology> = Omit<z.infer<typeof runbook>, 'topology'> & { topology: T }
 

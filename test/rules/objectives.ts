@@ -386,6 +386,23 @@ const workloadExamples: Examples = {
 
 const expecting = (expect: object, periods = [failover]) => drill(periods, { plan: faultPlan({}, { expect }) })
 
+/** The step lasts from 10 s to 12 s. */
+const waiting = drill([], {
+  plan: planWith({ 'wait-for': { event: 'resynced', within: '2s' }, expect: { reached: true } }),
+})
+
+/** The command is sent at 11 s, after a second of preparation. The fault at 30 s ends its period. */
+function moving(periods: Parameters<typeof drill>[0]) {
+  const plan: Plan = [
+    [0, { hold: '10s' }],
+    [10, { action: { kind: 'switchover', to: 'eu-central-1' }, expect: { failed: 0 } }],
+    [12, { hold: '18s' }],
+    [30, { fault: kill }],
+    [30, { hold: '20s' }],
+  ]
+  return withStep(drill(periods, { plan }), 1, { fromNs: at(11) })
+}
+
 export const objectiveExamples: Examples = {
   ...recoveryExamples,
   ...lossExamples,
@@ -407,6 +424,39 @@ export const objectiveExamples: Examples = {
       'the step was skipped',
       drill([], { plan: faultPlan({}, { expect: { failed: 0 }, skipped: 'optional' }) }),
       'optional',
+    ),
+    passes('a wait reaches its event', waiting, 'resynced after'),
+    fails(
+      'a wait times out',
+      withStep(waiting, 1, { failed: 'not within 2 s' }),
+      'not within 2 s',
+      'outside-fault',
+      'cpu',
+    ),
+    isUnknown('a wait is interrupted', withStep(waiting, 1, { failed: 'Ctrl-C', toNs: at(11) }), 'Ctrl-C'),
+    passes(
+      'requests fail only before a move, and after the next fault',
+      moving([
+        ['rejected', 8, 9],
+        ['rejected', 31, 32],
+      ]),
+      '0',
+    ),
+    fails(
+      'requests fail while a move is prepared',
+      moving([['rejected', 10.2, 10.7]]),
+      'slowest',
+      'outside-fault',
+      'stall',
+      'cpu',
+    ),
+    fails(
+      'requests fail long after a move',
+      moving([['rejected', 25, 26]]),
+      'slowest',
+      'outside-fault',
+      'stall',
+      'cpu',
     ),
     doesNotApply('no step expects anything', good, 'no step has a limit'),
   ],

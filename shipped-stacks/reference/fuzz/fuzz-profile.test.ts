@@ -1,13 +1,13 @@
 // Generated runbooks are valid for every pattern, and eight runs (16 with disks) cover every scenario and fault kind.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { generateSchedule } from '#tools/fuzz/schedule.ts'
+import { planFuzz } from '#tools/fuzz/plan.ts'
+import { casesOf } from '#harness/runbook/cases.ts'
 import { checkTopology } from '#harness/runbook/topology-file.ts'
 import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { SeededRandom } from '#util/random.ts'
 import { generateFault } from '#tools/fuzz/profile.ts'
 import { linkDegrade } from '#chaos/faults/link-degrade.ts'
-import type { DataSetEvidence } from '#schema/fuzz.ts'
 import '#cli/stacks.ts'
 
 void test('a link between client areas is not degraded for a class that only regions send', () => {
@@ -29,9 +29,8 @@ for (const [index, pattern] of patternNames.entries())
       const { topology } = checkTopology(stated)
       assert.ok(topology)
       // The generator throws if a runbook is invalid.
-      const runs = Array.from({ length: hasDisks ? 16 : 8 }, (_, run) =>
-        generateSchedule({ seed, run: run + 1, topology, stated, rate: 20 }),
-      )
+      const numbers = Array.from({ length: hasDisks ? 16 : 8 }, (_, index) => index + 1)
+      const { schedules: runs, runbook } = planFuzz(numbers, { seed, topology, stated, rate: 20 })
       const faults = runs.flatMap((run) => run.faults.map(({ spec }) => spec))
       assert.equal(new Set(runs.map(({ scenario }) => scenario)).size, hasDisks ? 7 : 5)
       assert.equal(new Set(faults.map(({ kind }) => kind)).size, hasDisks ? 11 : 7, `seed ${seed}`)
@@ -43,17 +42,12 @@ for (const [index, pattern] of patternNames.entries())
         ),
         new Set(['+postgres', '-postgres', '+objects', '-objects']),
       )
-      const variants = runs.flatMap(({ script, runbook }) => {
-        if (script === null) return []
-        const steps = runbook.method.map(({ action }, at) => ({ at: `method[${at}]`, toNs: '0', action }))
-        const evidence = { journal: { steps, epochs: [], requests: {} }, operations: [] }
-        const checks = script.check([evidence as unknown as DataSetEvidence])
-        assert.deepEqual(
-          checks.map(({ reason }) => reason.split(':')[0]),
-          steps.filter(({ action }) => action !== undefined).map(({ at }) => at),
-        )
-        return checks.map(({ variant }) => variant.replace(/( early| late)?,.*/, ''))
-      })
-      assert.deepEqual(new Set(variants), new Set(['clean', 'dead app', 'drain blocked', 'back-to-back']))
+      for (const [position, own] of casesOf(runbook).entries()) {
+        const { method, rollback, omittedRules } = own.runbook
+        const { scenario, script } = runs[position]!
+        assert.ok(method.every(({ action, expect }) => action?.wait !== true || expect?.failed === 0))
+        assert.equal(rollback.filter(({ skipped }) => skipped === undefined).length, script?.rollback.length ?? 0)
+        assert.equal(omittedRules?.['rpo'] !== undefined, stated.attachments && scenario.startsWith('lost store disk'))
+      }
     }
   })

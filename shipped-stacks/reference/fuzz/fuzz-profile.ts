@@ -11,8 +11,6 @@ import type { GeneratedFault } from '#schema/fuzz.ts'
 import { steeringContainers } from '#schema/steering/modes.ts'
 import { dormantTargets } from '../control/sizes.ts'
 import { referenceScenarios } from './fuzz-scenarios.ts'
-import { recoveryInvariants } from './recovery-invariants.ts'
-import { moveInvariant } from './planned-moves.ts'
 
 /** Killing only these services must cause neither a failover nor an outage. */
 const harmlessServices = ['kafka', 'redis', 'bridge', 'dns'] as const
@@ -127,8 +125,4 @@ export const referenceFuzzProfile = {
   },
   mustSurvive: (topology, faults) => topology.commit === 'quorum' && isSurvivable(topology, faults),
   fuzzScenarios: referenceScenarios,
-  fuzzInvariants(topology) {
-    const recovery = topology.backups ? recoveryInvariants() : { names: [] }
-    return { ...recovery, names: [moveInvariant, ...recovery.names] }
-  },
 } satisfies Partial<Stack<ReferenceTopology>>

@@ -5,17 +5,27 @@ import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { hasClockLibrary, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { Region } from '#schema/sites.ts'
 import type { SeededRandom } from '#util/random.ts'
-import type { FaultOpening, FuzzScript } from '#schema/fuzz.ts'
+import type { FaultOpening, FuzzScript, StepInput } from '#schema/fuzz.ts'
 import type { FuzzScenario } from '#harness/plugin.ts'
 import { hasStandbySize } from '../control/sizes.ts'
-import { moveScript, type ScriptStep } from './planned-moves.ts'
 
-const waitFor = (event: 'steady' | 'resynced' | 'failover-complete'): ScriptStep => ({
+const waitFor = (event: 'steady' | 'resynced' | 'failover-complete'): StepInput => ({
   'wait-for': { event, within: '90s' },
+  expect: { reached: true },
 })
 
-function switchover({ name }: DataSet, to: Region, move: NonNullable<ScriptStep['move']>): ScriptStep {
-  return { action: { kind: 'switchover', to, 'data-set': name, outcomes: ['completed', 'refused', 'aborted'] }, move }
+const outcomes = {
+  completed: ['completed'],
+  refused: ['refused', 'aborted'],
+  either: ['completed', 'refused', 'aborted'],
+} as const
+
+/** A planned move fails no request, whatever its outcome. */
+function switchover({ name }: DataSet, to: Region, outcome: keyof typeof outcomes): StepInput {
+  return {
+    action: { kind: 'switchover', to, 'data-set': name, outcomes: [...outcomes[outcome]] },
+    expect: { failed: 0 },
+  }
 }
 
 function pickMove(random: SeededRandom, topology: ReferenceTopology): { dataSet: DataSet; standby: Region } {
@@ -28,7 +38,7 @@ function deadApp(random: SeededRandom, topology: ReferenceTopology): FuzzScript 
   // A dormant app cannot be killed, but a failover leaves the home region as a standby at full size.
   const isDormant = patterns[topology.pattern].standby?.stopped.includes('app') === true
   const to = isDormant ? dataSet.home : standby
-  const regionLoss: readonly ScriptStep[] = [
+  const regionLoss: readonly StepInput[] = [
     { fault: { id: 'outage', kind: 'power-loss', target: `region ${to}` } },
     waitFor('failover-complete'),
     waitFor('steady'),
@@ -36,17 +46,17 @@ function deadApp(random: SeededRandom, topology: ReferenceTopology): FuzzScript 
     waitFor('resynced'),
   ]
   const kind = random.pick(['container-kill', 'container-pause'] as const)
-  const steps: readonly ScriptStep[] = [
+  const steps: readonly StepInput[] = [
     ...(isDormant ? regionLoss : []),
     { fault: { id: 'app', kind, target: `app.${to}`, background: topology.home !== to || isDormant } },
     waitFor('steady'),
-    switchover(dataSet, to, { variant: 'dead app', outcome: 'refused' }),
+    switchover(dataSet, to, 'refused'),
     { hold: '1s' },
     { heal: 'app' },
     waitFor('resynced'),
-    switchover(dataSet, to, { variant: 'clean', outcome: 'completed' }),
+    switchover(dataSet, to, 'completed'),
   ]
-  return moveScript(steps)
+  return { steps, rollback: [] }
 }
 
 /** Short write transactions pass a switchover's checks. The one that finds the drain's lock then stays open. */
@@ -64,21 +74,16 @@ function blockedDrain(random: SeededRandom, topology: ReferenceTopology): FuzzSc
   const unblock = { exec: { in: host, command: terminate } }
   // Scaling a third region up and down would take too long.
   const stops = hasStandbySize(topology) ? [] : dataSet.replicas.filter((to) => to !== standby && to !== dataSet.home)
-  const steps: readonly ScriptStep[] = [
+  const steps: readonly StepInput[] = [
     { exec: { in: host, command: `{ ${writer} & } 2>&1 | head -n 1`, expect: { output: 'blocking' } } },
     // The drain can begin between two short transactions.
-    switchover(dataSet, standby, {
-      variant: `drain blocked ${isLate ? 'late' : 'early'}`,
-      outcome: isLate ? 'either' : 'refused',
-    }),
+    switchover(dataSet, standby, isLate ? 'either' : 'refused'),
     unblock,
-    switchover(dataSet, standby, { variant: 'clean', outcome: 'completed' }),
-    ...[...stops.slice(0, random.between(0, 1)), dataSet.home].map((to) =>
-      switchover(dataSet, to, { variant: 'back-to-back', outcome: 'either' }),
-    ),
+    switchover(dataSet, standby, 'completed'),
+    ...[...stops.slice(0, random.between(0, 1)), dataSet.home].map((to) => switchover(dataSet, to, 'either')),
   ]
   // In a cold standby, the home region's Postgres is dormant if the last move was refused.
-  return moveScript(steps, [{ exec: { ...unblock.exec, in: dataSet.place === 0 ? 'primary' : host } }])
+  return { steps, rollback: [{ exec: { ...unblock.exec, in: dataSet.place === 0 ? 'primary' : host } }] }
 }
 
 function clockStep(random: SeededRandom, topology: ReferenceTopology, sign: '+' | '-'): FaultOpening {

@@ -1,22 +1,19 @@
-import { join } from 'node:path'
-import type { Command } from 'commander'
-import { defaultFuzzRate, generateSchedule } from '#tools/fuzz/schedule.ts'
-import { fuzzProfileOf } from '#tools/fuzz/profile.ts'
-import { describeStack } from '#harness/registry.ts'
+import { type Command, Option } from 'commander'
+import type { DrillResult } from '#harness/drill/run-drill.ts'
 import { describeUnapplied } from '#harness/report/objective-sources.ts'
-import { topologyOptions } from '#world/topology-environment.ts'
-import { runFuzz } from '#tools/fuzz/run-fuzz.ts'
-import { listSteps } from '#world/host/progress.ts'
-import { exitCodes } from '#schema/journal.ts'
-import type { WorldLock } from '#world/locks/world-lock.ts'
-import { stateFolder } from '#world/host/checkout.ts'
-import type { Engine } from '#world/docker/docker-engine.ts'
+import { coverageOf, renderCoverage } from '#tools/fuzz/coverage.ts'
+import { formatLongestOutages, longestOutages } from '#tools/fuzz/longest-outages.ts'
+import { type GeneratedRunbook, type GeneratorSettings, planFuzz } from '#tools/fuzz/plan.ts'
+import { fuzzProfileOf } from '#tools/fuzz/profile.ts'
+import { renderSoak } from '#tools/soak/format.ts'
+import { generateSoak } from '#tools/soak/generate.ts'
+import { defaultSlo, saveSoak } from '#tools/soak/soak-folder.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { describeStuckNetworks, removeWorld } from '#world/down.ts'
-import { removeWatchdogLog, stopWatchdog } from '#world/stop-watchdog.ts'
-import { listContainers } from '#world/docker/world-containers.ts'
-import { drillProgress } from '../drill-progress.ts'
-import { outOption, requireWritableOut } from '../out-option.ts'
+import { shellQuote } from '#util/shell-quote.ts'
+import { listSteps } from '#world/host/progress.ts'
+import { deploymentOf } from '#world/registry.ts'
+import { addCaseOptions, applyCaseOptions, type CaseOptions } from '../case-options.ts'
+import { addOutputOptions, type OutputOptions, prepareOutput } from '../output-options.ts'
 import {
   createInterruptSignal,
   integerParser,
@@ -26,18 +23,27 @@ import {
   rateParser,
   worldOption,
 } from '../shared.ts'
-import { addTopologyOptions, mergeTopologyOptions, topologyFromOptions } from '../topology-options.ts'
-import { addRecreateOption, WorldManager } from '../world-manager.ts'
-import { addSoakOptions, soak, soakOnlyOptions, type SoakOptions } from './fuzz-soak.ts'
+import { addSoakOptions, soakOnlyOptions, type SoakOptions } from '../soak-options.ts'
+import {
+  addTopologyOptions,
+  mergeTopologyOptions,
+  topologyFromOptions,
+  type TopologyOptions,
+} from '../topology-options.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
+import { printResult } from './run.ts'
 
-interface FuzzCommandOptions extends SoakOptions {
+interface FuzzOptions extends SoakOptions, CaseOptions, OutputOptions, RecreateOptions, TopologyOptions {
+  readonly world: string
   readonly runs: number
   readonly only?: number
-  readonly keep?: true
-  readonly verbose?: true
+  readonly seed?: number
+  readonly rate: number
+  readonly dryRun?: true
 }
 
-const maxRuns = 10_000
+/** The most cases that a runbook can have. */
+const maxRuns = 1000
 
 export function registerFuzz(program: Command): void {
   const command = program
@@ -47,72 +53,75 @@ export function registerFuzz(program: Command): void {
     .option('--runs <number>', 'number of runs', integerParser('--runs', 1, maxRuns), 10)
     .option('--seed <number>', 'random seed (default: generated and printed)', parseSeed)
     .option('--only <number>', 'replay only this run of the seed, counted from 1', integerParser('--only', 1, maxRuns))
-    .option('--rate <number>', 'operations per second', rateParser(1), defaultFuzzRate)
-    .addOption(outOption())
-    .option('--keep', 'also keep the drill folders of passing runs')
-    .option('-v, --verbose', 'print every step')
-    .option('--dry-run', 'print the runbooks that would be run')
-    .addHelpText('after', '\nExit codes: 0 no violation, 1 violation, 2 unknown, 3 usage or environment error.')
-  addSoakOptions(addRecreateOption(addTopologyOptions(command))).action(fuzz)
+    .option('--rate <number>', 'operations per second', rateParser(1), 60)
+    .addOption(new Option('--dry-run', 'print the runbook that would be run').conflicts(['json', 'junit']))
+  addSoakOptions(addRecreateOption(addTopologyOptions(addOutputOptions(addCaseOptions(command))))).action(generate)
 }
 
-async function fuzz(options: FuzzCommandOptions, command: Command): Promise<void> {
-  if (options.soak !== undefined) return soak(options.soak, options)
+async function generate(options: FuzzOptions, command: Command): Promise<void> {
+  using _steps = options.verbose && listSteps()
   const misplaced = soakOnlyOptions.find((name) => command.getOptionValueSource(name) === 'cli')
-  if (misplaced !== undefined)
+  if (options.soak === undefined && misplaced !== undefined)
     throw new EnvironmentError(`--${misplaced} applies only to a soak test; specify --soak with a duration`)
-  const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
-  const topology = await topologyFromOptions(options)
-  if (topology.regions.length < 2)
-    throw new EnvironmentError('fuzz needs at least two regions; choose another --topology, or use --soak')
-  const stated = await mergeTopologyOptions(options)
-  const maxRunMs = fuzzProfileOf(topology).within.run
-  const runs =
-    options.only === undefined ? Array.from({ length: options.runs }, (_, index) => index + 1) : [options.only]
-  const { runbook } = generateSchedule({ ...options, seed, run: runs[0]!, topology, stated })
-  for (const note of describeUnapplied(runbook.objectiveSources)) printNotice(note)
-  if (options.dryRun === true) {
-    for (const run of runs)
-      print(`---\n# run ${run} of seed ${seed}\n${generateSchedule({ ...options, seed, run, topology, stated }).text}`)
-    return
+  if ((options.failed ?? options.case) !== undefined && options.seed === undefined)
+    throw new EnvironmentError('--case and --failed repeat runs of an earlier session; specify its --seed too')
+  const settings = {
+    seed: options.seed ?? Math.floor(Math.random() * 2 ** 31),
+    rate: options.rate,
+    topology: await topologyFromOptions(options),
+    stated: await mergeTopologyOptions(options),
   }
-  const interrupted = createInterruptSignal('healing the injected faults')
-  requireWritableOut(options)
+  await (options.soak === undefined ? fuzz(settings, options) : soak(options.soak, settings, options))
+}
+
+async function fuzz(settings: GeneratorSettings, options: FuzzOptions): Promise<void> {
+  const { only, runs } = options
+  if (settings.topology.regions.length < 2)
+    throw new EnvironmentError('fuzz needs at least two regions; choose another --topology, or use --soak')
+  const plan = planFuzz(only === undefined ? Array.from({ length: runs }, (_, index) => index + 1) : [only], settings)
+  const [selected] = await applyCaseOptions([plan], options)
+  const extent = only === undefined ? ['--runs', `${runs}`] : ['--only', `${only}`]
+  const result = await execute({ ...plan, ...selected }, extent, settings, options)
+  if (result === undefined) return
+  const finished = plan.schedules.filter((_, index) => result.journal.cases![index]!.journal !== undefined)
+  const injected = finished.flatMap(({ faults }) => faults.map(({ spec }) => spec))
+  const kinds = new Set([...fuzzProfileOf(settings.topology).generators, ...injected].map(({ kind }) => kind))
+  const lines = ['', renderCoverage(coverageOf([...kinds], finished))]
+  if (settings.topology.disks === undefined) lines.push('To include disk faults, add --set topology.disks=1GiB.')
+  lines.push('', ...formatLongestOutages(longestOutages(result.journal)))
+  if (options.json !== true) print(lines.join('\n').trimEnd())
+  await printResult(result, options, result.journal.command ?? undefined)
+}
+
+async function soak(forMs: number, settings: GeneratorSettings, options: FuzzOptions): Promise<void> {
+  const { mtbf: mtbfMs, mttr: mttrMs, slo = defaultSlo } = options
+  const plan = generateSoak({ ...settings, forMs, mtbfMs, mttrMs })
+  const extent = ['--soak', `${forMs / 1000}s`, '--mtbf', `${mtbfMs / 1000}s`, '--mttr', `${mttrMs / 1000}s`]
+  const result = await execute(plan, extent, settings, options)
+  if (result === undefined) return
+  const metrics = await saveSoak(result.folder, plan, slo)
+  if (options.json !== true) print(`\n${renderSoak(metrics)}`)
+  await printResult(result, options, result.journal.command ?? undefined)
+}
+
+/** Returns undefined after a dry run. @param extent the options that state how much to generate */
+async function execute(
+  loaded: GeneratedRunbook,
+  extent: readonly string[],
+  { seed, rate, topology }: GeneratorSettings,
+  options: FuzzOptions,
+): Promise<DrillResult | undefined> {
+  for (const note of describeUnapplied(loaded.runbook.objectiveSources)) printNotice(note)
+  if (options.dryRun === true) {
+    print(loaded.text)
+    return undefined
+  }
+  await prepareOutput(options)
+  const command = ['./firedrill', 'fuzz', ...extent, '--seed', `${seed}`, '--rate', `${rate}`]
+  command.push(...deploymentOf(topology).commandOptions(topology))
+  const interrupted = createInterruptSignal('healing the injected faults and reporting the results so far')
   const doing = `fuzz --seed ${seed}`
   await using manager = await WorldManager.open({ ...options, interrupted, doing, purpose: 'drill' })
-  const { engine, lock, signal } = manager
-  const found = (await listContainers(engine.docker, options.world)).length > 0
-  await using ends = new AsyncDisposableStack()
-  const world = await manager.start(topology)
-  // Remove the world on exit only if this command created it.
-  if (!found) ends.defer(async () => takeDown(engine.docker, options.world, lock))
-  print(
-    `fuzz --seed ${seed}: ${options.only === undefined ? `${runs.length} runs` : `run ${options.only}`} in world ${options.world} (${describeStack(topology).label}), each at most ${maxRunMs / 1000} s; to replay a run: --seed ${seed}${options.rate === defaultFuzzRate ? '' : ` --rate ${options.rate}`}${topologyOptions(topology)} --only RUN`,
-  )
-  using _steps = options.verbose && listSteps()
-  const { verdict } = await runFuzz({
-    world,
-    seed,
-    runs,
-    stated,
-    rate: options.rate,
-    recordFolder: join(stateFolder, 'fuzz', options.world),
-    drillsFolder: options.out,
-    keepAll: options.keep === true,
-    recreate: (why) => manager.recreate(why, topology),
-    progress: drillProgress,
-    print,
-    signal,
-  })
-  if (found) printNotice(`world ${options.world} already existed and is still running`)
-  process.exitCode = exitCodes[verdict]
-}
-
-async function takeDown(docker: Engine['docker'], world: string, lock: WorldLock): Promise<void> {
-  await stopWatchdog(docker, world, lock.self)
-  await lock.claim()
-  const stuck = describeStuckNetworks(await removeWorld(docker, world))
-  removeWatchdogLog(world)
-  printNotice(`removed temporary world ${world}`)
-  if (stuck !== null) printNotice(stuck)
+  printNotice(`to reproduce: ${command.map(shellQuote).join(' ')}`)
+  return await manager.drill({ loaded, seed, command, approve: null, drillsFolder: options.out })
 }

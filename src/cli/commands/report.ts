@@ -106,10 +106,12 @@ async function groupDrills(names: readonly string[], drillsFolder: string): Prom
   return resultOfDrills(groups)
 }
 
-async function showSoak(drill: string | undefined, { out, slo, json }: ReportOptions): Promise<void> {
-  const { soak, changed } = await recomputeSoak(await findDrill(out, drill), slo)
-  print(json === true ? soakText(soak) : renderSoak(soak))
-  process.exitCode = exitCodes[soak.verdict]
+async function showSoak(drill: string | undefined, options: ReportOptions): Promise<void> {
+  const { soak, changed } = await recomputeSoak(await findDrill(options.out, drill), options.slo)
+  const past = await reportDrill(options.out, drill, options)
+  print(options.json === true ? soakText(soak) : `${renderSoak(soak)}\n`)
+  if (options.json !== true) printDrill(past, options)
+  process.exitCode = past.journal.exitCode
   reportProblems(changed)
 }
 
@@ -136,7 +138,9 @@ async function recompute(drill: string | undefined, options: ReportOptions): Pro
   else if (options.markdown === true) print(renderMarkdown(journal, integrity, options))
   reportProblems([...integrity.changed, ...seedMismatches, ...different])
   if (different.length === 0)
-    printNotice(`recomputed the journal from the raw files in ${folder}: the results are the same`)
+    printNotice(
+      `recomputed the journal from the raw files in ${folder}: the results are the same (${journal.verdict}, exit code ${journal.exitCode})`,
+    )
 }
 
 function reportProblems(problems: readonly string[]): void {

@@ -95,7 +95,7 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
     const { event, within } = step['wait-for']
     return [`until ${eventDescriptions[event]}; fails after ${formatExactMs(within)}`]
   }
-  if (step.expect !== undefined) {
+  if (step.expect !== undefined && step.action === undefined) {
     const { failed, acked, from } = step.expect
     return [
       ...(failed === undefined ? [] : [`requires: at most ${failed} operations fail during this step`]),
@@ -106,6 +106,9 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
   if (step.action !== undefined)
     return [
       `an operator command moves the primary${step.action['accept-data-loss'] ? ', even if acked writes are lost' : ''}`,
+      ...(step.expect
+        ? [`requires: at most ${step.expect.failed} operations fail until the next action or fault`]
+        : []),
     ]
   return []
 }

@@ -368,7 +368,7 @@ function prepare({
 function loadPartOf(dataSet: DataSet, index: number, runbook: Runbook, seed: number): LoadPart {
   const load = loadFromAreas(runbook.load, dataSet.areas)
   if (index === 0) return { dataSet, seed, runbook: { ...runbook, load } }
-  const method = mapSteps(runbook.method, ({ expect: _expect, ...step }) => step)
+  const method = mapSteps(runbook.method, ({ expect, ...step }) => (step.action ? { ...step, expect } : step))
   const title = `${runbook.title}: data set ${dataSet.name}`
   const own = { ...runbook, title, topology: dataSet.topology, load, method }
   // Another seed gives other arrival times.

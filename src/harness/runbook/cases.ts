@@ -25,13 +25,15 @@ const faultIdsIn = (leaves: readonly LeafStep[]): readonly string[] =>
 /** Empty if the runbook has no cases. */
 export function casesOf({ cases = [], ...whole }: Runbook): readonly RunbookCase[] {
   if (whole.map) whole.map = { ...whole.map, firstCase: cases.find(willRun)?.name }
-  return cases.map(({ name, firstStep, stepCount, isSelected, provider, skipped }) => {
+  return cases.map(({ name, firstStep, stepCount, isSelected, provider, skipped, omittedRules }) => {
     const own: Runbook = { ...whole, method: whole.method.slice(firstStep, firstStep + stepCount) }
+    if (omittedRules !== undefined) own.omittedRules = { ...whole.omittedRules, ...omittedRules }
     const others: Runbook = { ...whole, method: whole.method.toSpliced(firstStep, stepCount) }
     const otherFaults = new Set(faultIdsIn(allLeaves(others))).difference(new Set(faultIdsIn(allLeaves(own))))
-    const rollback = whole.rollback.map((step) =>
-      otherFaults.has(step.heal ?? '') ? { ...step, skipped: 'the fault belongs to another case' } : step,
-    )
+    const rollback = whole.rollback.map((step) => {
+      const isOfOtherCase = otherFaults.has(step.heal ?? '') || (step.case ?? name) !== name
+      return isOfOtherCase ? { ...step, skipped: 'it belongs to another case' } : step
+    })
     const pathInWhole = (path: Path): Path =>
       path[0] === 'method' && path.length > 1 ? path.with(1, Number(path[1]) + firstStep) : path
     const runbook = withExercisedObjectives({ ...own, rollback, case: { name } })

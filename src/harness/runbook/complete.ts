@@ -57,7 +57,16 @@ export function completionProblems(file: RunbookFile, topology: Topology): reado
       ? []
       : { path: ['cases', index, 'name'], message: `another case already has the name ${name}. Choose a unique name.` },
   )
-  return [...repeatedNames, ...methodsOf(file, topology).flatMap((method) => repeatProblems(method, file.rollback))]
+  const unknownCases = file.rollback.flatMap((step, index) =>
+    step.case === undefined || cases.some(({ name }) => name === step.case)
+      ? []
+      : { path: ['rollback', index, 'case'], message: `no case has the name ${step.case}. Check "cases".` },
+  )
+  return [
+    ...repeatedNames,
+    ...unknownCases,
+    ...methodsOf(file, topology).flatMap((method) => repeatProblems(method, file.rollback)),
+  ]
 }
 
 interface StepList {

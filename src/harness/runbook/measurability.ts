@@ -235,7 +235,7 @@ function expectationProblems(runbook: Runbook, { from: areas }: Runbook['load'])
     const rate = load.rate * ((expect.from ?? areas).length / areas.length)
     const perSecond = expect.acked === undefined ? rate : rate * (1 - load.reads)
     const neededMs = ceilMs((1000 * policy.minWindowOperations) / perSecond)
-    if (hold >= neededMs) return []
+    if (leaf.step.hold === undefined || hold >= neededMs) return []
     const subject = expect.acked === undefined ? 'operations' : 'writes'
     const message = `a hold of ${formatExactMs(hold)} is too short to cover ${policy.minWindowOperations} ${subject} at this load.rate. Hold for at least ${formatExactMs(neededMs)}.`
     return [{ path, message }]

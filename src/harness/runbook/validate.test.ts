@@ -26,12 +26,12 @@ void test('records the file and line of each step', async () => {
   assert.match(readFileSync(file, 'utf8').split('\n')[Number(line) - 1] ?? '', /- fault:/)
 })
 
-void test('expect is validated, and allowed only in a hold step', () => {
+void test('expect is validated, and allowed only in a step that it fits', () => {
   const holds = validRunbookYaml.replace('- hold: 1s', '- hold: 1s\n    expect: { failed: 0 }')
   assert.deepEqual(problems(holds), [])
   assert.match(
     problems(holds.replace('failed', 'fail'))[0] ?? '',
-    /7:15: method\[0\]\.expect\.fail: expected one of the keys failed, acked, from, found the key "fail"/,
+    /7:15: method\[0\]\.expect\.fail: expected one of the keys failed, acked, from, reached, found the key "fail"/,
   )
   assert.match(
     problems(holds.replace('{ failed: 0 }', '{}'))[0] ?? '',
@@ -39,7 +39,7 @@ void test('expect is validated, and allowed only in a hold step', () => {
   )
   assert.match(
     problems(validRunbookYaml.replace('heal: outage', 'heal: outage\n    expect: { failed: 0 }'))[0] ?? '',
-    /8:5: method\[2\]: expected "expect" only in a hold step/,
+    /8:5: method\[2\]: expected "expect" with failed in a hold or an action/,
   )
 })
 

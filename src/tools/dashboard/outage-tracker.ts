@@ -80,7 +80,7 @@ export class OutageTracker {
       else if (nowMs - byMs > p99Ms) decided.push(hanging(byMs, nowMs))
       else this.waitingSinceMs = byMs
     }
-    return decided.reverse()
+    return decided.toReversed()
   }
 
   #describe(history: ServiceHistory, period: BadPeriod, earlier: ClientOutage | undefined): ClientOutage {
@@ -112,6 +112,9 @@ function hanging(intendedMs: number, doneMs: number): Observed {
     area: '' as Observed['area'],
     kind: 'write',
     key: '',
+    id: null,
+    node: null,
+    epoch: null,
     intendedMs,
     sentMs: intendedMs,
     doneMs,

@@ -37,17 +37,17 @@ export function coverageOf(kinds: readonly string[], schedules: readonly FuzzSch
   return { kinds, generated, overlaps, withCommand }
 }
 
-/** Renders one row per fault kind: its count, its overlaps with commands, and its overlaps with each kind. */
+/** Renders one row per fault kind: its count, its overlaps with commands, and its overlaps with the kind of each number. */
 export function renderCoverage({ kinds, generated, overlaps, withCommand }: Coverage): string {
   const pairs = (kinds.length * (kinds.length + 1)) / 2
-  const rows = kinds.map((kind) => [
-    kind,
+  const rows = kinds.map((kind, index) => [
+    `${index + 1} ${kind}`,
     String(generated[kind]),
     String(withCommand[kind]),
     ...kinds.map((other) => String(overlaps.get(pairName(kind, other)) ?? 0)),
   ])
   return [
-    renderTable([['fault', 'generated', 'with a command', ...kinds.map((kind) => `+ ${kind}`)], ...rows]),
+    renderTable([['fault', 'generated', 'with a command', ...kinds.map((_, index) => `+${index + 1}`)], ...rows]),
     `${overlaps.size} of ${pairs} pairs of kinds overlapped`,
   ].join('\n')
 }

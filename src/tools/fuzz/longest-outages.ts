@@ -1,4 +1,5 @@
 // Ranks the outages of generated drills, which have no RTO objective to draw attention to a slow recovery.
+import { caseJournals } from '#harness/report/cases.ts'
 import { dataSetJournals, type Journal } from '#schema/journal.ts'
 import { formatMs } from '#schema/values.ts'
 import { alignColumns } from '#util/text-table.ts'
@@ -12,14 +13,14 @@ export interface RankedOutage {
   readonly cause: string
 }
 
-/** Omits incidents whose outage is unknown. @param drills each with a prefix for its causes, such as `run 3, ` */
-export function longestOutages(drills: readonly (readonly [string, Journal])[]): readonly RankedOutage[] {
-  const outages = drills.flatMap(([prefix, journal]) =>
+/** Omits incidents whose outage is unknown. */
+export function longestOutages(whole: Journal): readonly RankedOutage[] {
+  const outages = caseJournals(whole).flatMap((journal) =>
     dataSetJournals(journal).flatMap(({ incidents, dataSet }) =>
       incidents.map(({ id, title, restoredMs, ongoingOutageMs }) => ({
         lastedMs: ongoingOutageMs ?? restoredMs ?? 0,
         open: ongoingOutageMs !== null,
-        cause: `${prefix}${id}${journal.dataSets === undefined ? '' : ` in ${dataSet}`}: ${title}`,
+        cause: `${journal.case === undefined ? '' : `${journal.case}, `}${id}${journal.dataSets === undefined ? '' : ` in ${dataSet}`}: ${title}`,
       })),
     ),
   )

@@ -26,8 +26,8 @@ export interface CompleteProfile {
   readonly timeScale: number
   /** Operator commands to send during faults. A repeated kind is more likely. */
   readonly commands: readonly ActionSpec['kind'][]
-  /** Time limits in ms. A run that exceeds `run` is inconclusive: the world recovered slowly, or the machine is small. */
-  readonly within: { readonly steady: number; readonly resynced: number; readonly run: number }
+  /** The time in ms within which a run must reach each event. */
+  readonly within: { readonly steady: number; readonly resynced: number }
 }
 
 function commandsOf(topology: Topology): CompleteProfile['commands'] {
@@ -48,8 +48,7 @@ export function fuzzProfileOf(topology: Topology): CompleteProfile {
     return { generators, usesRoles, commands, timeScale: 1, within: scenarioLimits(topology) }
   const { steady, resynced, 'failover-complete': failoverMs } = defaults.within
   const timeScale = Math.max(1, Math.floor(failoverMs / scheduleEndMs))
-  const within = { steady, resynced, run: timeScale * scheduleEndMs + steady + resynced }
-  return { generators, usesRoles, commands, timeScale, within }
+  return { generators, usesRoles, commands, timeScale, within: { steady, resynced } }
 }
 
 function canGenerate(fault: Fault, topology: Topology): boolean {
@@ -71,10 +70,7 @@ function erasesOnlyCopy(topology: Topology, { kind, target }: GeneratedFault['sp
 
 /** A stack that has its own scenarios fails over within an unscaled schedule, so its limits can be tight. */
 function scenarioLimits(topology: Topology): CompleteProfile['within'] {
-  if (scalesStandbys(topology)) return { steady: 90_000, resynced: 120_000, run: 240_000 }
-  const stack = stackOf(topology)
-  const isLarge = stack.fuzzInvariants?.(topology).watch !== undefined || stack.dataSets(topology).length > 1
-  return { steady: 40_000, resynced: 60_000, run: isLarge ? 150_000 : 60_000 }
+  return scalesStandbys(topology) ? { steady: 90_000, resynced: 120_000 } : { steady: 40_000, resynced: 60_000 }
 }
 
 /** The objectives and the hypothesis of a generated runbook. */

@@ -5,16 +5,28 @@ import { type Arbitrary, assert as check, constantFrom, integer, nat, property, 
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { defaultTopology } from '#test/fixtures/reference-runbook.ts'
 import { standardLayout } from '#schema/layout.ts'
+import type { TopologySettings } from '#schema/topology.ts'
 import { commitModes, isReference, referenceTopology } from '#services/shared/reference/topology.ts'
 import { isSurvivable } from '#shipped-stacks/reference/fuzz/fuzz-profile.ts'
 import { faultOf } from '#chaos/library.ts'
 import { regionInTarget } from '#schema/fault-target.ts'
 import { claimedContainers } from './faults.ts'
-import { type FuzzSchedule, generateSchedule, type ScheduleOptions } from './schedule.ts'
+import { planFuzz } from './plan.ts'
+import { coverageOf, renderCoverage } from './coverage.ts'
+import type { ScheduleOptions } from './schedule.ts'
 import { fuzzProfileOf, scheduleEndMs } from './profile.ts'
 import '#cli/stacks.ts'
 
-const anyOptions: Arbitrary<ScheduleOptions> = record({
+type Options = ScheduleOptions & { readonly stated?: TopologySettings; readonly rate?: number }
+type FuzzSchedule = ReturnType<typeof generateSchedule>
+
+/** A plan of one run. */
+function generateSchedule({ run, stated = {}, rate = 60, ...options }: Options) {
+  const { schedules, runbook, text } = planFuzz([run], { ...options, stated, rate })
+  return { ...schedules[0]!, runbook, text }
+}
+
+const anyOptions: Arbitrary<Options> = record({
   seed: nat(2 ** 31 - 1),
   run: integer({ min: 1, max: 1000 }),
   stated: record({ commit: constantFrom(...commitModes), home: constantFrom(...standardLayout.regions) }),
@@ -38,9 +50,9 @@ void test('the runbook is determined by the seed and the run number', () => {
   const texts = Array.from({ length: 50 }, (_, run) => generateSchedule({ seed: 1, run, topology: quorum })).flatMap(
     ({ text, script }) => (script === null ? text : []),
   )
-  const methods = new Set(texts.map((text) => text.replace(/^title.*$/m, '')))
+  const methods = new Set(texts.map((text) => text.replace(/^title.*$|name: run-\d+/gm, '')))
   assert.equal(methods.size, texts.length)
-  const other = generateSchedule({ seed: 2, run: 1, topology: quorum }).text.replace(/^title.*$/m, '')
+  const other = generateSchedule({ seed: 2, run: 1, topology: quorum }).text.replace(/^title.*$|name: run-\d+/gm, '')
   assert.ok(!methods.has(other))
 })
 
@@ -177,4 +189,16 @@ void test('disk faults need real disks, and never erase the last copy of the dat
   const schedules = Array.from({ length: 40 }, (_, run) => generateSchedule({ seed: 1, run, topology }))
   const losses = schedules.map(({ faults }) => faults.filter(({ spec }) => spec.kind === 'disk-loss').length)
   assert.equal(Math.max(...losses), 1)
+})
+
+void test('coverage counts kinds, overlapping pairs, and commands during faults', () => {
+  const stated = { clocks: true }
+  const runs = Array.from({ length: 40 }, (_, index) => index + 1)
+  const { schedules } = planFuzz(runs, { seed: 3, rate: 60, stated, topology: referenceTopology.parse(stated) })
+  const coverage = coverageOf([...fuzzProfileOf(quorum).generators.map(({ kind }) => kind), 'clock-skew'], schedules)
+  const generated = Object.values(coverage.generated).reduce((sum, count) => sum + count, 0)
+  assert.equal(generated, schedules.flatMap(({ faults }) => faults).length)
+  assert.ok(Object.values(coverage.withCommand).every((count) => count > 0))
+  assert.ok(coverage.overlaps.size > 10)
+  assert.match(renderCoverage(coverage), /of 28 pairs of kinds overlapped$/)
 })

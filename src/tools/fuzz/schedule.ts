@@ -1,38 +1,22 @@
-// Deterministically generates a runbook of random faults and operator commands from a seed and a run number.
-import { runbookDefaultsShape } from '#schema/runbook.ts'
-import { stringify } from 'yaml'
-import { isWholeTopology, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
-import type { Topology, TopologySettings } from '#schema/topology.ts'
+// Deterministically generates one case of random faults and operator commands from a seed and a run number.
+import type { Topology } from '#schema/topology.ts'
 import type { Layout } from '#schema/layout.ts'
-import type { Runbook } from '#schema/runbook.ts'
 import type { Region } from '#schema/sites.ts'
-import { parseRunbook } from '#harness/runbook/validate.ts'
 import { SeededRandom } from '#util/random.ts'
 import { faultOf } from '#chaos/library.ts'
 import { regionInTarget } from '#schema/fault-target.ts'
 import { expandLinks, linksOf } from '#chaos/proof/targets.ts'
-import type { FaultOpening, FuzzScript, GeneratedFault, RunbookInput, StepInput } from '#schema/fuzz.ts'
+import type { FaultOpening, FuzzScript, GeneratedFault, StepInput } from '#schema/fuzz.ts'
 import { stackOf } from '#harness/registry.ts'
 import type { FuzzScenario } from '#harness/fuzz-profile.ts'
 import { claimedContainers, withRoleTarget } from './faults.ts'
-import {
-  type CompleteProfile,
-  fuzzCriteria,
-  fuzzProfileOf,
-  generateFault,
-  scheduleEndMs,
-  triesPerFault,
-} from './profile.ts'
+import { type CompleteProfile, fuzzProfileOf, generateFault, scheduleEndMs, triesPerFault } from './profile.ts'
 
 export interface ScheduleOptions {
   readonly seed: number
   /** Number of the run, from 1. */
   readonly run: number
   readonly topology: Topology
-  /** The settings that `topology` was parsed from. */
-  readonly stated?: TopologySettings
-  /** Operations per second. Default: `defaultFuzzRate`. */
-  readonly rate?: number
 }
 
 /** A scheduled fault. Times are relative to the start of the first fault. */
@@ -49,7 +33,7 @@ export interface PlannedCommand {
 }
 
 export interface FuzzSchedule {
-  /** Name of the drill, and of the file that replays it. */
+  /** The name of its case. */
   readonly name: string
   readonly scenario: string
   /** A run has either a script, or random faults and commands. */
@@ -58,9 +42,8 @@ export interface FuzzSchedule {
   readonly commands: readonly PlannedCommand[]
   /** Whether service must come back before anything is healed. */
   readonly requiresService: boolean
-  /** The runbook as YAML. `runbook` is parsed from this text, so a replay is identical. */
-  readonly text: string
-  readonly runbook: Runbook
+  readonly mayLoseData: boolean
+  readonly method: readonly StepInput[]
 }
 
 /** A region is slow to restart, and a second lost disk could hold the last copy of a write. */
@@ -69,17 +52,12 @@ const maxPerRun: Readonly<Record<string, number>> = { 'power-loss': 2, 'disk-los
 /** The time to run one command in a container. */
 const defaultTakesMs = { inject: 500, heal: 0 }
 
-/** Operations per second. */
-export const defaultFuzzRate = 60
-
-type Plan = Pick<FuzzSchedule, 'faults' | 'commands' | 'script' | 'requiresService'> & {
-  readonly sections: Pick<RunbookInput, 'method' | 'rollback' | 'objectives'>
-}
+type Plan = Omit<FuzzSchedule, 'name' | 'scenario'>
 
 function planScript(script: FuzzScript, profile: CompleteProfile): Plan {
   // Keep the load running until the last step has had its full effect.
   const method = [...script.steps, waitFor('resynced', profile), waitFor('steady', profile)]
-  return { faults: [], commands: [], script, requiresService: false, sections: { method, rollback: script.rollback } }
+  return { faults: [], commands: [], script, requiresService: false, mayLoseData: false, method }
 }
 
 function planFaults(
@@ -100,46 +78,21 @@ function planFaults(
     random.withProbability(0.7)
   const faults = profile.usesRoles ? withLeadingRole(topology, named) : named
   const method = methodOf(topology, faults, commands, requiresService, profile)
-  const sections = { method, ...(opening.mayLoseData === true && { objectives: {} }) }
-  return { faults, commands, script: null, requiresService, sections }
+  return { faults, commands, script: null, requiresService, mayLoseData: opening.mayLoseData === true, method }
 }
 
 export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
-  const { topology, stated = {} } = options
+  const { topology } = options
   const profile = fuzzProfileOf(topology)
   const random = new SeededRandom(options.seed, options.run)
   const stack = stackOf(topology)
   const deck = shuffleDeck(stack.fuzzScenarios?.(topology) ?? [], options.seed)
   const scenario = deck[options.run % deck.length]!
-  const { sections, ...plan } =
+  const plan =
     'script' in scenario
       ? planScript(scenario.script(random), profile)
       : planFaults(random, scenario.opening(random), options, profile)
-  const name = `fuzz-${options.seed}-${options.run}`
-  const input = {
-    title: `Run ${options.run} of seed ${options.seed}: ${scenario.name}`,
-    ...fuzzCriteria(topology),
-    topology: { ...stack.inherit?.(stated, topology), ...stated },
-    load: { rate: `${options.rate ?? defaultFuzzRate}/s`, reads: 0.3 },
-    ...sections,
-  }
-  return { name, scenario: scenario.name, ...plan, ...renderRunbook(`${name}.yaml`, input, topology) }
-}
-
-/** Converts a generated runbook to YAML and parses that. A whole topology cannot be stated in a runbook. */
-export function renderRunbook(file: string, input: { readonly topology: TopologySettings }, topology: Topology) {
-  const whole = isWholeTopology(topology) ? topology : undefined
-  const block = whole === undefined ? withoutRunbookDefaults(input.topology) : undefined
-  const text = stringify({ ...input, topology: block }, { lineWidth: 120, aliasDuplicateObjects: false })
-  const defaults = Object.fromEntries(Object.entries(input.topology).filter(([key]) => key in runbookDefaultsShape))
-  const options = {
-    set: [],
-    canApprove: false,
-    topology: whole ?? defaults,
-    generatedBy: 'fuzz',
-    exemption: 'random faults can exceed what any system tolerates',
-  }
-  return { text, runbook: parseRunbook(file, text, options) }
+  return { name: `run-${options.run}`, scenario: scenario.name, ...plan }
 }
 
 function generateFaults(
@@ -261,7 +214,7 @@ interface TimedStep {
 }
 
 function waitFor(event: 'steady' | 'resynced', { within }: CompleteProfile): StepInput {
-  return { 'wait-for': { event, within: `${within[event] / 1000}s` } }
+  return { 'wait-for': { event, within: `${within[event] / 1000}s` }, expect: { reached: true } }
 }
 
 function methodOf(
@@ -270,7 +223,7 @@ function methodOf(
   commands: readonly PlannedCommand[],
   requiresService: boolean,
   profile: CompleteProfile,
-): RunbookInput['method'] {
+): readonly StepInput[] {
   const takesMs = (kind: string) => faultOf(topology, kind).takesMs ?? defaultTakesMs
   const begins = [
     ...commands.map(({ atMs, action, to }): TimedStep => {

@@ -17,7 +17,7 @@ const time: Format = (ms) => (ms < 120_000 ? formatMs(ms) : `${(ms / 60_000).toF
 const nines: Format = (ratio) => formatPercent(ratio, ratio >= 1 ? 0 : Math.max(1, -Math.floor(Math.log10(1 - ratio))))
 const spent: Format = (ratio) => `${formatPercent(ratio)} spent${ratio > 1 ? ' (exceeded)' : ''}`
 
-/** Omits the reason, which is printed once at the end of the output. */
+/** Omits the reason, which is printed once below the table. */
 function formatUnknown({ atLeast, atMost }: UnknownSoakMetric, format: Format): string {
   if (atLeast !== undefined && atLeast > 0) return `unknown, at least ${format(atLeast)}`
   return atMost === undefined ? 'unknown' : `unknown, at most ${format(atMost)}`
@@ -39,11 +39,15 @@ function formatRequests(metric: SoakMetrics['availabilityByRequests']): string {
   return isUnknown(metric) ? 'unknown' : `${nines(metric.value)} (${metric.all - metric.ok} of ${metric.all} not ok)`
 }
 
-function formatNextNine(metric: NextNine | UnknownSoakMetric | null): string {
-  if (metric === null) return 'not applicable: no failure'
-  if (isUnknown(metric)) return 'unknown'
+function nextNineRows(metric: NextNine | UnknownSoakMetric | null): readonly (readonly [string, string])[] {
+  const label = 'one more nine'
+  if (metric === null) return [[label, 'not applicable: no failure']]
+  if (isUnknown(metric)) return [[label, 'unknown']]
   const times = `${metric.factor.toFixed(1)} times`
-  return `${nines(metric.availability)} requires failures ${times} rarer (MTBF ${time(metric.mtbfMs)}), or recovery ${times} faster (MTTR ${time(metric.mttrMs)})`
+  return [
+    [label, `${nines(metric.availability)} requires failures ${times} rarer (MTBF ${time(metric.mtbfMs)}),`],
+    ['', `or recovery ${times} faster (MTTR ${time(metric.mttrMs)})`],
+  ]
 }
 
 function formatOutage({ fromMs, toMs, incidents, open }: Outage): string {
@@ -66,9 +70,14 @@ function metricLines(metrics: SoakMetrics | UnknownSoakMetric, slo: number): rea
     ['availability by requests', formatRequests(metrics.availabilityByRequests)],
     [`error budget of ${formatExactPercent(slo)}`, `by time: ${formatNumber(metrics.budgetSpentByTime, spent)}`],
     ['', `by requests: ${formatNumber(metrics.budgetSpentByRequests, spent)}`],
-    ['one more nine', formatNextNine(metrics.nineMore)],
+    ...nextNineRows(metrics.nineMore),
   ]
   return alignColumns(rows)
+}
+
+function reasonsIn(metrics: SoakMetrics | UnknownSoakMetric): readonly string[] {
+  const all: readonly unknown[] = [metrics, ...Object.values(metrics)]
+  return [...new Set(all.filter(isUnknown).map(({ unknown }) => unknown))]
 }
 
 export function renderSoak(soak: SoakResult): string {
@@ -78,16 +87,12 @@ export function renderSoak(soak: SoakResult): string {
     ...dataSets.flatMap(([name, metrics]) => [
       ...(dataSets.length === 1 ? [] : [`data set ${name}`]),
       ...metricLines(metrics, soak.slo),
+      ...reasonsIn(metrics).map((reason) => `unknown: ${reason}`),
       '',
     ]),
     ...formatLongestOutages(soak.longestOutages),
     `Service is down while any client area misses success >= ${formatExactPercent(successRate)}, p99 <= ${formatMs(p99Ms)}.`,
     'The intervals assume independent, exponential up and down times (docs/how-to/fuzz.md).',
-    '',
-    ...soak.notes.map((each) => `note: ${each}`),
-    ...soak.unknown.map((each) => `unknown: ${each}`),
-    ...soak.violations.map((each) => `violation: ${each}`),
-    `${soak.verdict.toUpperCase()}: ${soak.drill}`,
   ]
     .map(sanitizeLine)
     .join('\n')

@@ -1,34 +1,23 @@
 // Generates a soak's runbook from a seed: one fault at a time, with exponentially distributed up and repair times.
 import { describeStack } from '#harness/registry.ts'
-import type { Topology, TopologySettings } from '#schema/topology.ts'
+import { coreRules } from '#harness/rules/table.ts'
+import type { Topology } from '#schema/topology.ts'
 import { formatExactMs, maxDrillMs } from '#schema/values.ts'
-import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { SeededRandom } from '#util/random.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import type { GeneratedFault, StepInput } from '#schema/fuzz.ts'
 import { scalesStandbys } from '#world/registry.ts'
 import { withRoleTarget } from '../fuzz/faults.ts'
 import { type CompleteProfile, fuzzCriteria, fuzzProfileOf, generateFault, longRunHypothesis } from '../fuzz/profile.ts'
-import { renderRunbook } from '../fuzz/schedule.ts'
+import { type GeneratedRunbook, generateRunbook, type GeneratorSettings } from '../fuzz/plan.ts'
 
-export interface SoakPlan {
-  readonly seed: number
+export interface SoakPlan extends GeneratorSettings {
   /** Total of the generated up and repair times. Excludes the time spent injecting and healing. */
   readonly forMs: number
   /** Mean time from a heal to the next fault. */
   readonly mtbfMs: number
   /** Mean time from a fault to its heal. */
   readonly mttrMs: number
-  /** Operations per second. */
-  readonly rate: number
-  /** The topology as written in a runbook. `topology` is its parsed form. */
-  readonly stated: TopologySettings
-  readonly topology: Topology
-}
-
-export interface GeneratedSoak extends LoadedRunbook {
-  /** The runbook as YAML. The executed runbook is parsed from this text. */
-  readonly text: string
 }
 
 /** Limit on the expected count. A fault uses four of a runbook's 1000 steps, and the margin allows for random variation. */
@@ -41,19 +30,20 @@ const lastHoldMs = 5000
  * @throws EnvironmentError if the soak is too long, has too many faults, or uses an unsupported topology
  * @throws RunbookInvalid if the load exceeds a world's capacity
  */
-export function generateSoak(plan: SoakPlan): GeneratedSoak {
+export function generateSoak(plan: SoakPlan): GeneratedRunbook {
   validatePlan(plan)
   const { topology } = plan
   const input = {
     title: `Soak of seed ${plan.seed}: ${formatExactMs(plan.mtbfMs)} between faults and ${formatExactMs(plan.mttrMs)} to heal, on average`,
-    topology: plan.stated,
-    load: { rate: `${plan.rate}/s`, reads: 0.3 },
     objectives: fuzzCriteria(topology).objectives,
     'steady-state-hypothesis': longRunHypothesis(topology),
     method: generateMethod(plan),
   }
-  const file = 'soak.yaml'
-  return { name: 'soak', file, ...renderRunbook(file, input, topology) }
+  const generated = generateRunbook('soak', input, plan)
+  const limits = coreRules.filter(({ id, kind }) => kind === 'objective' && id !== 'rpo').map(({ id }) => id)
+  const reason = 'a soak test measures availability, and does not judge it'
+  generated.runbook.omittedRules = Object.fromEntries(['liveness', ...limits].map((name) => [name, reason]))
+  return generated
 }
 
 function validatePlan({ forMs, mtbfMs, mttrMs, topology }: SoakPlan): void {

@@ -7,8 +7,8 @@ import { integrityWarnings } from '#harness/report/find-drills.ts'
 import { readJournal } from '#harness/report/past-drill.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { parseJson } from '#util/parse-json.ts'
-import type { GeneratedSoak } from './generate.ts'
-import { evaluateSoak, type SoakResult } from './soak.ts'
+import type { GeneratedRunbook } from '../fuzz/plan.ts'
+import { measureSoak, type SoakResult } from './soak.ts'
 
 export const defaultSlo = 0.999
 
@@ -22,11 +22,11 @@ export function soakText(soak: SoakResult): string {
 /** Computes the results of a finished soak, and writes them and the runbook to its folder. */
 export async function saveSoak(
   folder: string,
-  generated: Pick<GeneratedSoak, 'file' | 'text'>,
+  generated: Pick<GeneratedRunbook, 'file' | 'text'>,
   slo: number,
 ): Promise<SoakResult> {
   const journal = await readJournal(folder)
-  const soak = evaluateSoak(journal, slo)
+  const soak = measureSoak(journal, slo)
   await writeFile(join(folder, generated.file), generated.text)
   await writeFile(join(folder, soakFile), soakText(soak))
   return soak
@@ -47,9 +47,9 @@ export async function recomputeSoak(folder: string, slo?: number): Promise<Recom
   const journal = await readJournal(folder)
   const stored = await readStored(join(folder, soakFile))
   const changed = [...(await integrityWarnings(folder))]
-  if (stored !== null && stored.text !== soakText(evaluateSoak(journal, stored.slo)))
+  if (stored !== null && stored.text !== soakText(measureSoak(journal, stored.slo)))
     changed.push(`${soakFile} does not match the journal: one of them was modified`)
-  return { soak: evaluateSoak(journal, slo ?? stored?.slo ?? defaultSlo), changed }
+  return { soak: measureSoak(journal, slo ?? stored?.slo ?? defaultSlo), changed }
 }
 
 async function readStored(file: string): Promise<{ readonly text: string; readonly slo: number } | null> {

@@ -1,19 +1,16 @@
-// Soak metrics and verdicts from hand-written journals.
+// Soak metrics from hand-written journals.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measure } from '#test/fixtures/measure.ts'
-import { resultOf, type RuleStatus } from '#schema/rules.ts'
 import type { Incident, Journal } from '#schema/journal.ts'
 import { ns } from '#test/fixtures/histories.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { areaCollectionOf, incidentOf } from '#test/fixtures/planted-journals.ts'
-import { withDataSets } from '#harness/journal/data-sets.ts'
 import { availabilityOf, mtbfOf, mttrOf } from './estimates.ts'
 import { computeSoakMetrics, isUnknown, type SoakMetrics } from './metrics.ts'
-import { evaluateSoak } from './soak.ts'
+import { measureSoak } from './soak.ts'
 import { renderSoak } from './format.ts'
-import { withResult } from '#test/fixtures/results.ts'
 
 const good = measure(goodRecord())
 const slo = 0.75
@@ -31,8 +28,7 @@ function metricsOf(journal: Journal): SoakMetrics {
 }
 
 const out = (id: string, atMs: number, restoredMs: number | null): Incident => incidentOf(id, atMs, { restoredMs })
-const verdictOf = (journal: Journal): string => evaluateSoak(journal, slo).verdict
-const screenOf = (journal: Journal): string => renderSoak(evaluateSoak(journal, slo))
+const screenOf = (journal: Journal): string => renderSoak(measureSoak(journal, slo))
 
 void test('failures count client-visible outages, not injected faults', () => {
   const journal = journalOf([out('f1', 11_000, 2000), out('f2', 30_000, 0), out('unexplained-1', 50_000, 3000)])
@@ -63,7 +59,6 @@ void test('an incident without a recovery time makes all time-based metrics unkn
   for (const name of ['upMs', 'downMs', 'mtbfMs', 'mttrMs', 'budgetSpentByTime', 'nineMore'] as const)
     assert.ok(isUnknown(metrics[name]), name)
   assert.equal(metrics.budgetSpentByRequests, 0.2)
-  assert.equal(verdictOf(journal), 'unknown')
   assert.match(screenOf(journal), /^down time +unknown, at least 2\.00 s$[^]*a client was late/m)
 })
 
@@ -77,7 +72,6 @@ void test('an unfinished outage counts as a failure, and leaves downtime, MTTR a
   const unknown = 'the outage of f2 was still going on when the load ended'
   assert.deepEqual(metrics.downMs, { unknown, atLeast: 11_900 })
   assert.ok(isUnknown(metrics.mttrMs) && isUnknown(metrics.availabilityByTime))
-  assert.equal(verdictOf(journal), 'unknown')
 })
 
 void test('missing operations may hide an outage', () => {
@@ -88,56 +82,11 @@ void test('missing operations may hide an outage', () => {
   assert.deepEqual(metrics.availabilityByRequests, { unknown: 'some are missing' })
 })
 
-void test('a soak without failures passes with a lower bound on the MTBF; one without load has no results', () => {
-  assert.equal(verdictOf(journalOf([])), 'pass')
+void test('a soak without failures has a lower bound on the MTBF; one without load has no results', () => {
   assert.match(screenOf(journalOf([])), /^MTBF +more than 27\.11 s/m)
-  assert.match(screenOf(journalOf([], { loadNs: null })), /^unknown: no load ran\nUNKNOWN/m)
+  assert.match(screenOf(journalOf([], { loadNs: null })), /^unknown: no load ran$/m)
 })
 
-void test('an exceeded error budget is reported but does not fail the soak', () => {
-  assert.match(screenOf(journalOf([out('f1', 11_000, 50_000)])), /by time: 200 % spent \(exceeded\)[^]*^PASS/m)
-})
-
-void test('only a safety check fails a soak, in any data set and even after an interruption', () => {
-  const withCheck = (id: string, status: RuleStatus): Journal =>
-    withResult(journalOf([]), id, { status, reason: 'planted' })
-  const safetyChecks = [
-    'no-split-brain',
-    'one-region-per-epoch',
-    'one-id-per-write',
-    'acked-writes-survive',
-    'no-rejected-write-applied',
-    'events-applied-once',
-    'stores-agree',
-  ]
-  assert.equal(verdictOf(journalOf([], { rules: [{ id: 'new', kind: 'safety', status: 'fail', reason: '' }] })), 'fail')
-  for (const name of safetyChecks) {
-    assert.deepEqual([verdictOf(withCheck(name, 'fail')), verdictOf(withCheck(name, 'unknown'))], ['fail', 'unknown'])
-  }
-  assert.match(screenOf(withCheck('unexplained-incidents', 'fail')), /^note: unexplained-incidents: planted\nPASS/m)
-  const interrupted = journalOf([], { interruption: 'interrupted by SIGINT' })
-  assert.equal(verdictOf(interrupted), 'unknown')
-  const both = evaluateSoak(
-    withDataSets(interrupted, [{ ...withCheck('no-split-brain', 'fail'), dataSet: 'stock' }]),
-    slo,
-  )
-  assert.deepEqual([both.verdict, both.violations], ['fail', ['stock: no-split-brain: planted']])
-})
-
-void test('a soak that cannot be trusted does not pass, even if the stack has no safety checks', () => {
-  for (const name of ['stores-read', 'data-on-real-disks', 'faults-active'])
-    for (const status of ['unknown', 'fail'] as const) {
-      const rules = [{ id: name, kind: 'validity', status, reason: 'planted' } as const]
-      assert.match(screenOf(journalOf([], { rules })), new RegExp(`^unknown: ${name}: planted\nUNKNOWN`, 'm'))
-    }
-})
-
-void test('a soak does not pass if the RPO that the topology promises is unknown', () => {
-  const rpo = { ...resultOf(good, 'rpo'), reason: 'unknown: planted', status: 'unknown' } as const
-  assert.match(screenOf(journalOf([], { rules: [rpo] })), /^unknown: rpo: .*planted\nUNKNOWN/m)
-})
-
-void test('a soak fails if it misses the RPO that the topology promises', () => {
-  const rpo = { ...resultOf(good, 'rpo'), reason: '3 lost', status: 'fail' } as const
-  assert.match(screenOf(journalOf([], { rules: [rpo] })), /^violation: rpo: 3 lost\nFAIL/m)
+void test('an exceeded error budget is reported', () => {
+  assert.match(screenOf(journalOf([out('f1', 11_000, 50_000)])), /by time: 200 % spent \(exceeded\)/)
 })

@@ -1,30 +1,51 @@
-// The `expect` clauses of `hold` steps, which limit failed requests or acknowledged writes during the step.
+// The `expect` clauses of steps, which limit failed requests, acknowledged writes, or the time until an event.
 import { missingIn } from '#harness/measure/history/collection.ts'
 import { type ClientOperation, failuresIn, isAcked } from '#harness/measure/history/operations.ts'
 import { commandKind } from '#harness/measure/incidents/causes.ts'
 import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
+import { timeoutsOf } from '#harness/measure/uncertainty/cut-off.ts'
 import { countOrLowerBound, formatMeasuredCount } from '#schema/counts.ts'
-import { sinceMs } from '#schema/nanoseconds.ts'
+import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
 import { type LeafStep, methodLeaves, trafficCommandOf } from '#schema/runbook-steps.ts'
 import { formatMs } from '#schema/values.ts'
-import { atMost, type Outcome, type Rule, tooMany, unknown } from '../rule.ts'
+import { atMost, fail, type Outcome, pass, type Rule, timedOut, tooMany, unknown } from '../rule.ts'
 
 export const expectations: Rule = {
   id: 'expect',
   kind: 'objective',
-  summary: 'During each `hold` step, failed operations and acknowledged writes stay within the limits of its `expect`.',
+  summary:
+    'Each step meets its `expect`: the limits on failed operations and acknowledged writes, or the event of a `wait-for`.',
   remedy: 'Find the step in the timeline of the report, and read the errors and the logs of that time.',
   excusedBy: ['outside-fault', 'stall', 'cpu'],
-  notApplicable: (drill) => (expectationsOf(drill).length === 0 ? 'no step has a limit' : null),
-  judge: (drill) =>
-    expectationsOf(drill).map((expectation) => {
+  notApplicable: ({ context: { record } }) =>
+    methodLeaves(record.runbook).some(({ step }) => step.expect) ? null : 'no step has a limit',
+  judge: (drill) => [
+    ...expectationsOf(drill).map((expectation) => {
       const { leaf, metric, limit } = expectation
       const from = leaf.step.expect?.from
-      const target = `at most ${limit} ${from === undefined ? '' : `from ${from.join(', ')} `}in this hold`
+      const period = leaf.step.action === undefined ? 'in this hold' : 'around this command'
+      const target = `at most ${limit} ${from === undefined ? '' : `from ${from.join(', ')} `}${period}`
       return { ...judgeExpectation(drill.context, expectation), subject: `${stepName(leaf)}: ${metric}`, target }
     }),
+    ...methodLeaves(drill.context.record.runbook).flatMap((leaf) => judgeWait(drill.context.record, leaf) ?? []),
+  ],
+}
+
+/** Returns undefined unless the step is a `wait-for` that must reach its event. */
+function judgeWait(record: DrillRecord, leaf: LeafStep): Outcome | undefined {
+  const { expect, skipped, 'wait-for': awaited } = leaf.step
+  if (awaited === undefined || expect?.reached === undefined) return undefined
+  const { event, within } = awaited
+  const names = { subject: `${stepName(leaf)}: ${event}`, target: `within ${formatMs(within)}` }
+  if (skipped !== undefined) return { ...names, status: 'not-applicable', reason: skipped }
+  const taken = record.steps.find(({ at }) => at === leaf.at)
+  if (taken === undefined) return { ...names, ...unknown('the step did not run') }
+  const span = spanSince(record.originNs, taken)
+  if (taken.failed === null) return { ...names, ...pass(`${event} after ${formatMs(span.toMs - span.fromMs)}`) }
+  const hasTimedOut = timeoutsOf(record, event).includes(span.toMs)
+  return { ...names, ...(hasTimedOut ? fail(taken.failed, [timedOut(span)]) : unknown(taken.failed)) }
 }
 
 interface Expectation {
@@ -46,8 +67,8 @@ function judgeExpectation(context: MeasurementContext, { leaf, metric, limit }: 
   const { record, account, stalled, thresholds } = context
   const skipped = leaf.step.skipped ?? (leaf.before !== null && isChange(leaf.before) ? leaf.before.skipped : undefined)
   if (skipped !== undefined) return { status: 'not-applicable', reason: skipped }
-  const span = holdSpan(record, methodLeaves(record.runbook), leaf)
-  if (span === null) return unknown('unknown: the hold step did not finish')
+  const span = (leaf.step.action === undefined ? holdSpan : actionSpan)(record, methodLeaves(record.runbook), leaf)
+  if (span === null) return unknown('unknown: the step did not finish')
 
   const from = leaf.step.expect?.from
   const operations = context.operations.filter(from ? ({ area }) => from.includes(area) : context.isCounted)
@@ -113,6 +134,22 @@ function holdSpan(record: DrillRecord, leaves: readonly LeafStep[], leaf: LeafSt
     sinceFaultMs: Math.min(fromMs, ...changedNs.map((ns) => sinceMs(record.originNs, ns))),
     nextMs: Math.min(Number.POSITIVE_INFINITY, ...startTimesMs.filter((at) => at >= toMs)),
   }
+}
+
+/** Starts when the previous step ends, because a command's own start omits its preparation, such as scaling up. */
+function actionSpan(record: DrillRecord, leaves: readonly LeafStep[], leaf: LeafStep): HoldSpan | null {
+  const startOf = ({ at }: LeafStep): number | undefined => {
+    const index = record.steps.findIndex((step) => step.at === at)
+    if (index < 0) return undefined
+    const ends = [record.steps[index]!.fromNs, record.steps[index - 1]?.toNs ?? record.steps[index]!.fromNs]
+    return Math.min(...ends.map((ns) => sinceMs(record.originNs, ns)))
+  }
+  const fromMs = startOf(leaf)
+  if (fromMs === undefined) return null
+  const later = leaves.slice(leaves.findIndex(({ at }) => at === leaf.at) + 1)
+  const next = later.find(({ step }) => step.action !== undefined || isChange(step))
+  const toMs = (next && startOf(next)) ?? Infinity
+  return { fromMs, toMs: Math.min(toMs, sinceMs(record.originNs, record.endNs)), sinceFaultMs: fromMs, nextMs: toMs }
 }
 
 /** Includes requests that fail after the step ends, unless the next fault started while they could still succeed in time. */

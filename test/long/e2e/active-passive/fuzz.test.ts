@@ -2,15 +2,14 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { after, before, test } from 'node:test'
-import { readJournal } from '#harness/report/past-drill.ts'
+import type { Journal } from '#schema/journal.ts'
 import { checkout } from '#world/host/checkout.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
 import { findWorldLeftovers } from '#test/rigs/left-in-world.ts'
 import { releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
@@ -21,10 +20,7 @@ let world: DockerWorld
 before(async () => {
   world = await acquireSharedWorld()
 })
-after(async () => {
-  await releaseSharedWorld()
-  await rm(join(checkout, '.firedrill', 'fuzz', sharedWorldName), { recursive: true, force: true })
-})
+after(releaseSharedWorld)
 
 void test('a random drill passes, Ctrl-C heals the next one, and an existing world is left up', async () => {
   const argv = ['fuzz', '--world', sharedWorldName, '--seed', seed, '--runs', '3', '--rate', '20', '--verbose']
@@ -39,26 +35,21 @@ void test('a random drill passes, Ctrl-C heals the next one, and an existing wor
   for (const stream of [child.stdout, child.stderr])
     createInterface({ input: stream }).on('line', (line) => {
       lines.push(line)
-      passed ||= line.startsWith('run 1: ')
+      passed ||= /^\S+ +run-1 /.test(line.trimStart())
       // Signal only once, although more fault lines may follow. A second SIGINT would exit without healing.
-      if (passed && !interrupted && line.startsWith('• Fault: ')) interrupted = child.kill('SIGINT')
+      if (passed && !interrupted && line.includes('Fault: ')) interrupted = child.kill('SIGINT')
     })
   const [exitCode] = await ended
   const output = lines.join('\n')
   assert.equal(exitCode, 2, output)
-  assert.match(output, /^fuzz --seed 500: 3 runs in world .*; to replay a run: --seed 500 --rate 20 --only RUN$/m)
-  // The only acceptable cause of `unknown` is a busy machine that delays the clients.
-  const unknown = /^run 1: unknown in .*\n.*\n {2}files {6}(.*)$/m.exec(output)?.[1]
-  if (unknown === undefined) assert.match(output, /^run 1: pass in /m)
-  else assertPassed(await readJournal(unknown))
+  assert.match(output, /to reproduce: \.\/firedrill fuzz --runs 3 --seed 500 --rate 20/)
   assert.match(output, /SIGINT: healing the injected faults/)
-  assert.match(output, /^• Heal and end the load /m)
-  const counted = /^1 of 3 runs in .*: 0 with violations, (\d) unknown$/m.exec(output)?.[1]
-  assert.equal(counted, unknown === undefined ? '0' : '1', output)
-  assert.ok(
-    !existsSync(join(checkout, '.firedrill', 'fuzz', sharedWorldName, 'latest', 'journal.json')),
-    'no drill is kept',
-  )
-  assert.match(output, new RegExp(`world ${sharedWorldName} already existed and is still running`))
+  const recomputed = await firedrill('report', '--recompute', '--json')
+  assert.equal(recomputed.exitCode, 0, recomputed.stderr)
+  const journal = JSON.parse(recomputed.stdout) as Journal
+  assert.equal(journal.exitCode, exitCode)
+  const [first, second, third] = journal.cases!
+  assertPassed(first!.journal!)
+  assert.deepEqual([second!.status, third!.reason], ['unknown', 'the drill was interrupted'])
   assert.deepEqual(await findWorldLeftovers(world), [])
 })

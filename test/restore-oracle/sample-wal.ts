@@ -2,8 +2,8 @@
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#schema/sites.ts'
 import { repeat } from '#util/repeat.ts'
-import type { DataSetView } from '../control/data-set-view.ts'
-import { RegionPostgres } from '../final-reads/region-postgres.ts'
+import type { DataSetView } from '#shipped-stacks/reference/control/data-set-view.ts'
+import { RegionPostgres } from '#shipped-stacks/reference/final-reads/region-postgres.ts'
 import type { WalSample } from './restore-oracle.ts'
 
 const intervalMs = 300

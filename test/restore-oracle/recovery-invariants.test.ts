@@ -1,13 +1,18 @@
 // The restore oracle accepts a correct model of the archive and detects each planted fault.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { InvariantCheck } from '#schema/fuzz.ts'
 import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { RecoveryRange, RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { SeededRandom } from '#util/random.ts'
 import { ns, toOperation, write } from '#test/fixtures/histories.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
-import { checkRandomRestore, historyOf, type RestoreTrial, windowProblems } from './recovery-invariants.ts'
+import {
+  checkRandomRestore,
+  historyOf,
+  type InvariantCheck,
+  type RestoreTrial,
+  windowProblems,
+} from './recovery-invariants.ts'
 import type { WalSample } from './restore-oracle.ts'
 
 // The LSN equals the elapsed time in ms. A failover at 10 s loses the writes of the last second of epoch 1. The wall
@@ -30,10 +35,6 @@ const run = historyOf(
     operations: commits.map((ms, seq) => toOperation(write(ms - 70, ms + 70, epochAt(ms), { id: `${ms}` }), seq)),
     journal: {
       drill: 'fuzz',
-      steps: [],
-      epochs: [],
-      faults: [],
-      requests: { ok: 200, failed: 0, unknown: 0 },
       lost: { postgres: commits.filter(isLost).map((ms) => ({ id: `${ms}`, region: null })) },
     },
   },

@@ -1,15 +1,16 @@
-// The fuzzer's checks of the recovery windows: each store covers the run, and a random point restores correctly.
-import type { DataSetEvidence, InvariantCheck } from '#schema/fuzz.ts'
+// Checks the reference stack's recovery windows after a drill: each store covers the run, and a random point restores correctly.
+import type { Journal, Verdict } from '#schema/journal.ts'
+import type { Operation } from '#schema/operation.ts'
 import { lsnFromBigInt } from '#services/shared/reference/epoch.ts'
 import type { RecoveryRange, RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#schema/sites.ts'
 import type { SeededRandom } from '#util/random.ts'
 import { waitUntil } from '#util/wait.ts'
-import type { FuzzInvariants, ContainerWorld } from '#harness/plugin.ts'
 import { isAmbiguousTime } from '#services/shared/reference/refusal.ts'
 import { messageOf } from '#util/errors.ts'
-import { asReference, type DataSetView, dataSetViews } from '../control/data-set-view.ts'
-import { readRecoveryWindows, requestPlan } from '../control/recovery-windows.ts'
+import type { DataSetView } from '#shipped-stacks/reference/control/data-set-view.ts'
+import { readRecoveryWindows, requestPlan } from '#shipped-stacks/reference/control/recovery-windows.ts'
+import { queryRestored } from '#shipped-stacks/reference/control/restore.ts'
 import {
   checkRestoredKeys,
   type ClientWrite,
@@ -22,8 +23,19 @@ import {
 const windowInvariant = 'every recovery window covers the run'
 const restoreInvariant = 'a point in the window restores correctly'
 const catchUpWithinMs = 30_000
-/** The number of recent runs that supply restore points. */
-const keptRuns = 4
+
+export interface InvariantCheck {
+  readonly invariant: string
+  /** Such as `by time`. */
+  readonly variant: string
+  readonly status: Verdict
+  readonly reason: string
+}
+
+interface DataSetEvidence {
+  readonly journal: Pick<Journal, 'drill' | 'lost'>
+  readonly operations: readonly Operation[]
+}
 
 /** One run of one data set. */
 export interface RunHistory {
@@ -121,44 +133,27 @@ async function readRestoredKeys(
   runs: readonly RunHistory[],
   source: { readonly store: Region; readonly target: RecoveryTarget },
 ): Promise<ReadonlySet<string>> {
-  const { queryRestored } = await import('../control/restore.ts')
   const filter = runs.map(({ drill }) => `starts_with(idempotency_key, '${drill}-')`).join(' OR ')
   const { rows } = await queryRestored(view, { ...source, sql: `SELECT idempotency_key FROM orders WHERE ${filter}` })
   return new Set(rows.map((row) => String(row['idempotency_key'])))
 }
 
-export function recoveryInvariants(): FuzzInvariants {
-  const earlier = new WeakMap<ContainerWorld, { runs: readonly (readonly RunHistory[])[]; hadClockStep: boolean }>()
-  const watch: FuzzInvariants['watch'] = async (world, signal) => {
-    // The Postgres client is slow to load.
-    const { sampleWal } = await import('./sample-wal.ts')
-    const stop = new AbortController()
-    const sampled = dataSetViews(asReference(world)).map((view) => ({ view, samples: sampleWal(view, stop.signal) }))
-    return {
-      [Symbol.dispose]: () => stop.abort(),
-      async check(evidence, random) {
-        stop.abort()
-        const past = earlier.get(world)
-        const dataSets = sampled.map(({ view, samples }, index) => {
-          const run = historyOf(evidence[index]!, samples)
-          return { view, run, runs: [...(past?.runs[index] ?? []), run].slice(-keptRuns) }
-        })
-        const faults = evidence[0]?.journal.faults ?? []
-        const hadClockStep = past?.hadClockStep === true || faults.some(({ kind }) => kind === 'clock-skew')
-        earlier.set(world, { runs: dataSets.map(({ runs }) => runs), hadClockStep })
-        const mayHaveGap = faults.some(({ target }) => !/^app\.[\w-]+$/.test(target))
-        const checks = await Promise.all(dataSets.map(({ view, run }) => checkWindows(view, run, mayHaveGap, signal)))
-        const moved = dataSets.filter(({ run }) => run.samples[0]?.epoch !== run.samples.at(-1)?.epoch)
-        const { view, runs } = random.pick(moved.length > 0 ? moved : dataSets)
-        const [store] = random.shuffle(await readRecoveryWindows(view))
-        if (store === undefined) return checks
-        const restoreKeys = (target: RecoveryTarget) => readRestoredKeys(view, runs, { store: store.region, target })
-        const isAmbiguous = (target: RecoveryTarget) =>
-          requestPlan(view, store.region, target).then(() => false, isAmbiguousTime)
-        const trial = { runs, store, hadClockStep, isAmbiguous, restoreKeys }
-        return [...checks, ...(await checkRandomRestore(random, trial))]
-      },
-    }
-  }
-  return { names: [windowInvariant, restoreInvariant], watch }
+/** @param runs those in this world, oldest first. @param faults those of all runs, by run */
+export async function checkRecovery(
+  view: DataSetView,
+  runs: readonly RunHistory[],
+  faults: readonly Journal['faults'][],
+  random: SeededRandom,
+): Promise<readonly InvariantCheck[]> {
+  const mayHaveGap = faults.at(-1)!.some(({ target }) => !/^app\.[\w-]+$/.test(target))
+  const windows = await checkWindows(view, runs.at(-1)!, mayHaveGap, new AbortController().signal)
+  const store = random.pick(await readRecoveryWindows(view))
+  const restores = await checkRandomRestore(random, {
+    runs,
+    store,
+    hadClockStep: faults.flat().some(({ kind }) => kind === 'clock-skew'),
+    restoreKeys: (target) => readRestoredKeys(view, runs, { store: store.region, target }),
+    isAmbiguous: (target) => requestPlan(view, store.region, target).then(() => false, isAmbiguousTime),
+  })
+  return [windows, ...restores]
 }
