@@ -18,7 +18,7 @@ export function checkIntendedStack(
 ): void {
   if (options.topology !== undefined || setsSites(options)) return
   const builtIn = runbooks.find(
-    ({ file, runbook }) => (runbook.isGameDay ?? isShippedRunbook(file)) && runbook.topology.file === undefined,
+    ({ file, runbook }) => (runbook.hasOpenMethod ?? isShippedRunbook(file)) && runbook.topology.file === undefined,
   )
   const composeFile = findComposeFile('.')
   if (builtIn === undefined || composeFile === undefined) return

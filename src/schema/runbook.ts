@@ -463,8 +463,8 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   objectives: objectives.default({}),
   /** Set by `watch`: operations are evenly spaced, and outages are expected without a step that causes them. */
   isWatch: z.literal(true).optional(),
-  /** Set by `gameday`: the method grows while the drill runs. */
-  isGameDay: z.literal(true).optional(),
+  /** Set if steps are added to the method while the drill runs, as in a game day. */
+  hasOpenMethod: z.literal(true).optional(),
   /** Set by `map`. */
   map: mapPlan.optional(),
   /** The reasons why rules do not apply, by the ID or the kind of the rule. */

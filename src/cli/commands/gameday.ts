@@ -115,7 +115,10 @@ async function conduct(
     gameDay.close({ outcome: 'failed', message: 'the game day ended without a verdict; see its output' }),
   )
   const { out: drillsFolder, operator } = options
-  const result = await manager.drill({ loaded, seed, drillsFolder, operator, approve: null, gameDay }, blind?.progress)
+  const result = await manager.drill(
+    { loaded, seed, drillsFolder, operator, approve: null, stepProvider: gameDay },
+    blind?.progress,
+  )
   gameDay.close({ outcome: 'done', message: `the verdict is ${result.journal.verdict}` })
   return result
 }

@@ -24,7 +24,7 @@ import type { AbortWatch } from './monitors/abort-watch.ts'
 const beginsInNs = 300_000_000n
 const endsInNs = 500_000_000n
 
-/** Supplies the steps of a game day, in place of the runbook's method. */
+/** Supplies the steps of an open method, such as those of a game day. */
 export interface StepProvider {
   /** Called before the load begins. Each step is added to the drill's runbook and to its `copies`. */
   attach(run: ExecutionContext, copies: readonly Runbook[]): void
@@ -42,7 +42,7 @@ export interface ExecutionContext {
     /** Aborted when the world lock is lost. Any faults and load may then belong to the new owner. */
     readonly lost?: AbortSignal | undefined
     readonly cpuMonitor?: SharedCpuMonitor | undefined
-    readonly gameDay?: StepProvider
+    readonly stepProvider?: StepProvider
     readonly case?: { readonly earlierWrites: readonly Operation[] }
   }
   readonly drill: string
@@ -78,7 +78,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
     await steps.liveFaults.start()
     await beginLoad(run, effects)
     for (const abortWatch of abortWatches) abortWatch.start()
-    await steps.method(options.gameDay)
+    await steps.method(options.stepProvider)
   } catch (error) {
     interruptions.push(describeInterruption(error))
   } finally {

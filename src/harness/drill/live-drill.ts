@@ -54,7 +54,7 @@ export class LiveDrillFile {
   constructor(options: LiveOptions) {
     this.#folder = liveFolder(options.world)
     this.#approvalFile = approvalFile(options.world)
-    const method = options.runbook.isGameDay ? [] : methodLeaves(options.runbook)
+    const method = options.runbook.hasOpenMethod ? [] : methodLeaves(options.runbook)
     const rollback = rollbackLeaves(options.runbook)
     this.#places = [...method, ...rollback].map((each) => each.at)
     this.#drill = {

@@ -112,7 +112,7 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
   readonly unreachedStore?: Target | undefined
   /** An earlier measurement, which gives this drill the same rate. */
   readonly speed?: AppSpeed | undefined
-  readonly gameDay?: StepProvider
+  readonly stepProvider?: StepProvider
   /** Set if the drill is one case of a runbook. */
   readonly case?: {
     /** These have prepared the world for it. */
@@ -210,8 +210,8 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
     observations,
   })
   const { collector } = run
-  options.gameDay?.attach(run, [runbook, ...parts.map((part) => part.runbook)])
-  collector.start(originNs, (runbook['abort-when'] ?? runbook.map ?? options.gameDay) !== undefined)
+  options.stepProvider?.attach(run, [runbook, ...parts.map((part) => part.runbook)])
+  collector.start(originNs, (runbook['abort-when'] ?? runbook.map ?? options.stepProvider) !== undefined)
   using _outages = announceOutages(run, scope)
   const outcome = await performOnHosts(run).catch(async (error: unknown) => {
     await live.close(null, describeInterruption(error))
@@ -227,7 +227,7 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const hosts = collector.hostClocks.summarize(world)
   if (environment && hosts) environment.hosts = hosts
   // If the folder cannot be written, saving the results reports that.
-  const command = (await options.gameDay?.save(folder.path).catch(() => undefined)) ?? options.command
+  const command = (await options.stepProvider?.save(folder.path).catch(() => undefined)) ?? options.command
   const shared: SharedRecord = {
     drill,
     runbookName: loaded.name,

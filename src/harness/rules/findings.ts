@@ -119,7 +119,7 @@ const availabilityFindings = [
         .filter(({ cause }) => !cause.hasNoEffect && countsTowardsRto(cause.kind) && !failoverOf(context.record, cause))
         .map(({ cause, cutOff }) => `The RTO of ${cause.id} is a lower bound: ${cutOff.restored}.`)
       if (messages.length === 0) return null
-      if (context.record.runbook.isGameDay && incidents.some(({ cutOff }) => cutOff.isByCleanup))
+      if (context.record.runbook.hasOpenMethod && incidents.some(({ cutOff }) => cutOff.isByCleanup))
         return [...messages, 'Wait until service is back before you finish.']
       return [...messages, 'Make the fault last longer, or give it wait-out: true if no failover is expected.']
     },

@@ -133,7 +133,7 @@ function* trafficProblems(runbook: Runbook): Generator<Problem> {
 
 export function capabilityProblems(
   runbook: Runbook,
-  { isGameDay }: Pick<Runbook, 'isGameDay'> = {},
+  { hasOpenMethod }: Pick<Runbook, 'hasOpenMethod'> = {},
 ): readonly Problem[] {
   const { topology, load } = runbook
   const { workloads: writable, hasEpochs, isAvailabilityOnly } = describeStack(topology)
@@ -144,7 +144,7 @@ export function capabilityProblems(
       'this runbook needs an app with a managed database. Set "database" in a compose topology, or run firedrill init beside your compose file.'
     return [{ path: failover.path, message }]
   }
-  const remedy = isGameDay ? '' : ' Remove the step, or mark it "optional: true".'
+  const remedy = hasOpenMethod ? '' : ' Remove the step, or mark it "optional: true".'
   const problems = allLeaves(runbook).flatMap(({ path, step }): Problem[] => {
     const found = step.skipped === undefined ? unsupportedInStep(topology, step) : null
     return found === null ? [] : [{ path: [...path, ...found.path], message: `${found.message}.${remedy}` }]

@@ -27,8 +27,8 @@ const finalHold = { minSeconds: 3, operationsPerArea: 10 }
 export async function loadGameDay(settings: GameDaySettings): Promise<LoadedRunbook> {
   const method = [{ manual: 'Any step' }, { hold: `${settings.durationMs}ms` }]
   const content = { ...common, load: { rate: '40/s' }, method }
-  const loaded = await loadBuiltInContent(gameDayName, content, { ...settings, canApprove: true, isGameDay: true })
-  return { ...loaded, runbook: { ...loaded.runbook, isGameDay: true } }
+  const loaded = await loadBuiltInContent(gameDayName, content, { ...settings, canApprove: true, hasOpenMethod: true })
+  return { ...loaded, runbook: { ...loaded.runbook, hasOpenMethod: true } }
 }
 
 /** The load of a runbook file is not fitted to the app, so the file states the values in use. */
@@ -59,5 +59,10 @@ export function parseGameDay(running: Runbook, steps: readonly StepSource[], set
     topology = running.topology
     set = set.filter((option) => !setsTopology(option))
   }
-  return parseRunbook(gameDayName, renderGameDay(running, steps), { topology, set, canApprove: false, isGameDay: true })
+  return parseRunbook(gameDayName, renderGameDay(running, steps), {
+    topology,
+    set,
+    canApprove: false,
+    hasOpenMethod: true,
+  })
 }

@@ -16,7 +16,7 @@ interface RunbookOrigin {
   readonly isShipped: boolean
   readonly generatedBy?: string
   readonly exemption?: string
-  readonly isGameDay?: true
+  readonly hasOpenMethod?: true
 }
 
 const byOption: Origin = { kind: 'option', source: '--set' }
@@ -105,7 +105,7 @@ export class LimitOrigins {
       originInTopology: (path) => originInTopology(this.#topology, path),
       replaced: this.#replaced,
       exemption: this.#runbook.exemption,
-      isGameDay: this.#runbook.isGameDay === true,
+      hasOpenMethod: this.#runbook.hasOpenMethod === true,
     }
   }
 }

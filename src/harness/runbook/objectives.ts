@@ -29,7 +29,7 @@ export interface LimitContext {
   /** If set, only the runbook's own objectives apply, for this reason. */
   readonly exemption: string | undefined
   /** Its steps are not known in advance, so none of its objectives needs to be exercised. */
-  readonly isGameDay: boolean
+  readonly hasOpenMethod: boolean
 }
 
 function runbookStatements(file: RunbookFile, { topology }: Runbook, context: LimitContext): readonly Statement[] {
@@ -61,7 +61,7 @@ function exemptionsOf(
     const found = inapplicable.find((each) => each.path.every((key, index) => key === path[index]))
     if (found !== undefined && skippedFailback !== undefined && String(path[1]).startsWith('failback'))
       return skippedFailback
-    if ((own.includes(statement) && !context.isGameDay) || !isObjective(statement)) return undefined
+    if ((own.includes(statement) && !context.hasOpenMethod) || !isObjective(statement)) return undefined
     const isOwnToo = own.some((other) => formatPath(other.path) === formatPath(path))
     if (context.exemption !== undefined && !isOwnToo) return context.exemption
     return found && `it ${found.reason}`

@@ -23,7 +23,7 @@ export function storesIn(runbook: Runbook) {
 
 /** Only its traffic shows whether the workload reaches an optional or a further store. */
 export function needsIdleStart(runbook: Runbook): boolean {
-  const stores = runbook.isGameDay ? (runbook.topology.managedStores ?? []) : storesIn(runbook)
+  const stores = runbook.hasOpenMethod ? (runbook.topology.managedStores ?? []) : storesIn(runbook)
   return stores.some((store) => store.isOptional || store !== findStore(runbook.topology, 'primary'))
 }
 

@@ -79,7 +79,7 @@ export interface ValidateOptions {
   /** The reason why the topology's objectives apply only if the runbook has them too. */
   readonly exemption?: string
   /** The steps come from a person, one at a time, and have no place in a file. */
-  readonly isGameDay?: true
+  readonly hasOpenMethod?: true
 }
 
 /** Limits the cost of resolving a path, which is quadratic in its length. */
@@ -311,7 +311,7 @@ function parseWithLocations(
   // Locating a problem is linear in the file size, so truncate the list first.
   throw new RunbookInvalid(
     sortByLocation(document, problems.slice(0, maxReportedProblems)).map((problem) => {
-      if (options.isGameDay && problem.path[0] === 'method')
+      if (options.hasOpenMethod && problem.path[0] === 'method')
         return formatProblem({ ...problem, path: problem.path.slice(2) })
       const template = templates.get(formatPath(problem.path))
       const from =

@@ -30,7 +30,7 @@ export function announceOutages(run: ExecutionContext, scope: ObserverScope): Di
   const shown = new Map<string, number>()
   return repeat({ everyMs: pollMs, fixedDelay: true, unref: true }, async () => {
     const [load] = collector.loads
-    const hasAudience = options.gameDay !== undefined || options.progress.announce !== undefined
+    const hasAudience = options.stepProvider !== undefined || options.progress.announce !== undefined
     if (!hasAudience || !load.hasStarted || load.result !== null) return
     if (!collector.loads.some((own) => hadBadOperation(own, collector.clock.estimate()!))) return
     for (const drill of await steps.judge.measure()) {
@@ -41,7 +41,7 @@ export function announceOutages(run: ExecutionContext, scope: ObserverScope): Di
         if (shownMs !== undefined && durationMs < shownMs + policy.windowMs) continue
         shown.set(key, durationMs)
         // Only a game day has a page that explains its outages. It also shows those that the fault's duration decided.
-        if (options.gameDay !== undefined) await showOutage(run, scope, drill, incident)
+        if (options.stepProvider !== undefined) await showOutage(run, scope, drill, incident)
         else if (isWaitedOut(drill, incident)) continue
         // Without the cause, which a blind game day hides.
         if (shownMs === undefined)

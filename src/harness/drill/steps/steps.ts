@@ -106,14 +106,14 @@ export class StepRunner {
   }
 
   /** @throws StepFailed, Interrupted */
-  async method(gameDay?: { conduct(signal: AbortSignal): Promise<void> }): Promise<void> {
+  async method(provider?: { conduct(signal: AbortSignal): Promise<void> }): Promise<void> {
     const { runbook, progress, leadInMs } = this.#context
     const { signal } = this.#main
     if (leadInMs !== undefined) await pause(leadInMs, signal)
     const backupMs = backupWaitMs(runbook)
     if (backupMs > 0)
       await progress.step(`Wait ${formatMs(backupMs)} for a backup of the marker keys`, () => pause(backupMs, signal))
-    if (gameDay !== undefined) return await gameDay.conduct(signal)
+    if (provider !== undefined) return await provider.conduct(signal)
     const leaves = methodLeaves(runbook)
     for (const [index, step] of runbook.method.entries()) {
       const branches = branchesOf(step, ['method', index])
@@ -210,7 +210,7 @@ export class StepRunner {
     const latestSample = () => collector.samples.findLast(belongsTo(load.dataSet.name))
     const leaves = branch.rollingBack ? rollbackLeaves(runbook) : methodLeaves(runbook)
     const number = leaves.findIndex((other) => other.at === at) + 1
-    const position = runbook.isGameDay ? 'game day' : `step ${number}/${leaves.length}`
+    const position = runbook.hasOpenMethod ? 'game day' : `step ${number}/${leaves.length}`
     const readStatus = trackStepStatus(step, position, load, collector.clock, latestSample, this.countedAreas)
     if (step.notes !== undefined && skipped === undefined) progress.announce?.(`${title}: ${step.notes}`)
     try {
