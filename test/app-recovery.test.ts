@@ -30,11 +30,17 @@ function checked(record: DrillRecord): Journal {
 /** The result of the objective, followed by the causes and the exits. */
 function describeResult(journal: Journal): string {
   const causes = journal.incidents.flatMap(({ diagnosis }) => diagnosis?.causes ?? [])
-  return `${resultOf(journal, 'app-recovery').reason} ${JSON.stringify([causes, journal.containerExits])}`
+  const reasons = ['app-recovery', 'pool-recovery'].map((id) => resultOf(journal, id).reason)
+  return `${reasons.join('; ')} ${JSON.stringify([causes, journal.containerExits])}`
+}
+
+function worseOfAppAndPool(journal: Journal) {
+  const pool = resultOf(journal, 'pool-recovery')
+  return pool.status === 'fail' ? pool : resultOf(journal, 'app-recovery')
 }
 
 const statusAndReason = (record: DrillRecord): string => {
-  const { status, reason } = resultOf(measure(record), 'app-recovery')
+  const { status, reason } = worseOfAppAndPool(measure(record))
   return `${status} ${reason}`
 }
 
@@ -53,10 +59,7 @@ const apps: Readonly<Record<string, readonly [AppModel, Verdict, RegExp]>> = {
     {
       connections: {
         hung: 2,
-        owners: [
-          { service: 'worker', state: 'hung' },
-          { service: 'worker', state: 'hung' },
-        ],
+        service: 'worker',
       },
     },
     'fail',
@@ -118,7 +121,7 @@ for (const [behavior, model, starvedStatus, text] of [
   test(`an app that ${behavior} is ${starvedStatus} on an overloaded machine, and fails on a busy one`, async () => {
     const record = await modelledFailover({ ...model, holdMs: 38_000 })
     const resultWith = (waitMs: number) =>
-      resultOf(measure({ ...record, samples: starvedSamples(0, 100_000, waitMs, ['app.local']) }), 'app-recovery')
+      worseOfAppAndPool(measure({ ...record, samples: starvedSamples(0, 100_000, waitMs, ['app.local']) }))
     assert.deepEqual([resultWith(800).status, resultWith(200).status], [starvedStatus, 'fail'])
     assert.match(resultWith(800).reason, text)
   })
@@ -139,7 +142,7 @@ test('a check that does not need the database has no RTO, but hung connections s
   const record = await modelledFailover({ respond: () => 'ok', connections: { hung: 4 } }, withCheck)
   const journal = checked(record)
   assert.deepEqual([journal.verdict, journal.rto.restoredMs], ['fail', null])
-  assert.match(statusAndReason(record), /^fail 4 connections hung; the time is unknown/)
+  assert.match(statusAndReason(record), /^fail 4 connections hung/)
 
   const restart = { ...record, faults: [{ ...record.faults[0]!, mode: undefined, databaseDownUntilNs: undefined }] }
   const warning = {
@@ -192,7 +195,7 @@ test('an app that acknowledges failed writes fails without an rpo objective', as
 
 test('idle read-only connections pass only if their service has discarded another', async () => {
   const verdictWith = async (name: string, discardedBy: string[]) => {
-    const connections = { idle: 1, owners: [{ service: 'web', state: 'idle' }], discardedBy } as const
+    const connections = { idle: 1, service: 'web', discardedBy } as const
     return checked(await modelledFailover({ case: name, connections })).verdict
   }
   assert.equal(await verdictWith('read-only', ['web']), 'pass')
@@ -302,10 +305,9 @@ test('a wait that is shorter than the objective gives unknown', async () => {
 
 test('missing evidence gives unknown', async () => {
   const record = await modelledFailover({})
-  for (const key of ['connections', 'mode']) {
-    const partial = { ...record, faults: record.faults.map((fault) => ({ ...fault, [key]: undefined })) }
-    assert.equal(measure(partial).verdict, 'unknown')
-  }
+  const unverified = { ...record, faults: record.faults.map((fault) => ({ ...fault, mode: undefined })) }
+  const uncounted = { ...record, evidence: { ...record.evidence, connections: undefined } }
+  assert.deepEqual([measure(unverified).verdict, measure(uncounted).verdict], ['unknown', 'unknown'])
 })
 
 test("the diagnosis separates the downtime from the app's time, and quotes its error", async () => {

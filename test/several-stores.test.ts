@@ -101,7 +101,8 @@ const idleMs = 4000
 /** Moves the origin back, to make room for the time without load. */
 function withTraffic(record: DrillRecord, { idle, loaded, after }: Traffic): DrillRecord {
   const fault = record.faults[0]!
-  const store = { service: fault.target, port: 1, isOptional: fault.target === 'cache' }
+  const { service } = fault.targets[0]!
+  const store = { service, port: 1, isOptional: service === 'cache' }
   const replies = Array.from({ length: 30 }, () => after)
     .fill(0, 0, 14)
     .fill(loaded, 0, 8)
@@ -154,7 +155,8 @@ for (const [store, behavior, model, traffic, expected] of verdicts)
       traffic,
     )
     const journal = measure(record)
-    const { status, reason } = resultOf(journal, 'app-recovery')
+    const pool = resultOf(journal, 'pool-recovery')
+    const { status, reason } = pool.status === 'fail' ? pool : resultOf(journal, 'app-recovery')
     assert.match(`${status} ${reason} ${JSON.stringify(journal.incidents[0]!.diagnosis?.causes)}`, expected)
     assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), journalFile.parse(journal)), [])
   })

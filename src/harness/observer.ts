@@ -30,6 +30,8 @@ export interface Observation {
    * @param record the first data set's record so far
    */
   read(record: DrillRecord): Promise<Evidence>
+  /** Like `read`, just before the heal of this fault begins. It is for evidence that the heal would erase. */
+  readBeforeHeal?(record: DrillRecord, fault: string): Promise<Evidence>
   /** Set if reading could disturb the measurement. It then begins only when the clients' error rate has been sampled. */
   readonly isCostly?: true
   /** Called when the load has ended, even after a failure. */

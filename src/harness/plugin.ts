@@ -42,6 +42,7 @@ export type { FuzzScenario } from './fuzz-profile.ts'
 export type { Analysis, AnalysisInput, AnalyzedIncident } from './measure/analysis.ts'
 export type { AckedWrite } from './measure/history/operations.ts'
 export type { DrillRecord } from './measure/record.ts'
+export { promotionMsOf } from './measure/services/pools.ts'
 export type { StackDescription } from './stack.ts'
 
 // Rules.

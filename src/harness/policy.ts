@@ -81,6 +81,9 @@ export const policy = {
 
   // Connections and subscriptions
 
+  /** Beyond the limit, a sound app may dial the old address for its TTL, or close a connection in the background, as pgx does. */
+  connectionGraceMs: 6000,
+
   // Lost and stale data
 
   /** An app may apply its writes asynchronously, so a read misses a key only if the write is older than this. */

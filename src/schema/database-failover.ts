@@ -14,48 +14,15 @@ export const providerChoice = z.object({
 })
 export type ProviderChoice = z.infer<typeof providerChoice>
 
-const heldState = z.enum(['hung', 'active', 'idle', 'connecting'])
-export type HeldState = z.infer<typeof heldState>
-
-/**
- * The TCP connections from services and driver commands to the database's port. Each old connection that they still hold
- * before the heal is `hung`, `active` or `idle`.
- */
-const appConnections = z.object({
-  /** Open before the fault, and for longer than one request. */
+/** The TCP connections from services and driver commands to the database's port, when the failover began. */
+const poolState = z.object({
+  /** Open for longer than one request. */
   open: z.number(),
   /** Of the open connections, those that had just carried a request. */
   used: z.number(),
   /** Of the open connections of a pool, those without a pending request at the instant when the server closed them. */
   spare: z.number().optional(),
-  /** Waiting for an acknowledgement or a reply that will never come. */
-  hung: z.number(),
-  /** Used since the database was back, which is possible only in the mode `read-only`. */
-  active: z.number(),
-  /** Broken, but not used since. */
-  idle: z.number(),
-  /** Pending attempts to connect to the old address, in the mode `new-address`. */
-  connecting: z.number(),
-  /** The service that has each of the connections in the last four counts. */
-  owners: z
-    .array(z.object({ service: z.string(), state: heldState }))
-    .readonly()
-    .optional(),
-  /** The services that have closed any of their open connections. */
-  discardedBy: z.array(z.string()).readonly().optional(),
-  /** Set if the server refused a further connection, because the apps had opened too many. */
-  isServerFull: z.literal(true).optional(),
 })
-export type AppConnections = z.infer<typeof appConnections>
-
-/** Names the services that have connections in any of these states. */
-export function ownersOf(
-  connections: AppConnections | undefined,
-  states: readonly HeldState[] = heldState.options,
-): string {
-  const services = (connections?.owners ?? []).flatMap(({ service, state }) => (states.includes(state) ? service : []))
-  return [...new Set(services)].join(' and ') || 'the app'
-}
 
 /** The reply to POST /stores/SERVICE/demotion-doubts: the ways in which a real demotion would have treated the apps otherwise. */
 export const demotionDoubts = z.object({
@@ -84,8 +51,7 @@ export const failoverEvidence = z.object({
   /** Set if the store's clients usually send all requests over one connection, instead of a pool. */
   isMultiplexed: z.literal(true).optional(),
   demotionDoubts: demotionDoubts.optional(),
-  /** Counted when they had missed the limit, or else just before the heal. Absent if that failed. */
-  connections: appConnections.optional(),
+  pool: poolState.optional(),
 })
 
 /** Whether all of a drill's failovers are those of optional stores. */

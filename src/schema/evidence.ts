@@ -1,6 +1,7 @@
 // The observations that need a running world, as a drill records them. They contain no status: the rules judge them.
 import { z } from 'zod'
 import { clientFacts } from './client-library.ts'
+import { connectionCount } from './connections.ts'
 import { effectEvidence } from './effect.ts'
 import { nanoseconds } from './nanoseconds.ts'
 import { serviceEvidence } from './service-recovery.ts'
@@ -67,6 +68,8 @@ export const evidence = z.object({
   /** Read under load, and before the drill restarts any service. */
   services: serviceEvidence.optional(),
   traffic: z.array(callerTraffic).readonly().optional(),
+  /** In chronological order. */
+  connections: z.array(connectionCount).readonly().optional(),
   effects: effectEvidence.optional(),
   clients: z.array(clientFacts).readonly().optional(),
   /** The readings of a plug-in's observers, under names that it chooses. */

@@ -75,7 +75,6 @@ const faultFields = z.object({
   mode: z.string().optional(),
   store: z.unknown().optional(),
   databaseDownUntilNs: monotonic.optional(),
-  connections: z.record(text, z.unknown()).optional(),
 })
 /** `recoveredNs` is the time at which the target of a momentary fault had restarted without a heal. */
 export type RecordedFault = z.infer<typeof faultFields> & { recoveredNs?: string | null | undefined }

@@ -3,6 +3,7 @@ import { registerStack } from '#harness/registry.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
 import { plainStack } from '#test/fixtures/plain-stack.ts'
+import { withPool } from '#test/fixtures/connection-counts.ts'
 import { doesNotApply, type Examples, passes, warns } from './examples.ts'
 import {
   claimingPrimary,
@@ -68,14 +69,10 @@ function demotionWith(counts: Readonly<{ connections: number; replies: number; d
     messages: replies,
   } as const
   const evidence = { ...emulated.evidence, traffic: [{ caller: 'app', endsMs, flows: [flow] }] }
-  return withFault(
-    { ...emulated, evidence },
-    {
-      mode: 'read-only',
-      demotedConnections: counts.demoted ?? 50,
-      connections: { ...fault.connections!, discardedBy: ['app'] },
-    },
-  )
+  return withFault(withPool({ ...emulated, evidence }, { discardedBy: ['app'] }), {
+    mode: 'read-only',
+    demotedConnections: counts.demoted ?? 50,
+  })
 }
 
 export const findingExamples: Examples = {
@@ -164,11 +161,7 @@ export const findingExamples: Examples = {
   ],
   'pool-untested': [
     isSilent('the workload uses the pool', emulated),
-    warns(
-      'it does not',
-      withFault(emulated, { connections: { ...emulated.faults[0]!.connections!, used: 0 } }),
-      'no lasting connection',
-    ),
+    warns('it does not', withPool(emulated, { used: 0 }), 'no lasting connection'),
   ],
   'retries-untested': [
     isSilent('a commit was in doubt', withFault(emulated, { commitsInDoubt: 1 })),

@@ -6,6 +6,7 @@ import { populationNames } from '#schema/steering/settings.ts'
 import { cleanEvidence, ns } from '#test/fixtures/histories.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
+import { withPool } from '#test/fixtures/connection-counts.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
 import {
   at,
@@ -247,11 +248,7 @@ export const livenessExamples: Examples = {
       afterFailover({ restarts: [{ when: 'after', reason: 'failed', durationMs: 1, isUnexplained: true }] }),
       'failed again',
     ),
-    doesNotApply(
-      'the heal may have crashed it',
-      withFault(afterFailover(lateExit), { connections: undefined }),
-      'heal',
-    ),
+    doesNotApply('the heal may have crashed it', withPool(afterFailover(lateExit), { idle: 1 }), 'heal'),
   ],
   'abort-conditions': [
     passes('no condition is met', monitored({ unmonitoredMs: 10_000 }), 'no condition was met'),

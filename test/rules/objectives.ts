@@ -1,7 +1,6 @@
 // Examples of the rules of the kind `objective`.
 import type { EffectLookup } from '#schema/effect.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
-import type { AppConnections } from '#schema/database-failover.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
@@ -172,10 +171,6 @@ const recovered = emulatedFailover([downtime])
 const exit = { source: 'harness', site: 'local', kind: 'container-died', reason: 'exited', atNs: at(11) } as const
 const crashed = { ...recovered, events: [{ ...exit, detail: { container: 'app', exitCode: 1, lastLines: [] } }] }
 
-function withConnections(changes: Partial<AppConnections>): DrillRecord {
-  return emulatedFailover([downtime], { connections: { ...recovered.faults[0]!.connections!, ...changes } })
-}
-
 const onlyReading = (record: DrillRecord) => withRunbook(record, { load: { ...record.runbook.load, reads: 1 } })
 
 const appExamples: Examples = {
@@ -197,7 +192,6 @@ const appExamples: Examples = {
       'missed existing',
       'outside-fault',
     ),
-    fails('a connection hangs', withConnections({ hung: 1 }), '1 connection hung', 'outside-fault'),
     isUnknown(
       'the limit lies between two requests',
       withObjectives(recovered, { 'app-recovery': '950ms' }),
@@ -228,15 +222,6 @@ const appExamples: Examples = {
       emulatedFailover([downtime, ['stale', 21, 21.2]]),
       'may hide database errors',
     ),
-    isUnknown(
-      'connections were not counted',
-      emulatedFailover([downtime], { connections: undefined }),
-      'could not be counted',
-    ),
-    passes('a check finds no connection', onlyReading(withConnections({ open: 0, used: 0 })), 'recovered'),
-    isUnknown('no connection was idle', withConnections({ spare: 0 }), 'every connection was busy'),
-    isUnknown('a check bypasses the pool', onlyReading(withConnections({ used: 0 })), 'used none'),
-    isUnknown('broken connections remain', withConnections({ idle: 9 }), 'kept 9 broken connections'),
     doesNotApply('no failover is emulated', good, 'no database-failover'),
   ],
 }

@@ -15,6 +15,7 @@ import type { Topology } from '#schema/topology.ts'
 import { ns, recordOf } from '#test/fixtures/histories.ts'
 import { europe, promotedAt } from '#test/fixtures/plain-histories.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
+import { withPool } from '#test/fixtures/connection-counts.ts'
 
 /** A time of the record, from seconds. */
 export const at = (seconds: number): string => ns(seconds * 1000)
@@ -218,16 +219,16 @@ export const incomplete = drill([failover, ['uncollected', 11, 14]])
 /** The database is down from 10 s to 15 s. */
 export function emulatedFailover(periods: readonly Period[], changes: Partial<FaultRecord> = {}): DrillRecord {
   const record = drill(periods, { plan: faultPlan({ kind: 'database-failover' }), hasReads: true })
-  return withFault(record, {
+  const emulated = withFault(record, {
     mode: 'reset',
     // Otherwise they are looked up in a compose topology, if another test has registered that stack.
     regions: [],
     databaseDownUntilNs: at(15),
     availableNs: at(15),
     returnsBeforeHeal: true,
-    connections: { open: 10, used: 1, hung: 0, active: 0, idle: 0, connecting: 0 },
     ...changes,
   })
+  return withPool(emulated)
 }
 
 /** The data is lost at 10 s, and a restore runs from 14 s to 20 s. */

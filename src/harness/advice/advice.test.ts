@@ -45,7 +45,7 @@ const acme = clientLibrary.parse({
     },
   ],
 })
-const hangs: AppModel = { connections: { hung: 1, owners: [{ service: 'app', state: 'hung' }] } }
+const hangs: AppModel = { connections: { hung: 1 } }
 
 /** @param packages each with an optional version, after a space */
 async function recordOf(model: AppModel, ...packages: string[]): Promise<DrillRecord> {
@@ -136,14 +136,13 @@ test('a connect timeout is not advised to a client that has found the new addres
     /connect timeout/.test(textOf(await drill({ ...model, case: 'new-address' })))
   assert.equal(await isAdvised(hangs), false)
   assert.ok(await isAdvised({ ...hangs, respond: recoversAfter(Infinity) }))
-  assert.ok(await isAdvised({ connections: { connecting: 1, owners: [{ service: 'app', state: 'connecting' }] } }))
+  assert.ok(await isAdvised({ connections: { connecting: 1 } }))
 })
 
 test('the client is blamed for an error that it swallows, and that only the database logs', async () => {
-  const owners = [{ service: 'web', state: 'active' }] as const
-  const record = await modelledFailover({ case: 'read-only', connections: { active: 1, owners } })
+  const record = await modelledFailover({ case: 'read-only', connections: { active: 1, service: 'web' } })
   const { evidence } = application({}, { db: logs(...every(0.25, 10)) })
-  const journal = measure({ ...record, evidence })
+  const journal = measure({ ...record, evidence: { ...record.evidence, ...evidence } })
   assert.match(resultOf(journal, 'service-recovery').reason, /^web kept using a read-only connection, and db /)
   assert.match(textOf(journal), /^Check .* discard a connection after a read-only error.* web .*$/)
 })
@@ -160,11 +159,7 @@ test('an ambiguous library is not stated as a fact', async () => {
 })
 
 test('only the owner of a broken connection gets advice, and a sound app none', async () => {
-  const owners = [
-    { service: 'worker', state: 'hung' },
-    { service: 'app', state: 'idle' },
-  ] as const
-  const { advice } = await drill({ connections: { hung: 1, idle: 1, owners } }, 'pypi/acme')
+  const { advice } = await drill({ connections: { hung: 1, service: 'worker' } }, 'pypi/acme')
   assert.deepEqual(
     advice?.map(({ services, library }) => [services, library]),
     [[['worker'], null]],

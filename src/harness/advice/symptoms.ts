@@ -6,11 +6,13 @@ import { edgesOf } from '#harness/measure/services/dependencies.ts'
 import { clientsBehindError, findAffectedServices } from '#harness/measure/services/services.ts'
 import { hasBacklog } from '#harness/measure/services/store-users.ts'
 import type { Symptom } from '#schema/client-library.ts'
-import type { FailoverMode, HeldState } from '#schema/database-failover.ts'
+import { heldIn, type HeldState } from '#schema/connections.ts'
+import type { FailoverMode } from '#schema/database-failover.ts'
 import type { FaultRecord, Journal } from '#schema/journal.ts'
 import { effectColumn, type MapRow } from '#schema/map.ts'
 import { resultOf, wasViolated } from '#schema/rules.ts'
 import { loadClients } from '#schema/traffic.ts'
+import { connectionsOf } from '#harness/measure/services/pools.ts'
 
 interface Finding {
   readonly service: string
@@ -28,11 +30,15 @@ const symptomsOfMode: Record<FailoverMode, readonly Symptom[]> = {
   'read-only': ['read-only'],
   'new-address': ['hung', 'old-address'],
 }
-const harmfulStates: readonly HeldState[] = ['hung', 'connecting', 'active']
 
 const serviceOf = (container: string): string => container.replace(/\.[^.]+$/, '')
 const storeOf = ({ targets }: FaultRecord): string => targets[0]!.service
 const hasFailed = (journal: Journal, rule: string): boolean => wasViolated(resultOf(journal, rule))
+
+function hasFailedIn(journal: Journal, rule: string, fault: FaultRecord): boolean {
+  const result = resultOf(journal, rule)
+  return (result.parts?.find(({ subject }) => subject === fault.id) ?? result).status === 'fail'
+}
 
 /** The user's services that sent anything to the store. */
 export function callersOf({ evidence }: DrillRecord, store: string): readonly string[] {
@@ -60,7 +66,8 @@ function symptomsOfHeld(mode: FailoverMode, state: HeldState, hasRecovered: bool
 }
 
 function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
-  const { mode, store, connections, target } = fault
+  const { mode, store, target } = fault
+  const connections = connectionsOf(record, fault)
   const exits = exitsDuring(record, fault).filter(({ container }) => container !== target)
   const crashes = exits.map(({ container }): Finding => ({ service: serviceOf(container), symptoms: ['exited'] }))
   const handlers = requestHandlers(record, storeOf(fault))
@@ -68,7 +75,7 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
     const symptoms = mode === 'silent' ? (['hung', 'not-optional'] as const) : (['not-optional'] as const)
     return crashes.length > 0 ? crashes : handlers.map((service) => ({ service, symptoms }))
   }
-  const held = (connections?.owners ?? []).filter(({ state }) => harmfulStates.includes(state))
+  const held = heldIn(connections, 'hung', 'connecting', 'active')
   const hasRecovered = journal.rto.ongoingOutageMs === null
   const observed = [...crashes]
   for (const { service, state } of held)
@@ -82,23 +89,22 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
 }
 
 function findFailedServices(record: DrillRecord, fault: FaultRecord): readonly Finding[] {
-  const { mode, connections } = fault
+  const { mode } = fault
   const callers = callersOf(record, storeOf(fault))
   const failed = findAffectedServices(record.runbook, record.evidence).filter(({ state }) => state === 'failed')
   return failed.flatMap((affected): readonly Finding[] => {
     const { name, hasRecovered = false } = affected
     if (!callers.includes(name))
-      return clientsBehindError(affected, [fault]).map((service) => ({ service, symptoms: ['read-only'] }))
-    const holdsConnection = connections?.owners?.some(({ service }) => service === name)
+      return clientsBehindError(affected, record).map((service) => ({ service, symptoms: ['read-only'] }))
+    const holdsConnection = heldIn(connectionsOf(record, fault)).some(({ service }) => service === name)
     return [{ service: name, symptoms: holdsConnection ? symptomsOfMode[mode!] : inferSymptoms(mode!, hasRecovered) }]
   })
 }
 
 function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly FailedClient[] {
   const store = storeOf(fault)
-  const recovery = resultOf(journal, 'app-recovery')
-  const { status } = recovery.parts?.find(({ subject }) => subject === fault.id) ?? recovery
-  const findings = status === 'fail' ? [...findFailedRequests(record, journal, fault)] : []
+  const hasMissed = ['app-recovery', 'pool-recovery'].some((rule) => hasFailedIn(journal, rule, fault))
+  const findings = hasMissed ? [...findFailedRequests(record, journal, fault)] : []
   if (hasFailed(journal, 'service-recovery'))
     for (const finding of findFailedServices(record, fault))
       if (!findings.some(({ service }) => service === finding.service)) findings.push(finding)
@@ -109,6 +115,11 @@ function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecor
     store,
     symptoms: [...new Set(own.flatMap(({ symptoms }) => symptoms))],
   }))
+}
+
+function findHungClients(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly FailedClient[] {
+  const hung = hasFailedIn(journal, 'pool-recovery', fault) ? heldIn(connectionsOf(record, fault), 'hung') : []
+  return hung.map(({ service, store }) => ({ service, store, symptoms: ['hung'] }))
 }
 
 /** The name of a store's database, such as `redis`. A map also reaches stores that the topology does not list. */
@@ -132,5 +143,7 @@ function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly
 
 export function findFailedClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {
   if (journal.mapRow) return findInMap(record, journal, journal.mapRow)
-  return record.faults.flatMap((fault) => (fault.mode === undefined ? [] : findInFailover(record, journal, fault)))
+  return record.faults.flatMap((fault) =>
+    (fault.mode === undefined ? findHungClients : findInFailover)(record, journal, fault),
+  )
 }

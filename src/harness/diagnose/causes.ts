@@ -9,11 +9,12 @@ import { linesFor, type Outage, pollLagMs, relevantLines } from './outage.ts'
 import { formatOverlap, termsAt } from '#harness/measure/metrics/roles.ts'
 import { restoreSteps } from '#harness/measure/incidents/causes.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
-import { ownersOf } from '#schema/database-failover.ts'
+import { type ConnectionCount, heldIn, ownersOf, totalOf } from '#schema/connections.ts'
 import { findStoreUsers } from '#harness/measure/services/store-users.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook.ts'
+import { connectionsOf } from '#harness/measure/services/pools.ts'
 
 type Causes = readonly Omit<Diagnosis['causes'][number], 'topic'>[]
 
@@ -241,15 +242,14 @@ function appExits({ context, incident }: Outage, failover: FaultRecord): Causes 
   return [{ summary: `The app exited with code ${exitCode ?? 'unknown'}`, evidence, setting: null }]
 }
 
-function hungConnections({ connections }: FaultRecord): Causes {
-  const { hung = 0, connecting = 0 } = connections ?? {}
-  if (connecting > 0)
-    return observed(
-      `New connections from ${ownersOf(connections, ['connecting'])} still went to the database's old address`,
-    )
-  if (hung === 0) return []
+function hungConnections(count: ConnectionCount | undefined): Causes {
+  const connecting = heldIn(count, 'connecting')
+  if (connecting.length > 0)
+    return observed(`New connections from ${ownersOf(connecting)} still went to the database's old address`)
+  const hung = heldIn(count, 'hung')
+  if (hung.length === 0) return []
   return observed(
-    `${formatCount(hung, 'connection')} from ${ownersOf(connections, ['hung'])} to the old server hung, and no timeout had expired`,
+    `${formatCount(totalOf(hung), 'connection')} from ${ownersOf(hung)} to the old server hung, and no timeout had expired`,
   )
 }
 
@@ -294,7 +294,9 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
   if (outage.failover !== undefined) {
     const exits = appExits(outage, outage.failover)
     const isOptional = outage.failover.store?.isOptional && exits.length === 0
-    const waits = isOptional ? neededStore(outage, outage.failover) : hungConnections(outage.failover)
+    const waits = isOptional
+      ? neededStore(outage, outage.failover)
+      : hungConnections(connectionsOf(context.record, outage.failover))
     const specific = [...exits, ...waits, ...known]
     return [
       ...about('outage', specific.length > 0 ? specific : failingApp(outage)),

@@ -4,6 +4,7 @@ import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
 import { findUnsteadyAreas } from '#harness/measure/incidents/steady-state.ts'
 import { type Drill, measureHistory } from '#harness/measure/measure.ts'
 import { sampleDurationMs } from '#harness/measure/metrics/error-rate.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 import { serviceRecoveryLimitMs } from '#harness/measure/services/services.ts'
 import type { Observation } from '#harness/observer.ts'
 import { stackOf, waitLimitMs } from '#harness/registry.ts'
@@ -124,6 +125,14 @@ export class LiveJudge {
   /** Reads the observers that the last judgment omitted. Call it before the load ends. */
   async completeEvidence(): Promise<void> {
     if (!this.#hasReadAll) await this.#read(this.#source.observations, await this.#catchUp())
+  }
+
+  /** Reads the evidence that the heal of this fault would erase. */
+  async readBeforeHeal(fault: string): Promise<void> {
+    const observations = this.#source.observations.flatMap((own) =>
+      own.readBeforeHeal ? { read: (record: DrillRecord) => own.readBeforeHeal!(record, fault) } : [],
+    )
+    if (observations.length > 0) await this.#read(observations, (await this.#source.collector.clock.now()).atNs)
   }
 
   async #judge(period: Period): Promise<Judgment> {

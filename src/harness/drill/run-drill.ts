@@ -462,7 +462,8 @@ async function perform(run: Run): Promise<Outcome> {
   const conducted = await conductWatched(run)
   const context = { ...run.options, signal: run.signal }
   const { runbook } = run.options.loaded
-  const { restarts, ...repair } = await repairApps(context, runbook, run.steps.faults, run.collector.events)
+  const observed = { faults: run.steps.faults, events: run.collector.events, evidence: conducted.evidence }
+  const { restarts, ...repair } = await repairApps(context, runbook, observed)
   const outcome = await inspectDataSets(run, { ...conducted, evidence: { ...conducted.evidence, restarts } })
   const evidence = { ...outcome.evidence, ...(await returnLostRegions(run)) }
   const later = await restartAffectedServices(context, runbook, evidence, repair)

@@ -96,7 +96,10 @@ function fixForLoss({ faults }: Journal): string {
 /** Whether the advice for the clients replaces the rule's own remedy. */
 function hasAdvice({ advice = [] }: Journal, rule: string): boolean {
   if (rule === 'no-duplicate-rows') return advice.some(({ symptom }) => symptom === 'duplicates')
-  return ['app-recovery', 'service-recovery'].includes(rule) && advice.some(({ symptom }) => symptom !== 'duplicates')
+  return (
+    ['app-recovery', 'pool-recovery', 'service-recovery'].includes(rule) &&
+    advice.some(({ symptom }) => symptom !== 'duplicates')
+  )
 }
 
 function fixForOutage(journal: Journal): string {

@@ -18,7 +18,9 @@ export const isOutage = (impact: Impact): boolean => ['crash', 'down', 'slow'].i
 function impactsOfCase({ rules, faults }: Journal): readonly Impact[] {
   if (faults.every(({ mode }) => mode === undefined)) return []
   const failed = rules.filter(({ status }) => status === 'fail')
-  const found = failed.flatMap((rule) => rule.impacts ?? [])
+  const all = failed.flatMap((rule) => rule.impacts ?? [])
+  // During an outage, broken connections are its cause and no further impact.
+  const found = failed.flatMap(({ id, impacts: own = [] }) => (id === 'pool-recovery' && all.some(isOutage) ? [] : own))
   if (failed.some(({ id }) => id === 'no-duplicate-rows')) found.push('duplicates')
   if (failed.some(({ id }) => id === 'service-recovery') && !found.some(isOutage)) found.push('degraded')
   return found

@@ -11,6 +11,7 @@ import {
 } from '#schema/journal.ts'
 import { formatCount } from '#schema/values.ts'
 import { targetName } from '#schema/service.ts'
+import { heldIn, totalOf } from '#schema/connections.ts'
 import { clockOf } from './clock.ts'
 import { truncate } from './format.ts'
 import type { ReportInput } from './report-input.ts'
@@ -142,16 +143,20 @@ function exitBars(input: ReportInput, own: Service, endS: number): Bar[] {
     }))
 }
 
-function hungBars(journal: Journal, own: Service): Bar[] {
+/** A bar for each run of counts in which the service had hung connections. */
+function hungBars({ journal, evidence }: ReportInput, own: Service): Bar[] {
   const { secondsOf } = clockOf(journal)
-  return journal.faults.flatMap(({ connections, availableNs, healBeganNs }): Bar | [] => {
-    const { length } = (connections?.owners ?? []).filter(
-      ({ service, state }) => hasName(own, service) && (state === 'hung' || state === 'connecting'),
-    )
-    if (length === 0 || availableNs === null || healBeganNs === null) return []
-    const text = `${formatCount(length, 'connection')} hung`
-    return { range: [secondsOf(availableNs), secondsOf(healBeganNs)], kind: 'impaired', text }
-  })
+  const bars: Bar[] = []
+  let fromMs: number | undefined
+  for (const count of evidence?.connections ?? []) {
+    const hung = heldIn(count, 'hung', 'connecting').filter(({ service }) => hasName(own, service))
+    if (hung.length > 0 && fromMs !== undefined) bars.pop()
+    fromMs = hung.length === 0 ? undefined : (fromMs ?? count.hungSinceMs ?? count.atMs)
+    if (fromMs === undefined) continue
+    const range = [secondsOf(journal.originNs!, fromMs), secondsOf(journal.originNs!, count.atMs)] as const
+    bars.push({ range, kind: 'impaired', text: `${formatCount(totalOf(hung), 'connection')} hung` })
+  }
+  return bars
 }
 
 /** The lines that the diagnosis quotes, and the errors that were not logged before the fault. */
@@ -198,7 +203,7 @@ export function serviceLanes(input: ReportInput, whole: Range): Lane[] {
     const { service, site } = own
     const states = [
       ...roleBars(journal, own, whole),
-      ...hungBars(journal, own),
+      ...hungBars(input, own),
       ...exitBars(input, own, whole[1]),
       ...stoppedBars(journal, own, whole[1]),
     ]

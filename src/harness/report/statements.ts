@@ -132,6 +132,8 @@ export function rootProblemsOf(journal: Journal): readonly RuleResult[] {
     if (id === 'drill-complete') return journal.interruption !== null
     if (hasBacklog && id === recovery?.id && status === 'unknown' && journal.unverified?.['rto.restoredMs']) return true
     if (recovery === undefined || (status === 'fail' && recovery.status !== 'fail')) return false
+    // The drill ended before the connections had had their time.
+    if (id === 'pool-recovery') return status === 'unknown' && recovery.status === 'fail'
     return journal.rto.ongoingOutageMs !== null && endlessOutageRules.has(id)
   }
   const roots = problems.filter((problem) => !isRepeated(problem))

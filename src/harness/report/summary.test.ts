@@ -52,11 +52,11 @@ const examples = {
   // The tutorial's app.
   'cases-fail': await withCases(withCheck, {
     reset: { respond: recoversAfter(Infinity), exitsAfterMs: -4000 },
-    silent: { connections: { hung: 3, owners: [{ service: 'app', state: 'hung' }] } },
+    silent: { connections: { hung: 3 } },
     'read-only': null,
     'new-address': {
       respond: recoversAfter(Infinity),
-      connections: { connecting: 10, owners: [{ service: 'app', state: 'connecting' }] },
+      connections: { connecting: 10 },
     },
   }),
   'cases-unknown': await withCases(withWrites, { reset: { connections: { spare: 0 } }, silent: {} }),

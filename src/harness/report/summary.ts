@@ -205,8 +205,9 @@ function namedRows(
     ...row,
     level: undefined,
     label: '',
-    text:
-      row.label === '' || row.label === 'app-recovery' ? withoutImplicitRegion(row.text) : `${row.label}: ${row.text}`,
+    text: ['', 'app-recovery', 'pool-recovery'].includes(row.label)
+      ? withoutImplicitRegion(row.text)
+      : `${row.label}: ${row.text}`,
     style: row.style ?? (row.level === 'fail' ? 'red' : 'yellow'),
   })
   const [problem, ...problems] = problemRows(journal).map(inline)

@@ -4,6 +4,7 @@ import { findingExamples } from '#test/rules/findings.ts'
 import { livenessExamples } from '#test/rules/liveness.ts'
 import { mapExamples } from '#test/rules/map.ts'
 import { objectiveExamples } from '#test/rules/objectives.ts'
+import { poolExamples } from '#test/rules/pools.ts'
 import { safetyExamples } from '#test/rules/safety.ts'
 import { serviceExamples } from '#test/rules/services.ts'
 import { validityExamples } from '#test/rules/validity.ts'
@@ -13,6 +14,7 @@ testExamples(coreRules, {
   ...objectiveExamples,
   ...safetyExamples,
   ...livenessExamples,
+  ...poolExamples,
   ...serviceExamples,
   ...validityExamples,
   ...findingExamples,

@@ -16,6 +16,8 @@ import { passesStage, sendsProbes } from '#harness/runbook/load-sample.ts'
 import { isOfOptionalStores } from '#schema/database-failover.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { methodLeaves } from '#schema/runbook-steps.ts'
+import { connectionsOf } from '#harness/measure/services/pools.ts'
+import { heldIn } from '#schema/connections.ts'
 import { applyRule } from './apply.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
 import { rpo } from './objectives/loss.ts'
@@ -229,10 +231,12 @@ const coverageFindings = [
     remedy: 'Add a `write` request, and run the case `silent`.',
     notApplicable: needsEmulation,
     find: ({ context: { record, stack } }) =>
-      record.faults.flatMap(({ connections, store, mode }) => {
-        if (connections === undefined || store?.isOptional) return []
-        const { open, used, idle, active } = connections
-        if (mode === 'read-only' && idle > 0 && active === 0)
+      record.faults.flatMap((fault) => {
+        const { pool, store, mode } = fault
+        if (pool === undefined || store?.isOptional) return []
+        const { open, used } = pool
+        const held = heldIn(connectionsOf(record, fault))
+        if (mode === 'read-only' && held.length > 0 && held.every(({ state }) => state === 'idle'))
           return 'Some read-only connections stayed idle, and were not tested.'
         const mayBypassPool = store === undefined && used === 0 && (open > 0 || stack.isAvailabilityOnly)
         return mayBypassPool

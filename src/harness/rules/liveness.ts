@@ -16,6 +16,7 @@ import { formatMs } from '#schema/values.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { policy } from '#harness/policy.ts'
 import { targetName } from '#schema/service.ts'
+import { connectionsOf } from '#harness/measure/services/pools.ts'
 import { notRecorded, whyNotCollected } from './evidence.ts'
 import {
   eventAt,
@@ -214,8 +215,8 @@ const noLateRelapse: Rule = {
   notApplicable({ context: { record }, incidents }) {
     const failover = record.faults.findLast(({ mode }) => mode !== undefined)
     if (failover === undefined || record.evidence.appExits === undefined) return 'no failover was emulated'
-    const { hung = 1, connecting = 0, active = 0, idle = 0 } = failover.connections ?? {}
-    if (hung + connecting + active + idle > 0) return 'the heal closed broken connections, which can cause errors'
+    if (connectionsOf(record, failover)?.held.length !== 0)
+      return 'the heal closed broken connections, which can cause errors'
     const isDown = incidents.some(({ restored }) => restored.ongoingOutageMs !== null)
     return isDown || exitsDuring(record, failover).length > 0 ? 'the app had not recovered' : null
   },

@@ -35,7 +35,7 @@ export const serviceRecovery = {
     const limitMs = serviceRecoveryLimitMs(record.runbook)
     const span = { fromMs: disturbed!.toMs, toMs: observed.toMs }
     const problems = affectedServices.flatMap((service): Outcome | [] => {
-      const clients = clientsBehindError(service, record.faults)
+      const clients = clientsBehindError(service, record)
       const cause = clients.length === 0 ? '' : `${clients.join(', ')} kept using a read-only connection, and `
       const symptoms = cause + describeSymptoms(service)
       if (service.state === 'failed') {

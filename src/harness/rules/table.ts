@@ -17,6 +17,7 @@ import { regionReturn } from './objectives/region-return.ts'
 import type { Period, Rule } from './rule.ts'
 import { safetyRules } from './safety.ts'
 import { serviceRecovery } from './services.ts'
+import { poolRecovery } from './pools.ts'
 import { validityRules } from './validity.ts'
 import { watchRules } from './watch.ts'
 
@@ -44,6 +45,7 @@ export const coreRules: readonly Rule[] = [
   ...Object.values(objectiveRules),
   expectations,
   effect,
+  poolRecovery,
   ...safetyRules,
   ...livenessRules,
   ...validityRules,

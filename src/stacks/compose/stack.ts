@@ -5,6 +5,7 @@ import { singleDataSet } from '#schema/data-set.ts'
 import { formatSettingValue, topologyDifferences } from '#schema/topology-difference.ts'
 import { describeMounts } from './bind-mounts.ts'
 import { composeClockSkew } from './clocks.ts'
+import { observeConnections } from './database/connection-observer.ts'
 import { databaseFailover } from './database/failover.ts'
 import { type Definition, loadDefinition, reloadDefinition } from './definition.ts'
 import { describeInternetAccess } from './external-hosts.ts'
@@ -98,6 +99,7 @@ export const composeStack: Stack<ComposeTopology> = {
   }),
   dataSets: (topology) => singleDataSet(dataSetName, topology),
   faults: [databaseFailover, composeClockSkew],
+  observers: [{ start: ({ world }) => observeConnections(world as ComposeWorld) }],
   commands: addCommands,
   problems: findProblems,
   roles: async (world) => ({ members: await readMembers(world) }),

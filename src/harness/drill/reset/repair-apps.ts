@@ -1,8 +1,11 @@
 // Readies the apps for an emulated failover, and repairs them after one. A restart is the surest way, so the others are
 // used only for apps that start slowly.
 import { faultOfWorld } from '#chaos/library.ts'
+import { exitsOf } from '#harness/measure/history/exits.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 import { appsOf } from '#harness/registry.ts'
 import { nominalTarget } from '#harness/runbook/role-targets.ts'
+import { type ConnectionCount, totalOf } from '#schema/connections.ts'
 import type { AppRestart } from '#schema/evidence.ts'
 import type { FaultRecord, Journal } from '#schema/journal.ts'
 import { areasOf } from '#schema/layout.ts'
@@ -10,12 +13,11 @@ import { extraRequestsCall } from '#schema/operation.ts'
 import { resultOf, wasViolated, withholdsPass } from '#schema/rules.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
-import type { TimelineEvent } from '#schema/timeline.ts'
 import { targetName } from '#schema/service.ts'
 import { pause, waitUntil } from '#util/wait.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
-import { describeExit, describeHeldConnections } from '../steps/app-failover.ts'
+import { formatCount } from '#schema/values.ts'
 import { repairServices } from './repair-services.ts'
 import { restartApps, type RestartContext, tryWorkload } from './restart-apps.ts'
 
@@ -76,6 +78,13 @@ async function reconnect(
   })
 }
 
+/** Null if the apps hold no connection from before the failover. */
+function describeDamage(count: ConnectionCount | undefined): string | null {
+  if (count === undefined) return 'the connections could not be counted'
+  if (count.isServerFull) return 'the database had no free connection'
+  return count.held.length === 0 ? null : `${formatCount(totalOf(count.held), 'broken connection')} remained`
+}
+
 export interface Repair {
   readonly restarts: readonly AppRestart[]
   /** Set if damaged apps serve requests again without a restart. */
@@ -86,8 +95,7 @@ export interface Repair {
 export async function repairApps(
   context: RestartContext,
   runbook: Runbook,
-  faults: readonly FaultRecord[],
-  events: readonly TimelineEvent[],
+  { faults, events, evidence }: Pick<DrillRecord, 'faults' | 'events' | 'evidence'>,
 ): Promise<Repair> {
   // A permanent fault is still being monitored, so a restart would count as interference.
   if (context.signal.aborted || faults.some(({ permanent }) => permanent)) return { restarts: [] }
@@ -96,12 +104,13 @@ export async function repairApps(
   if (failover === undefined || repairs.length > 0) return { restarts: repairs }
 
   const restart = (reason: string) => restartApps(context, 'after', reason).catch(() => [])
-  const exit = describeExit(events, failover)
-  if (exit !== null) return { restarts: await restart(exit) }
-  const held = describeHeldConnections(failover.connections)
+  const exit = exitsOf({ events }).find(({ atNs }) => BigInt(atNs) >= BigInt(failover.firstNs))
+  if (exit !== undefined) return { restarts: await restart(`${exit.container} exited`) }
+  const count = evidence.connections?.findLast(({ fault }) => fault === failover.id)
+  const held = describeDamage(count)
   if (held !== null) {
     // Requests show only the state of the main database's pool, and a leak would fill the server again.
-    const mayReconnect = startsSlowly(context) && failover.store === undefined && !failover.connections?.isServerFull
+    const mayReconnect = startsSlowly(context) && failover.store === undefined && !count?.isServerFull
     if (mayReconnect && (await reconnect(context, runbook, failover).catch(() => false)))
       return { restarts: [], hasReconnected: true }
     return { restarts: await restart(held) }

@@ -197,6 +197,8 @@ export class AwaitedEvents {
     }
     if (unmet.length === 0)
       unmet = await this.#judge.waitForRules('fault', deadlineMs - performance.now(), wait, { condition })
+    // The heal could release a broken connection whose time has not run out yet.
+    if (unmet.length > 0) await this.#judge.waitForRules('fault', Math.max(limitMs, objectives.rto ?? 0), wait)
     note(unmet.length === 0 ? 'requests succeed' : `not recovered: ${unmet.join('; ')}`)
   }
 

@@ -34,7 +34,6 @@ interface LiveFault {
   /** The heal in progress, if any. It may overlap later steps, because it can depend on other faults being healed. */
   healing: Promise<string> | null
   readonly healsInBackground: boolean
-  hasFinalEvidence?: true
   /** Set if a person caused it. It enters the ledger only if the drill has to heal it. */
   readonly isAdopted?: true
   /** Set if a person ended it. */
@@ -56,6 +55,7 @@ export interface LiveFaultsContext {
   /** Also knows the runbook's secrets, unlike the world. */
   readonly redact: Redact
   readonly collector: Pick<Collector, 'note'>
+  readonly beforeHeal?: (id: string) => Promise<void>
 }
 
 export class LiveFaults {
@@ -310,20 +310,6 @@ export class LiveFaults {
     return this.records.findLast(({ mode, healedNs }) => mode !== undefined && healedNs === null)
   }
 
-  /** Reads the evidence that would be recorded if the fault were healed now. */
-  async preview(id: string): Promise<Partial<FaultRecord>> {
-    const { world } = this.#context
-    const { entry } = this.#faults.find(({ record }) => record.id === id)!
-    return (await faultOfWorld(world, entry.kind).observe?.(world, entry, 'ending')) ?? {}
-  }
-
-  /** Records a preview that has decided the result. A later timeout must not erase it before the heal. */
-  keepPreview(id: string, evidence: Partial<FaultRecord>): void {
-    const fault = this.#faults.find(({ record }) => record.id === id)!
-    fault.record = { ...fault.record, ...evidence }
-    fault.hasFinalEvidence = true
-  }
-
   isKnown(id: string): boolean {
     return [...this.#faults.map(({ record }) => record), ...this.#context.hosts.faults].some((each) => each.id === id)
   }
@@ -358,8 +344,11 @@ export class LiveFaults {
         `the fault had already ended ${formatMs(Number(BigInt(endedNs) - BigInt(firstNs)) / 1e6)} after it began: ${endedBy}`,
       )
     const stage = endedNs === null ? 'ending' : 'ended'
-    if (fault.record.healBeganNs === null && !fault.hasFinalEvidence)
-      await this.#observe(fault, stage).catch((error: unknown) => note(`evidence is missing: ${messageOf(error)}`))
+    const noteMissing = (error: unknown): void => note(`evidence is missing: ${messageOf(error)}`)
+    if (fault.record.healBeganNs === null) {
+      await this.#context.beforeHeal?.(id).catch(noteMissing)
+      await this.#observe(fault, stage).catch(noteMissing)
+    }
     // If the heal is retried, keep the start time of the first attempt.
     const beganNs = fault.record.healBeganNs ?? (await world.wan.clockNs().catch(() => null))?.toString() ?? null
     fault.record = { ...fault.record, healBeganNs: beganNs }

@@ -28,7 +28,6 @@ import type { OperatorCommand } from '#harness/stack.ts'
 import { canChangeState } from '#schema/external.ts'
 import { belongsTo } from '#schema/data-set.ts'
 import { LiveJudge } from '../live-judge.ts'
-import { waitForConnections } from './app-failover.ts'
 import { AwaitedEvents } from './awaited-events.ts'
 import { waitForBaseline } from './baseline.ts'
 import { type Branch, requiresDisturbance, runParallel, settling, StepFailed, whySkipped } from './branch.ts'
@@ -82,7 +81,7 @@ export class StepRunner {
     const { world, collector } = context
     this.#context = context
     this.scopeOf = createTargetScopes(context)
-    this.liveFaults = new LiveFaults(this.#context)
+    this.liveFaults = new LiveFaults({ ...this.#context, beforeHeal: (id) => this.judge.readBeforeHeal(id) })
     this.survivors = new SurvivorReader(world, collector, () => this.faults)
     this.countedAreas = trackIsolation(context.runbook, collector.loads[0], () => this.liveFaults.isolating)
     this.judge = new LiveJudge({ ...context, steps: this, lastChangeNs: () => lastChangeNs(this.changes) })
@@ -358,7 +357,6 @@ export class StepRunner {
       { ...branch, note },
       backNs === undefined ? undefined : BigInt(backNs),
     )
-    if (backNs !== undefined) await waitForConnections(this.#context.collector, this.liveFaults, branch.signal, note)
   }
 
   async #runManual(at: string, instruction: string, branch: Branch, note: Note): Promise<void> {

@@ -3,6 +3,7 @@ import { type FaultRecord, hasTarget } from '#schema/journal.ts'
 import { isWithin, sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { loadClients } from '#schema/traffic.ts'
 import { policy } from '#harness/policy.ts'
+import { connectionsOf } from './pools.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'
 import { type Edge, edgesOf, intervalMs, totalOf } from './dependencies.ts'
@@ -42,9 +43,7 @@ export function reusesReadOnlyConnections(
     const refusals = operations.filter((write) => isRefusedWrite(write) && isWithin(write.sentMs, { fromMs, toMs }))
     return refusals.length >= policy.minFailures + maxRefusalsPerConnection * connections
   }
-  return (
-    outnumber(downtime.fromMs, opened + (fault.connections?.open ?? 0)) || outnumber(backMs, fault.demotedConnections)
-  )
+  return outnumber(downtime.fromMs, opened + (fault.pool?.open ?? 0)) || outnumber(backMs, fault.demotedConnections)
 }
 
 /** The services that lost their connections, and exchanged nothing with the read-only server afterwards. */
@@ -52,7 +51,7 @@ export function findLateReconnects(record: DrillRecord, fault: FaultRecord): rea
   const downtime = periodOf(record, fault)
   const afterCut = { ...downtime, fromMs: sinceMs(record.originNs, fault.lastNs) + intervalMs }
   return edgesToStore(record, fault)
-    .filter(({ caller }) => fault.connections?.discardedBy?.includes(caller))
+    .filter(({ caller }) => connectionsOf(record, fault)?.discardedBy?.includes(caller))
     .filter((edge) => totalOf([edge], 'connections', downtime) + totalOf([edge], 'replies', afterCut) === 0)
     .map(({ caller }) => caller)
 }

@@ -1,9 +1,11 @@
 // Determines whether each service of a compose stack has recovered (contributing/measuring.md#the-recovery-of-each-service).
 import type { Evidence } from '#schema/evidence.ts'
-import { type FaultRecord, hasTarget } from '#schema/journal.ts'
 import { appRecoveryLimitMs, regionReturnLimitMs, type Runbook } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import { loadClients } from '#schema/traffic.ts'
+import { heldIn } from '#schema/connections.ts'
+import type { DrillRecord } from '../record.ts'
+import { connectionsOf } from './pools.ts'
 import { findCrashLoops } from './crash-loops.ts'
 import { DependencyMap } from './dependencies.ts'
 import { mostFrequent } from './error-lines.ts'
@@ -91,14 +93,10 @@ export function findAffectedServices(
 }
 
 /** The services that still used a read-only connection to a store that logs errors. They may log none themselves. */
-export function clientsBehindError(
-  { name, error }: AffectedService,
-  faults: readonly FaultRecord[],
-): readonly string[] {
+export function clientsBehindError({ name, error }: AffectedService, record: DrillRecord): readonly string[] {
   if (error === undefined) return []
-  const own = faults.filter((fault) => hasTarget(fault, name))
-  const owners = own.flatMap(({ connections }) => connections?.owners ?? [])
-  return [...new Set(owners.filter(({ state }) => state === 'active').map(({ service }) => service))]
+  const active = record.faults.flatMap((fault) => heldIn(connectionsOf(record, fault), 'active'))
+  return [...new Set(active.filter(({ store }) => store === name).map(({ service }) => service))]
 }
 
 /** The services that the load did not reach. Null if that is unknown, because some traffic was not counted. */

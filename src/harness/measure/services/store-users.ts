@@ -4,6 +4,8 @@ import { type FaultRecord, hasTarget } from '#schema/journal.ts'
 import { isWithin, sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { appRecoveryLimitMs } from '#schema/runbook.ts'
 import { loadClients } from '#schema/traffic.ts'
+import { heldIn } from '#schema/connections.ts'
+import { connectionsOf } from './pools.ts'
 import { toClientOperation } from '../history/operations.ts'
 import { percentile } from '../incidents/service.ts'
 import type { DrillRecord } from '../record.ts'
@@ -67,5 +69,6 @@ export function hasBacklog(record: DrillRecord, fault: FaultRecord): boolean {
     .map(({ intendedMs, doneMs }) => doneMs - intendedMs)
   // A queue delays nearly all requests, unlike a few broken connections.
   const isQueued = (percentile(latenciesMs, 0.1) ?? 0) > runbook['steady-state-hypothesis'].p99
-  return isQueued && fault.connections?.active === 0 && keepsUsingStore(record, fault, span)
+  const isWritable = heldIn(connectionsOf(record, fault), 'active').length === 0
+  return isQueued && isWritable && keepsUsingStore(record, fault, span)
 }

@@ -4,12 +4,11 @@ import { bypassDatabase, countMisses, downtimeOf, readsBypassDatabase } from '#h
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { failoverOf } from '#harness/measure/incidents/causes.ts'
 import { findStrayErrors } from '#harness/measure/incidents/stray-errors.ts'
-import { isRefusedWrite } from '#harness/measure/services/demotion.ts'
 import { hasBacklog } from '#harness/measure/services/store-users.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { compareWithLimit, type Timing, widenLowerBound, worstFirst } from '#harness/measure/timing.ts'
 import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
-import { type AppConnections, isOfOptionalStores, ownersOf } from '#schema/database-failover.ts'
+import { isOfOptionalStores } from '#schema/database-failover.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import type { Impact } from '#schema/rules.ts'
@@ -30,7 +29,7 @@ export const appRecovery = {
   id: 'app-recovery',
   kind: 'objective',
   summary:
-    'Once the database is back from a `database-failover`, the app recovers within the limit, with no crash, second outage, missing data or hung connection. While an optional store is down, it keeps serving.',
+    'Once the database is back from a `database-failover`, the app recovers within the limit, with no crash, second outage or missing data. While an optional store is down, it keeps serving.',
   remedy:
     'Set timeouts that close their connection and resend no write, handle errors of idle connections, and discard broken ones.',
   excusedBy: ['outside-fault', 'cpu', 'rate-limit'],
@@ -38,7 +37,7 @@ export const appRecovery = {
     const { runbook } = record
     if (emulatedFailovers(runbook).length === 0 && runbook.objectives['app-recovery'] === undefined) return undefined
     if (isOfOptionalStores(record)) return 'service continues'
-    return `${atMostMs(appRecoveryLimitMs(runbook.objectives))}, with no crash, second outage, missing data or hung connection`
+    return `${atMostMs(appRecoveryLimitMs(runbook.objectives))}, with no crash, second outage or missing data`
   },
   notApplicable: ({ context: { record } }) =>
     emulatedFailovers(record.runbook).length === 0 ? 'the runbook has no database-failover' : null,
@@ -96,11 +95,8 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   }
   if (fault.store?.isOptional) return { ...judgeOptionalStore(drill, fault), impacts: ['degraded'] }
   const relapses = findRelapses(drill, failover)
-  const defects = healMs >= backMs + limitMs ? findConnectionDefects(drill, fault, backMs + limitMs) : []
-  const details = defects.map(({ text }) => text)
+  const details: string[] = []
   const misses = [...relapses]
-  // Waiting for a CPU delays a timeout only by a moment, and makes no server refuse a request.
-  if (details.length > 0) misses.push({ kind: 'event', fromMs: backMs, toMs: healMs })
   if (relapses.length > 0) {
     details.unshift('went down again')
     outages.push('down')
@@ -113,9 +109,7 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   // A recovery in time must not hide the reason for the failure.
   const parts = timing.unknown === null ? [time, ...details] : [...details, `the time is ${time}`]
   const reason = comparison === 'within' ? `${details.join('; ')}, although requests ${time}` : parts.join('; ')
-  // During an outage, broken connections are its cause and no further impact.
-  const impacts = outages.length > 0 ? outages : defects.map(({ impact }) => impact)
-  if (misses.length > 0) return { ...fail(reason, misses), impacts, isDecisive: isHopeless }
+  if (misses.length > 0) return { ...fail(reason, misses), impacts: outages, isDecisive: isHopeless }
   if (timing.unknown !== null) return unknown(timing.unknown)
   if (strayErrors !== null) return unknown(`${time}; repeat the case to rule out a broken connection`)
   if (timing.highMs === Infinity) return unknown(`${time}; hold for longer, without "until"`)
@@ -171,20 +165,7 @@ function findRelapses({ incidents }: Drill, { incident, backMs }: Failover): rea
     }))
 }
 
-function findConnectionDefects({ context }: Drill, { connections }: FaultRecord, dueMs: number): Defect[] {
-  if (connections === undefined) return []
-  const { hung, connecting, active, isServerFull } = connections
-  const refusedWrites = context.writes().sent.filter((write) => write.sentMs > dueMs && isRefusedWrite(write))
-  const defects: Defect[] = []
-  if (hung + connecting > 0)
-    defects.push({ impact: 'hung', text: `${formatCount(hung + connecting, 'connection')} hung` })
-  if (active > 0 && refusedWrites.length >= policy.minFailures)
-    defects.push({ impact: 'degraded', text: `${formatCount(active, 'read-only connection')} in use` })
-  if (isServerFull) defects.push({ impact: 'degraded', text: "the app used up the database's connections" })
-  return defects
-}
-
-/** Describes why the requests do not show that they need the main database and its pool; null if they do. */
+/** Describes why the requests do not show that they need the main database; null if they do. */
 function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null {
   const { record, account } = context
   const operations = [...context.operations, ...account.probes].filter(({ shed }) => !shed)
@@ -199,12 +180,6 @@ function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null
     return relevantKind === 'write'
       ? 'requests succeeded while the database was down; the app acknowledges writes that it has not stored, or does not use this database over TCP'
       : readsBypassDatabase
-  if (fault.connections === undefined) return null
-  const { open, used, spare } = fault.connections
-  if (spare === 0) return 'every connection was busy, so the reset of an idle one was not tested; lower load.rate'
-  // A health check may open a connection of its own. A write takes the app's real path.
-  if (open > 0 && used === 0 && relevantKind === 'read')
-    return `the workload used none of the app's ${formatCount(open, 'open connection')}; use requests that go through its pool`
   return null
 }
 
@@ -214,7 +189,6 @@ function findRecoveryDoubt(
   { fault, backMs, healMs }: Failover,
   recoveredInMs: number,
 ): string | null {
-  const { connections, store } = fault
   const { faults, originNs } = context.record
   const period = { fromMs: sinceMs(originNs, fault.firstNs), toMs: healMs }
   const kill = faults.find(
@@ -223,17 +197,5 @@ function findRecoveryDoubt(
   if (kill !== undefined) return `${kill.target} was restarted, so the app may not recover without help`
   if (countMisses(context, { fromMs: backMs + recoveredInMs, toMs: healMs }) > 0)
     return 'reads still missed existing keys after requests succeeded again; the app may hide database errors'
-  if (connections === undefined) return "the app's connections could not be counted"
-  const { hung, connecting, active, idle } = connections
-  if (active > 0)
-    return `${ownersOf(connections, ['active'])} kept using a read-only connection; it hides the errors, or the workload never makes it write to ${store?.service ?? 'the database'}`
-  const held = hung + connecting + (fault.mode === 'read-only' && areIdleOnesSpare(connections) ? 0 : idle)
-  return held === 0
-    ? null
-    : `${ownersOf(connections)} kept ${formatCount(held, 'broken connection')}; use requests that go through its pool`
-}
-
-/** A pool that has replaced some connections may close the others only when it next needs them. */
-function areIdleOnesSpare({ owners, discardedBy = [] }: AppConnections): boolean {
-  return owners?.every(({ service }) => discardedBy.includes(service)) === true
+  return null
 }

@@ -62,6 +62,14 @@ export async function runInPods(world: ComposeWorld, pods: readonly Target[], ..
   return (await Promise.all(outputs)).join('')
 }
 
+/** All established connections in a service's pod. @throws EnvironmentError */
+export async function listSockets(world: ComposeWorld, { site, service, pod }: Service): Promise<OwnedSocket[]> {
+  const argv = ['ss', '-HOtnie', 'state', 'established', 'state', 'syn-sent']
+  const { exitCode, stdout, stderr } = await world.exec({ site, service: pod! }, argv, post.timeoutMs)
+  if (exitCode !== 0) throw new EnvironmentError(`ss failed in the pod of ${service}: ${stderr.trim()}`)
+  return parseSockets(stdout).flatMap((socket) => (socket.isEstablished ? { ...socket, service } : []))
+}
+
 /** A driver command shares its pod with the load client, whose connections do not count. */
 async function readDriverSockets(world: ComposeWorld, store: ManagedStore, pod: Target): Promise<readonly AppSocket[]> {
   const sockets = parseSockets(await runInPods(world, [pod], 'sockets', store.service))

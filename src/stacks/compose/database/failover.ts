@@ -8,6 +8,7 @@ import { type Target, targetName } from '#schema/service.ts'
 import { durationWithin, formatCount, formatMs } from '#schema/values.ts'
 import type { LedgerEntry } from '#schema/wan.ts'
 import { retryUntilSuccess } from '#util/wait.ts'
+import type { FaultRecord } from '#schema/journal.ts'
 import type { ComposeWorld } from '../health.ts'
 import { internetAccessOf } from '../permissions.ts'
 import { type ComposeTopology, failoverOf, type ManagedStore, membersOf } from '../topology.ts'
@@ -27,12 +28,13 @@ import { type InDoubt, putCommitsInDoubt } from './in-doubt.ts'
 import { closeConnections, controlLoad, findDnsCaches, keepConnectionsBusy, useIdleConnections } from './pool.ts'
 import {
   type AppSocket,
-  countHeld,
   countSpare,
   findDiscarding,
   findPooled,
   type OwnedSocket,
   parseSockets,
+  type PoolSurvey,
+  stateAfterFailover,
 } from './sockets.ts'
 import { findUnreachedStore } from './unreached-store.ts'
 
@@ -79,6 +81,7 @@ interface Cut {
 }
 
 interface Downtime {
+  readonly entry: LedgerEntry
   readonly downUntilNs: bigint
   readonly backNs: bigint
   readonly oldSockets: readonly AppSocket[]
@@ -86,7 +89,7 @@ interface Downtime {
 }
 
 /** Evidence for the drill's record. A heal does not depend on it. */
-const downtimes = new WeakMap<LedgerEntry, Downtime>()
+const downtimes: Downtime[] = []
 /** By the fault's mark. */
 const cuts = new Map<string, Cut>()
 
@@ -194,14 +197,14 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     ]
     if (mode === 'new-address') proofs.push(expectState(world, store, 'old-address', 'silent'))
     const after = await Promise.all(proofs)
-    downtimes.set(entry, { downUntilNs: firstNs, backNs: lastNs, oldSockets, emptiedTables })
+    downtimes.push({ entry, downUntilNs: firstNs, backNs: lastNs, oldSockets, emptiedTables })
     const before = `${formatCount(cut.inDoubt.commits, 'commit')} put in doubt`
     return `${before}; during the downtime, ${during.join(' and ')}; after it, ${after.join(' and ')}`
   },
   async observe(world, entry, stage) {
     const store = storeOf(world.topology, entry)
     const { mode, mark, pooled, used } = detail.parse(entry.detail)
-    const downtime = downtimes.get(entry)
+    const downtime = downtimes.find((own) => own.entry === entry)
     if (downtime === undefined || stage === 'ended') return {}
     const { downUntilNs, backNs, oldSockets, emptiedTables } = downtime
     const { inDoubt, spare } = cuts.get(mark)!
@@ -216,14 +219,9 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
         emptiedTables,
         isMultiplexed: failoverOf(store)?.isMultiplexed,
         demotedConnections: mode === 'read-only' ? oldSockets.length : undefined,
+        pool: { open: pooled.length, used, spare },
       }
-    const current = await readAppSockets(world, store)
-    const held = countHeld(mode, oldSockets, current, await elapsedMs(world, backNs))
-    const connections = { open: pooled.length, used, spare, ...held, discardedBy: findDiscarding(pooled, current) }
-    const isServerFull = await hasFilledServer(world, store, cuts.get(mark)!, current)
-    if (isServerFull) return { connections: { ...connections, isServerFull } }
-    if (sequenceOf(store, mode) !== 'in-place') return { connections }
-    return { connections, demotionDoubts: await readDemotionDoubts(world, store) }
+    return sequenceOf(store, mode) === 'in-place' ? { demotionDoubts: await readDemotionDoubts(world, store) } : {}
   },
   probeEnded: async (world, entry) =>
     (await hasRules(world, storeOf(world.topology, entry))) ? null : "the rules in the database's pod are gone",
@@ -240,6 +238,24 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     if ((await runInPods(world, await changedPods(world, entry), 'changes')) !== '') return null
     return `no rule is left, and ${await expectState(world, store, 'new', ...reachable)}`
   },
+}
+
+/** @param fault a verified failover of this process */
+export async function surveyAfterFailover(
+  world: ComposeWorld,
+  fault: Pick<FaultRecord, 'availableNs'>,
+): Promise<PoolSurvey> {
+  const { entry, backNs, oldSockets } = downtimes.find((own) => `${own.backNs}` === fault.availableNs)!
+  const { mode, mark, pooled } = detail.parse(entry.detail)
+  const store = storeOf(world.topology, entry)
+  const current = await readAppSockets(world, store)
+  const backMsAgo = await elapsedMs(world, backNs)
+  const sockets = current.flatMap((socket) => {
+    const state = stateAfterFailover(socket, mode, oldSockets, backMsAgo)
+    return state === null ? [] : { ...socket, store: store.service, state }
+  })
+  const isServerFull = await hasFilledServer(world, store, cuts.get(mark)!, current)
+  return { sockets, discardedBy: findDiscarding(pooled, current), isServerFull: isServerFull || undefined }
 }
 
 function describeStore({ managedStores }: ComposeTopology, { service, port, isOptional }: ManagedStore) {

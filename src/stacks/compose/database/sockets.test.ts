@@ -1,6 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { countHeld, countSpare, findDiscarding, findPooled, parseSockets } from './sockets.ts'
+import type { FailoverMode } from '#schema/database-failover.ts'
+import {
+  countSpare,
+  findDiscarding,
+  findHung,
+  findPooled,
+  parseSockets,
+  stateAfterFailover,
+  summarize,
+} from './sockets.ts'
 
 const sockets =
   parseSockets(`ESTAB 0      38     198.18.0.2:4001 198.18.0.3:5432 ino:71 sk:1 cubic lastsnd:900 lastrcv:9000
@@ -11,32 +20,45 @@ SYN-SENT 0   1      198.18.0.2:4005 198.18.0.3:5432 ino:75 sk:1 cubic
 `).map((socket) => ({ ...socket, service: socket.inode === '71' ? 'worker' : 'web' }))
 const old = sockets.slice(0, 3)
 
-void test('an old connection hangs if it waits for an acknowledgement or a reply', () => {
-  assert.partialDeepStrictEqual(countHeld('new-address', old, sockets, 3000), {
-    hung: 2,
-    active: 0,
-    idle: 1,
-    connecting: 1,
-  })
-  assert.partialDeepStrictEqual(countHeld('silent', old, sockets.slice(3), 3000), {
-    hung: 0,
-    active: 0,
-    idle: 0,
-    connecting: 0,
-  })
-})
+const statesAfter = (mode: FailoverMode) => sockets.map((socket) => stateAfterFailover(socket, mode, old, 3000))
 
-void test('each broken connection has an owner', () => {
-  const owners = countHeld('silent', old, sockets, 3000).owners?.map(({ service, state }) => `${service} ${state}`)
-  assert.deepEqual(owners, ['worker hung', 'web hung', 'web idle'])
+void test('an old connection hangs if it waits for an acknowledgement or a reply', () => {
+  assert.deepEqual(statesAfter('new-address'), ['hung', 'hung', 'idle', null, 'connecting'])
+  assert.deepEqual(statesAfter('silent'), ['hung', 'hung', 'idle', null, null])
 })
 
 void test('a read-only connection is active if it was used after the database was back', () => {
-  assert.partialDeepStrictEqual(countHeld('read-only', old, sockets, 3000), {
-    hung: 0,
-    active: 1,
-    idle: 2,
-    connecting: 0,
+  assert.deepEqual(statesAfter('read-only'), ['active', 'idle', 'idle', null, null])
+})
+
+void test('after a real fault, only a request that the fault left unanswered hangs', () => {
+  const lines = {
+    retransmitted: '38 a:1 10.0.0.3:5432 ino:1 rto:12800 backoff:6 lastsnd:5000 lastrcv:21000',
+    acknowledged: '0 a:2 [::ffff:10.0.0.3]:5432 ino:2 rto:200 lastsnd:20010 lastrcv:20020',
+    idle: '0 a:3 10.0.0.3:5432 ino:3 lastsnd:20020 lastrcv:20010',
+    blocking: '0 a:4 10.0.0.3:5432 ino:4 lastsnd:60000 lastrcv:60010',
+    'answered since': '38 a:5 10.0.0.3:5432 ino:5 lastsnd:10 lastrcv:5000',
+  }
+  const all = Object.entries(lines).map(([service, line]) => ({ ...parseSockets(`ESTAB 0 ${line}`)[0]!, service }))
+  assert.ok(all.every(({ peerAddress }) => peerAddress === '10.0.0.3'))
+  const hung = findHung(all, { faultMsAgo: 20_000, effectMsAgo: 19_900 })
+  assert.deepEqual(
+    hung.map(({ service, requestMsAgo }) => [service, requestMsAgo]),
+    [
+      ['retransmitted', 17_600],
+      ['acknowledged', 20_010],
+    ],
+  )
+})
+
+void test('a count groups the connections by their owner, and has the start of the longest wait', () => {
+  const held = old.map((socket) => ({ ...socket, store: 'db', state: 'hung' as const }))
+  assert.partialDeepStrictEqual(summarize('silent', { sockets: held }, 10_000), {
+    held: [
+      { service: 'worker', count: 1 },
+      { service: 'web', count: 2 },
+    ],
+    hungSinceMs: 996,
   })
 })
 

@@ -1,17 +1,24 @@
 // Determines the fate of an app's database connections from the kernel's view of its sockets.
-import type { AppConnections, FailoverMode, HeldState } from '#schema/database-failover.ts'
+import type { ConnectionCount, HeldState } from '#schema/connections.ts'
+import type { FailoverMode } from '#schema/database-failover.ts'
 
 /** No more than the load that precedes a fault, so that the queries of an app's startup do not count. */
 const recentUseMs = 2000
+/** A request that had no reply for longer before a fault expected none, or was a blocking one. */
+const inFlightMs = 1000
 
 export interface AppSocket {
   readonly inode: string
   readonly isEstablished: boolean
   /** True if it has unacknowledged data, or has received nothing since its last request. */
   readonly isWaiting: boolean
+  readonly isUnacknowledged: boolean
+  /** The first transmission of its last request. `sentMsAgo` is that of the last retransmission. */
+  readonly requestMsAgo: number
   readonly sentMsAgo: number
   readonly receivedMsAgo: number
   readonly localPort: number
+  readonly peerAddress: string
   readonly peerPort: number
 }
 
@@ -19,15 +26,39 @@ export interface OwnedSocket extends AppSocket {
   readonly service: string
 }
 
+interface HeldSocket extends OwnedSocket {
+  readonly store: string
+  readonly state: HeldState
+}
+
+export interface PoolSurvey extends Pick<ConnectionCount, 'discardedBy' | 'isServerFull'> {
+  readonly sockets: readonly HeldSocket[]
+}
+
 /** Parses the output of `ss -HOtnie`, which omits times of zero. */
 export function parseSockets(output: string): readonly AppSocket[] {
-  const lines = [...output.matchAll(/^(\S+) +\d+ +(\d+) +\S+:(\d+) +\S+:(\d+).* ino:(\d+).*/gm)]
-  return lines.map(([line, state, queued, local, peer, inode]) => {
-    const sentMsAgo = Number(/ lastsnd:(\d+)/.exec(line)?.[1] ?? 0)
-    const receivedMsAgo = Number(/ lastrcv:(\d+)/.exec(line)?.[1] ?? 0)
-    const isWaiting = Number(queued) > 0 || sentMsAgo < receivedMsAgo
-    const ports = { localPort: Number(local), peerPort: Number(peer) }
-    return { inode: inode!, isEstablished: state === 'ESTAB', isWaiting, sentMsAgo, receivedMsAgo, ...ports }
+  const lines = [
+    ...output.matchAll(/^(\S+) +\d+ +(\d+) +\S+:(\d+) +\[?(?:::ffff:)?(\S+?)\]?:(\d+) (?:.* )?ino:(\d+).*/gm),
+  ]
+  return lines.map(([line, state, queued, local, address, peer, inode]) => {
+    const field = (name: string): number => Number(new RegExp(` ${name}:([\\d.]+)`).exec(line)?.[1] ?? 0)
+    const sentMsAgo = field('lastsnd')
+    const receivedMsAgo = field('lastrcv')
+    const isUnacknowledged = Number(queued) > 0
+    // The kernel has doubled its timeout after each retransmission.
+    const retransmittingMs = isUnacknowledged ? field('rto') * (1 - 2 ** -field('backoff')) : 0
+    return {
+      inode: inode!,
+      isEstablished: state === 'ESTAB',
+      isWaiting: isUnacknowledged || sentMsAgo < receivedMsAgo,
+      isUnacknowledged,
+      requestMsAgo: sentMsAgo + retransmittingMs,
+      sentMsAgo,
+      receivedMsAgo,
+      localPort: Number(local),
+      peerAddress: address!,
+      peerPort: Number(peer),
+    }
   })
 }
 
@@ -52,24 +83,41 @@ export function countSpare(atServer: readonly AppSocket[], ports: readonly numbe
   return atServer.filter((socket) => ports.includes(socket.peerPort) && socket.sentMsAgo <= socket.receivedMsAgo).length
 }
 
-/** @param old the sockets that were established during the downtime */
-export function countHeld(
+/** The connections that have received nothing since a fault took effect, and whose last request it left unanswered. */
+export function findHung(
+  sockets: readonly OwnedSocket[],
+  { faultMsAgo, effectMsAgo }: Readonly<Record<'faultMsAgo' | 'effectMsAgo', number>>,
+): readonly OwnedSocket[] {
+  return sockets.filter(
+    ({ isWaiting, receivedMsAgo, requestMsAgo }) =>
+      isWaiting && receivedMsAgo > effectMsAgo - inFlightMs && requestMsAgo < faultMsAgo + inFlightMs,
+  )
+}
+
+/**
+ * Null if an emulated failover has not affected the socket.
+ * @param old the sockets that were established during the downtime
+ */
+export function stateAfterFailover(
+  socket: AppSocket,
   mode: FailoverMode,
   old: readonly AppSocket[],
-  current: readonly OwnedSocket[],
   backMsAgo: number,
-): Omit<AppConnections, 'open' | 'used'> {
-  const stateOf = (socket: AppSocket): HeldState | null => {
-    if (mode === 'new-address' && !socket.isEstablished) return 'connecting'
-    if (!old.some(({ inode }) => inode === socket.inode)) return null
-    if (mode === 'read-only') return socket.sentMsAgo < backMsAgo ? 'active' : 'idle'
-    return socket.isWaiting ? 'hung' : 'idle'
-  }
-  const owners = current.flatMap((socket) => {
-    const state = stateOf(socket)
-    return state === null ? [] : { service: socket.service, state }
+): HeldState | null {
+  if (mode === 'new-address' && !socket.isEstablished) return 'connecting'
+  if (!old.some(({ inode }) => inode === socket.inode)) return null
+  if (mode === 'read-only') return socket.sentMsAgo < backMsAgo ? 'active' : 'idle'
+  return socket.isWaiting ? 'hung' : 'idle'
+}
+
+export function summarize(fault: string, { sockets, ...facts }: PoolSurvey, atMs: number): ConnectionCount {
+  const groups = Map.groupBy(sockets, ({ service, store, state }) => `${service} ${store} ${state}`)
+  const held = [...groups.values()].map((same) => {
+    const { service, store, state } = same[0]!
+    return { service, store, state, count: same.length }
   })
-  const counts = { hung: 0, active: 0, idle: 0, connecting: 0 }
-  for (const { state } of owners) counts[state] += 1
-  return { ...counts, owners }
+  const count: ConnectionCount = { fault, atMs: Math.round(atMs), held, ...facts }
+  const waitsMs = sockets.flatMap(({ state, requestMsAgo }) => (state === 'hung' ? requestMsAgo : []))
+  if (waitsMs.length > 0) count.hungSinceMs = Math.round(atMs - Math.max(...waitsMs))
+  return count
 }

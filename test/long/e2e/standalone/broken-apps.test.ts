@@ -38,7 +38,7 @@ for (const [topology, defect, name, verdict, reason] of [
 ] as const)
   void test(`with ${topology}, the defect ${defect} gives ${verdict} in the case ${name}`, async () => {
     const journal = await drill(topology, defect, name)
-    assert.match(resultOf(journal, 'app-recovery').reason, reason)
+    assert.match(['app-recovery', 'pool-recovery'].map((id) => resultOf(journal, id).reason).join('; '), reason)
     assert.equal(journal.verdict, verdict)
   })
 

@@ -9,6 +9,9 @@ import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { faultOf } from '#chaos/library.ts'
 import { type FailoverMode, failoverModes } from '#schema/database-failover.ts'
 import { manualDrill } from '#schema/wan.ts'
+import { surveyAfterFailover } from '#stacks/compose/database/failover.ts'
+import { summarize } from '#stacks/compose/database/sockets.ts'
+import type { ComposeWorld } from '#stacks/compose/health.ts'
 import { writeProject } from '#test/fixtures/compose-project.ts'
 import { products } from '#test/fixtures/managed-databases.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
@@ -88,7 +91,7 @@ for (const [name, product] of Object.entries(products))
         assert.match(await app('open/early/store'), expected[mode].connect)
         if (mode === 'silent') await app('close/early')
         await proveFault(world, entry)
-        const { databaseDownUntilNs = '0' } = await fault.observe!(world, entry, 'proven')
+        const { databaseDownUntilNs = '0', availableNs, pool } = await fault.observe!(world, entry, 'proven')
         assert.ok(BigInt(databaseDownUntilNs) - BigInt(entry.injectedNs) > 4_990_000_000n)
 
         assert.match(await app('write/used/refused'), expected[mode].write)
@@ -110,25 +113,18 @@ for (const [name, product] of Object.entries(products))
           (await run('db', ...product.shell, ...product.sessions)).includes('spare'),
           mode === 'read-only' && !restarts,
         )
-        const { connections, demotionDoubts = {} } = await fault.observe!(world, entry, 'ending')
+        const { demotionDoubts = {} } = await fault.observe!(world, entry, 'ending')
         const hasDoubts = mode === 'read-only' && name === 'mysql'
         assert.deepEqual(demotionDoubts, hasDoubts ? { exemptAccount: 'root', hasUntrueRole: true } : {})
         const spare = mode === 'reset' || restarts ? 2 : undefined
-        const { owners, discardedBy: _services, ...counts } = connections!
-        assert.ok(owners!.every(({ service }) => service === 'app'))
-        assert.deepEqual(
-          { ...counts, used: 0 },
-          {
-            open: unblocks ? 3 : 2,
-            used: 0,
-            spare,
-            hung: 0,
-            active: 0,
-            idle: 0,
-            connecting: 0,
-            ...expected[mode].held,
-          },
+        assert.deepEqual([pool?.open, pool?.spare], [unblocks ? 3 : 2, spare])
+        const { held } = summarize(
+          mode,
+          await surveyAfterFailover(world as ComposeWorld, { availableNs: availableNs! }),
+          0,
         )
+        assert.ok(held.every(({ service }) => service === 'app'))
+        assert.deepEqual(Object.fromEntries(held.map(({ state, count }) => [state, count])), expected[mode].held)
 
         assert.deepEqual([await fault.probeEnded!(world, entry), await fault.isHealed(world, entry)], [null, null])
         await healFault(world, entry)

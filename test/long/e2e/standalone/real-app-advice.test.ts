@@ -52,5 +52,10 @@ for (const name of ['gitea', 'miniflux'])
     append(app, 'Dockerfile', snippetFor(app, 'lib/pq', 'old-address').replaceAll(/^/gm, 'ENV '))
     await app.firedrill(1, 'run', ...rate)
     assert.deepEqual(unpassedCases(app), ['silent', 'new-address'])
-    assert.equal(app.latestCases().at(-1)!.faults[0]!.connections?.connecting, 0)
+    assert.ok(
+      app
+        .latestCases()
+        .at(-1)!
+        .advice!.every(({ symptom }) => symptom !== 'old-address'),
+    )
   })

@@ -1,0 +1,43 @@
+// The connections that a fault has broken and the apps still hold (contributing/measuring.md#broken-connections).
+import { z } from 'zod'
+
+/**
+ * `hung`: it waits for an acknowledgement or a reply that will never come. The others are known only in an emulated
+ * failover. `active`: it is read-only, and was used after the database's return. `idle`: it was not used since it broke.
+ * `connecting`: it is an attempt to connect to the old address.
+ */
+const heldState = z.enum(['hung', 'active', 'idle', 'connecting'])
+export type HeldState = z.infer<typeof heldState>
+
+const heldConnections = z.object({ service: z.string(), store: z.string(), state: heldState, count: z.int() })
+export type HeldConnections = z.infer<typeof heldConnections>
+
+/** One observation of the apps' pools. Times are in ms from the drill's origin. */
+export const connectionCount = z.object({
+  /** The ID of the fault that broke the connections. */
+  fault: z.string(),
+  atMs: z.number(),
+  held: z.array(heldConnections).readonly(),
+  /** The time at which the oldest hung connection had certainly begun to wait. */
+  hungSinceMs: z.number().optional(),
+  /** In an emulated failover, the services that have closed any connection that they had before it. */
+  discardedBy: z.array(z.string()).readonly().optional(),
+  /** Set if the server refused a further connection, because the apps had opened too many. */
+  isServerFull: z.literal(true).optional(),
+})
+export type ConnectionCount = z.infer<typeof connectionCount>
+
+/** Without `states`, all of them. */
+export function heldIn(count: ConnectionCount | undefined, ...states: HeldState[]): readonly HeldConnections[] {
+  return (count?.held ?? []).filter(({ state }) => states.length === 0 || states.includes(state))
+}
+
+export function totalOf(held: readonly HeldConnections[]): number {
+  return held.reduce((sum, { count }) => sum + count, 0)
+}
+
+export function ownersOf(held: readonly HeldConnections[]): string {
+  return [...new Set(held.map(({ service }) => service))].join(' and ')
+}
+
+export const isClean = ({ held, isServerFull }: ConnectionCount): boolean => held.length === 0 && !isServerFull

@@ -1,0 +1,92 @@
+// Counts the broken connections that the apps hold after any fault (contributing/measuring.md#broken-connections).
+import { listWithFailover, nameOf } from '#databases/registry.ts'
+import { type DrillRecord, type Observer, promotionMsOf, runningContainerNames } from '#harness/plugin.ts'
+import { type ConnectionCount, isClean } from '#schema/connections.ts'
+import { type FaultRecord, hasTarget, isUnproven } from '#schema/journal.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { type Service, targetName } from '#schema/service.ts'
+import type { ComposeWorld } from '../health.ts'
+import { composeServices, type ComposeTopology } from '../topology.ts'
+import { listSockets } from './control.ts'
+import { surveyAfterFailover } from './failover.ts'
+import { findHung, type PoolSurvey, summarize } from './sockets.ts'
+
+/** A count costs a command in each app's pod. */
+const recountMs = 1000
+
+function appsOf(topology: ComposeTopology): readonly Service[] {
+  return composeServices(topology).filter(({ isAppOrProxy, pod }) => isAppOrProxy && pod !== undefined)
+}
+
+/** The clients of other products may abandon a connection without closing it, which is harmless. */
+function storesOf(topology: ComposeTopology): readonly Service[] {
+  const products = listWithFailover().map(nameOf)
+  return composeServices(topology).filter(({ product = '', pod }) => products.includes(product) && pod !== undefined)
+}
+
+function affectedStores(topology: ComposeTopology, { targets, links = [] }: FaultRecord): readonly Service[] {
+  const affected = targets.length > 0 ? targets : links.flatMap(({ callers, callees }) => [...callers, ...callees])
+  return storesOf(topology).filter((store) => affected.some(({ service }) => service === store.service))
+}
+
+async function surveyAfterFault(world: ComposeWorld, fault: FaultRecord): Promise<PoolSurvey> {
+  const [running, { hosts }] = await Promise.all([runningContainerNames(world), world.wan.readSharedNetwork()])
+  const apps = appsOf(world.topology).filter((app) => running.has(targetName(app)) && !hasTarget(fault, app.service))
+  const owners = [...new Map(apps.map((app) => [app.pod, app])).values()]
+  const sockets = (await Promise.all(owners.map((app) => listSockets(world, app)))).flat()
+  const faultMsAgo = sinceMs(BigInt(fault.firstNs), await world.wan.clockNs())
+  const effectMsAgo = faultMsAgo - sinceMs(BigInt(fault.firstNs), fault.lastNs)
+  const held = await Array.fromAsync(affectedStores(world.topology, fault), async (store) => {
+    const addresses = hosts.find(({ name }) => name === targetName(store))?.addresses ?? []
+    const own = sockets.filter(({ peerAddress }) => addresses.includes(peerAddress))
+    let hung = findHung(own, { faultMsAgo, effectMsAgo })
+    if (fault.availableNs !== null && hung.length > 0) {
+      // A server that is back answers a retransmission, and the requests on the connections that it still has.
+      const ports = (await listSockets(world, store)).map(({ peerPort }) => peerPort)
+      hung = hung.filter(({ isUnacknowledged, localPort }) => !isUnacknowledged && !ports.includes(localPort))
+    }
+    return hung.map((socket) => ({ ...socket, store: store.service, state: 'hung' as const }))
+  })
+  return { sockets: held.flat() }
+}
+
+/** The time from which the apps could use new connections; undefined while a count would decide nothing. */
+function countableFromMs(record: DrillRecord, topology: ComposeTopology, fault: FaultRecord): number | undefined {
+  if (fault.returnsBeforeHeal) {
+    const isActive = fault.mode !== undefined && fault.healBeganNs === null && fault.endedNs === null
+    return isActive ? sinceMs(record.originNs, fault.availableNs!) : undefined
+  }
+  if (fault.outside || isUnproven(fault) || affectedStores(topology, fault).length === 0) return undefined
+  if (fault.availableNs !== null) return sinceMs(record.originNs, fault.availableNs)
+  return fault.healBeganNs === null ? promotionMsOf(record, fault) : undefined
+}
+
+export function observeConnections(world: ComposeWorld): ReturnType<Observer['start']> {
+  const { topology } = world
+  const hasPools = appsOf(topology).length > 0 && storesOf(topology).length > 0
+  if (!hasPools && topology.managedStores === undefined) return Promise.resolve(undefined)
+  const counts: ConnectionCount[] = []
+
+  async function count(record: DrillRecord, fault: FaultRecord): Promise<void> {
+    const survey = await (fault.returnsBeforeHeal ? surveyAfterFailover : surveyAfterFault)(world, fault)
+    counts.push(summarize(fault.id, survey, sinceMs(record.originNs, await world.wan.clockNs())))
+  }
+
+  function needsCount(record: DrillRecord, fault: FaultRecord, healedId: string | undefined): boolean {
+    const fromMs = countableFromMs(record, topology, fault)
+    if (fromMs === undefined) return false
+    if (healedId !== undefined) return fault.id === healedId
+    const last = counts.findLast((earlier) => earlier.fault === fault.id && earlier.atMs >= fromMs)
+    if (last === undefined) return true
+    // An app may dial the old address at any time.
+    const isSettled = isClean(last) && fault.mode !== 'new-address'
+    return !isSettled && sinceMs(record.originNs, record.endNs) - last.atMs >= recountMs
+  }
+
+  async function read(record: DrillRecord, healedId?: string) {
+    const faults = record.faults.filter((fault) => needsCount(record, fault, healedId))
+    await Promise.allSettled(faults.map((fault) => count(record, fault)))
+    return counts.length === 0 ? {} : { connections: counts.toSorted((left, right) => left.atMs - right.atMs) }
+  }
+  return Promise.resolve({ read, readBeforeHeal: read })
+}
