@@ -461,10 +461,10 @@ export type RunbookFile = Omit<z.infer<typeof runbookFile>, 'topology'>
 /** A runbook that leaves nothing for the loader to fill in or unroll. */
 export const runbook = runbookFile.omit({ stacks: true }).extend({
   objectives: objectives.default({}),
-  /** Set by `watch`: operations are evenly spaced, and outages are expected without a step that causes them. */
-  isWatch: z.literal(true).optional(),
   /** Set if steps are added to the method while the drill runs, as in a game day. */
   hasOpenMethod: z.literal(true).optional(),
+  /** Someone else causes the faults, at unknown times. Each outage in the history is then an incident of its own. */
+  hasUnannouncedFaults: z.literal(true).optional(),
   /** Set by `map`. */
   map: mapPlan.optional(),
   /** The reasons why rules do not apply, by the ID or the kind of the rule. */

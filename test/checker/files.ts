@@ -97,7 +97,7 @@ const recordFile = z.object({
       })
       .prefault({}),
     objectives: z.record(text, z.unknown()).optional(),
-    isWatch: z.boolean().optional(),
+    hasUnannouncedFaults: z.boolean().optional(),
     method: z.array(step),
     rollback: z.array(step).optional(),
     'steady-state-hypothesis': z.object({ 'success-rate': z.number(), p99: z.number() }),

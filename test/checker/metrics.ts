@@ -117,7 +117,7 @@ export function indexDrill(files: DrillFiles): Drill {
   const lostIds = new Set(lost.map((ack) => nameOf(ack, files)))
   const relevant = (all: readonly Op[]): readonly Op[] =>
     all.filter(({ isStale, key }) => !isStale || !lostIds.has(key))
-  const causes = record.runbook.isWatch
+  const causes = record.runbook.hasUnannouncedFaults
     ? watchCauses(files, load.to, relevant(operations), lost)
     : withScriptEffects(
         files,

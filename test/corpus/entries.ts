@@ -20,7 +20,9 @@ export interface Entry {
   readonly name: string
   /** A runbook file, which is run with long holds before and after its steps. */
   readonly runbook?: string
-  /** The arguments of firedrill. Paths are relative to the checkout. */
+  /** A program that starts the system and firedrill. It receives the results folder as its last argument. */
+  readonly script?: string
+  /** The arguments of firedrill, or of the script. Paths are relative to the checkout. */
   readonly command: readonly string[]
   readonly environment?: Readonly<Record<string, string>>
   readonly truth: Truth
@@ -62,6 +64,10 @@ function logicalSlot(name: string, environment: Record<string, string>, truth: T
   const folder = 'test/fixtures/logical-slot'
   const command = ['run', '--topology', `${folder}/topology.yaml`]
   return { name, runbook: `${folder}/promote.yaml`, command, environment, truth }
+}
+
+function watch(scenario: string, truth: Truth): Entry {
+  return { name: `watch-${scenario}`, script: 'test/corpus/watch.ts', command: [scenario], truth }
 }
 
 function kill(name: string, service: string, truth: Truth): Entry {
@@ -201,6 +207,19 @@ export const entries: readonly Entry[] = [
       why: "etcd syncs each write, and elects a leader after the power returns. The topology's RTO is for a failover.",
     },
   },
+  watch('failover', {
+    verdict: 'pass',
+    why: 'The primary stops cleanly, and its standby is promoted and gets the name within the RTO.',
+  }),
+  watch('late-operations', {
+    verdict: 'pass',
+    why: 'The same failover. The load client is frozen twice for 0.3 s, which cannot hide an outage of 30 s.',
+  }),
+  watch('moved-name', {
+    verdict: 'fail',
+    caughtBy: /no-split-brain two servers accept writes/,
+    why: 'The standby is promoted and gets the name 3 s later. Nobody stops the old primary.',
+  }),
   ...realAppEntries('miniflux', 5),
   ...realAppEntries('synapse', 10),
   ...realAppEntries('gitea', 5),

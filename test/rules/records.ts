@@ -2,6 +2,7 @@
 import type { Sample } from '#schema/sample.ts'
 import type { ClientOperation } from '#harness/measure/history/operations.ts'
 import type { DrillRecord, ExecutedStep } from '#harness/measure/record.ts'
+import { watchPlan } from '#stacks/external/watch-plan.ts'
 import { registerStack } from '#harness/registry.ts'
 import type { StackDescription } from '#harness/stack.ts'
 import type { EffectEvidence } from '#schema/effect.ts'
@@ -165,7 +166,7 @@ export function external(record: DrillRecord): DrillRecord {
 
 export function watch(periods: readonly Period[]): DrillRecord {
   const record = external(drill(periods, { plan: noFault }))
-  return { ...withRunbook(record, { isWatch: true }), events: [], evidence: { readFailures: [] } }
+  return { ...withRunbook(record, watchPlan), events: [], evidence: { readFailures: [] } }
 }
 
 /** Registers a variant of the plain stack, and returns a function that moves a record to it. */

@@ -179,7 +179,7 @@ const watchExamples: Examples = {
     isUnknown('the watch starts during the outage', watch([['down', 0, 12]]), 'began before the load'),
     isUnknown('the errors are brief', watch([['down', 10, 10.5], sameServer]), 'neither a second of errors'),
     isUnknown('the only server stalls', watch([['hung', 10, 12], sameServer]), 'a server stalled'),
-    doesNotApply('it is a drill', good, 'not a watch'),
+    doesNotApply('it is a drill', good, 'announce every fault'),
   ],
   'stable-recovery': [
     passes('two outages together meet the RTO', series(21), 'no series of outages'),

@@ -29,6 +29,7 @@ import {
   rateParser,
   readInput,
 } from '../shared.ts'
+import { watchPlan } from '#stacks/external/watch-plan.ts'
 import { WatchScreen } from '../watch-screen.ts'
 
 interface Options extends OutOptions {
@@ -137,7 +138,7 @@ function runbookOf(definition: ExternalDefinition, options: Options): Runbook {
   const objectiveSources = statementsIn({ objectives }, ([, name]) =>
     Object.hasOwn(options, name!) ? { kind: 'option', source: `--${name}` } : byDefault(),
   ).map((statement) => sourceOf(statement, 'applied'))
-  return { ...fixed, title: `Watch of ${target}`, topology, objectives, objectiveSources, isWatch: true }
+  return { ...fixed, title: `Watch of ${target}`, topology, objectives, objectiveSources, ...watchPlan }
 }
 
 /** The command line for the report, without the URL. */

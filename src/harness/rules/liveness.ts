@@ -316,7 +316,7 @@ const worldRecovered: Rule = {
   remedy: 'Read the logs of the named member. Make a restarted member rejoin without manual steps.',
   excusedBy: ['cpu'],
   notApplicable: ({ context: { record } }) =>
-    record.runbook.isWatch ? 'a watch does not inspect the system' : whyNotCollected(record, record.evidence.world),
+    whyNotCollected(record, record.evidence.world),
   judge({ context: { record, load } }) {
     const { world } = record.evidence
     if (world === undefined) return notRecorded()

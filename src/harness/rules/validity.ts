@@ -207,9 +207,7 @@ const noInterference: Rule = {
   remedy: 'Do not stop, pause or change containers during a drill.',
   excusedBy: [],
   notApplicable: ({ context: { record } }) =>
-    record.runbook.isWatch
-      ? 'a watch does not control the system'
-      : whyNotCollected(record, record.evidence.unmonitoredMs),
+    whyNotCollected(record, record.evidence.unmonitoredMs),
   judge({ context: { record } }) {
     const found = record.faults.filter(({ outside }) => outside).map((fault) => describeExternalFault(record, fault))
     if (found.length > 0) return unknown(`external interference: ${found.join('; ')}`)
@@ -227,7 +225,7 @@ const oneClock: Rule = {
   summary: "Every process that records times reads the WAN's monotonic clock, or one with a known offset from it.",
   remedy: 'Check that the named containers respond, and that they have no time namespace of their own.',
   excusedBy: [],
-  notApplicable: ({ context: { record } }) => (record.runbook.isWatch ? 'one process records all times' : null),
+  notApplicable: alwaysApplies,
   judge({ context: { record } }) {
     if (record.evidence.clocks === undefined) return notRecorded()
     const { confirmed, unconfirmed } = record.evidence.clocks

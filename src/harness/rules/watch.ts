@@ -8,7 +8,8 @@ import { formatMs } from '#schema/values.ts'
 import { policy } from '#harness/policy.ts'
 import { pass, type Rule, unknown } from './rule.ts'
 
-const onlyWatch = ({ context }: Drill) => (context.record.runbook.isWatch ? null : 'this is not a watch')
+const unlessAnnounced = ({ context }: Drill) =>
+  context.record.runbook.hasUnannouncedFaults ? null : 'the steps announce every fault'
 
 const outageObserved: Rule = {
   id: 'outage-observed',
@@ -16,7 +17,7 @@ const outageObserved: Rule = {
   summary: 'A watch sees a failover: a new primary, or an outage in which connections break.',
   remedy: 'Start the watch first, and fail over while it runs.',
   excusedBy: [],
-  notApplicable: onlyWatch,
+  notApplicable: unlessAnnounced,
   judge({ context }) {
     const problem = whyNoFailoverWasObserved(context)
     if (problem === null) return pass('clients noticed a failover')
@@ -59,7 +60,7 @@ const stableRecovery: Rule = {
     'In a watch, no series of outages exceeds the RTO. A watch cannot tell two failovers from one that relapsed.',
   remedy: 'Leave 30 s between failovers.',
   excusedBy: [],
-  notApplicable: onlyWatch,
+  notApplicable: unlessAnnounced,
   judge({ context: { record, causes } }) {
     let fromMs = 0
     for (const [index, { t0Ms, endMs }] of causes.entries()) {

@@ -49,7 +49,7 @@ export async function readWatch(folder: string): Promise<DrillRecord> {
       JSON.stringify(emptyFinalReads),
       lines,
     )
-    if (!record.runbook.isWatch || !runName.safeParse(record.world).success)
+    if (!record.runbook.hasUnannouncedFaults || !runName.safeParse(record.world).success)
       throw new Error('it belongs to another kind of drill')
     return record
   } catch (error) {

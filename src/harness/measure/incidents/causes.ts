@@ -204,7 +204,7 @@ export function withUniqueIds<Named extends { readonly id: string }>(all: readon
 export function causesOf(history: History): readonly Cause[] {
   const { record, load } = history
   const certain = withEffects(history, [...faultCauses(record), ...stepCauses(record, (step) => !isScript(step))])
-  if (record.runbook.isWatch)
+  if (record.runbook.hasUnannouncedFaults)
     for (const { fromMs, toMs, title, isTakeover } of findOutages(history)) {
       const names = { id: isTakeover ? 'takeover' : 'outage', kind: 'outage', title } as const
       certain.push({ ...observedCause(record.originNs, fromMs, names), endMs: toMs, isTakeover })

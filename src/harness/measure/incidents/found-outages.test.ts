@@ -63,7 +63,7 @@ function watch(
   })
   const record = {
     ...base,
-    runbook: { ...base.runbook, topology: { ...plainTopology, external }, isWatch: true as const },
+    runbook: { ...base.runbook, topology: { ...plainTopology, external }, hasUnannouncedFaults: true as const },
     operations: base.operations.map((operation) => ({
       ...operation,
       reason: reasons.get(operation.key) ?? null,

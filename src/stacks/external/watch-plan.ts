@@ -1,0 +1,11 @@
+// The members of a watch's plan that do not depend on its options.
+import type { Runbook } from '#schema/runbook.ts'
+
+export const watchPlan = {
+  hasUnannouncedFaults: true,
+  omittedRules: {
+    'world-recovered': 'a watch does not inspect the system',
+    'no-interference': 'a watch does not control the system',
+    'one-clock': 'one process records all times',
+  },
+} satisfies Partial<Runbook>
