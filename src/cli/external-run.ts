@@ -53,6 +53,8 @@ function describeProblem({ cause, message }: VerifyProblem): string {
 
 export class ExternalRun implements AsyncDisposable {
   readonly world: RunningWorld
+  /** Aborted if the load client exits. */
+  readonly agentExited: AbortSignal
   readonly #agent: ChildProcess
   /** Whether the driver writes to a database, from which it can remove its data. */
   readonly #hasTestData: boolean
@@ -64,6 +66,9 @@ export class ExternalRun implements AsyncDisposable {
   private constructor(world: RunningWorld, agent: ChildProcess, hasTestData: boolean) {
     this.world = world
     this.#agent = agent
+    const exiting = new AbortController()
+    agent.once('exit', () => exiting.abort(new EnvironmentError('the load client has exited')))
+    this.agentExited = exiting.signal
     this.#hasTestData = hasTestData
   }
 
@@ -152,6 +157,10 @@ export class ExternalRun implements AsyncDisposable {
   /** Keeps the data, also from `firedrill cleanup`, until the watch in `folder` is finished. */
   keepDataFor(folder: string): void {
     this.#setRemoval({ unfinishedIn: folder })
+  }
+
+  get keepsData(): boolean {
+    return this.#hasTestData && !this.#removesData
   }
 
   #setRemoval(entry: RunEntry): void {

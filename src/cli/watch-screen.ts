@@ -1,40 +1,61 @@
-// Shows a watch on standard error, and reads the user's notes. Its times are estimates; the report has the exact ones.
+// Shows a watch on standard error, and reads the user's notes. Its outages are those that the judge has measured.
 import { clearScreenDown, createInterface, cursorTo, type Interface } from 'node:readline'
-import type { DrillLines } from '#harness/record/drill-folder.ts'
+import type { LoadDisplay, Progress } from '#harness/drill/progress.ts'
+import { findUnsteadyAreas, isHanging } from '#harness/measure/incidents/steady-state.ts'
+import type { Drill } from '#harness/measure/measure.ts'
 import { secondPrimary } from '#schema/external-data.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { Operation } from '#schema/operation.ts'
-import type { Sample } from '#schema/sample.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
 import { formatMs } from '#schema/values.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { repeat } from '#util/repeat.ts'
-import type { Redact } from '#util/secrets.ts'
+import { drillProgress } from './drill-progress.ts'
 import { canPrompt } from './prompt.ts'
 import { printNotice } from './shared.ts'
 
-/** Longer than the interval of the lowest rate plus the delay of the collection. */
-const silenceMs = 2000
 /** For one outage. Some errors differ every time. */
 const maxReasons = 10
-
 const fenceAdvice =
   'FENCE THE OLD PRIMARY: stop it, or block its clients. This watch now follows the name. The writes that only the old primary has are lost, so an outage before them lasted until now'
 
-export class WatchScreen implements DrillLines, Disposable {
-  readonly #files: DrillLines
-  readonly #timer = repeat({ everyMs: 250 }, () => this.#draw())
+export class WatchScreen implements LoadDisplay {
+  /** The line of a running step would overwrite the prompt. */
+  readonly progress: Progress = {
+    display: this,
+    step: (title, work) => (this.#isOpen ? work(() => {}) : drillProgress.step(title, work)),
+  }
+  readonly #onOpen: (folder: string) => Promise<void>
   readonly #counts = { ok: 0, failed: 0, unknown: 0 }
+  #isOpen = false
   #terminal: Interface | null = null
-  #servedNs: bigint | null = null
-  #failuresInRow = 0
-  #isDown = false
-  /** The lines that were printed since the latest success. */
+  #isLatestOk = true
+  #downSinceNs: bigint | null = null
+  /** The outages before this time have been shown. */
+  #shownUntilNs = 0n
+  /** The lines that were printed since service was last normal. */
   readonly #reported = new Set<string>()
 
-  constructor(files: DrillLines, redact: Redact) {
-    this.#files = files
-    if (!canPrompt()) return
+  constructor(onOpen: (folder: string) => Promise<void>) {
+    this.#onOpen = onOpen
+  }
+
+  async open(folder: string, addNote: (text: string, atNs: bigint) => void): Promise<Disposable> {
+    await this.#onOpen(folder)
+    this.#isOpen = true
+    if (canPrompt()) this.#readNotes(addNote)
+    const timer = repeat({ everyMs: 250 }, () => this.#draw())
+    return {
+      [Symbol.dispose]: () => {
+        this.#isOpen = false
+        timer.stop()
+        this.#erase()
+        this.#terminal?.close()
+      },
+    }
+  }
+
+  #readNotes(addNote: (text: string, atNs: bigint) => void): void {
     let firstKeyNs: bigint | null = null
     process.stdin.on('keypress', () => {
       if (this.#terminal?.line === '') firstKeyNs = monotonicNs()
@@ -44,49 +65,49 @@ export class WatchScreen implements DrillLines, Disposable {
       .on('SIGINT', () => process.kill(process.pid, 'SIGINT'))
       .on('close', () => (this.#terminal = null))
       .on('error', () => {})
-      .on('line', (text) => {
-        const atNs = `${firstKeyNs ?? monotonicNs()}`
-        this.timeline({ atNs, source: 'harness', site: 'harness', kind: 'note', reason: redact(text.trim()) || 'mark' })
-      })
+      .on('line', (text) => addNote(text.trim() || 'mark', firstKeyNs ?? monotonicNs()))
   }
 
-  sample(sample: Sample): void {
-    this.#files.sample(sample)
-  }
-
-  timeline(event: TimelineEvent): void {
-    this.#files.timeline(event)
-    this.#print(BigInt(event.atNs), `${event.kind}: ${event.reason}`)
-    if (event.kind === secondPrimary) this.#print(BigInt(event.atNs), fenceAdvice)
+  timeline({ atNs, kind, reason }: TimelineEvent): void {
+    if (kind !== 'load') this.#print(BigInt(atNs), `${kind}: ${reason}`)
+    if (kind === secondPrimary) this.#print(BigInt(atNs), fenceAdvice)
   }
 
   operations(batch: readonly Operation[]): void {
-    this.#files.operations(batch)
-    for (const { outcome, intendedNs, doneNs, reason, shed, probe } of batch) {
-      if (shed) {
-        if (!probe) this.#reportOnce(BigInt(intendedNs), `WITHHELD: ${reason}`)
-        continue
-      }
-      this.#counts[outcome] += 1
-      this.#servedNs ??= BigInt(intendedNs)
-      if (outcome === 'ok') {
-        if (this.#isDown) this.#print(BigInt(doneNs), `up after about ${formatMs(sinceMs(this.#servedNs, doneNs))}`)
-        this.#isDown = false
-        this.#failuresInRow = 0
-        this.#servedNs = BigInt(doneNs)
-        this.#reported.clear()
-      } else if (BigInt(intendedNs) >= this.#servedNs) {
-        this.#failuresInRow += 1
-        if (this.#isDown) this.#reportOnce(BigInt(doneNs), `still down: ${reason}`)
-        else if (this.#failuresInRow > 1) this.#reportDown(reason)
-      }
+    for (const { outcome, intendedNs, reason, shed, probe } of batch) {
+      if (!shed) this.#counts[outcome] += 1
+      else if (!probe) this.#reportOnce(BigInt(intendedNs), `WITHHELD: ${reason}`)
+      this.#isLatestOk = outcome === 'ok'
+      if (this.#isLatestOk && this.#downSinceNs === null) this.#reported.clear()
     }
   }
 
-  #reportDown(reason: string | null): void {
-    if (!this.#isDown) this.#print(this.#servedNs!, `DOWN: ${reason ?? 'no response'}`)
-    this.#isDown = true
-    this.#reported.add(`still down: ${reason}`)
+  measured({ context, incidents }: Drill): void {
+    const { originNs, operations, load } = context.record
+    const outages = incidents.filter(({ cause }) => !cause.isTakeover && cause.t0Ns >= this.#shownUntilNs)
+    const firstNs = outages[0]?.cause.t0Ns
+    const sinceNs = this.#downSinceNs ?? firstNs ?? (isHanging(context) ? load!.toNs : null)
+    if (sinceNs === null) return
+    const failures = operations.filter(
+      ({ outcome, shed, intendedNs }) => outcome !== 'ok' && !shed && BigInt(intendedNs) >= sinceNs,
+    )
+    if (this.#downSinceNs === null) {
+      this.#downSinceNs = sinceNs
+      this.#isLatestOk &&= !isHanging(context)
+      this.#print(sinceNs, `DOWN: ${failures[0]?.reason ?? 'no response'}`)
+      this.#reported.add(`still down: ${failures[0]?.reason}`)
+    }
+    for (const { doneNs, reason } of failures) this.#reportOnce(BigInt(doneNs), `still down: ${reason}`)
+    if (isHanging(context) || findUnsteadyAreas(context).length > 0) return
+
+    // A very long outage began before the part of the record that is judged.
+    const fromMs = sinceMs(originNs, sinceNs < load!.fromNs ? sinceNs : (firstNs ?? sinceNs))
+    const endsMs = outages.flatMap(({ cause, restored }) => (restored.ms === null ? [] : cause.t0Ms + restored.ms))
+    const endMs = Math.max(...endsMs)
+    if (endMs > fromMs) this.#print(originNs + BigInt(Math.round(endMs * 1e6)), `up after ${formatMs(endMs - fromMs)}`)
+    else this.#print(load!.toNs, 'up')
+    this.#downSinceNs = null
+    this.#shownUntilNs = load!.toNs
   }
 
   #reportOnce(atNs: bigint, text: string): void {
@@ -95,13 +116,14 @@ export class WatchScreen implements DrillLines, Disposable {
     this.#print(atNs, text)
   }
 
+  #describeState(): string {
+    if (this.#downSinceNs === null) return 'up'
+    return this.#isLatestOk ? 'recovering' : `DOWN for ${formatMs(sinceMs(this.#downSinceNs, monotonicNs()))}`
+  }
+
   #draw(): void {
-    if (this.#servedNs === null) return
-    const silentMs = sinceMs(this.#servedNs, monotonicNs())
-    if (silentMs > silenceMs) this.#reportDown(null)
     const { ok, failed, unknown } = this.#counts
-    const state = this.#isDown ? `DOWN for ${formatMs(silentMs)}` : 'up'
-    this.#terminal?.setPrompt(`${state} | ${ok} ok, ${failed + unknown} failed | Enter adds a note: `)
+    this.#terminal?.setPrompt(`${this.#describeState()} | ${ok} ok, ${failed + unknown} failed | Enter adds a note: `)
     this.#terminal?.prompt(true)
   }
 
@@ -115,11 +137,5 @@ export class WatchScreen implements DrillLines, Disposable {
     this.#erase()
     // oxlint-disable-next-line no-restricted-properties -- a time of day for display, not a measurement
     printNotice(`${new Date(Date.now() - sinceMs(atNs, monotonicNs())).toISOString().slice(11)} ${text}`)
-  }
-
-  [Symbol.dispose](): void {
-    this.#timer.stop()
-    this.#erase()
-    this.#terminal?.close()
   }
 }

@@ -465,6 +465,8 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   hasOpenMethod: z.literal(true).optional(),
   /** Someone else causes the faults, at unknown times. Each outage in the history is then an incident of its own. */
   hasUnannouncedFaults: z.literal(true).optional(),
+  /** The record is saved every second, so that another process can make the final reads and the report. */
+  isResumable: z.literal(true).optional(),
   /** Set by `map`. */
   map: mapPlan.optional(),
   /** The reasons why rules do not apply, by the ID or the kind of the rule. */

@@ -24,7 +24,7 @@ function withLongHolds(file: string, folder: string): string {
   return copy
 }
 
-function record({ name, runbook, command, environment }: Entry): void {
+function record({ name, runbook, script, command, environment }: Entry): void {
   const out = join(checkout, 'drills/corpus', name)
   rmSync(out, { recursive: true, force: true })
   mkdirSync(out, { recursive: true })
@@ -35,8 +35,11 @@ function record({ name, runbook, command, environment }: Entry): void {
       stdio: ['ignore', 'inherit', 'inherit'],
     })
   const runbooks = runbook === undefined ? [] : [withLongHolds(runbook, out)]
-  const { status } = firedrill(...command, ...runbooks, '--out', out, '--no-dashboard')
-  firedrill('down')
+  const { status } =
+    script === undefined
+      ? firedrill(...command, ...runbooks, '--out', out, '--no-dashboard')
+      : spawnSync(process.execPath, [script, ...command, out], { cwd: checkout, stdio: 'inherit' })
+  if (script === undefined) firedrill('down')
   if (status === null || status >= usageError) throw new Error(`${name} was not recorded. See the output above`)
   packRecording(realpathSync(join(out, 'latest')), join(records, name))
 }

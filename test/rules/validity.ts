@@ -138,7 +138,6 @@ const drillExamples: Examples = {
       'client.eu',
     ),
     isUnknown('the evidence is missing', withEvidence(good, { clocks: undefined }), missing),
-    doesNotApply('it is a watch', watch([failover]), 'one process'),
   ],
   'link-delays': [
     passes('every path is short enough', withEvidence(onSwarm, { shortLinks: [] }), 'no real path'),

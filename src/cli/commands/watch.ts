@@ -1,17 +1,23 @@
+import { existsSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
 import { type Command, Option } from 'commander'
-import { createDrillFolder, drillName } from '#harness/record/drill-folder.ts'
+import type { DrillResult } from '#harness/drill/run-drill.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 import { byDefault, sourceOf, statementsIn } from '#harness/runbook/limits.ts'
 import { requireExternal } from '#databases/registry.ts'
 import { parseDatabaseUrl } from '#databases/url.ts'
 import { registerStack } from '#harness/registry.ts'
 import { defaultMaxRate, localArea } from '#schema/external.ts'
+import { runName } from '#schema/external-data.ts'
+import type { Journal } from '#schema/journal.ts'
+import { resultOf } from '#schema/rules.ts'
 import { type Runbook, runbook as runbookSchema } from '#schema/runbook.ts'
 import { maxDrillMs } from '#schema/values.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { defineExternal, type ExternalDefinition } from '#stacks/external/definition.ts'
+import { watchPlan } from '#stacks/external/watch-plan.ts'
 import { type ProcessLock, tryLock } from '#world/host/process-lock.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { ExternalRun } from '../external-run.ts'
@@ -29,8 +35,6 @@ import {
   rateParser,
   readInput,
 } from '../shared.ts'
-import { watchPlan } from '#stacks/external/watch-plan.ts'
-import { WatchScreen } from '../watch-screen.ts'
 
 interface Options extends OutOptions {
   readonly yes?: true
@@ -52,6 +56,8 @@ interface Options extends OutOptions {
 
 /** Notices an outage within 50 ms. */
 const defaultRate = 20
+/** After Ctrl-C, the load continues for at most this long to confirm a recovery. */
+const steadyWithinMs = 10_000
 /** The heap that the report needs for each operation, with a margin. */
 const operationBytes = 4000
 
@@ -142,12 +148,12 @@ function runbookOf(definition: ExternalDefinition, options: Options): Runbook {
 }
 
 /** The command line for the report, without the URL. */
-function commandOf({ load, objectives }: Runbook): string {
-  const words = [`./firedrill watch "$URL" --rate ${load.rate}`]
+function commandOf({ load, objectives }: Runbook): readonly string[] {
+  const words = ['./firedrill', 'watch', 'URL', '--rate', `${load.rate}`]
   if (load.reads === 1) words.push('--read-only')
   for (const name of ['rto', 'rpo'] as const)
-    if (objectives[name] !== undefined) words.push(`--${name} ${objectives[name] / 1000}s`)
-  return words.join(' ')
+    if (objectives[name] !== undefined) words.push(`--${name}`, `${objectives[name] / 1000}s`)
+  return words
 }
 
 async function lockFolder(folder: string): Promise<ProcessLock> {
@@ -164,7 +170,12 @@ async function loadStack(): Promise<void> {
 async function watch(url: string, options: Options): Promise<void> {
   const { rate = 0, maxRate = Math.max(defaultMaxRate, 2 * rate), readOnly, environment, operator } = options
   const definition = readInput('', () =>
-    defineExternal(url, { 'max-rate': maxRate, 'read-only': readOnly, environment }),
+    defineExternal(url, {
+      'max-rate': maxRate,
+      'read-only': readOnly,
+      environment,
+      within: { steady: steadyWithinMs },
+    }),
   )
   const runbook = runbookOf(definition, options)
   const signal = createInterruptSignal('ending the watch')
@@ -173,41 +184,67 @@ async function watch(url: string, options: Options): Promise<void> {
   requireWritableOut(options)
   await using run = await ExternalRun.start(...opening)
   await loadStack()
-  const folder = await createDrillFolder(options.out, drillName('watch', new Date()))
-  await using _lock = await lockFolder(folder.path)
-  function onResumable(): void {
-    run.keepDataFor(resolve(folder.path))
+  const { runCases } = await import('#harness/drill/run-cases.ts')
+  const { WatchScreen } = await import('../watch-screen.ts')
+  await using resources = new AsyncDisposableStack()
+  let resumable: string | undefined
+  const screen = new WatchScreen(async (folder) => {
+    resources.use(await lockFolder(folder))
+    run.keepDataFor(resolve(folder))
+    resumable = folder
     printNotice(
-      `watching until Ctrl-C, for at most ${Math.ceil(runbook.method[0]!.hold! / 60_000)} min. If this process is killed, run: ${finishCommand(folder.path)}`,
+      `watching until Ctrl-C, for at most ${Math.ceil(runbook.method[0]!.hold! / 60_000)} min. If this process is killed, run: ${finishCommand(folder)}`,
     )
-  }
+  })
+  // Until the load runs, Ctrl-C cancels the watch instead of finishing it.
+  const cancelling = new AbortController()
+  signal.addEventListener('abort', () => resumable ?? cancelling.abort(signal.reason))
+  const result = await runCases({
+    world: run.world,
+    loaded: { name: 'watch', file: 'watch', runbook },
+    drillsFolder: options.out,
+    seed: 1,
+    command: commandOf(runbook),
+    progress: screen.progress,
+    approve: null,
+    operator,
+    signal: AbortSignal.any([cancelling.signal, run.agentExited]),
+    finish: signal,
+  }).catch((error: unknown) => {
+    if (resumable === undefined) throw error
+    throw new EnvironmentError(
+      `the watch failed (${messageOf(error)}); to report what it recorded, run: ${finishCommand(resumable)}`,
+      { cause: error },
+    )
+  })
+  await conclude(run, result, options)
+}
+
+/** Whether the test data is no longer needed. */
+function isVerified(journal: Journal): boolean {
+  return journal.stack.isAvailabilityOnly ?? resultOf(journal, 'stores-read').status === 'pass'
+}
+
+/** @throws EnvironmentError unless the folder is that of a watch */
+async function readWatch(folder: string): Promise<DrillRecord> {
+  const { readCheckpoint } = await import('#harness/drill/checkpoints.ts')
   try {
-    using files = new WatchScreen(folder.files, (text) => run.world.redact(text))
-    const { recordWatch } = await import('#harness/drill/watch/record-watch.ts')
-    await recordWatch({
-      world: run.world,
-      runbook,
-      folder,
-      files,
-      signal,
-      operator,
-      onResumable,
-      command: commandOf(runbook),
-    })
+    const record = await readCheckpoint(folder)
+    if (!runName.safeParse(record.world).success) throw new Error('it belongs to another kind of drill')
+    return record
   } catch (error) {
     throw new EnvironmentError(
-      `the watch failed (${messageOf(error)}); to report what it recorded, run: ${finishCommand(folder.path)}`,
+      `${folder} has no record of a watch (${messageOf(error)}); use the folder that the watch printed`,
       { cause: error },
     )
   }
-  await finish(run, folder.path, options)
 }
 
-async function resume(url: string, folder: string, options: Options): Promise<void> {
+async function resume(url: string, stated: string, options: Options): Promise<void> {
   await loadStack()
-  const { readWatch } = await import('#harness/drill/watch/finish-watch.ts')
-  const { runbook, world } = await readWatch(folder)
-  await using _lock = await lockFolder(await realpath(folder))
+  const { runbook, world } = await readWatch(stated)
+  const folder = await realpath(stated)
+  await using _lock = await lockFolder(folder)
   if ((await readRunEntry(world))?.isRemoved)
     throw new EnvironmentError(
       `./firedrill cleanup has removed the data of this watch, so its writes cannot be verified`,
@@ -216,17 +253,27 @@ async function resume(url: string, folder: string, options: Options): Promise<vo
   const settings = { 'max-rate': options.maxRate ?? maxRate, 'read-only': isReadOnly, environment }
   const definition = readInput('', () => defineExternal(url, settings))
   await using run = await ExternalRun.connect(definition, world)
-  await finish(run, await realpath(folder), options, targetOf(definition) === runbook.parameters['target'])
+  const { readJournal } = await import('#harness/report/past-drill.ts')
+  const earlier = existsSync(join(folder, 'manifest.json')) ? await readJournal(folder) : null
+  // The keys may have been removed since.
+  if (earlier !== null && isVerified(earlier)) return await conclude(run, { journal: earlier, folder }, options)
+
+  const { reportRecord, resumeRecord } = await import('#harness/drill/checkpoints.ts')
+  const record = await resumeRecord(run.world, folder, drillProgress)
+  if (targetOf(definition) !== runbook.parameters['target'] && record.finalReads.primary?.keys.size === 0)
+    throw new EnvironmentError(
+      `this database has none of the keys of ${record.drill}. Either it lost them all, or it is another database; check the URL`,
+    )
+  const journal = await drillProgress.step('Write the report', () => reportRecord(run.world, folder, record))
+  await conclude(run, { journal, folder }, options)
 }
 
-async function finish(run: ExternalRun, folder: string, options: Options, isSameUrl = true): Promise<void> {
-  const { finishWatch, isVerified } = await import('#harness/drill/watch/finish-watch.ts')
-  const journal = await finishWatch(run.world, folder, drillProgress, isSameUrl)
-  if (isVerified(journal)) run.removeDataAtEnd()
+async function conclude(run: ExternalRun, result: DrillResult, options: Options): Promise<void> {
+  if (isVerified(result.journal)) run.removeDataAtEnd()
   const { printResult } = await import('./run.ts')
-  await printResult({ journal, folder }, options)
-  if (!isVerified(journal))
+  await printResult(result, options)
+  if (run.keepsData)
     printNotice(
-      `the writes could not be verified, so the test data was kept. Once the database has one reachable primary, run: ${finishCommand(folder)}`,
+      `the writes could not be verified, so the test data was kept. Once the database has one reachable primary, run: ${finishCommand(result.folder)}`,
     )
 }

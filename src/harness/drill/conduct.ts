@@ -62,7 +62,10 @@ export interface ExecutionResult {
 }
 
 /** Runs the method. Then rolls back, heals the faults and stops the load, even on failure, unless the lock was lost. */
-export async function executeDrill(run: ExecutionContext): Promise<ExecutionResult> {
+export async function executeDrill(
+  run: ExecutionContext,
+  onLoadStarted?: () => Promise<void>,
+): Promise<ExecutionResult> {
   const { options, collector, abortWatches, steps, live } = run
   const evidence: Evidence = {}
   const interruptions: string[] = []
@@ -77,6 +80,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
   try {
     await steps.liveFaults.start()
     await beginLoad(run, effects)
+    await onLoadStarted?.()
     for (const abortWatch of abortWatches) abortWatch.start()
     await steps.method(options.stepProvider)
   } catch (error) {

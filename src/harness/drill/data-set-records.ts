@@ -1,5 +1,5 @@
 // Assembles the record of each data set from the components of a drill.
-import { type DataSetRecord, emptyFinalReads } from '#harness/measure/record.ts'
+import { type DataSetRecord, emptyFinalReads, type SharedRecord } from '#harness/measure/record.ts'
 import { faultsOfDataSet, withStackFacts } from '#harness/record/stack-facts.ts'
 import { belongsTo } from '#schema/data-set.ts'
 import type { Evidence } from '#schema/evidence.ts'
@@ -7,7 +7,15 @@ import type { ExecutionContext } from './conduct.ts'
 import type { InspectedState } from './final-state/final-state.ts'
 import type { DataSetBaseline } from './reset/preflight.ts'
 
+/** The members of a record that are known before the load. */
+type RecordHeader = Pick<
+  SharedRecord,
+  'drill' | 'runbookName' | 'command' | 'targetChoice' | 'world' | 'startedAt' | 'originNs' | 'hadLeftoverState'
+>
+
 export interface RecordedRun extends ExecutionContext {
+  readonly header: RecordHeader
+  readonly clocks: Evidence['clocks']
   /** One per data set. */
   readonly baselines: readonly DataSetBaseline[]
 }

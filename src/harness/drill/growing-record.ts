@@ -53,6 +53,15 @@ export function growingRecords(source: RecordSource, evidence: Evidence, nowNs: 
   return collector.loads.map((load) => recordOf(source, load, evidence, { settledNs, nowNs }))
 }
 
+/** The start of the part that is judged. */
+export function judgedSinceNs(load: DataSetLoad, nowNs: bigint): bigint {
+  const partMs = Math.min(
+    Math.max((1000 * latestPart.operations) / load.runbook.load.rate, latestPart.minMs),
+    latestPart.maxMs,
+  )
+  return nowNs - toNs(partMs) > load.fromNs ? nowNs - toNs(partMs) : load.fromNs
+}
+
 function recordOf(
   source: RecordSource,
   load: DataSetLoad,
@@ -61,11 +70,7 @@ function recordOf(
 ): DrillRecord {
   const { world, collector, drill, originNs, steps } = source
   const { runbook, dataSet, seed } = load
-  const partMs = Math.min(
-    Math.max((1000 * latestPart.operations) / runbook.load.rate, latestPart.minMs),
-    latestPart.maxMs,
-  )
-  const fromNs = nowNs - toNs(partMs) > load.fromNs ? nowNs - toNs(partMs) : load.fromNs
+  const fromNs = judgedSinceNs(load, nowNs)
   const period = { fromNs, toNs: settledNs > fromNs ? settledNs : fromNs }
   const { operations, counts } = operationsIn(load, period)
   const index = collector.loads.indexOf(load)

@@ -1,7 +1,7 @@
 // Judges a drill while it runs, and waits for as long as a rule is pending.
 import { buildHistory } from '#harness/measure/history/history.ts'
 import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
-import { findUnsteadyAreas } from '#harness/measure/incidents/steady-state.ts'
+import { findUnsteadyAreas, isHanging } from '#harness/measure/incidents/steady-state.ts'
 import { type Drill, measureHistory } from '#harness/measure/measure.ts'
 import { sampleDurationMs } from '#harness/measure/metrics/error-rate.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
@@ -17,7 +17,6 @@ import { sinceMs } from '#schema/nanoseconds.ts'
 import { waitUntil } from '#util/wait.ts'
 import { oneAtATime } from './collect/one-at-a-time.ts'
 import { growingRecords, type RecordSource } from './growing-record.ts'
-import { hangThresholdMs } from './monitors/abort-conditions.ts'
 import type { Note } from './progress.ts'
 import { policy } from '#harness/policy.ts'
 
@@ -66,9 +65,8 @@ export class LiveJudge {
   async check(condition: Condition): Promise<readonly string[]> {
     const drills = await this.measure()
     const unmet = drills.flatMap(({ context }) => condition(context))
-    const isHanging = ({ context: { record } }: Drill): boolean =>
-      sinceMs(record.load!.toNs, record.endNs) > hangThresholdMs(record.runbook)
-    return unmet.length === 0 && (this.#isBehind(drills) || drills.some(isHanging)) ? [inFlight] : unmet
+    const isBehind = this.#isBehind(drills) || drills.some(({ context }) => isHanging(context))
+    return unmet.length === 0 && isBehind ? [inFlight] : unmet
   }
 
   /** The failures after which nothing is worth waiting for. */
@@ -110,7 +108,7 @@ export class LiveJudge {
     const needsSample =
       changedNs !== null && !expectsFinalOutage(runbook) && (await this.findDecisiveFailures()).length === 0
     if (needsSample) this.evidence.finalWait = { changedNs: `${changedNs}`, fromNs: `${fromNs}` }
-    const sampleMs = sampleDurationMs(runbook, steps.countedAreas(runbook.load.from).length)
+    const sampleMs = needsSample ? sampleDurationMs(runbook, steps.countedAreas(runbook.load.from).length) : 0
     const patienceMs = sampleMs + waitLimitMs(runbook.topology, 'steady', 0)
     const isHopeless = async (): Promise<boolean> =>
       this.#drills.some(

@@ -1,4 +1,6 @@
 // Interface through which a drill reports progress. The terminal implementation is in src/cli/.
+import type { Drill } from '#harness/measure/measure.ts'
+import type { DrillLines } from '#harness/record/drill-folder.ts'
 import type { CaseResult } from '#schema/journal.ts'
 
 export interface StepStatus {
@@ -16,7 +18,19 @@ export interface StepStatus {
 
 export type Note = (text: string) => void
 
+/** A display that follows the load itself, instead of the steps. */
+export interface LoadDisplay extends Pick<DrillLines, 'timeline' | 'operations'> {
+  /**
+   * Called when the load has started. The result is disposed when it has ended.
+   * @param addNote records a note of the user
+   */
+  open(folder: string, addNote: (text: string, atNs: bigint) => void): Promise<Disposable>
+  /** Receives the judge's measurement of the growing record every second, until service is steady again. */
+  measured(drill: Drill): void
+}
+
 export interface Progress {
+  readonly display?: LoadDisplay
   /** Runs `work` as one visible step; a note replaces the previous one. The display polls `readStatus`. */
   step<Result>(title: string, work: (note: Note) => Promise<Result>, readStatus?: () => StepStatus): Promise<Result>
   /** Prints a message that stays visible. */
@@ -34,4 +48,14 @@ export interface StepsWatcher {
   began(at: string): void
   noted(at: string, note: string): void
   ended(at: string, failed: string | null, isSkipped: boolean): void
+}
+
+/** Passes the lines for the files to a display too. */
+export function alsoShown(files: DrillLines, display: LoadDisplay | undefined): DrillLines {
+  if (display === undefined) return files
+  return {
+    ...files,
+    timeline: (event) => [files, display].forEach((lines) => lines.timeline(event)),
+    operations: (batch) => [files, display].forEach((lines) => lines.operations(batch)),
+  }
 }

@@ -13,7 +13,6 @@ import type { AppSpeed } from '#schema/calibration.ts'
 import type { AppRestart, Failure } from '#schema/evidence.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
 import type { Journal, Stall } from '#schema/journal.ts'
-import type { Runbook } from '#schema/runbook.ts'
 import { expectedOperations } from '#schema/runbook-load.ts'
 import { lostRegionsOf } from '#chaos/affected-regions.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
@@ -38,13 +37,12 @@ import { sharedEvidence } from '#harness/workloads/workloads.ts'
 import { saveResults } from '#harness/report/write-report.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { Interrupted, throwIfInterrupted } from '#util/wait.ts'
-import { type DataSet, loadFromAreas } from '#schema/data-set.ts'
 import { stackOf } from '#harness/registry.ts'
-import { mapSteps } from '#schema/runbook-steps.ts'
 import { durationOf } from '#harness/runbook/duration.ts'
 import { type InspectedState, inspectFinalState } from './final-state/final-state.ts'
 import { DrillRefused, readWanTraffic, runPreflight } from './reset/preflight.ts'
 import { withClientFacts } from './collect/client-facts.ts'
+import { Checkpoints } from './checkpoints.ts'
 import { Collector } from './collect/collector.ts'
 import {
   describeInterruption,
@@ -59,8 +57,8 @@ import { recordLeftoverState } from './reset/leftover-state.ts'
 import { emptyDnsCaches, mayBeDamaged, type Repair, repairApps } from './reset/repair-apps.ts'
 import { restartAffectedServices, type RestartContext } from './reset/restart-apps.ts'
 import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
-import { AbortWatch, type AbortWatchOptions } from './monitors/abort-watch.ts'
-import type { DataSetLoad, LoadPart } from './collect/data-set-load.ts'
+import { AbortWatch, abortWatchOptions } from './monitors/abort-watch.ts'
+import { type LoadPart, loadPartOf } from './collect/data-set-load.ts'
 import { type HostWatch, watchHosts } from './monitors/host-watch.ts'
 import type { SharedCpuMonitor } from './collect/shared-cpu-monitor.ts'
 import type { ExitWatch } from './monitors/exit-watch.ts'
@@ -71,11 +69,10 @@ import type { CountedAreas } from './steps/isolation.ts'
 import { checkLinearizability } from './final-state/linearizability.ts'
 import { evaluateProbe } from './monitors/probes.ts'
 import { findRunbookSecrets, findStepSecrets, redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
-import type { Progress } from './progress.ts'
+import { alsoShown, type Progress } from './progress.ts'
 import { EndpointWatch } from './monitors/endpoint-watch.ts'
 import { serviceObserver } from './monitors/service-watch.ts'
 import { StallWatch } from './monitors/stall-watch.ts'
-import { hangThresholdMs } from './monitors/abort-conditions.ts'
 import { disturbedPeriodOf } from './steps/changes.ts'
 import type { Observation } from '#harness/observer.ts'
 import { createMeasurementContext } from '#harness/measure/incidents/context.ts'
@@ -105,6 +102,8 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
   readonly operator?: string | undefined
   /** Ctrl-C: the drill heals, stops its load, writes what it has, and resolves with verdict `unknown`. */
   readonly signal: AbortSignal
+  /** Ends every `hold` without `until` at once. The drill then ends as planned, and can still pass. */
+  readonly finish?: AbortSignal | undefined
   /** Aborted, together with `signal`, when the world lock is lost. The drill then leaves faults and load untouched. */
   readonly lost?: AbortSignal | undefined
   readonly cpuMonitor?: SharedCpuMonitor | undefined
@@ -142,10 +141,6 @@ interface FinishedDrill extends DrillResult {
   readonly wasOverloaded: boolean
 }
 
-/** A client's operations count as up to date if they were fully read this recently. */
-const knownWithinMs = 3000
-/** A client counts as responsive if it was fully read this recently. Fetching can take long on a slow machine. */
-const responsiveWithinMs = 20_000
 /** Disk space for container logs, the report and samples. */
 const recordBaseBytes = 64 * 2 ** 20
 /** One line of ops.ndjson, plus the write's entry in the final reads. */
@@ -173,7 +168,8 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const redact: Redact = (text) => redactSteps(world.redact(text))
   const runbook = redactRunbook(loaded.runbook, redact)
   const parts = before.dataSets.map(({ dataSet }, index) => loadPartOf(dataSet, index, runbook, options.seed))
-  const count = parts.reduce((sum, part) => sum + expectedOperations(part.runbook.load, durationOf(runbook).minMs), 0)
+  const minMs = options.finish === undefined ? durationOf(runbook).minMs : 0
+  const count = parts.reduce((sum, part) => sum + expectedOperations(part.runbook.load, minMs), 0)
   const bytes = recordBaseBytes + Math.ceil(count) * operationBytes
   const { folder, drill, hadLeftoverState } = await (options.case?.createPlace(bytes) ??
     createPlace(options, startedAt, bytes))
@@ -198,7 +194,20 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const observations = (await Promise.all(observers.map((observer) => observer.start(scope)))).flatMap(
     (own) => own ?? [],
   )
+  const describeCommand = (argv = options.command) => (argv === undefined ? null : redactCommand(argv, redact))
+  const header = {
+    drill,
+    runbookName: loaded.name,
+    command: describeCommand(),
+    targetChoice: options.targetChoice,
+    world: world.name,
+    startedAt: startedAt.toISOString(),
+    originNs,
+    hadLeftoverState,
+  }
   const run: Run = prepare({
+    header,
+    clocks: before.clocks,
     options,
     drill,
     folder,
@@ -211,7 +220,10 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   })
   const { collector } = run
   options.stepProvider?.attach(run, [runbook, ...parts.map((part) => part.runbook)])
-  collector.start(originNs, (runbook['abort-when'] ?? runbook.map ?? options.stepProvider) !== undefined)
+  collector.start(
+    originNs,
+    (runbook['abort-when'] ?? runbook.map ?? options.stepProvider ?? progress.display) !== undefined,
+  )
   using _outages = announceOutages(run, scope)
   const outcome = await performOnHosts(run).catch(async (error: unknown) => {
     await live.close(null, describeInterruption(error))
@@ -227,22 +239,16 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const hosts = collector.hostClocks.summarize(world)
   if (environment && hosts) environment.hosts = hosts
   // If the folder cannot be written, saving the results reports that.
-  const command = (await options.stepProvider?.save(folder.path).catch(() => undefined)) ?? options.command
+  const command = describeCommand(await options.stepProvider?.save(folder.path).catch(() => undefined))
   const shared: SharedRecord = {
-    drill,
-    runbookName: loaded.name,
-    command: command === undefined ? null : redactCommand(command, redact),
+    ...header,
+    command,
     environment,
-    targetChoice: options.targetChoice,
-    world: world.name,
-    startedAt: startedAt.toISOString(),
-    originNs,
     endNs,
     stalls: outcome.stalls,
-    hadLeftoverState,
     // A WAN that was restarted counts from 0.
     wanBytes: carried?.sinceNs === before.carried.sinceNs ? carried.bytes - before.carried.bytes : null,
-    interruption: outcome.interruptions.length === 0 ? null : outcome.interruptions.join('; '),
+    interruption: outcome.interruptions.join('; ') || null,
     operations: collector.loads.flatMap(({ operations }) => operations),
     events: collector.events,
     samples: collector.samples,
@@ -304,7 +310,10 @@ function describeRemainingFaults({ steps, options: { world } }: Run): string {
   return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ./firedrill fault heal --world ${world.name}`
 }
 
-interface PrepareOptions extends Pick<Run, 'options' | 'drill' | 'live' | 'folder' | 'baselines' | 'observations'> {
+interface PrepareOptions extends Pick<
+  Run,
+  'options' | 'drill' | 'live' | 'folder' | 'baselines' | 'observations' | 'header' | 'clocks'
+> {
   readonly originNs: bigint
   readonly parts: readonly LoadPart[]
   readonly redact: Redact
@@ -312,6 +321,8 @@ interface PrepareOptions extends Pick<Run, 'options' | 'drill' | 'live' | 'folde
 
 /** Creates the drill's components without starting them. */
 function prepare({
+  header,
+  clocks,
   options,
   drill,
   folder,
@@ -323,7 +334,7 @@ function prepare({
   observations,
 }: PrepareOptions): Run {
   const { runbook } = options.loaded
-  const collector = new Collector(options.world, parts, folder.files, redact)
+  const collector = new Collector(options.world, parts, alsoShown(folder.files, options.progress.display), redact)
   const epochsBefore = baselines.map(({ epoch }) => epoch?.epoch ?? 0)
   const probes = (runbook['abort-when']?.probes ?? []).map((probe) => async (): Promise<Failure | null> => {
     const failure = await evaluateProbe(steps.scopeOf('abort-when'), probe, collector.clock).catch(
@@ -361,48 +372,20 @@ function prepare({
       return { approved, by: `${options.operator ?? userName()} ${place}` }
     },
   })
-  return { options, signal, drill, folder, baselines, collector, abortWatches, steps, live, hosts, observations }
-}
-
-/** Adapts the runbook's load and topology to one data set. The `expect` of a hold step applies only to the first. */
-function loadPartOf(dataSet: DataSet, index: number, runbook: Runbook, seed: number): LoadPart {
-  const load = loadFromAreas(runbook.load, dataSet.areas)
-  if (index === 0) return { dataSet, seed, runbook: { ...runbook, load } }
-  const method = mapSteps(runbook.method, ({ expect, ...step }) => (step.action ? { ...step, expect } : step))
-  const title = `${runbook.title}: data set ${dataSet.name}`
-  const own = { ...runbook, title, topology: dataSet.topology, load, method }
-  // Another seed gives other arrival times.
-  return { dataSet, seed: (seed + index) % 2 ** 31, runbook: own }
-}
-
-function abortWatchOptions(
-  collector: Collector,
-  load: DataSetLoad,
-  epochBefore: number,
-  counted: CountedAreas,
-): AbortWatchOptions {
-  const { runbook, dataSet } = load
   return {
-    conditions: runbook['abort-when'],
-    view: async () => {
-      const requestedNs = await collector.clock.query()
-      const areas = load.areasRead(knownWithinMs)
-      const nowNs = requestedNs - BigInt(Math.ceil(load.readAgoMs(areas) * 1e6))
-      return {
-        endedSince: (ns) => load.endedSince(ns),
-        events: collector.eventsOf(dataSet),
-        areas,
-        countedAreas: (sinceNs) => counted(runbook.load.from, sinceNs),
-        isComplete: areas.length === runbook.load.from.length,
-        fromNs: load.fromNs,
-        nowNs,
-        epochBefore,
-        endsWithinMs: hangThresholdMs(runbook),
-        hangingIn: (...span) => load.hangingIn(...span),
-      }
-    },
-    hasResponsiveClient: () => load.areasRead(responsiveWithinMs).length > 0,
-    reached: ({ condition, reason }) => collector.note('aborted', `${condition}: ${reason}`, { condition }),
+    header,
+    clocks,
+    options,
+    signal,
+    drill,
+    folder,
+    baselines,
+    collector,
+    abortWatches,
+    steps,
+    live,
+    hosts,
+    observations,
   }
 }
 
@@ -498,8 +481,21 @@ async function conductWatched(run: Run): Promise<ExecutionResult & Pick<Outcome,
   const watch = new StallWatch(run.collector.clock)
   watch.start()
   using endpoints = new EndpointWatch(run.options.world, run.collector)
+  const { collector, folder, options } = run
+  const { world, progress, loaded } = options
+  using resources = new DisposableStack()
+  const readStalls = () => [...watch.spans(), ...endpoints.offline]
+  const checkpoints = resources.use(loaded.runbook.isResumable && new Checkpoints(run, readStalls))
+  async function onLoadStarted(): Promise<void> {
+    await checkpoints?.start()
+    const addNote = (text: string, atNs: bigint) => void collector.note('note', world.redact(text), {}, atNs)
+    resources.use(await progress.display?.open(folder.path, addNote))
+  }
   try {
-    return { ...(await executeDrill(run)), stalls: [...(await watch.stop()), ...endpoints.offline] }
+    const result = await executeDrill(run, onLoadStarted)
+    await watch.stop()
+    await checkpoints?.finish(result)
+    return { ...result, stalls: readStalls() }
   } finally {
     await watch.stop()
     await Promise.allSettled(run.observations.map(async (observation) => observation.stop?.()))

@@ -30,6 +30,8 @@ export interface DrillFolder {
   readonly files: DrillLines
   /** Aborted with the error when a write fails, for example because the disk is full. */
   readonly broken: AbortSignal
+  /** Resolves when all lines so far can be read from the files. @throws Error if any line could not be written */
+  flush(): Promise<void>
   /**
    * Flushes and closes the files.
    * @returns the names of files that another process modified during the drill
@@ -87,6 +89,10 @@ class LineFile {
     const text = textOf(lines)
     this.#hash.update(text)
     this.#stream.write(text)
+  }
+
+  flush(): Promise<unknown> {
+    return new Promise((resolve) => this.#stream.write('', resolve))
   }
 
   /** @returns the file's name if its contents do not match the checksum; otherwise an empty array */
@@ -181,6 +187,10 @@ export async function openDrillFolder(path: string): Promise<DrillFolder> {
       timeline: (event) => timeline.write([event]),
       sample: (sample) => samples.write([sample]),
       operations: (batch) => operations.write(batch),
+    },
+    async flush() {
+      await Promise.all([timeline.flush(), operations.flush(), samples.flush()])
+      breaking.signal.throwIfAborted()
     },
     close: async () => {
       if (breaking.signal.aborted) throw breaking.signal.reason

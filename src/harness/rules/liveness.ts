@@ -315,8 +315,7 @@ const worldRecovered: Rule = {
   summary: 'After the heal, all containers run, the members have their roles and replicate, and no fault remains.',
   remedy: 'Read the logs of the named member. Make a restarted member rejoin without manual steps.',
   excusedBy: ['cpu'],
-  notApplicable: ({ context: { record } }) =>
-    whyNotCollected(record, record.evidence.world),
+  notApplicable: ({ context: { record } }) => whyNotCollected(record, record.evidence.world),
   judge({ context: { record, load } }) {
     const { world } = record.evidence
     if (world === undefined) return notRecorded()

@@ -206,8 +206,7 @@ const noInterference: Rule = {
   summary: 'Nothing but the drill disturbs the world, and the drill can monitor it throughout.',
   remedy: 'Do not stop, pause or change containers during a drill.',
   excusedBy: [],
-  notApplicable: ({ context: { record } }) =>
-    whyNotCollected(record, record.evidence.unmonitoredMs),
+  notApplicable: ({ context: { record } }) => whyNotCollected(record, record.evidence.unmonitoredMs),
   judge({ context: { record } }) {
     const found = record.faults.filter(({ outside }) => outside).map((fault) => describeExternalFault(record, fault))
     if (found.length > 0) return unknown(`external interference: ${found.join('; ')}`)

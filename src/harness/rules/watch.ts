@@ -2,11 +2,12 @@
 import type { ClientOperation } from '#harness/measure/history/operations.ts'
 import type { Cause } from '#harness/measure/incidents/causes.ts'
 import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
+import { findUnsteadyAreas, isHanging } from '#harness/measure/incidents/steady-state.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
 import { policy } from '#harness/policy.ts'
-import { pass, type Rule, unknown } from './rule.ts'
+import { type Outcome, pass, provisional, type Rule, unknown } from './rule.ts'
 
 const unlessAnnounced = ({ context }: Drill) =>
   context.record.runbook.hasUnannouncedFaults ? null : 'the steps announce every fault'
@@ -61,17 +62,24 @@ const stableRecovery: Rule = {
   remedy: 'Leave 30 s between failovers.',
   excusedBy: [],
   notApplicable: unlessAnnounced,
-  judge({ context: { record, causes } }) {
-    let fromMs = 0
-    for (const [index, { t0Ms, endMs }] of causes.entries()) {
-      if (t0Ms - (causes[index - 1]?.endMs ?? -Infinity) >= policy.stableRecoveryMs) fromMs = t0Ms
-      else if (endMs - fromMs > (record.runbook.objectives.rto ?? Infinity))
-        return unknown(
-          `a series of outages lasted at least ${formatMs(endMs - fromMs)}, which misses the RTO if one failover caused it; leave 30 s between failovers`,
-        )
-    }
-    return pass('no series of outages exceeded the RTO')
+  judge({ context }) {
+    const outcome = judgeSeries(context)
+    // The user can end the load at any time, but a recovery is measured only after a good window.
+    const [unsteady] = isHanging(context) ? ['requests are still in flight'] : findUnsteadyAreas(context)
+    return unsteady === undefined ? outcome : provisional(outcome, unsteady)
   },
+}
+
+function judgeSeries({ record, causes }: MeasurementContext): Outcome {
+  let fromMs = 0
+  for (const [index, { t0Ms, endMs }] of causes.entries()) {
+    if (t0Ms - (causes[index - 1]?.endMs ?? -Infinity) >= policy.stableRecoveryMs) fromMs = t0Ms
+    else if (endMs - fromMs > (record.runbook.objectives.rto ?? Infinity))
+      return unknown(
+        `a series of outages lasted at least ${formatMs(endMs - fromMs)}, which misses the RTO if one failover caused it; leave 30 s between failovers`,
+      )
+  }
+  return pass('no series of outages exceeded the RTO')
 }
 
 const effectObserved: Rule = {

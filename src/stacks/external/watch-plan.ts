@@ -3,9 +3,9 @@ import type { Runbook } from '#schema/runbook.ts'
 
 export const watchPlan = {
   hasUnannouncedFaults: true,
+  isResumable: true,
   omittedRules: {
     'world-recovered': 'a watch does not inspect the system',
     'no-interference': 'a watch does not control the system',
-    'one-clock': 'one process records all times',
   },
 } satisfies Partial<Runbook>

@@ -7,6 +7,7 @@ import type { Redact } from '#util/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { HostClocks } from '#world/host-clocks.ts'
 import type { DrillLines } from '#harness/record/drill-folder.ts'
+import type { RecordLines } from '#harness/record/record-files.ts'
 import { sortByTime } from '#schema/nanoseconds.ts'
 import { repeat } from '#util/repeat.ts'
 import { belongsTo, type DataSet } from '#schema/data-set.ts'
@@ -112,6 +113,14 @@ export class Collector {
     this.samples.length = 0
     for (const load of this.loads) load.operations.length = 0
     for (const reader of this.#operationReaders) reader.forget(ns)
+  }
+
+  /** Undoes `forget` with the contents of the files. Call it after `finish`. */
+  restore({ operations, samples }: Pick<RecordLines, 'operations' | 'samples'>): void {
+    this.forget(0n)
+    for (const sample of samples) this.samples.push(sample)
+    for (const operation of operations)
+      this.loads.find(({ dataSet }) => dataSet.name === operation.dataSet)?.operations.push(operation)
   }
 
   /** Fetches the operations that the clients recorded before this call. */

@@ -2,9 +2,10 @@
 import type { AreaLoad, DrillRecord } from '#harness/measure/record.ts'
 import { describeStack } from '#harness/registry.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
-import type { DataSet } from '#schema/data-set.ts'
+import { type DataSet, loadFromAreas } from '#schema/data-set.ts'
 import type { LoadPlan, Operation } from '#schema/operation.ts'
 import type { Runbook } from '#schema/runbook.ts'
+import { mapSteps } from '#schema/runbook-steps.ts'
 import type { Area } from '#schema/sites.ts'
 import { countArrivalsBefore } from '#util/arrivals.ts'
 import type { Redact } from '#util/secrets.ts'
@@ -21,6 +22,17 @@ export interface LoadPart {
   /** The runbook without passwords, and with only this data set's part of the load. */
   readonly runbook: Runbook
   readonly seed: number
+}
+
+/** Adapts the runbook's load and topology to one data set. The `expect` of a hold step applies only to the first. */
+export function loadPartOf(dataSet: DataSet, index: number, runbook: Runbook, seed: number): LoadPart {
+  const load = loadFromAreas(runbook.load, dataSet.areas)
+  if (index === 0) return { dataSet, seed, runbook: { ...runbook, load } }
+  const method = mapSteps(runbook.method, ({ expect, ...step }) => (step.action ? { ...step, expect } : step))
+  const title = `${runbook.title}: data set ${dataSet.name}`
+  const own = { ...runbook, title, topology: dataSet.topology, load, method }
+  // Another seed gives other arrival times.
+  return { dataSet, seed: (seed + index) % 2 ** 31, runbook: own }
 }
 
 interface Recorder {

@@ -46,13 +46,18 @@ export async function inspectFinalState(load: DataSetLoad, context: Inspection):
   return { ...state, finalReads: { ...finalReads, primary, deliveries } }
 }
 
+async function inspectWorld(load: DataSetLoad, context: Inspection): Promise<WorldDifferences | undefined> {
+  if (load.runbook.omittedRules?.['world-recovered'] !== undefined) return undefined
+  const subject = load.dataSet.topology.external ? 'system' : 'world'
+  return context.progress.step(`Verify that the ${subject} has recovered`, (note) =>
+    context.lostRegions.length > 0 ? inspectSurvivors(load, context) : awaitFreshWorld(load, context, note),
+  )
+}
+
 async function inspectStores(load: DataSetLoad, context: Inspection): Promise<InspectedState> {
   const { dataSet, operations, markers = [] } = load
   const { collector } = context
-  const subject = dataSet.topology.external ? 'system' : 'world'
-  const world = await context.progress.step(`Verify that the ${subject} has recovered`, (note) =>
-    context.lostRegions.length > 0 ? inspectSurvivors(load, context) : awaitFreshWorld(load, context, note),
-  )
+  const world = await inspectWorld(load, context)
   if (describeStack(dataSet.topology).isAvailabilityOnly) return { finalReads: { primary: null, derived: {} }, world }
   const shared = await readSharedKeys(load, context, world)
   const reading: Omit<FinalStateContext, 'readKeys'> = {
@@ -87,7 +92,7 @@ async function inspectSurvivors({ dataSet }: DataSetLoad, context: Inspection): 
 async function readSharedKeys(
   { runbook, dataSet, operations }: DataSetLoad,
   context: Inspection,
-  { dead, state, left }: WorldDifferences,
+  { dead = [], state = [], left = [] }: Partial<WorldDifferences> = {},
 ) {
   const { workload } = runbook.load
   if (!isSharedWorkload(workload)) return null

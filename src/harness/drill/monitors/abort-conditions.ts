@@ -8,14 +8,6 @@ import type { TimelineEvent } from '#schema/timeline.ts'
 import { formatMs } from '#schema/values.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import type { Operation } from '#schema/operation.ts'
-import type { Runbook } from '#schema/runbook.ts'
-
-const minHangMs = 1000
-
-/** The time after which an operation in flight counts as hanging. */
-export function hangThresholdMs({ 'steady-state-hypothesis': { p99 } }: Runbook): number {
-  return Math.max(minHangMs, p99)
-}
 
 export interface AbortView {
   /** Returns the operations that completed at or after `ns`, without scanning the whole history. */

@@ -5,7 +5,15 @@ import type { Evidence, Failure } from '#schema/evidence.ts'
 import type { AbortConditions } from '#schema/runbook-conditions.ts'
 import { type AbortTrigger, type AbortView, describeProbe, findAbortTrigger } from './abort-conditions.ts'
 import { repeat } from '#util/repeat.ts'
+import { hangThresholdMs } from '#harness/measure/incidents/steady-state.ts'
+import type { Collector } from '../collect/collector.ts'
+import type { DataSetLoad } from '../collect/data-set-load.ts'
+import type { CountedAreas } from '../steps/isolation.ts'
 
+/** A client's operations count as up to date if they were fully read this recently. */
+const knownWithinMs = 3000
+/** A client counts as responsive if it was fully read this recently. Fetching can take long on a slow machine. */
+const responsiveWithinMs = 20_000
 const pollIntervalMs = 500
 const probeIntervalMs = 1000
 /** Limit on consecutive polls without a client response. A time limit would also fire when this process is paused. */
@@ -109,5 +117,36 @@ export class AbortWatch {
     this.#reached = reached
     await this.#options.reached(reached).catch(() => {})
     this.#aborting.abort(new Error(`abort condition${this.#options.of ?? ''}: ${reached.condition}: ${reached.reason}`))
+  }
+}
+
+export function abortWatchOptions(
+  collector: Collector,
+  load: DataSetLoad,
+  epochBefore: number,
+  counted: CountedAreas,
+): AbortWatchOptions {
+  const { runbook, dataSet } = load
+  return {
+    conditions: runbook['abort-when'],
+    view: async () => {
+      const requestedNs = await collector.clock.query()
+      const areas = load.areasRead(knownWithinMs)
+      const nowNs = requestedNs - BigInt(Math.ceil(load.readAgoMs(areas) * 1e6))
+      return {
+        endedSince: (ns) => load.endedSince(ns),
+        events: collector.eventsOf(dataSet),
+        areas,
+        countedAreas: (sinceNs) => counted(runbook.load.from, sinceNs),
+        isComplete: areas.length === runbook.load.from.length,
+        fromNs: load.fromNs,
+        nowNs,
+        epochBefore,
+        endsWithinMs: hangThresholdMs(runbook),
+        hangingIn: (...span) => load.hangingIn(...span),
+      }
+    },
+    hasResponsiveClient: () => load.areasRead(responsiveWithinMs).length > 0,
+    reached: ({ condition, reason }) => collector.note('aborted', `${condition}: ${reason}`, { condition }),
   }
 }

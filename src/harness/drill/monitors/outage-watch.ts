@@ -28,13 +28,18 @@ export function announceOutages(run: ExecutionContext, scope: ObserverScope): Di
   const { collector, steps, options } = run
   /** The durations that were shown, by data set and t0. A relapse can extend an outage. */
   const shown = new Map<string, number>()
+  const { progress } = options
+  let wasUnsteady = false
   return repeat({ everyMs: pollMs, fixedDelay: true, unref: true }, async () => {
     const [load] = collector.loads
-    const hasAudience = options.stepProvider !== undefined || options.progress.announce !== undefined
+    const hasAudience = (options.stepProvider ?? progress.display) !== undefined || progress.announce !== undefined
     if (!hasAudience || !load.hasStarted || load.result !== null) return
-    if (!collector.loads.some((own) => hadBadOperation(own, collector.clock.estimate()!))) return
-    for (const drill of await steps.judge.measure()) {
-      if (findUnsteadyAreas(drill.context).length > 0) continue
+    if (!wasUnsteady && !collector.loads.some((own) => hadBadOperation(own, collector.clock.estimate()!))) return
+    const drills = await steps.judge.measure()
+    const steady = drills.filter(({ context }) => findUnsteadyAreas(context).length === 0)
+    wasUnsteady = steady.length < drills.length
+    progress.display?.measured(drills[0]!)
+    for (const drill of steady) {
       for (const incident of drill.incidents.filter((own) => isWorthShowing(drill, own))) {
         const key = `${drill.context.record.dataSet} ${incident.cause.t0Ns}`
         const [shownMs, durationMs] = [shown.get(key), incident.restored.ms!]
@@ -44,8 +49,7 @@ export function announceOutages(run: ExecutionContext, scope: ObserverScope): Di
         if (options.stepProvider !== undefined) await showOutage(run, scope, drill, incident)
         else if (isWaitedOut(drill, incident)) continue
         // Without the cause, which a blind game day hides.
-        if (shownMs === undefined)
-          options.progress.announce?.(`service is back after an outage of ${formatMs(durationMs)}`)
+        if (shownMs === undefined) progress.announce?.(`service is back after an outage of ${formatMs(durationMs)}`)
       }
     }
   })
@@ -54,7 +58,10 @@ export function announceOutages(run: ExecutionContext, scope: ObserverScope): Di
 /** Spares a healthy drill the cost of measuring. */
 function hadBadOperation(load: DataSetLoad, nowNs: bigint): boolean {
   const { p99 } = load.runbook['steady-state-hypothesis']
-  const recent = load.endedSince(nowNs - toNs(load.runbook.load.timeout + 3 * policy.windowMs))
+  const sinceNs = nowNs - toNs(load.runbook.load.timeout + 3 * policy.windowMs)
+  const recent = load.endedSince(sinceNs)
+  const { from } = load.runbook.load
+  if (from.some((area) => load.hangingIn(area, sinceNs, nowNs - toNs(p99 + load.readAgoMs([area]))) > 0)) return true
   return recent.some((operation) => isBadOperation(toClientOperation(operation, nowNs), p99))
 }
 

@@ -35,5 +35,6 @@ export interface StepsContext {
     signal: AbortSignal,
   ) => Promise<{ readonly approved: boolean; readonly by: string } | null>
   readonly signal: AbortSignal
+  readonly finish?: AbortSignal | undefined
   readonly watcher: StepsWatcher
 }

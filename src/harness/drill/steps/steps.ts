@@ -235,7 +235,7 @@ export class StepRunner {
       const toNs = (await collector.clock.now()).atNs
       this.#taken.set(at, {
         at,
-        title,
+        title: step.hold !== undefined && this.#context.finish?.aborted ? 'Hold until the user ended the drill' : title,
         kind: step.exec?.['loses-host'] === undefined ? kindOf(step) : 'fault',
         fromNs: (this.#startedNs.get(at) ?? fromNs).toString(),
         toNs: toNs.toString(),
@@ -330,7 +330,7 @@ export class StepRunner {
     if (start !== undefined) await this.#runCustom(leaf, () => prepareStart(this.scopeOf(at), start), branch, note)
     await this.survivors.beforeStep(leaf, this.#context)
     if (step.hold !== undefined) {
-      if (step.until === undefined) await pause(step.hold, branch.signal)
+      if (step.until === undefined) await this.#hold(step.hold, branch.signal)
       else if (step.until === 'measured') await this.mapWaits!.holdUntilMeasured(step.hold, branch.signal, note)
       else await this.#holdUntilRecovered(step.hold, branch, note)
     }
@@ -348,6 +348,11 @@ export class StepRunner {
       branch.isUnsettled = false
       if (branch.rollingBack && !this.liveFaults.isKnown(step.heal)) note('skipped: the fault was not injected')
     }
+  }
+
+  async #hold(ms: number, signal: AbortSignal): Promise<void> {
+    const { finish = signal } = this.#context
+    await pause(ms, AbortSignal.any([signal, finish])).catch(() => throwIfInterrupted(signal))
   }
 
   async #holdUntilRecovered(withinMs: number, branch: Branch, note: Note): Promise<void> {

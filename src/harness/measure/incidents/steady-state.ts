@@ -1,5 +1,7 @@
 // Whether clients are served at the end of a record. The record of a running drill ends at the present.
 import { implicitRegion } from '#schema/layout.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import type { Runbook } from '#schema/runbook.ts'
 import type { Area } from '#schema/sites.ts'
 import { policy } from '#harness/policy.ts'
 import type { AreaService } from './area-service.ts'
@@ -16,6 +18,16 @@ export function servableAreas(
   const isolated = isolations.filter(({ fromMs, healMs }) => fromMs <= atMs && atMs <= healMs).map(({ area }) => area)
   const others = [...services].filter(([area]) => !isolated.includes(area))
   return others.length === 0 ? services : new Map(others)
+}
+
+/** The time after which an operation in flight counts as hanging. */
+export function hangThresholdMs({ 'steady-state-hypothesis': { p99 } }: Runbook): number {
+  return Math.max(policy.minOutageMs, p99)
+}
+
+/** Whether an operation is overdue. A growing record ends before it, and so does not show it otherwise. */
+export function isHanging({ record, load }: MeasurementContext): boolean {
+  return sinceMs(record.originNs, record.endNs) - load.toMs > hangThresholdMs(record.runbook)
 }
 
 /**
