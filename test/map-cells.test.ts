@@ -9,10 +9,12 @@ import type { DrillRecord } from '#harness/measure/record.ts'
 import { readSavedMap, saveMap } from '#harness/record/saved-map.ts'
 import { diffJournalResults } from '#harness/report/differences.ts'
 import { markedCell } from '#harness/report/map-sections.ts'
+import { formatRecovery } from '#harness/report/map-text.ts'
 import { renderMarkdown } from '#harness/report/markdown.ts'
 import { renderTerminalSummary } from '#harness/report/summary.ts'
 import type { Journal } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
+import { resultOf, withholdsPass } from '#schema/rules.ts'
 import { starvedSamples } from './fixtures/histories.ts'
 import { measure } from './fixtures/measure.ts'
 import { type App, healthy, type MapModel, modelledCase, product } from './fixtures/modelled-map.ts'
@@ -69,6 +71,48 @@ for (const [title, app, model, cells, maxHoldS] of examples)
     const holdS = sinceMs(BigInt(lastNs), healBeganNs!) / 1000
     assert.ok(holdS <= maxHoldS, `held for ${holdS} s`)
   })
+
+const error = { status: 500 }
+const jobs = (during: number | 'until the heal', after = 0): MapModel => ({
+  callee: 'broker',
+  job: ({ phase }) => ({ before: 0, during, after })[phase],
+})
+const afterHeal: readonly (readonly [title: string, app: App, model: MapModel, result: RegExp])[] = [
+  [
+    'errors for 6 s more',
+    ({ phase, sinceHealMs }) => (phase !== 'before' && sinceHealMs < 6000 ? error : {}),
+    {},
+    /^pass [56]\.\d+ s$/,
+  ],
+  [
+    'errors for 11 s more',
+    ({ phase, sinceHealMs }) => (phase !== 'before' && sinceHealMs < 11_000 ? error : {}),
+    {},
+    /^fail .* app-recovery$/,
+  ],
+  ['errors that begin with the heal', ({ phase }) => (phase === 'after' ? error : {}), {}, /^fail never app-recovery$/],
+  ['lasting errors', ({ phase }) => (phase === 'before' ? {} : error), {}, /^fail never app-recovery$/],
+  ['lasting slowness', ({ phase }) => (phase === 'before' ? {} : { ms: 2000 }), {}, /^fail never app-recovery$/],
+  ['one error in 50', ({ phase, index }) => (phase === 'after' && index % 50 === 0 ? error : {}), {}, /^fail /],
+  ['a single late error', ({ name, index }) => (name === 'ping' && index === 70 ? error : {}), {}, /^pass /],
+  ['jobs that wait for the heal', healthy, jobs('until the heal'), /^pass at once$/],
+  ['jobs that stay late', healthy, jobs(9000, 9000), /^fail .* effect$/],
+  ['dropped jobs', healthy, jobs(Infinity), /^fail at once effect$/],
+  ['a worker that stays stuck', healthy, jobs(Infinity, Infinity), /^fail never effect$/],
+]
+
+for (const [title, app, model, result] of afterHeal)
+  void test(`the ordinary rules judge ${title}, and the cells show the recovery`, () => {
+    const { verdict, mapRow, rules } = measure(modelledCase(app, model))
+    const violated = rules.filter(withholdsPass).map(({ id }) => id)
+    assert.match([verdict, formatRecovery(mapRow!), ...violated].join(' '), result)
+  })
+
+void test('a map allows no lost write, and cannot pass without a final read', () => {
+  const verdictWith = (primary: DrillRecord['finalReads']['primary']) =>
+    resultOf(measure(withReads(modelledCase(healthy), { primary })), 'rpo').status
+  assert.deepEqual([verdictWith({ keys: new Set() }), verdictWith(null)], ['fail', 'unknown'])
+})
 
 void test('an overloaded machine makes bad cells unknown, but brief waits for a CPU do not', () => {
   const starved = (record: DrillRecord, waitMs: number) =>
@@ -167,13 +211,23 @@ void test('a saved defect is a warning, but another defect or a lost write still
   const same = modelledCase(healthy, { ...drops, saved })
   assert.match(
     renderTerminalSummary(mapOf(same), { report: '' }),
-    /PASS.*known defect +jobs are lost.*1\..*were not done/s,
+    /PASS.*known defect +jobs are lost.*1\..*jobs are late or lost/s,
   )
   assert.equal(mapOf(withReads(same, { primary: { keys: new Set() } })).verdict, 'fail')
   const stops: MapModel = { ...drops, saved, job: ({ phase }) => (phase === 'before' ? 0 : Infinity) }
   assert.equal(mapOf(modelledCase(healthy, stops)).verdict, 'fail')
   await saveMap(file, mapOf(modelledCase(healthy, stuck)))
   assert.doesNotMatch(await readFile(file, 'utf8'), /known-defects/)
+})
+
+void test('a saved request that does not recover is a warning, but another one fails', () => {
+  const saved = {
+    'known-defects': { 'app-cache-silent': ['request product does not recover'] },
+    cases: { 'app-cache-silent': { ping: 'ok', product: 'ok', write: 'ok' } },
+  }
+  const verdictIfDown = (request: string) =>
+    measure(modelledCase(({ name, phase }) => (name === request && phase === 'after' ? error : {}), { saved })).verdict
+  assert.deepEqual([verdictIfDown('product'), verdictIfDown('ping')], ['pass', 'fail'])
 })
 
 void test('a read that misses the key of a failed write has not failed', () => {

@@ -40,9 +40,9 @@ test('30 services get an estimate, and can be narrowed', async (context) => {
   assert.equal(narrowed.map((own) => own.case!.name).join(), 's0x-s1x-silent,s1x-s2x-silent,s1x-s3x-silent')
 })
 
-test("of the topology's objectives, only service-recovery applies", async (context) => {
+test("of the topology's objectives, only the limits of the recovery apply", async (context) => {
   const runbook = await plan(context, { service: ['s0x'] }, 'objectives: { rto: 10ms, service-recovery: 1m }')
-  assert.deepEqual(runbook.objectives, { 'service-recovery': 60_000 })
+  assert.deepEqual(runbook.objectives, { 'app-recovery': 30_000, 'service-recovery': 60_000 })
 })
 
 test('an impossible case is skipped, and a map of only such cases is refused', async (context) => {

@@ -84,6 +84,33 @@ export const policy = {
   /** Beyond the limit, a sound app may dial the old address for its TTL, or close a connection in the background, as pgx does. */
   connectionGraceMs: 6000,
 
+  // The cells of a map
+
+  /** Ten samples miss a request that fails every third time in under 2 % of the cases. */
+  cellSamples: 10,
+  /** A low rate would make each case long, so this many suffice after `cellSamplingMs`. */
+  minCellSamples: 5,
+  /** A fault is sampled for at least half of this time, in which a queue can build up or a circuit breaker open. */
+  cellSamplingMs: 4000,
+  /** Fewer failures, or successes, in a row may not happen in every run. */
+  certainFailures: 3,
+  /** These exhaust a pool of ten workers or connections, which is a common default. */
+  poolFillingTimeouts: 12,
+  /** Under the fault, a cell's latency is this quantile, because a queue builds up, and only some requests may be slow. */
+  cellLatencyQuantile: 0.75,
+  /** The added latency of a slow request. It lies between the common timeouts of 500 ms and 1 s. */
+  slowCellMs: 750,
+  /** Another run may be slow if this one added this much, which includes a timeout of 500 ms. */
+  possiblySlowCellMs: 450,
+  /** Every run is slow if this one added this much, which includes a timeout of 1 s. */
+  certainlySlowCellMs: 950,
+  /** A request that takes this fraction of the client's timeout may exceed it in another run. */
+  nearTimeoutRatio: 0.75,
+  /** A job that takes this fraction of its limit may exceed it in another run. */
+  jobMarginRatio: 0.5,
+  /** A body below this fraction of the shortest normal one may be an error page, which PHP sends with status 200. */
+  minBodyRatio: 0.25,
+
   // Lost and stale data
 
   /** An app may apply its writes asynchronously, so a read misses a key only if the write is older than this. */
@@ -130,6 +157,8 @@ export const policy = {
 
   // An overloaded machine
 
+  /** A system that only waited for a CPU would have made progress once this fraction of a delay is explained. */
+  excusedDelayRatio: 0.5,
   /** An operation can fail or be slow because of what preceded it: a health check that timed out, or a backlog. */
   starvationLookbacksMs: [1000, 5000, 20_000],
   /** Below this fraction of the CPUs, other programs did not overload the machine. firedrill itself uses less. */

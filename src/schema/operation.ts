@@ -29,6 +29,8 @@ export const loadPlan = z.strictObject({
   rate: areaRate,
   /** The rate starts at `from` and changes linearly for `over` ms. */
   ramp: z.strictObject({ from: areaRate, over: z.number().positive() }).optional(),
+  /** Set by POST /load/raise, which replies with the `planned` count that is `afterSeq`. Later arrivals have this rate. */
+  raised: z.strictObject({ afterSeq: z.int(), rate: areaRate }).optional(),
   /** Space the arrivals evenly, which bounds the time until an outage is noticed. */
   isEven: z.boolean().optional(),
   /** Fraction of operations that are reads, 0..1. */
@@ -59,6 +61,8 @@ export const loadEnd = z.strictObject({
   /** Monotonic time, slightly in the future so that no later arrival has started. A second call cannot postpone it. */
   untilNs: nanoseconds,
 })
+
+export const loadRaise = z.strictObject({ rate: areaRate })
 
 /**
  * POST /load/pause delays further requests until POST /load/resume. It returns `loadStatus` once only the `hanging`

@@ -107,3 +107,11 @@ export function emulatedFailovers(runbook: Runbook): readonly SingleStep[] {
     step.fault?.kind === 'database-failover' && !step.fault.background ? step : [],
   )
 }
+
+/** The IDs of the `wait-out` faults after which the objective `app-recovery` limits the outage, if it is stated. */
+export function timedFaultIds(runbook: Runbook): readonly string[] {
+  if (runbook.objectives['app-recovery'] === undefined) return []
+  return methodLeaves(runbook).flatMap(({ step: { fault, skipped } }) =>
+    fault?.['wait-out'] && !fault.background && !fault['permanent'] && skipped === undefined ? fault.id : [],
+  )
+}

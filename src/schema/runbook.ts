@@ -227,7 +227,7 @@ function parallelKey<Single extends z.ZodType>(single: Single) {
 
 /** `skipped` is the reason why an optional step does not run. */
 const loadedKeys = { 'wait-for': awaited.optional(), skipped: z.string().optional() }
-/** The hold of a map lasts until every request is `measured`. */
+/** A hold until `measured` lasts while a rule is pending under the fault, whether or not service recovers. */
 const until = z.enum(['recovered', 'measured']).optional()
 const singleStep = stepOf({ ...singleKeys, ...loadedKeys, until }, singleKinds)
 /** Any step other than `parallel`. */
@@ -310,7 +310,7 @@ export const objectives = z.strictObject({
     .meta({ description: 'Maximum time from a fault until a write is acknowledged again.' }),
   'app-recovery': someTime.optional().meta({
     description:
-      'Maximum time for which the app stays down once the database is back from a `database-failover`. Default: 10s.',
+      'Maximum time for which the app stays down once the database is back from a `database-failover` (default: 10s), or the target of a `wait-out` fault is back (no default).',
   }),
   'service-recovery': someTime.optional().meta({
     description:
@@ -469,6 +469,15 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   isResumable: z.literal(true).optional(),
   /** Set by `map`. */
   map: mapPlan.optional(),
+  /** Operations per second from the first heal on, so that a load which must be light under the fault ends sooner. */
+  rateAfterHeal: z.number().positive().optional(),
+  /**
+   * Set if the cases are expected to break services. After each, the services that exited are started, the apps and
+   * proxies are restarted if necessary, and a world that stays broken is replaced.
+   */
+  repairsServices: z.literal(true).optional(),
+  /** The failures that only give a warning, by case. If it is set, the journal names the defect of each failure. */
+  knownDefects: z.record(z.string(), z.array(z.string())).optional(),
   /** The reasons why rules do not apply, by the ID or the kind of the rule. */
   omittedRules: z.record(z.string(), z.string()).optional(),
   objectiveSources: z.array(objectiveSource).optional(),

@@ -18,7 +18,7 @@ export interface Arrival {
  */
 export function countArrivalsBefore(
   layout: Layout,
-  plan: Pick<LoadPlan, 'seed' | 'rate' | 'ramp' | 'isEven' | 'reads' | 'durationMs' | 'startNs'>,
+  plan: Pick<LoadPlan, 'seed' | 'rate' | 'ramp' | 'raised' | 'isEven' | 'reads' | 'durationMs' | 'startNs'>,
   area: Area,
   untilNs: bigint,
 ): number {
@@ -78,14 +78,16 @@ function rampedMs({ rate, ramp }: Pick<LoadPlan, 'rate' | 'ramp'>, steadyMs: num
 /** Poisson arrivals, unless `isEven`: gaps are exponential, -ln(1 - u) / rate. They end with the plan's duration. */
 export function* arrivals(
   layout: Layout,
-  plan: Pick<LoadPlan, 'seed' | 'rate' | 'ramp' | 'isEven' | 'reads' | 'durationMs'>,
+  plan: Pick<LoadPlan, 'seed' | 'rate' | 'ramp' | 'raised' | 'isEven' | 'reads' | 'durationMs'>,
   area: Area,
 ): Generator<Arrival, void, undefined> {
   const random = createRandom(plan.seed, siteIndex(layout, area))
   let steadyMs = 0
   for (let seq = 0; ; seq += 1) {
     const gap = plan.isEven ? 1 : -Math.log(1 - random())
-    steadyMs += (gap * 1000) / plan.rate
+    // A running load sets this.
+    const { raised } = plan
+    steadyMs += (gap * 1000) / (raised !== undefined && seq > raised.afterSeq ? raised.rate : plan.rate)
     const offsetMs = rampedMs(plan, steadyMs)
     if (offsetMs >= plan.durationMs) return
     const kind = random() < plan.reads ? 'read' : 'write'

@@ -1,8 +1,8 @@
 import type { DrillRecord } from '#harness/measure/record.ts'
 import type { SavedMap } from '#schema/map.ts'
-import { type App, healthy, type MapModel, modelledCase, product } from '#test/fixtures/modelled-map.ts'
+import { type App, beforeFault, healthy, type MapModel, modelledCase, product } from '#test/fixtures/modelled-map.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
-import { at, drill, interrupted, withEvidence, withReads } from './records.ts'
+import { at, drill, interrupted, withEvidence } from './records.ts'
 
 const hang = product({ ms: Infinity })
 const error = { status: 500 }
@@ -37,73 +37,37 @@ export const mapExamples: Examples = {
     isUnknown('a rate limit', modelledCase(product({ status: 429 }, 3)), 'product: the app limited'),
     isUnknown(
       'a request that always fails',
-      modelledCase(({ name }) => (name === 'ping' ? error : {})),
-      'ping: it did not work before the fault (status 500)',
+      beforeFault(({ name }) => (name === 'ping' ? error : {})),
+      'ping fails without a fault (status 500)',
     ),
     isUnknown(
-      'a request that always fails at times',
-      modelledCase(({ index }) => (index % 3 === 0 ? error : {})),
-      'before the fault',
+      'a request that fails at times',
+      beforeFault(({ index }) => (index % 3 === 0 ? error : {})),
+      'fails without a fault',
+    ),
+    isUnknown(
+      'an error page after the heal',
+      modelledCase(({ phase }) => (phase === 'after' ? { bodyLength: 38 } : {})),
+      'healed, but a response was far shorter',
+    ),
+    isUnknown(
+      'a request that is always slow',
+      beforeFault(() => ({ ms: 600 })),
+      'exceeds the p99 of 500 ms',
     ),
     isUnknown('an interruption', interrupted(modelledCase(healthy)), 'did not run to its end'),
-    doesNotApply('an ordinary drill', drill([]), 'not a map'),
-  ],
-  'map-recovery': [
-    passes(
-      'errors for 6 s more',
-      modelledCase(({ phase, sinceHealMs }) => (phase !== 'before' && sinceHealMs < 6000 ? error : {})),
-      'recovered in 6.20 s',
-    ),
-    fails(
-      'lasting errors',
-      modelledCase(({ phase }) => (phase === 'before' ? {} : error)),
-      'still did not work',
-      ...excuses,
-      'rate-limit',
-    ),
-    fails(
-      'lasting slowness',
-      modelledCase(({ phase }) => (phase === 'before' ? {} : { ms: 2000 })),
-      'still did not work',
-      ...excuses,
-    ),
-    fails(
-      'one broken connection of four',
-      modelledCase(({ phase, index }) => (phase !== 'before' && index % 4 === 0 ? error : {})),
-      'still did not work',
-      ...excuses,
-      'rate-limit',
-    ),
-    fails(
-      'a worker that stays stuck',
-      modelledCase(healthy, { callee: 'broker', job: ({ phase }) => (phase === 'before' ? 0 : Infinity) }),
-      'worker stayed stuck',
-      ...excuses,
-    ),
-  ],
-  'map-loss': [
-    passes(
-      'late jobs',
-      modelledCase(healthy, { job: ({ phase }) => (phase === 'during' ? 'until the heal' : 0) }),
-      'no acknowledged',
-    ),
-    fails(
-      'dropped jobs',
-      modelledCase(healthy, { job: ({ phase }) => (phase === 'during' ? Infinity : 0) }),
-      'were not done',
-    ),
-    fails('lost writes', withReads(modelledCase(healthy), { primary: { keys: new Set() } }), 'writes lost'),
-    isUnknown('no final read', withReads(modelledCase(healthy), { primary: null }), 'could not be counted'),
+    doesNotApply('an ordinary drill', drill([]), 'no requests to classify'),
   ],
   'optional-store': [
-    passes('a short timeout', modelledCase(product({ ms: 100 }), optional), 'no request failed'),
+    passes('a short timeout', modelledCase(product({ ms: 100 }), optional), 'kept serving without cache'),
     fails(
-      'a hang',
-      modelledCase(hang, optional),
-      'product: hangs, although cache is declared optional',
+      'errors',
+      modelledCase(product(error), optional),
+      'while cache was down, although it is declared optional',
       ...excuses,
       'rate-limit',
     ),
+    fails('a long timeout', modelledCase(product({ ms: 2000 }), optional), 'took over 500 ms', ...excuses),
     doesNotApply('a store that is not declared optional', modelledCase(hang), 'no optional store'),
   ],
   'graceful-restart': [

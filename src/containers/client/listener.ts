@@ -7,6 +7,7 @@ import {
   loadEnd,
   loadPause,
   loadPlan,
+  loadRaise,
   type LoadPlan,
   type LoadStatus,
   type Operation,
@@ -116,6 +117,10 @@ export function createClientListener(client: ClientSetup, options: ListenerOptio
   control.get('/load', status)
   control.delete('/load', () => {
     latest?.load.endAt(0n)
+    return status()
+  })
+  control.post('/load/raise', ({ body }) => {
+    latest?.load.raiseRate(expectShape(loadRaise, body).rate)
     return status()
   })
   control.post('/load/burst', () => {

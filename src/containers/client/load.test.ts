@@ -70,6 +70,18 @@ void describe('a load', () => {
       expected,
     )
   })
+  void it('sends at a raised rate exactly the operations that the reported plan has', async () => {
+    const { load, plan, operations } = begin({ rate: 50, durationMs: 200, isEven: true })
+    const raised = { afterSeq: load.status().planned, rate: 500 }
+    const expected = [...arrivals(standardLayout, { ...plan, raised }, na)]
+    load.raiseRate(raised.rate)
+    await load.ended
+    assert.ok(expected.length > 80)
+    assert.deepEqual(
+      operations.map(({ intendedNs }) => BigInt(intendedNs) - BigInt(plan.startNs)),
+      expected.map(({ offsetNs }) => offsetNs),
+    )
+  })
   void it('sends exactly the operations scheduled before the earliest end time', async () => {
     const { load, plan, operations } = begin()
     const all = [...arrivals(standardLayout, { ...plan, durationMs: 1000 }, na)]

@@ -25,6 +25,8 @@ export interface Load {
   status(): Pick<LoadStatus, 'running' | 'planned' | 'inFlight' | 'done'>
   /** Skips all operations scheduled at or after `untilNs`. Pass 0 to stop immediately. */
   endAt(untilNs: bigint): void
+  /** Changes the rate after the next arrival, whose time is already fixed. */
+  raiseRate(rate: number): void
   /** Starts a burst of probe writes, if the plan allows them. */
   burst(): void
   /** Stops the probe writes until the next burst. */
@@ -160,6 +162,9 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     ended,
     gate,
     status: () => ({ running: !isOver() || inFlight > 0, planned, inFlight, done }),
+    raiseRate(rate) {
+      plan.raised = { afterSeq: planned, rate }
+    },
     burst() {
       probes.startBurst(toMs(monotonicNs()))
       sendProbes()

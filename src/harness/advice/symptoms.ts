@@ -1,4 +1,5 @@
 // Finds the services whose clients are to blame for a failed emulated failover or a bad row of a map, and how each misbehaved.
+import { recoveryRules } from '#harness/journal/weaknesses.ts'
 import { databaseOf, nameOf } from '#databases/registry.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
@@ -32,7 +33,7 @@ const symptomsOfMode: Record<FailoverMode, readonly Symptom[]> = {
 }
 
 const serviceOf = (container: string): string => container.replace(/\.[^.]+$/, '')
-const storeOf = ({ targets }: FaultRecord): string => targets[0]!.service
+const storeOf = ({ store, targets }: FaultRecord): string => store?.service ?? targets[0]!.service
 const hasFailed = (journal: Journal, rule: string): boolean => wasViolated(resultOf(journal, rule))
 
 function hasFailedIn(journal: Journal, rule: string, fault: FaultRecord): boolean {
@@ -135,7 +136,7 @@ function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly
   if (productOf(record, row.callee) === undefined || replicas.length === 0) return []
   const symptoms: Symptom[] = []
   if (row.exited?.some((service) => replicas.includes(service))) symptoms.push('exited')
-  else if (hasFailed(journal, 'map-recovery') || hasFailed(journal, 'service-recovery')) symptoms.push('stays-down')
+  else if (recoveryRules.some((id) => hasFailed(journal, id))) symptoms.push('stays-down')
   const hangs = row.cells.some(({ request, behavior }) => behavior === 'hangs' && request !== effectColumn)
   if (hangs && row.fault === 'silent') symptoms.push('blocking')
   return symptoms.length === 0 ? [] : [{ service: replicas[0]!, store: row.callee, symptoms }]

@@ -1,5 +1,5 @@
 // Observations that explain an outage or a loss, but have no duration.
-import { findStrayErrors } from '#harness/measure/incidents/stray-errors.ts'
+import { findLateErrors } from '#harness/measure/app-recoveries.ts'
 import { isErrorLine } from '#harness/measure/services/error-lines.ts'
 import type { AckedWrite } from '#harness/measure/history/operations.ts'
 import type { Diagnosis, DiagnosisTopic } from '#schema/diagnosis.ts'
@@ -267,8 +267,8 @@ function neededStore({ context, t0Ms, durationMs }: Outage, failover: FaultRecor
 
 function failingApp({ context, t0Ms, availableMs, durationMs }: Outage): Causes {
   if (durationMs - availableMs < settleMs) return []
-  const stray = findStrayErrors(context, { fromMs: t0Ms + availableMs, toMs: context.load.toMs })
-  return stray !== null ? [] : observed('Requests kept failing after the database was back')
+  const lateErrors = findLateErrors(context, { fromMs: t0Ms + availableMs, toMs: context.load.toMs })
+  return lateErrors !== undefined ? [] : observed('Requests kept failing after the database was back')
 }
 
 /**

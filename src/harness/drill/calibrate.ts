@@ -60,7 +60,8 @@ async function runRound({ world, loaded, signal }: DrillOptions, clients: number
 export async function calibrate(options: DrillOptions): Promise<LoadedRunbook> {
   const { loaded, progress } = options
   if (loaded.runbook.adjustable === undefined) return loaded
-  const measure = () => measureSpeed((clients) => runRound(options, clients), headroom * loaded.runbook.load.rate)
+  const { load, rateAfterHeal = load.rate } = loaded.runbook
+  const measure = () => measureSpeed((clients) => runRound(options, clients), headroom * rateAfterHeal)
   const speed = options.speed ?? (await progress.step("Measure the app's speed", measure))
   if (options.speed === undefined) await options.world.sleep(quietMs)
   if (speed === null) return loaded

@@ -67,7 +67,8 @@ export async function executeDrill(
   onLoadStarted?: () => Promise<void>,
 ): Promise<ExecutionResult> {
   const { options, collector, abortWatches, steps, live } = run
-  const evidence: Evidence = {}
+  // The lookups during the load are no final evidence.
+  const evidence: Evidence = { effects: undefined }
   const interruptions: string[] = []
   using effects = watchEffects({
     world: options.world,
@@ -76,7 +77,7 @@ export async function executeDrill(
     faults: () => steps.faults,
     signal: run.signal,
   })
-  if (steps.mapWaits !== undefined) steps.mapWaits.effects = effects
+  if (effects !== undefined) steps.judge.observe(effects)
   try {
     await steps.liveFaults.start()
     await beginLoad(run, effects)

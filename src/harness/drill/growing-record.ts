@@ -111,6 +111,12 @@ function operationsIn(load: DataSetLoad, period: Readonly<Record<'fromNs' | 'toN
       const seq = operation.probe ? operation.seq : planned++
       operations.push(seq === operation.seq ? operation : { ...operation, seq })
     }
+    // As in a finished record, the judge does not count the operations that follow the end of the load.
+    operations.push(
+      ...reader
+        .recordedSince(period.toNs)
+        .filter(({ intendedNs, probe }) => !probe && BigInt(intendedNs) >= period.toNs),
+    )
     counts[area] = { planned, sent: planned, reason: null }
   }
   return { operations, counts }

@@ -11,7 +11,8 @@ import { stackOf, waitLimitMs } from '#harness/registry.ts'
 import { stableAtEnd } from '#harness/rules/observation-time.ts'
 import type { Period } from '#harness/rules/rule.ts'
 import { judgeSoFar, type InterimJudgment } from '#harness/rules/table.ts'
-import { expectsFinalOutage } from '#schema/runbook-steps.ts'
+import { appRecoveryLimitMs } from '#schema/runbook.ts'
+import { expectsFinalOutage, timedFaultIds } from '#schema/runbook-steps.ts'
 import type { Evidence } from '#schema/evidence.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { waitUntil } from '#util/wait.ts'
@@ -51,14 +52,21 @@ export class LiveJudge {
   /** Measures each data set's record so far. Concurrent callers share a measurement. */
   readonly measure: () => Promise<readonly Drill[]>
   readonly #source: JudgeSource
+  readonly #observations: Observation[]
   #drills: readonly Drill[] = []
   #costMs = 0
   #hasReadAll = false
 
   constructor(source: JudgeSource) {
     this.#source = source
+    this.#observations = [...source.observations]
     const update = oneAtATime(async () => this.#measure(await this.#catchUp()))
     this.measure = () => update().then(() => this.#drills)
+  }
+
+  /** Adds an observation that only begins with the load. */
+  observe(observation: Observation): void {
+    this.#observations.push(observation)
   }
 
   /** Evaluates a condition at the present. It is not met while requests hang, because the record ends before them. */
@@ -109,7 +117,8 @@ export class LiveJudge {
       changedNs !== null && !expectsFinalOutage(runbook) && (await this.findDecisiveFailures()).length === 0
     if (needsSample) this.evidence.finalWait = { changedNs: `${changedNs}`, fromNs: `${fromNs}` }
     const sampleMs = needsSample ? sampleDurationMs(runbook, steps.countedAreas(runbook.load.from).length) : 0
-    const patienceMs = sampleMs + waitLimitMs(runbook.topology, 'steady', 0)
+    const appLimitMs = timedFaultIds(runbook).length > 0 ? appRecoveryLimitMs(runbook.objectives) : 0
+    const patienceMs = sampleMs + Math.max(appLimitMs, waitLimitMs(runbook.topology, 'steady', 0))
     const isHopeless = async (): Promise<boolean> =>
       this.#drills.some(
         ({ context }) => sinceMs(fromNs, context.record.endNs) > patienceMs && findUnsteadyAreas(context).length > 0,
@@ -122,7 +131,7 @@ export class LiveJudge {
 
   /** Reads the observers that the last judgment omitted. Call it before the load ends. */
   async completeEvidence(): Promise<void> {
-    if (!this.#hasReadAll) await this.#read(this.#source.observations, await this.#catchUp())
+    if (!this.#hasReadAll) await this.#read(this.#observations, await this.#catchUp())
   }
 
   /** Reads the evidence that the heal of this fault would erase. */
@@ -134,8 +143,10 @@ export class LiveJudge {
   }
 
   async #judge(period: Period): Promise<Judgment> {
-    const { observations, collector } = this.#source
-    const { costly = [], cheap = [] } = Object.groupBy(observations, ({ isCostly }) => (isCostly ? 'costly' : 'cheap'))
+    const { collector } = this.#source
+    const { costly = [], cheap = [] } = Object.groupBy(this.#observations, ({ isCostly }) =>
+      isCostly ? 'costly' : 'cheap',
+    )
     const nowNs = await this.#catchUp()
     await this.#read(cheap, nowNs)
     let judgment = this.#applyRules(period, nowNs)

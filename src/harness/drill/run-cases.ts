@@ -30,7 +30,7 @@ import { describeUnreachedStore } from './steps/baseline.ts'
 export interface CasesOptions extends DrillOptions {
   /** Returns the world in its initial configuration, or a new one. Without it, a case only waits for a healthy system. */
   readonly resetWorld?: () => Promise<RunningWorld>
-  /** Replaces a world that a case of a map has broken for good. @throws if it may have a user's data */
+  /** Replaces a world that a case has broken for good. @throws if it may have a user's data */
   readonly recreateWorld?: (why: string) => Promise<RunningWorld>
   /** The results of an earlier run, by case. They are copied, and these cases do not run again. */
   readonly finished?: ReadonlyMap<string, DrillResult> | undefined
@@ -54,7 +54,7 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   const plan = describeMapCases(runbooks) ?? describeStoreCases(runbooks)
   if (kept.length > 0) progress.announce?.(`keeping ${formatCount(kept.length, 'finished case')}`)
   if (plan !== null) progress.casesPlanned?.(plan)
-  await using cpuMonitor = loaded.runbook.map && new SharedCpuMonitor()
+  await using cpuMonitor = new SharedCpuMonitor()
   const runner = new CaseRunner({ ...options, exits, cpuMonitor })
   await runner.keep(kept)
   const results: CaseResult[] = []
@@ -73,12 +73,8 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
 }
 
 /** Applies to any fault of the managed database. Without a result, a drill can still show that requests bypass it. */
-async function reportUnreachedStore({
-  world,
-  progress,
-  loaded,
-}: CasesOptions): Promise<CasesOptions['unreachedStore']> {
-  if (world.topology.managedStores === undefined || loaded.runbook.map !== undefined) return undefined
+async function reportUnreachedStore({ world, progress }: CasesOptions): Promise<CasesOptions['unreachedStore']> {
+  if (world.topology.managedStores === undefined) return undefined
   const store = await faultOfWorld(world, 'database-failover')
     .findUnreachedTarget?.(world)
     .catch(() => undefined)
@@ -142,9 +138,10 @@ class CaseRunner {
     const previous = this.#previous
     if (previous === undefined) return []
     const reason = `the case ${previous.case} did not pass`
-    const { map, topology } = this.#options.loaded.runbook
-    // A map can also break a proxy, or a service that uses no managed store.
-    const apps = map && watchedServicesOf(topology).filter(({ isAppOrProxy, isDormant }) => isAppOrProxy && !isDormant)
+    const { repairsServices, topology } = this.#options.loaded.runbook
+    // Such a case can also break a proxy, or a service that uses no managed store.
+    const apps =
+      repairsServices && watchedServicesOf(topology).filter(({ isAppOrProxy, isDormant }) => isAppOrProxy && !isDormant)
     const context = { ...this.#options, world: this.#world }
     const restarts = this.#needsRestart ? await restartApps(context, 'before', reason, apps) : []
     const world = (await this.#replaceIfBroken(previous)) ?? (await this.#options.resetWorld?.()) ?? this.#world
@@ -161,7 +158,7 @@ class CaseRunner {
   /** The containers can be healthy although the requests still fail after a restart. */
   async #replaceIfBroken(previous: Journal): Promise<RunningWorld | undefined> {
     const { loaded, recreateWorld } = this.#options
-    if (loaded.runbook.map === undefined || isFlawless(previous)) return undefined
+    if (!loaded.runbook.repairsServices || isFlawless(previous)) return undefined
     if (!(await staysBroken({ ...this.#options, world: this.#world }))) return undefined
     return recreateWorld?.(`requests still fail after the case ${previous.case}`)
   }

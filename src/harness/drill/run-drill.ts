@@ -187,8 +187,7 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const scope = { world, runbook, redact, originNs, originWallMs }
   const services = serviceObserver((record) => ({
     disturbed: disturbedPeriodOf(run.steps.changes),
-    isServing:
-      run.steps.mapWaits?.isServing ?? findUnsteadyAreas(createMeasurementContext(buildHistory(record))).length === 0,
+    isServing: findUnsteadyAreas(createMeasurementContext(buildHistory(record))).length === 0,
   }))
   const observers = [services, ...(stackOf(world.topology).observers ?? [])]
   const observations = (await Promise.all(observers.map((observer) => observer.start(scope)))).flatMap(
@@ -220,10 +219,7 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   })
   const { collector } = run
   options.stepProvider?.attach(run, [runbook, ...parts.map((part) => part.runbook)])
-  collector.start(
-    originNs,
-    (runbook['abort-when'] ?? runbook.map ?? options.stepProvider ?? progress.display) !== undefined,
-  )
+  collector.start(originNs, (runbook['abort-when'] ?? options.stepProvider ?? progress.display) !== undefined)
   using _outages = announceOutages(run, scope)
   const outcome = await performOnHosts(run).catch(async (error: unknown) => {
     await live.close(null, describeInterruption(error))

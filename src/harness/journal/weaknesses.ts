@@ -48,17 +48,28 @@ function clause(cells: readonly MapCell[], verb: string): string {
   return `${list(cells.map(({ request }) => request))} ${verb}${cells.length === 1 ? 's' : ''}`
 }
 
+/** Introduces the reasons that are no clauses. */
+const problems: Readonly<Record<string, string>> = {
+  'app-recovery': 'requests do not return to normal in time',
+  effect: 'jobs are late or lost',
+  rpo: 'acknowledged writes are lost',
+}
+
 function failed(id: string, symptom?: Weakness['symptom']): Finder {
   return ({ journal }) => {
     const result = resultOf(journal, id)
-    return wasViolated(result)
-      ? { text: result.reason, symptom, fix: coreRules.find((rule) => rule.id === id)!.remedy }
-      : null
+    const text = id in problems ? `${problems[id]} (${result.reason})` : result.reason
+    return wasViolated(result) ? { text, symptom, fix: coreRules.find((rule) => rule.id === id)!.remedy } : null
   }
 }
 
-const noRecovery: Finder = (own) =>
-  failed('map-recovery', 'stays-down')(own) ?? failed('service-recovery', 'stays-down')(own)
+/** The rules that show that an app did not return to normal after the heal. */
+export const recoveryRules = ['app-recovery', 'error-rate', 'latency-after-recovery', 'service-recovery']
+
+const noRecovery: Finder = (own) => recoveryRules.map((id) => failed(id, 'stays-down')(own)).find(Boolean) ?? null
+
+/** A loss with defects is that of jobs, which `effect` describes. */
+const loss: Finder = (own) => (resultOf(own.journal, 'rpo').defects ? null : failed('rpo')(own))
 
 const crash: Finder = ({ row: { exited } }) =>
   exited
@@ -163,8 +174,9 @@ const manyRoundTrips: Finder = ({ row, requests, discovery }) => {
 
 /** From the worst to the mildest. A prompt error without a required dependency is no weakness. */
 const finders: readonly Finder[] = [
-  failed('map-loss'),
+  loss,
   noRecovery,
+  failed('effect'),
   crash,
   failed('graceful-restart'),
   hang,

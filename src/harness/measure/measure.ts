@@ -1,6 +1,7 @@
 // Computes a drill's metrics as a pure function of its history. Each stage has a folder here and a section in
 // contributing/measuring.md.
 import type { Analysis, AnalysisInput } from './analysis.ts'
+import { type AppRecovery, findAppRecoveries } from './app-recoveries.ts'
 import type { History } from './history/history.ts'
 import { findIncidents } from './incidents/incidents.ts'
 import { type MeasuredRow, measureRow } from './map/row.ts'
@@ -14,6 +15,7 @@ export interface Drill extends DrillMetrics {
   readonly analysisInput: AnalysisInput
   readonly analysis: Analysis
   readonly affectedServices: readonly AffectedService[]
+  readonly appRecoveries: readonly AppRecovery[]
   readonly map: MeasuredRow | undefined
 }
 
@@ -41,5 +43,7 @@ export function measureHistory(history: History, analyze: (input: AnalysisInput)
   const metrics = addUncertainty(computeMetrics(findIncidents(history)))
   const analysisInput = analysisInputOf(metrics)
   const affectedServices = findAffectedServices(history.record.runbook, history.record.evidence)
-  return { ...metrics, affectedServices, map: measureRow(metrics), analysisInput, analysis: analyze(analysisInput) }
+  const appRecoveries = findAppRecoveries(metrics)
+  const map = measureRow(metrics, appRecoveries[0])
+  return { ...metrics, affectedServices, appRecoveries, map, analysisInput, analysis: analyze(analysisInput) }
 }

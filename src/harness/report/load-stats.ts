@@ -7,7 +7,7 @@ import type { Operation } from '#schema/operation.ts'
 import type { Area, Region } from '#schema/sites.ts'
 import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
-import { slowMs } from '#harness/measure/map/classify.ts'
+import { policy } from '#harness/policy.ts'
 import { clockOf } from './clock.ts'
 import { truncate } from './format.ts'
 import type { Range } from './ui/plot.tsx'
@@ -95,7 +95,7 @@ const latencyOf = ({ intendedNs, doneNs }: Operation): number => sinceMs(BigInt(
 
 /** Such a request succeeded only by waiting until the fault was over. */
 function outlastedFault(operation: Operation, faults: Journal['faults']): boolean {
-  if (latencyOf(operation) < slowMs.nominal) return false
+  if (latencyOf(operation) < policy.slowCellMs) return false
   const ends = faults.flatMap((fault) => fault.databaseDownUntilNs ?? fault.healBeganNs ?? []).map(BigInt)
   return ends.some((endNs) => BigInt(operation.intendedNs) < endNs && BigInt(operation.doneNs) > endNs)
 }
@@ -110,7 +110,7 @@ function slownessTest({ thresholds, mapRow, mapBasis, faults }: Journal): (opera
     const hangs = mapRow.cells.some((cell) => cell.request === request && cell.behavior === 'hangs')
     if (hangs && BigInt(intendedNs) < healNs && BigInt(doneNs) > healNs) return true
     const normalMs = mapBasis?.discovery.requests.find(({ name }) => name === request)?.latencyMs ?? 0
-    return latencyOf(operation) > normalMs + slowMs.nominal
+    return latencyOf(operation) > normalMs + policy.slowCellMs
   }
 }
 

@@ -131,7 +131,7 @@ function untestedOf({ map, cases = [], stack }: Journal): readonly string[] {
   })
   if (mayStillSpread)
     parts.push('whether a longer hang spreads to other requests (a large pool may not have filled up)')
-  return [...parts, 'rare errors (a cell may have as few as 5 requests)']
+  return [...parts, 'rare errors under a fault (a cell may have as few as 5 requests)']
 }
 
 /** The notes that the picture does not show. */

@@ -23,7 +23,7 @@ export function applyRule<Input>(rule: Rule<Input>, input: Input, drill: Drill):
     const impacts = outcomes.flatMap((outcome) => (outcome.status === 'fail' ? (outcome.impacts ?? []) : []))
     if (impacts.length > 0) result.impacts = [...new Set(impacts)]
     const defects = outcomes.flatMap((outcome) => (outcome.status === 'unknown' ? [] : (outcome.defects ?? [])))
-    return drill.map && defects.length > 0 ? { ...result, defects } : result
+    return drill.context.record.runbook.knownDefects && defects.length > 0 ? { ...result, defects } : result
   } catch (error) {
     return { id, kind, status: 'unknown', reason: `internal error, please report it: ${messageOf(error)}` }
   }
@@ -41,9 +41,16 @@ export function interimOutcomes(rule: Rule, drill: Drill): readonly Outcome[] {
   }
 }
 
-/** A failure becomes a warning if the saved map lists its defects for this case. */
-function unlessKnown(outcome: Outcome, { map, context }: Drill): Outcome {
-  const known = map && context.record.runbook.map!.saved?.['known-defects']?.[map.row.name]
+/** A failure becomes a warning if the plan lists its defects as known for this case. */
+function unlessKnown(
+  outcome: Outcome,
+  {
+    context: {
+      record: { runbook },
+    },
+  }: Drill,
+): Outcome {
+  const known = runbook.case && runbook.knownDefects?.[runbook.case.name]
   return outcome.defects?.every((name) => known?.includes(name)) ? { ...outcome, status: 'warning' } : outcome
 }
 

@@ -1,7 +1,7 @@
 // The service is available, whatever the objectives are.
 import { formatMoment, formatTiming } from '#harness/measure/format.ts'
 import { endsInOutage, noisyAreas } from '#harness/measure/incidents/breakdowns.ts'
-import { failoverOf } from '#harness/measure/incidents/causes.ts'
+import { timedFaultOf } from '#harness/measure/incidents/causes.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 import { type DrillRecord, wasOverloaded } from '#harness/measure/record.ts'
@@ -104,9 +104,11 @@ const outageEnded: Rule = {
     return interruption !== null && incidentsThatHadTime(drill).length === 0 ? endedEarly : null
   },
   judge(drill) {
-    // The objective `app-recovery` judges a database failover.
+    // The objective `app-recovery` judges the outages that the plan expects.
+    const followers = drill.appRecoveries.flatMap((recovery) => recovery.followers)
     const problems = incidentsThatHadTime(drill)
-      .filter(({ cause }) => cause.kind !== 'outside' && !failoverOf(drill.context.record, cause))
+      .filter(({ cause }) => cause.kind !== 'outside' && !timedFaultOf(drill.context.record, cause))
+      .filter((incident) => !followers.includes(incident))
       .flatMap((incident) => {
         const problem = findLastingOutage(drill, incident)
         return problem === null ? [] : { ...problem, reason: `${incident.cause.id}: ${problem.reason}` }

@@ -1,21 +1,26 @@
 // The rules of a resilience map. A bad cell is a fact; it fails only against a saved map or a stated limit.
-import { wasHealthy } from '#harness/measure/map/classify.ts'
-import type { MeasuredRow } from '#harness/measure/map/row.ts'
-import { hasFailed, hasTimedOut, latencyOf, type Sample, doubtAbout } from '#harness/measure/map/samples.ts'
+import { type ClientOperation, hasTimedOut, isBadOperation } from '#harness/measure/history/operations.ts'
+import { requestOf } from '#harness/measure/incidents/series.ts'
+import { classify, type Column, hasFailed, latencyOf } from '#harness/measure/map/columns.ts'
+import { couldNotStart, type MeasuredRow } from '#harness/measure/map/row.ts'
 import type { Drill } from '#harness/measure/measure.ts'
-import {
-  effectColumn,
-  formatDependency,
-  isFailure,
-  isWorse,
-  type MapCell,
-  neededToStart,
-  workersOf,
-  worstAllowed,
-} from '#schema/map.ts'
-import type { Span } from '#schema/nanoseconds.ts'
+import { policy } from '#harness/policy.ts'
+import { formatDependency, isWorse, type MapCell, neededToStart, worstAllowed } from '#schema/map.ts'
+import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
-import { defect, fail, type Miss, type Outcome, pass, passUnless, type Rule, tooMany, unknown } from './rule.ts'
+import { findDisruption } from './continuity.ts'
+import {
+  defect,
+  fail,
+  type Miss,
+  type Outcome,
+  pass,
+  passUnless,
+  pending,
+  type Rule,
+  tooMany,
+  unknown,
+} from './rule.ts'
 
 interface MapRule extends Omit<Rule, 'notApplicable' | 'judge'> {
   readonly notApplicable?: (measured: MeasuredRow, drill: Drill) => string | null
@@ -25,7 +30,8 @@ interface MapRule extends Omit<Rule, 'notApplicable' | 'judge'> {
 function mapRule({ notApplicable, judge, ...texts }: MapRule): Rule {
   return {
     ...texts,
-    notApplicable: (drill) => (drill.map ? (notApplicable?.(drill.map, drill) ?? null) : 'the drill is not a map'),
+    notApplicable: (drill) =>
+      drill.map ? (notApplicable?.(drill.map, drill) ?? null) : 'the plan has no requests to classify',
     judge: (drill) => judge(drill.map!, drill),
   }
 }
@@ -37,16 +43,12 @@ const cellExcuses = ['outside-fault', 'cpu', 'rate-limit'] as const
 const ungraceful = 'the restart is not graceful'
 const noSavedMap = 'no map is saved'
 
-/** A system that only waited for a CPU would have made progress in half of the time. */
-const noProgressIn = ({ fromMs, toMs }: Span): Miss => ({ kind: 'delay', fromMs, toMs, excessMs: (toMs - fromMs) / 2 })
-
-function missOf(samples: readonly Sample[], span: Span): Miss {
-  return tooMany(
-    samples.map(({ operation }) => operation),
-    0,
-    span,
-  )
-}
+const noProgressIn = ({ fromMs, toMs }: Span): Miss => ({
+  kind: 'delay',
+  fromMs,
+  toMs,
+  excessMs: policy.excusedDelayRatio * (toMs - fromMs),
+})
 
 /** Names the requests with the same problem together. */
 function judgeCells(cells: readonly MapCell[], judge: (cell: MapCell) => Outcome | null): readonly Outcome[] {
@@ -57,82 +59,76 @@ function judgeCells(cells: readonly MapCell[], judge: (cell: MapCell) => Outcome
   })
 }
 
+/** Failures at the start of the load, such as those of stale connections, need more successes after them. */
+function findBaselineNeed({ name, before }: Column, p99Ms: number): string | [] {
+  const isBad = (operation: ClientOperation): boolean => isBadOperation(operation, p99Ms)
+  const needed = before.some(isBad) ? policy.cellSamples - policy.certainFailures : policy.certainFailures
+  const latest = before.slice(-needed)
+  const bad = latest.findLast(isBad)
+  if (bad === undefined) return latest.length < needed ? `too few samples of ${name}` : []
+  if (bad.outcome === 'ok') return `${name} exceeds the p99 of ${formatMs(p99Ms)} without a fault`
+  return `${name} fails without a fault${bad.status ? ` (status ${bad.status})` : ''}`
+}
+
+/** Describes what the cells lack, while the fault is active. Returns nothing once a longer hold would be pointless. */
+function findFaultNeeds({ fault, columns, span, jobs }: MeasuredRow, { context }: Drill): readonly string[] {
+  const { originNs, endNs, operations, runbook } = context.record
+  const { rate, timeout } = runbook.load
+  const nowMs = sinceMs(originNs, endNs)
+  const periodMs = (1000 * columns.length) / rate
+  const patienceMs = Math.max(policy.certainFailures * timeout, context.stack.effect?.withinMs ?? 0)
+  if (couldNotStart(fault) || nowMs - span.fromMs > patienceMs + policy.cellSamples * periodMs) return []
+
+  const isTimeout = (operation: ClientOperation): boolean => hasTimedOut(operation, timeout)
+  const sampledMs = context.load.toMs - span.fromMs
+  const needed = sampledMs > policy.cellSamplingMs ? policy.minCellSamples : policy.cellSamples
+  const open = columns.filter((column) => classify(column, timeout).best !== 'hangs')
+  const needs = open.flatMap((column) => {
+    const { name, during } = column
+    if (during.length < needed || 2 * sampledMs < policy.cellSamplingMs) return `too few samples of ${name}`
+    const { shown, best, worst } = classify(column, timeout)
+    if (shown === 'hangs' || (shown === 'fails' && best !== 'fails')) return `${name} has begun to fail`
+    if (fault?.startup === 'served' && [shown, worst].includes('slow')) return 'the caller may still be warming up'
+    // Unlike the samples, this includes the responses that overtook a hanging request.
+    const own = operations.filter((operation) => requestOf(operation) === name)
+    const answeredMs = Math.max(...own.map(({ doneNs }) => sinceMs(originNs, doneNs)))
+    return nowMs - answeredMs > policy.slowCellMs + periodMs ? `${name} has stopped responding` : []
+  })
+  const timeouts = columns.flatMap(({ during }) => during).filter(isTimeout).length
+  if (open.length > 0 && timeouts > 0 && timeouts < policy.poolFillingTimeouts)
+    needs.push('hanging requests may yet use up the workers')
+  if (jobs?.behavior === 'unknown') needs.push('effects are outstanding')
+  return needs
+}
+
 const cellsMeasured = mapRule({
   id: 'cells-measured',
   kind: 'validity',
-  summary: 'Every cell of a map has enough evidence.',
+  summary: 'In a map, every request works before the fault, and every cell has enough evidence.',
   remedy: 'Remove the stated cause, and repeat the case.',
   excusedBy: [],
-  judge({ row }) {
-    const problems = judgeCells(row.cells, ({ behavior, reason }) => (behavior === 'unknown' ? unknown(reason) : null))
+  judge(measured, drill) {
+    const { row, columns, fault, span } = measured
+    if (fault === undefined) {
+      const needs = columns.flatMap((column) => findBaselineNeed(column, drill.context.thresholds.p99Ms))
+      if (needs.length > 0) return needs.map((need) => pending(need, 'baseline'))
+    } else if (span.toMs === Infinity) {
+      const needs = findFaultNeeds(measured, drill)
+      if (needs.length > 0) return needs.map((need) => pending(need, 'fault'))
+    }
+    const problems = judgeCells(row.cells, ({ request, behavior, reason }) => {
+      if (behavior === 'unknown') return unknown(reason)
+      const doubt = columns.find(({ name }) => name === request)?.doubts.after
+      return doubt === undefined ? null : unknown(`healed, but ${doubt}`)
+    })
     return passUnless(problems, 'no cell is unknown')
-  },
-})
-
-const mapRecovery = mapRule({
-  id: 'map-recovery',
-  kind: 'liveness',
-  summary: 'In a map, every request and effect works again after the heal. The limit is that of `service-recovery`.',
-  remedy: 'Replace a connection after an error, keep reconnecting, and restart a service that exits.',
-  excusedBy: cellExcuses,
-  notApplicable: ({ dueMs }) => (dueMs === Infinity ? 'no fault was healed' : null),
-  judge({ row, columns, span, dueMs }, drill) {
-    const period = { fromMs: span.toMs, toMs: dueMs }
-    const failure = (reason: string): Outcome => fail(`${reason} after the heal`, [noProgressIn(period)])
-    const down = row.cells.filter(({ flags }) => flags.includes('not-recovered'))
-    const requests = down.filter(({ request }) => request !== effectColumn)
-    const problems: Outcome[] = []
-    if (requests.length > 0) {
-      const defects = requests.map(({ request }) => `request ${request} does not recover`)
-      problems.push({
-        ...failure(`${namesOf(requests)} still did not work normally ${formatMs(latencyOf(period))}`),
-        defects,
-      })
-    }
-    if (requests.length < down.length)
-      problems.push(defect('jobs do not resume', failure(`${workersOf(planOf(drill).discovery, row)} stayed stuck`)))
-    const doubts = judgeCells(down.length > 0 ? [] : row.cells, ({ request, recoveryMs }) => {
-      const column = columns.find(({ name }) => name === request)
-      if (recoveryMs !== null || (column && !wasHealthy(column))) return null
-      const doubt = doubtAbout(column?.after ?? [])
-      return unknown(doubt ? `healed, but ${doubt}` : 'no lasting recovery was observed')
-    })
-    return passUnless(
-      [...problems, ...doubts],
-      `recovered in ${formatMs(Math.max(...row.cells.map(({ recoveryMs }) => recoveryMs ?? 0)))}`,
-    )
-  },
-})
-
-const mapLoss = mapRule({
-  id: 'map-loss',
-  kind: 'safety',
-  summary: 'In a map, no acknowledged write or effect is lost.',
-  remedy:
-    'Return an error if a write or its job cannot be stored. Make each job idempotent, retry it if it fails, and acknowledge it only when it is done.',
-  excusedBy: [],
-  notApplicable: (_measured, { context }) => (context.stack.isAvailabilityOnly ? 'the workload does not write' : null),
-  judge(_measured, { stores, context: { effects, stack, acks } }) {
-    // Without its job, such a write is missing from the store too. Only a write that was itself lost expects no effect.
-    const lacksJobs = stack.effect?.isRead && effects !== undefined && effects.skipped + effects.outstanding > 0
-    const problems = Object.values(stores).flatMap((loss) => {
-      const lost = lacksJobs ? acks.length - effects.expected : (loss.lostCount ?? loss.atLeast)
-      if (lost > 0) return fail(`${formatCount(lost, 'acknowledged write')} lost`)
-      return loss.lostCount === null && !lacksJobs ? unknown(`lost writes could not be counted: ${loss.unknown}`) : []
-    })
-    if (effects?.skipped) {
-      const reason = `the jobs of ${formatCount(effects.skipped, 'acknowledged write')} were not done, although later ones were`
-      problems.push(defect('jobs are lost', fail(reason)))
-    }
-    if (effects?.doubt) problems.push(unknown(effects.doubt))
-    return passUnless(problems, 'no acknowledged write lost')
   },
 })
 
 const optionalStore = mapRule({
   id: 'optional-store',
   kind: 'liveness',
-  summary: 'In a map, no request fails or hangs while a store that is declared optional refuses or is silent.',
+  summary: 'In a map, service continues while a store that is declared optional refuses or is silent.',
   remedy: "Give the store's client short timeouts and no retries, and treat a failed read as a cache miss.",
   excusedBy: cellExcuses,
   notApplicable({ row }, { context }) {
@@ -140,14 +136,10 @@ const optionalStore = mapRule({
     const store = context.record.runbook.topology.managedStores?.find(({ service }) => service === row.callee)
     return isWithoutStore && store?.isOptional ? null : 'no optional store was down'
   },
-  judge({ row }) {
-    const problems = judgeCells(row.cells, ({ behavior, range, reason }) => {
-      if (behavior === 'unknown') return unknown(`must work without ${row.callee}, but ${reason}`)
-      if (!isFailure(behavior)) return null
-      const problem = `${behavior}, although ${row.callee} is declared optional`
-      return isFailure(range![0]) ? fail(problem) : unknown(`${problem}, but not clearly: ${reason}`)
-    })
-    return passUnless(problems, `no request failed without ${row.callee}`)
+  judge({ row, span }, drill) {
+    if (span.toMs === Infinity) return unknown('the case did not run to its end')
+    const disruption = findDisruption(drill, span, `while ${row.callee} was down, although it is declared optional`)
+    return disruption ?? pass(`kept serving without ${row.callee}`)
   },
 })
 
@@ -168,11 +160,11 @@ const gracefulRestart = mapRule({
     }
     for (const { service, isReady } of fault!.restarts!)
       if (!isReady) problems.push(fail(`${service} did not become ready again`, [noProgressIn(span)]))
-    const samples = columns.filter(wasHealthy).flatMap(({ during }) => during)
+    const samples = columns.flatMap(({ during }) => during)
     const failures = samples.filter(hasFailed)
     const reason = `${failures.length} of ${formatCount(samples.length, 'request')} failed`
-    if (failures.length > 0) problems.push(defect(ungraceful, fail(reason, [missOf(failures, span)])))
-    const doubt = doubtAbout(samples)
+    if (failures.length > 0) problems.push(defect(ungraceful, fail(reason, [tooMany(failures, 0, span)])))
+    const doubt = columns.map(({ doubts }) => doubts.during).find(Boolean)
     if (doubt) problems.push(unknown(`${reason}, but ${doubt}`))
     return passUnless(problems, reason)
   },
@@ -197,13 +189,14 @@ const maxLatency = mapRule({
   },
   judge({ columns }, drill) {
     const limits = latencyLimitsOf(drill)
+    const { timeout } = drill.context.record.runbook.load
     return columns.flatMap(({ name, during }): Outcome | [] => {
       const limitMs = limits.get(name)
       if (limitMs === undefined) return []
       if (during.length === 0) return unknown(`${name}: no request ended during the fault`)
-      const late = during.filter((sample) => latencyOf(sample) > limitMs || hasTimedOut(sample))
+      const late = during.filter((sample) => latencyOf(sample) > limitMs || hasTimedOut(sample, timeout))
       const reason = `${name}: ${late.length} of ${during.length} took longer than ${formatMs(limitMs)}`
-      const misses = late.map(({ fromMs, toMs }): Miss => ({
+      const misses = late.map(({ intendedMs: fromMs, doneMs: toMs }): Miss => ({
         kind: 'delay',
         fromMs,
         toMs,
@@ -233,7 +226,7 @@ const noWorseCell = mapRule({
   judge({ row }, drill) {
     const saved = planOf(drill).saved!.cases[row.name]
     // Which requests a restart hits is a matter of chance.
-    if (planOf(drill).saved!['known-defects']?.[row.name]?.includes(ungraceful))
+    if (drill.context.record.runbook.knownDefects?.[row.name]?.includes(ungraceful))
       return pass(`it was already known that ${ungraceful}`)
     if (saved === neededToStart) return pass(`${row.callee} was already needed to start`)
     if (row.isNeededToStart)
@@ -272,8 +265,6 @@ const sameDependencies = mapRule({
 })
 
 export const mapRules: readonly Rule[] = [
-  mapLoss,
-  mapRecovery,
   noWorseCell,
   sameDependencies,
   optionalStore,
@@ -281,10 +272,3 @@ export const mapRules: readonly Rule[] = [
   gracefulRestart,
   cellsMeasured,
 ]
-
-const alsoInMaps = new Set(['service-recovery', 'world-recovered'])
-
-/** A map causes outages on purpose, and its cases are too short for the statistics of a steady state. */
-export function appliesInMap(rule: Rule): boolean {
-  return rule.kind === 'safety' || rule.kind === 'validity' || mapRules.includes(rule) || alsoInMaps.has(rule.id)
-}

@@ -89,8 +89,11 @@ export const stableAtEnd: Rule = {
   summary: 'After the last change, service becomes steady, and stays so for a complete sample of its error rate.',
   remedy: 'Read the results of `outage-ended` and `error-rate`, or hold for longer at the end.',
   excusedBy: [],
-  notApplicable: ({ context: { record } }) =>
-    record.evidence.finalWait === undefined ? 'the drill did not wait for a steady state at the end' : null,
+  notApplicable({ context, appRecoveries }) {
+    if (context.record.evidence.finalWait === undefined) return 'the drill did not wait for a steady state at the end'
+    const isDown = appRecoveries.some(({ isLate, timing }) => isLate && timing.ongoingOutageMs !== null)
+    return isDown ? 'the app had not recovered within its limit' : null
+  },
   judge({ context }) {
     const { originNs, evidence, events, load } = context.record
     // The operations that the clients sent while they stopped count for the error rate, but cannot undo a stage.

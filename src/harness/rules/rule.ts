@@ -39,7 +39,7 @@ export interface Outcome {
   /** The periods in which the rule was violated. A failure without any is never excused. */
   readonly misses?: readonly Miss[]
   /** Names for a failure that are the same in every run. A saved map can list them as known. */
-  readonly defects?: readonly string[]
+  readonly defects?: readonly string[] | undefined
   /** Classifies the failure of an app in a failover. */
   readonly impacts?: readonly Impact[]
   /** The number of misses that need no excuse, because the limit allows them. Default: 0. */

@@ -6,7 +6,7 @@ import type { Objectives } from '#schema/runbook.ts'
 import { applyRule, interimOutcomes } from './apply.ts'
 import { findingRules } from './findings.ts'
 import { livenessRules, unexplainedIncidents } from './liveness.ts'
-import { appliesInMap, mapRules } from './map.ts'
+import { mapRules } from './map.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
 import { anomalies, convergence, deliveryDelay, drainTime, linearizable } from './objectives/consistency.ts'
 import { effect } from './objectives/effect.ts'
@@ -57,9 +57,7 @@ export const coreRules: readonly Rule[] = [
 /** The core rules and then the stack's own. Those that the plan omits do not apply. */
 function rulesOf(drill: Drill, stackRules: readonly Rule<AnalysisInput>[]): readonly Rule[] {
   const { omittedRules = {} } = drill.context.record.runbook
-  const inMap = (rule: Rule): Rule =>
-    drill.map === undefined || appliesInMap(rule) ? rule : { ...rule, notApplicable: () => 'the drill is a map' }
-  return [...coreRules.map(inMap), ...stackRules.map(asCoreRule)].map((rule) => {
+  return [...coreRules, ...stackRules.map(asCoreRule)].map((rule) => {
     const reason = omittedRules[rule.id] ?? omittedRules[rule.kind]
     return reason === undefined ? rule : { ...rule, notApplicable: () => reason }
   })

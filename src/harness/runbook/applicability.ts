@@ -4,7 +4,14 @@ import { faultOf } from '#chaos/library.ts'
 import { describeStack, watchedServicesOf } from '#harness/registry.ts'
 import { anomalyKindsOf } from '#schema/consistency.ts'
 import { messageAnomalyKinds } from '#schema/delivery.ts'
-import { allLeaves, type LeafStep, mayDisturb, type Path, trafficCommandOf } from '#schema/runbook-steps.ts'
+import {
+  allLeaves,
+  type LeafStep,
+  mayDisturb,
+  type Path,
+  timedFaultIds,
+  trafficCommandOf,
+} from '#schema/runbook-steps.ts'
 import type { Objectives, Runbook } from '#schema/runbook.ts'
 import { isSharedWorkload } from '#schema/workload.ts'
 import type { Problem } from './problems.ts'
@@ -59,8 +66,9 @@ function missingFor(names: readonly Name[], { objectives }: Runbook, needed: str
 
 function* unexercisedBySteps(runbook: Runbook): Generator<Inapplicable> {
   const leaves = allLeaves(runbook).filter(({ step }) => step.skipped === undefined)
-  if (!leaves.some(({ step }) => step.fault?.kind === 'database-failover' && !step.fault.background))
-    yield* missingFor(['app-recovery'], runbook, 'a database-failover fault')
+  const hasFailover = leaves.some(({ step }) => step.fault?.kind === 'database-failover' && !step.fault.background)
+  if (!hasFailover && timedFaultIds(runbook).length === 0)
+    yield* missingFor(['app-recovery'], runbook, 'a database-failover or wait-out fault')
   if (watchedServicesOf(runbook.topology).length === 0 || !leaves.some(({ step }) => mayDisturb(step)))
     yield* missingFor(['service-recovery'], runbook, 'a fault in a compose stack')
   if (!leaves.some(({ step }) => mayReturn(runbook, step)))

@@ -37,8 +37,7 @@ function canMeasureAt(runbook: Runbook, rate: number): boolean {
 }
 
 /** Never chooses a rate that is too low for the runbook's objectives. */
-function chooseRate(runbook: Runbook, capacity: number): number {
-  const builtInRate = runbook.load.rate
+function chooseRate(runbook: Runbook, capacity: number, builtInRate: number): number {
   const usable = [...rates.filter((rate) => rate < builtInRate && canMeasureAt(runbook, rate)), builtInRate]
   return usable.findLast((rate) => rate <= Math.ceil(capacity / headroom)) ?? usable[0]!
 }
@@ -48,18 +47,22 @@ function chooseSample(rate: number): number | undefined {
   return rate > 1 && rate < 20 ? Math.max(50, 12 * rate) : undefined
 }
 
-export function fitLoad(runbook: Runbook, { latencyMs, capacity }: AppSpeed): Runbook {
-  const { load, adjustable, 'steady-state-hypothesis': hypothesis } = runbook
-  const rate = chooseRate(runbook, capacity)
-  const calibration = { latencyMs, capacity, rate, builtInRate: load.rate }
-  if (rate === load.rate) return { ...runbook, calibration }
-  const lowered = { ...load, rate, sample: load.sample ?? chooseSample(rate) }
+export function fitLoad(stated: Runbook, { latencyMs, capacity }: AppSpeed): Runbook {
+  const { adjustable, 'steady-state-hypothesis': hypothesis } = stated
+  const rate = chooseRate(stated, capacity, stated.load.rate)
+  const calibration = { latencyMs, capacity, rate, builtInRate: stated.load.rate }
+  const runbook = { ...stated }
+  if (stated.rateAfterHeal !== undefined)
+    runbook.rateAfterHeal = Math.max(rate, chooseRate(stated, capacity, stated.rateAfterHeal))
+  const isAsStated = rate === stated.load.rate && runbook.rateAfterHeal === stated.rateAfterHeal
+  if (isAsStated) return { ...runbook, calibration }
+  const load = { ...stated.load, rate, sample: stated.load.sample ?? chooseSample(runbook.rateAfterHeal ?? rate) }
   const p99Ms = 500 * Math.ceil((p99Factor * latencyMs) / 500)
-  if (adjustable === 'rate' || p99Ms <= hypothesis.p99) return { ...runbook, calibration, load: lowered }
+  if (adjustable === 'rate' || p99Ms <= hypothesis.p99) return { ...runbook, calibration, load }
   return {
     ...runbook,
     calibration: { ...calibration, p99Ms },
-    load: { ...lowered, timeout: load.timeout + p99Ms - hypothesis.p99 },
+    load: { ...load, timeout: load.timeout + p99Ms - hypothesis.p99 },
     'steady-state-hypothesis': { ...hypothesis, p99: p99Ms },
   }
 }

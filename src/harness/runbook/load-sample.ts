@@ -12,9 +12,9 @@ export function passesStage(bad: number, operations: number, limit: number): boo
   return bad <= policy.maxStageErrors && operations >= Math.round((policy.firstStageExpectedErrors + bad) / limit)
 }
 
-/** Operations per second from `areas` of the loaded client areas, at the lowest point of any ramp. */
-export function lowestRate({ load }: Runbook, areas: number): number {
-  return (Math.min(load.rate, load.ramp?.from ?? Infinity) * areas) / load.from.length
+/** Operations per second in the sample, from `areas` of the loaded client areas, at the lowest point of any ramp. */
+export function lowestRate({ load, rateAfterHeal = load.rate }: Runbook, areas: number): number {
+  return (Math.min(rateAfterHeal, load.ramp?.from ?? Infinity) * areas) / load.from.length
 }
 
 /** The size of a full sample, if `areas` client areas can be served. */

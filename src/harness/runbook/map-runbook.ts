@@ -1,5 +1,5 @@
 // Generates the runbook of a resilience map. It is validated like a built-in one, and takes the same settings.
-import { watchedServicesOf } from '#harness/registry.ts'
+import { describeStack, watchedServicesOf } from '#harness/registry.ts'
 import type { MapCase, MapPlan } from '#schema/map.ts'
 import { mapCaseOf, type Runbook, type Step } from '#schema/runbook.ts'
 import type { Topology } from '#schema/topology.ts'
@@ -11,8 +11,16 @@ import { loadBuiltInContent, type LoadedRunbook } from './validate.ts'
 export const mapRunbookName = 'map'
 /** Per second. Enough to judge a request within 3 s, and too little to saturate a few workers under the fault `slow`. */
 const rate = { perRequest: 4, min: 10 }
+/** Per second, as in `database-failover`. It is lowered for a slow app, and does not replace a rate that the user states. */
+const rateAfterHeal = 40
 /** Only an upper bound. */
 const hold = { hold: '2m' }
+
+const omittedRules = {
+  'steady-state': 'the cases of a map are too short before their fault',
+  'fault-tested': 'the cells of a map show whether traffic was to be expected',
+  finding: 'a map lists its weaknesses instead',
+}
 
 export interface MapSettings {
   /** Before `set` is applied. */
@@ -23,10 +31,10 @@ export interface MapSettings {
 function load(content: object, totalRate: number, settings: MapSettings): Promise<LoadedRunbook> {
   const common = {
     title: 'Resilience map',
-    objectives: { 'service-recovery': '30s' },
+    objectives: { 'app-recovery': '30s', 'service-recovery': '30s' },
     load: { rate: `${totalRate}/s`, 'probe-writes': false },
   }
-  const options = { ...settings, canApprove: false, exemption: 'a map judges each request instead' }
+  const options = { ...settings, canApprove: false, exemption: 'a map causes outages on purpose, and allows no loss' }
   return loadBuiltInContent(mapRunbookName, { ...common, ...content }, options)
 }
 
@@ -36,7 +44,7 @@ function load(content: object, totalRate: number, settings: MapSettings): Promis
  */
 export async function loadProvisionalMap(settings: MapSettings): Promise<Runbook> {
   const { service } = watchedServicesOf(settings.topology).find(({ site, isDormant }) => site !== null && !isDormant)!
-  const method = [{ fault: { id: 'any', kind: 'container-pause', target: service } }, hold]
+  const method = [{ fault: { id: 'any', kind: 'container-pause', target: service, 'wait-out': true } }, hold]
   return (await load({ method }, rate.min, settings)).runbook
 }
 
@@ -62,7 +70,21 @@ export async function loadMapRunbook(
     return runbook.cases!.find((own) => own.name === name) ?? omitted
   })
   const method = runbook.method.map((step): Step => (step.hold === undefined ? step : { ...step, until: 'measured' }))
-  return { ...loaded, runbook: { ...runbook, map, cases, method } }
+  return { ...loaded, runbook: planMap({ ...runbook, cases, method }, map) }
+}
+
+/** Adds what the syntax of a runbook file cannot state. */
+export function planMap(runbook: Runbook, map: MapPlan): Runbook {
+  const planned: Runbook = {
+    ...runbook,
+    map,
+    omittedRules,
+    repairsServices: true,
+    knownDefects: map.saved?.['known-defects'] ?? {},
+  }
+  if (runbook.adjustable !== undefined) planned.rateAfterHeal = Math.max(rateAfterHeal, runbook.load.rate)
+  if (!describeStack(runbook.topology).isAvailabilityOnly) planned.objectives = { ...runbook.objectives, rpo: 0 }
+  return planned
 }
 
 /** Null unless these are cases of a map. */

@@ -1,7 +1,7 @@
 // Gives a runbook its objectives and its steady-state hypothesis, and records the fate of each limit that a user stated.
 import { describeStack } from '#harness/registry.ts'
 import type { ObjectiveSource } from '#schema/objective-source.ts'
-import { allLeaves, formatPath, type Path } from '#schema/runbook-steps.ts'
+import { allLeaves, emulatedFailovers, formatPath, type Path } from '#schema/runbook-steps.ts'
 import { appRecoveryLimitMs, type Runbook, type RunbookFile, type StatedLimits } from '#schema/runbook.ts'
 import { findInapplicable } from './applicability.ts'
 import {
@@ -79,8 +79,8 @@ function sourcesOf({ applied, overridden }: Choice): readonly ObjectiveSource[] 
 /** Every database failover is judged, even without a stated limit. */
 function implicitSources(runbook: Runbook): readonly ObjectiveSource[] {
   const limit = appRecoveryLimitMs(runbook.objectives)
-  const isExercised = findInapplicable({ ...runbook, objectives: { 'app-recovery': limit } }).length === 0
-  if (!isExercised || 'app-recovery' in runbook.objectives) return []
+  const hasFailover = emulatedFailovers(runbook).some(({ skipped }) => skipped === undefined)
+  if (!hasFailover || 'app-recovery' in runbook.objectives) return []
   return [sourceOf({ ...byDefault(), path: ['objectives', 'app-recovery'], limit }, 'applied')]
 }
 

@@ -1,5 +1,5 @@
 // Determines which effects of writes were late, lost or repeated. contributing/measuring.md has the definitions.
-import { faultSpans } from '#harness/measure/history/fault-spans.ts'
+import { faultSpans, returnNsOf, timedFaults } from '#harness/measure/history/fault-spans.ts'
 import type { AckedWrite } from '#harness/measure/history/operations.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import type { Consistency } from '#schema/consistency.ts'
@@ -18,6 +18,8 @@ interface Wait {
 
 export interface EffectResult extends Pick<EffectEvidence, 'backlog' | 'doubt'> {
   readonly expected: number
+  /** One for each write that must have an effect. */
+  readonly waits: readonly Wait[]
   /** Certainly absent when they were due, most overdue first. Excludes the skipped ones. */
   readonly late: readonly Wait[]
   /** Neither shown to be in time, nor to be late. */
@@ -38,13 +40,14 @@ export interface EffectResult extends Pick<EffectEvidence, 'backlog' | 'doubt'> 
 
 const latest = (timesMs: readonly number[]): number => timesMs.reduce((max, ms) => Math.max(max, ms), -Infinity)
 
-/** No worker can deliver while the managed database is down, or while a fault makes the effects unreadable. */
+/** No worker can deliver during an outage that the plan expects, or while a fault makes the effects unreadable. */
 function outagesOf(record: DrillRecord, { unreadable }: EffectEvidence): readonly Span[] {
   const faults = faultSpans(record)
-  const failovers = record.faults.flatMap(({ mode, firstNs, availableNs }) =>
-    mode ? { fromNs: firstNs, toNs: availableNs! } : [],
-  )
-  return [...failovers, ...unreadable]
+  const expected = timedFaults(record).flatMap((fault) => {
+    const toNs = returnNsOf(fault)
+    return toNs === null ? [] : { fromNs: fault.firstNs, toNs }
+  })
+  return [...expected, ...unreadable]
     .map((span) => spanSince(record.originNs, span))
     .filter((span) => faults.some(({ fromMs, toMs }) => fromMs <= span.toMs && span.fromMs <= toMs))
     .toSorted((left, right) => left.fromMs - right.fromMs)
@@ -89,6 +92,7 @@ export function checkEffects(record: DrillRecord, writes: readonly AckedWrite[])
   const excessOf = ({ absentMs, dueMs }: Wait): number => absentMs - dueMs
   return {
     expected: waits.length,
+    waits,
     late: others.filter((wait) => excessOf(wait) > 0).toSorted((left, right) => excessOf(right) - excessOf(left)),
     undecided: others.filter(({ absentMs, dueMs, foundMs }) => absentMs <= dueMs && foundMs > dueMs).length,
     postponed: others.filter(({ write, dueMs, foundMs }) => foundMs > write.doneMs + withinMs && foundMs <= dueMs)

@@ -10,7 +10,7 @@ import type { Area } from '#schema/sites.ts'
 import { countArrivalsBefore } from '#util/arrivals.ts'
 import type { Redact } from '#util/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { clientOf, startLoad, writeMarkers } from './load.ts'
+import { clientOf, raiseRate, startLoad, writeMarkers } from './load.ts'
 import { OperationReader } from './operation-reader.ts'
 import type { WorldClock } from './world-clock.ts'
 
@@ -56,6 +56,7 @@ export class DataSetLoad {
   readonly #world: RunningWorld
   readonly #recorder: Recorder
   #plan: LoadPlan | null = null
+  readonly #raisedPlans = new Map<Area, LoadPlan>()
 
   constructor(world: RunningWorld, { dataSet, runbook, seed }: LoadPart, recorder: Recorder) {
     this.dataSet = dataSet
@@ -82,6 +83,19 @@ export class DataSetLoad {
     this.fromNs = BigInt(plan.startNs)
     for (const reader of this.readers.values()) reader.begin(plan)
     await startLoad(this.#world, this.runbook.load.from, plan, this.dataSet.controlPort)
+  }
+
+  /** Changes to the plan's `rateAfterHeal`, once. @throws if a client does not respond */
+  async raiseRate(): Promise<void> {
+    const { rateAfterHeal } = this.runbook
+    if (rateAfterHeal === undefined || this.#plan === null || this.#raisedPlans.size > 0) return
+    const rate = rateAfterHeal / this.readers.size
+    for (const [area, reader] of this.readers) {
+      const afterSeq = await raiseRate(this.#world, area, rate, this.dataSet.controlPort)
+      const plan = { ...this.#plan, raised: { afterSeq, rate } }
+      this.#raisedPlans.set(area, plan)
+      reader.begin(plan)
+    }
   }
 
   /** Stops the load at `untilNs` (exclusive) and reads the remaining operations. */
@@ -130,7 +144,8 @@ export class DataSetLoad {
   }
 
   #plannedIn(area: Area, untilNs: bigint): number {
-    return this.#plan === null ? 0 : countArrivalsBefore(this.dataSet.topology, this.#plan, area, untilNs)
+    const plan = this.#raisedPlans.get(area) ?? this.#plan
+    return plan === null ? 0 : countArrivalsBefore(this.dataSet.topology, plan, area, untilNs)
   }
 
   #readerOf(area: Area): OperationReader {

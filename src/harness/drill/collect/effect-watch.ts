@@ -1,4 +1,7 @@
 // Looks up the effect of each acknowledged write until it appears, and waits for the backlog after the load.
+import type { DrillRecord } from '#harness/measure/record.ts'
+import type { Observation } from '#harness/observer.ts'
+import type { Evidence } from '#schema/evidence.ts'
 import { backlogReply, type EffectEvidence, type EffectFacts, type EffectLookup, effectsReply } from '#schema/effect.ts'
 import { type FaultRecord, storeReturnNs } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -38,7 +41,7 @@ export function watchEffects(source: Source): EffectWatch | undefined {
   return effect && new EffectWatch(source, effect)
 }
 
-export class EffectWatch implements Disposable {
+export class EffectWatch implements Disposable, Observation {
   readonly #source: Source
   readonly #facts: EffectFacts
   readonly #byKey = new Map<string, EffectLookup>()
@@ -105,11 +108,16 @@ export class EffectWatch implements Disposable {
     let doubt = unmet.length === 0 || (await hasStalled()) ? null : 'the backlog was still draining'
     await this.#lookUp([...new Set([...this.#pending(), ...unconfirmed])])
     if (this.#problem !== null) doubt = `the effects could not be read: ${this.#problem}`
-    return { ...this.lookups, backlog, doubt }
+    return { byKey: Object.fromEntries(this.#byKey), unreadable: this.#unreadable, backlog, doubt }
   }
 
-  get lookups(): Pick<EffectEvidence, 'byKey' | 'unreadable'> {
-    return { byKey: Object.fromEntries(this.#byKey), unreadable: this.#unreadable }
+  /** The lookups so far, for the judgment of the running drill. */
+  read({ operations }: DrillRecord): Promise<Evidence> {
+    const lookups = operations.flatMap(({ key }) =>
+      this.#byKey.has(key) ? [[key, this.#byKey.get(key)!] as const] : [],
+    )
+    const effects = { byKey: Object.fromEntries(lookups), unreadable: this.#unreadable, backlog: null }
+    return Promise.resolve({ effects: { ...effects, doubt: 'the load is still running' } })
   }
 
   [Symbol.dispose](): void {

@@ -35,6 +35,12 @@ export async function startLoad(
   await settleAllOrThrow(from.map((area) => world.gateway.control(`client.${area}`, call)))
 }
 
+/** @returns the number of the last arrival at the former rate. @throws if the client does not respond */
+export async function raiseRate(world: RunningWorld, area: Area, rate: number, port: number): Promise<number> {
+  const call = { method: 'POST', path: '/load/raise', port, body: { rate }, reply: loadStatus } as const
+  return (await world.gateway.control(`client.${area}`, { ...call, timeoutMs: statusTimeoutMs })).planned
+}
+
 /** Writes a few `set` keys from each area, which represent the data from before the drill. @throws as `startLoad` does */
 export async function writeMarkers(
   world: RunningWorld,

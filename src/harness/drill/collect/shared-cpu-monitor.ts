@@ -1,4 +1,4 @@
-// Keeps the CPU monitor running between the short cases of a map, because starting its container takes up to a second.
+// Keeps the CPU monitor running between cases, because starting its container takes up to a second.
 // A case then lacks the reading of its last partial second.
 import type { ContainerWorld } from '#world/running-world.ts'
 

@@ -139,8 +139,8 @@ async function awaitFreshWorld(
   const withinMs = isHealed ? waitLimitMs(topology, 'resynced', recoveryTimeoutMs) : 0
   const hasRivals = watchRivalPrimaries(world, dataSet)
   const haveExited = watchExitedMembers(world, dataSet)
-  // A map has already restarted such an app, and waited for it.
-  const isBeyondRepair = async () => steps.mapWaits?.isServing === false && (await tryWorkload(world)).length > 0
+  // Such an app has already been restarted, and waited for.
+  const isBeyondRepair = async () => runbook.repairsServices === true && (await tryWorkload(world)).length > 0
   const isHopeless = async () => (await hasRivals()) || (await haveExited()) || isBeyondRepair()
   await waitUntil(poll, withinMs, signal, note, undefined, isHopeless)
   const hasSeveralPrimaries = problems.state.length > 0 && (await hasSeveralWriters(world, dataSet))

@@ -10,7 +10,7 @@ import type { AppRestart } from '#schema/evidence.ts'
 import type { FaultRecord, Journal } from '#schema/journal.ts'
 import { areasOf } from '#schema/layout.ts'
 import { extraRequestsCall } from '#schema/operation.ts'
-import { resultOf, wasViolated, withholdsPass } from '#schema/rules.ts'
+import { resultOf, wasViolated } from '#schema/rules.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import { targetName } from '#schema/service.ts'
@@ -120,21 +120,18 @@ export async function repairApps(
   return { restarts: restarts.map((own) => ({ ...own, isUnexplained: true })) }
 }
 
-/** A case of a map can pass in spite of a known defect. */
+/** A case can pass in spite of a known defect. */
 export const isFlawless = ({ verdict, rules }: Journal): boolean => verdict === 'pass' && !rules.some(wasViolated)
 
 /** Whether the apps may still be damaged after this case. A failure such as a duplicate leaves no damage. */
 export function mayBeDamaged(journal: Journal, hasReconnected: boolean): boolean {
   const { restarts, faults, staleReads, rpo } = journal
   if (isFlawless(journal) || restarts.some(({ when }) => when === 'after')) return false
-  if (journal.mapRow !== undefined)
-    return ['drill-complete', 'map-recovery', 'service-recovery', 'world-recovered'].some(
-      (id) => !['pass', 'not-applicable'].includes(resultOf(journal, id).status),
-    )
   // Successful requests can hide these.
   const hasLostData = Boolean(staleReads) || Object.values(rpo).some(({ lostCount }) => lostCount)
   if (hasLostData || faults.some(({ store }) => store)) return true
-  if (['effect', 'world-recovered'].some((id) => withholdsPass(resultOf(journal, id)))) return true
+  if (['effect', 'world-recovered'].some((id) => !['pass', 'not-applicable'].includes(resultOf(journal, id).status)))
+    return true
   if (hasReconnected) return false
   return ['stable-at-end', 'error-rate', 'latency-after-recovery', 'service-recovery'].some(
     (id) => resultOf(journal, id).status !== 'pass',

@@ -1,5 +1,5 @@
-// Does what an operator would do after a reboot, a change of address or a case of a map. The load has ended, so this is
-// no recovery.
+// Does what an operator would do after a reboot, a change of address or a case that broke services. The load has
+// ended, so this is no recovery.
 import type { AppRestart } from '#schema/evidence.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import type { Runbook } from '#schema/runbook.ts'
@@ -13,21 +13,22 @@ const startWithinMs = 30_000
 const pollMs = 1000
 
 /**
- * Starts the services that a reboot left stopped, or that exited in a map. If requests still fail, restarts the apps and proxies.
+ * Starts the services that a reboot left stopped, or all that exited if the plan asks for it. If requests still fail,
+ * restarts the apps and proxies.
  * @throws Interrupted
  */
 export async function repairServices(
   context: RestartContext,
-  { map }: Runbook,
+  { repairsServices }: Runbook,
   faults: readonly FaultRecord[],
 ): Promise<readonly AppRestart[]> {
   const { world, progress, signal } = context
-  const mayNeedRepair = map !== undefined || faults.some(({ notRestarted, moved }) => notRestarted ?? moved)
+  const mayNeedRepair = repairsServices ?? faults.some(({ notRestarted, moved }) => notRestarted ?? moved)
   if (!hasContainers(world) || !mayNeedRepair) return []
   const dormant = await dormantTargets(world)
   const services = listServices(world.topology).filter((service) => !includesTarget(dormant, service))
   const names = faults.flatMap(({ notRestarted = [] }) => notRestarted)
-  const exited = map === undefined ? [] : (await world.containers()).filter(({ state }) => state === 'exited')
+  const exited = repairsServices ? (await world.containers()).filter(({ state }) => state === 'exited') : []
   const apps = services.filter(({ isAppOrProxy }) => isAppOrProxy)
   const stopped = services.filter((own) => names.includes(own.service) || includesTarget(exited, own))
   const tryAndStart = async (): Promise<readonly string[]> => {

@@ -45,7 +45,6 @@ import {
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
 import { confirmManualStep } from './manual-step.ts'
-import { MapWaits } from './map-waits.ts'
 import { moveTraffic } from './move-traffic.ts'
 import type { Note } from '../progress.ts'
 import { redactStep } from '../redaction.ts'
@@ -60,7 +59,6 @@ export class StepRunner {
   readonly liveFaults: LiveFaults
   readonly judge: LiveJudge
   readonly survivors: SurvivorReader
-  readonly mapWaits: MapWaits | undefined
   readonly scopeOf: ReturnType<typeof createTargetScopes>
   readonly #context: StepsContext
   readonly #events: AwaitedEvents
@@ -86,7 +84,6 @@ export class StepRunner {
     this.countedAreas = trackIsolation(context.runbook, collector.loads[0], () => this.liveFaults.isolating)
     this.judge = new LiveJudge({ ...context, steps: this, lastChangeNs: () => lastChangeNs(this.changes) })
     this.#events = new AwaitedEvents(world, collector, this.countedAreas, this.judge)
-    this.mapWaits = context.runbook.map && new MapWaits(collector, () => this.faults)
     const before = { epochs: context.epochsBefore, primaries: [], atNs: 0n }
     const signal = AbortSignal.any([context.signal, this.liveFaults.healFailed])
     this.#main = { signal, before, disturbedNs: 0n, isUnsettled: false, rollingBack: false, followsFault: false }
@@ -167,7 +164,6 @@ export class StepRunner {
 
   /** @throws StepFailed without a steady state; Interrupted */
   async waitForBaseline(note: Note, signal = this.#main.signal): Promise<void> {
-    await this.mapWaits?.waitForBaseline(signal, note)
     const problem = await waitForBaseline(this.#context, this.judge, signal, note)
     if (problem !== null) throw new StepFailed(problem)
   }
@@ -282,7 +278,6 @@ export class StepRunner {
   /** Keeps the load running while a rule is pending. @throws Interrupted */
   async waitForVerdict(note: Note): Promise<void> {
     const { signal } = this.#context
-    await this.mapWaits?.waitForRecovery(signal, note)
     await this.judge.waitForVerdict({ signal, note })
   }
 
@@ -331,7 +326,7 @@ export class StepRunner {
     await this.survivors.beforeStep(leaf, this.#context)
     if (step.hold !== undefined) {
       if (step.until === undefined) await this.#hold(step.hold, branch.signal)
-      else if (step.until === 'measured') await this.mapWaits!.holdUntilMeasured(step.hold, branch.signal, note)
+      else if (step.until === 'measured') await this.judge.waitForRules('fault', step.hold, { ...branch, note })
       else await this.#holdUntilRecovered(step.hold, branch, note)
     }
     if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
@@ -344,6 +339,7 @@ export class StepRunner {
     if (step.heal !== undefined) {
       await this.liveFaults.heal(step.heal, note)
       await this.syncTraffic(note)
+      if (!branch.rollingBack) for (const load of this.#context.collector.loads) await load.raiseRate()
       this.#events.expectEffect(null)
       branch.isUnsettled = false
       if (branch.rollingBack && !this.liveFaults.isKnown(step.heal)) note('skipped: the fault was not injected')

@@ -2,7 +2,7 @@
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { SurvivorRead } from '#harness/measure/record.ts'
-import { allLeaves, type LeafStep } from '#schema/runbook-steps.ts'
+import { allLeaves, type LeafStep, timedFaultIds } from '#schema/runbook-steps.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { pause, withTimeout } from '#util/wait.ts'
@@ -60,14 +60,18 @@ export class SurvivorReader {
   /** Never rejects: before a failover, the survivors often cannot be read. The result has the keys that were read. */
   async readNow(withinMs = readMs): Promise<void> {
     const deadlineMs = performance.now() + withinMs
-    const loads = this.#collector.loads.filter(({ runbook }) => runbook.load.workload === 'set' && !runbook.map)
+    const loads = this.#collector.loads.filter(({ runbook }) => runbook.load.workload === 'set')
     await Promise.allSettled(loads.map((load) => withTimeout(this.#read(load, deadlineMs), withinMs, 'no reply')))
   }
 
   #active(): readonly FaultRecord[] {
-    return this.#faults().filter(
-      ({ kind, outside, healBeganNs, endedNs }) => severingKinds.has(kind) && !outside && !(healBeganNs ?? endedNs),
-    )
+    // No failover is expected under these.
+    const waitedOut = timedFaultIds(this.#collector.loads[0].runbook)
+    return this.#faults()
+      .filter(({ id }) => !waitedOut.includes(id))
+      .filter(
+        ({ kind, outside, healBeganNs, endedNs }) => severingKinds.has(kind) && !outside && !(healBeganNs ?? endedNs),
+      )
   }
 
   async #read({ dataSet, operations }: DataSetLoad, deadlineMs: number): Promise<void> {

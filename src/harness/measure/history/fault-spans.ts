@@ -1,6 +1,6 @@
 // The periods in which a drill's faults were active.
-import { allLeaves } from '#schema/runbook-steps.ts'
-import { type FaultRecord, isUnproven, ownRestartNs } from '#schema/journal.ts'
+import { allLeaves, timedFaultIds } from '#schema/runbook-steps.ts'
+import { type FaultRecord, isUnproven, ownRestartNs, storeReturnNs } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { DrillRecord } from '../record.ts'
 
@@ -31,6 +31,17 @@ export function faultSpans(record: DrillRecord, background = false): readonly Fa
       toMs: ends.get(fault) ?? sinceMs(record.originNs, record.endNs),
     }))
     .toSorted((left, right) => left.fromMs - right.fromMs)
+}
+
+/** The faults whose outage is expected, so that the limits of an app and of its jobs count from their targets' return. */
+export function timedFaults({ runbook, faults }: DrillRecord): readonly FaultRecord[] {
+  const ids = timedFaultIds(runbook)
+  return faults.filter(({ id, outside, returnsBeforeHeal }) => returnsBeforeHeal ?? (!outside && ids.includes(id)))
+}
+
+/** When the targets of such a fault had returned; null if that was not verified. */
+export function returnNsOf(fault: FaultRecord): string | null {
+  return fault.returnsBeforeHeal ? storeReturnNs(fault) : fault.availableNs
 }
 
 /** Returns the end times of all faults that ended during the drill. */

@@ -20,6 +20,7 @@ export interface ClientOperation extends Readonly<
     | 'region'
     | 'population'
     | 'group'
+    | 'bodyLength'
   >
 > {
   readonly area: Area
@@ -32,6 +33,7 @@ export interface ClientOperation extends Readonly<
   readonly sentMs: number
   readonly doneMs: number
   readonly outcome: 'ok' | 'failed' | 'unknown'
+  readonly status?: number | null
   /** The client dropped the operation because too many were in flight. */
   readonly shed?: boolean
   /** The reason for that, unless the client backed off on purpose from an app that was down. */
@@ -67,6 +69,8 @@ export function toClientOperation(operation: Operation, originNs: bigint): Clien
     region: operation.region,
     population: operation.population,
     group: operation.group,
+    status: operation.status,
+    bodyLength: operation.bodyLength,
     shed: operation.shed,
     shedFor: operation.shed && !operation.backedOff ? (operation.reason ?? 'shed') : undefined,
   }

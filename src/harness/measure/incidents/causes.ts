@@ -10,7 +10,7 @@ import { allLeaves, type LeafStep, methodLeaves } from '#schema/runbook-steps.ts
 import type { History } from '../history/history.ts'
 import { isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import type { DrillRecord, ExecutedStep } from '../record.ts'
-import { faultEnds, faultSpans } from '../history/fault-spans.ts'
+import { faultEnds, faultSpans, timedFaults } from '../history/fault-spans.ts'
 import { firstEffectMs } from './effects.ts'
 import { findOutages } from './found-outages.ts'
 
@@ -219,12 +219,26 @@ export function specOf({ runbook }: DrillRecord, { id, outside }: FaultRecord): 
   return outside ? undefined : methodLeaves(runbook).find(({ step }) => step.fault?.id === id)?.step.fault
 }
 
+/** The last of the candidates that is among the faults of a cause. */
+function faultAmong(candidates: readonly FaultRecord[], originNs: bigint, cause: Cause): FaultRecord | undefined {
+  return candidates.findLast(({ firstNs }) => {
+    const atMs = sinceMs(originNs, firstNs)
+    return cause.kind === 'fault' && atMs >= cause.t0Ms && atMs <= cause.lastMs
+  })
+}
+
 /** The last emulated database failover among the faults of a cause. */
 export function failoverOf({ faults, originNs }: DrillRecord, cause: Cause): FaultRecord | undefined {
-  return faults.findLast(({ returnsBeforeHeal, firstNs }) => {
-    const atMs = sinceMs(originNs, firstNs)
-    return returnsBeforeHeal && cause.kind === 'fault' && atMs >= cause.t0Ms && atMs <= cause.lastMs
-  })
+  return faultAmong(
+    faults.filter(({ returnsBeforeHeal }) => returnsBeforeHeal),
+    originNs,
+    cause,
+  )
+}
+
+/** The fault of a cause from whose return `app-recovery` counts. */
+export function timedFaultOf(record: DrillRecord, cause: Cause): FaultRecord | undefined {
+  return failoverOf(record, cause) ?? faultAmong(timedFaults(record), record.originNs, cause)
 }
 
 /** Failbacks have separate objectives, and faults from outside the drill are not evaluated. */

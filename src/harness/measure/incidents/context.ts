@@ -8,7 +8,7 @@ import { type AckedWrite, ackedWrites, type ClientOperation } from '../history/o
 import { increasing } from '../sorted.ts'
 import { type AreaService, observeService } from './area-service.ts'
 import { type Cause, causesOf, specOf } from './causes.ts'
-import { faultEnds, faultSpans } from '../history/fault-spans.ts'
+import { faultEnds, faultSpans, timedFaults } from '../history/fault-spans.ts'
 import { isExcluded, type Isolation, isolationsOf } from './isolation.ts'
 import { attributeLoss, type LossByCause, voidWrites, writesBeforeRestore } from './lost-writes.ts'
 import { type Thresholds, thresholdsOf } from './service.ts'
@@ -45,6 +45,8 @@ export interface MeasurementContext extends History {
   readonly endsMs: readonly number[]
   /** Operations by client area. Void writes are bad. Excludes shed operations, and successes that the client sent late. */
   readonly services: ReadonlyMap<Area, AreaService>
+  /** The same for any other subject, such as one request. */
+  readonly seriesOf: (isIncluded: (operation: ClientOperation) => boolean) => AreaService
   /** Sorted by scheduled time. Void writes are bad. Excludes shed ones. */
   readonly probes: readonly ClientOperation[]
   readonly isolations: readonly Isolation[]
@@ -122,14 +124,21 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const probes = account.probes.filter((probe) => probe.shed !== true).map(asServed)
   probes.sort((left, right) => left.intendedMs - right.intendedMs)
   const areas = [...account.areas.keys()]
-  const tried = (area: Area, all = served) => all.filter((each) => each.area === area && each.shed !== true)
-  // After a database failover, scattered errors come from a broken connection in the pool.
-  const waitedOut = faultSpans(record, true).filter(
-    ({ fault }) => fault.returnsBeforeHeal || specOf(record, fault)?.['wait-out'],
-  )
-  const services = new Map(
-    areas.map((area) => [area, observeService(tried(area), record.runbook, record.stack.hasEpochs, causes, waitedOut)]),
-  )
+  const tried = (area: Area, all: readonly ClientOperation[]) =>
+    all.filter((each) => each.area === area && each.shed !== true)
+  const timed = timedFaults(record)
+  const waitedOut = faultSpans(record, true).flatMap(({ fault, fromMs, toMs }) => {
+    if (!fault.returnsBeforeHeal && !specOf(record, fault)?.['wait-out']) return []
+    if (fault.returnsBeforeHeal || !timed.includes(fault)) return { fromMs, toMs }
+    // After the return too, scattered errors come from a broken connection in the pool.
+    return { fromMs, toMs: causes.find(({ t0Ms }) => t0Ms > toMs)?.t0Ms ?? Infinity }
+  })
+  const seriesOf: MeasurementContext['seriesOf'] = (isIncluded) => {
+    const included = served.filter((operation) => operation.shed !== true && isIncluded(operation))
+    included.sort((left, right) => left.intendedMs - right.intendedMs)
+    return observeService(included, record.runbook, record.stack.hasEpochs, causes, waitedOut)
+  }
+  const services = new Map(areas.map((area) => [area, seriesOf((operation) => operation.area === area)]))
   const isolations = isolationsOf(history, services, causes)
   const isCounted = (operation: ClientOperation): boolean => !isExcluded(isolations, areas, operation)
   const withProbes = [...served, ...probes]
@@ -142,6 +151,7 @@ export function createMeasurementContext(history: History): MeasurementContext {
     lostByCause,
     endsMs: faultEnds(record).flatMap(({ fault, fromMs }) => (fault.background ? [] : fromMs)),
     services,
+    seriesOf,
     probes,
     isolations,
     isCounted,

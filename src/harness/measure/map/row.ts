@@ -1,4 +1,6 @@
 // Measures the cells of one case of a map (contributing/resilience-map.md).
+import { policy } from '#harness/policy.ts'
+import type { EffectResult } from '#harness/workloads/effect.ts'
 import { type FaultRecord, isUnproven } from '#schema/journal.ts'
 import {
   type Behavior,
@@ -15,39 +17,18 @@ import {
   type MapRow,
   usesOf,
 } from '#schema/map.ts'
-import type { Span } from '#schema/nanoseconds.ts'
+import { type Span, spanSince } from '#schema/nanoseconds.ts'
 import { mapCaseOf } from '#schema/runbook.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import type { AppRecovery } from '../app-recoveries.ts'
 import { describeExternalFault } from '../format.ts'
 import { exitsDuring } from '../history/exits.ts'
+import { type ClientOperation, hasTimedOut } from '../history/operations.ts'
+import { jobSeries, recoveryIn, requestSeries } from '../incidents/series.ts'
+import type { ServiceHistory } from '../incidents/service.ts'
 import { reduceLoadHint } from '../uncertainty/starvation.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
-import {
-  bestCaseOf,
-  certainFailures,
-  classify,
-  findRecoveryMs,
-  isBad,
-  sampleSize,
-  typicalLatencyOf,
-  wantedTimeouts,
-  wasHealthy,
-  worstCaseOf,
-} from './classify.ts'
-import { classifyEffect, waitsOf } from './effect.ts'
-import {
-  type CaseObservations,
-  type Column,
-  columnsOf,
-  couldNotStart,
-  faultSpanOf,
-  hasFailed,
-  hasTimedOut,
-  latencyOf,
-  recoveryDueMs,
-  doubtAbout,
-  type Sample,
-} from './samples.ts'
+import { classify, type Column, columnsOf, faultSpanOf, hasFailed, latencyOf, typicalLatencyOf } from './columns.ts'
 
 /** A row, and the evidence that its rules need. */
 export interface MeasuredRow {
@@ -56,14 +37,16 @@ export interface MeasuredRow {
   readonly columns: readonly Column[]
   /** The fault had its full effect in this period. */
   readonly span: Span
-  /** Every request must have recovered by this time. */
-  readonly dueMs: number
+  /** The behavior of the write's jobs, even while the case runs. Undefined if the workload has no effect. */
+  readonly jobs: Finding | undefined
 }
 
-interface Scene extends Omit<MeasuredRow, 'row'>, CaseObservations {
-  readonly fault: FaultRecord | undefined
+interface Scene extends Pick<MeasuredRow, 'fault' | 'columns' | 'span'> {
   readonly mapCase: MapCase
+  readonly uses: ReturnType<typeof usesOf>
+  readonly timeoutMs: number
   readonly drill: DrillMetrics
+  readonly recovery: AppRecovery | undefined
 }
 
 type Finding = Pick<MapCell, 'behavior' | 'range' | 'reason'>
@@ -74,8 +57,12 @@ const noCpu = `the machine was too busy: ${reduceLoadHint}`
 
 const unknown = (reason: string): Finding => ({ behavior: 'unknown', reason })
 
+export function couldNotStart(fault: FaultRecord | undefined): boolean {
+  return fault?.startup === 'exited' || fault?.startup === 'waited'
+}
+
 /** The finding for all cells of a case that shows nothing about them. */
-function findObstacle({ fault, span, mapCase, runbook, drill }: Scene): Finding | undefined {
+function findObstacle({ fault, span, mapCase, uses, drill }: Scene): Finding | undefined {
   const { record, missing } = drill.context
   if (fault === undefined || isUnproven(fault) || span.toMs === Infinity || record.interruption !== null)
     return unknown('the case did not run to its end')
@@ -86,82 +73,78 @@ function findObstacle({ fault, span, mapCase, runbook, drill }: Scene): Finding 
     return { behavior: 'untested', reason: `${mapCase.caller} needs ${mapCase.callee} to start` }
   if (fault.matchedPackets === undefined) return unknown('the traffic that the fault met could not be counted')
   if (fault.matchedPackets > 0) return undefined
-  const isUsed = usesOf(runbook.map!.discovery, mapCase).some(({ isUncertain }) => !isUncertain)
+  const isUsed = uses.some(({ isUncertain }) => !isUncertain)
   return { behavior: isUsed ? 'unknown' : 'untested', reason: 'the fault met no traffic' }
 }
 
-/** Whether a stall or other programs can account for a failure, or for half of a delay. */
-function isDueToMachine(sample: Sample, { context, starvation }: DrillMetrics): boolean {
-  const stalls = context.stalled.filter(({ fromMs, toMs }) => fromMs < sample.toMs && toMs > sample.fromMs)
-  if (stalls.some((stall) => latencyOf(stall) > latencyOf(sample) / 2)) return true
-  if (sample.result === 'failed') return starvation.explains(sample.operation)
-  return starvation.excuse(sample, latencyOf(sample) / 2) !== null
+/** Whether a stall or other programs can account for a failure, or for enough of a delay. */
+function isDueToMachine(operation: ClientOperation, { drill: { context, starvation }, timeoutMs }: Scene): boolean {
+  const span = { fromMs: operation.intendedMs, toMs: operation.doneMs }
+  const delayMs = policy.excusedDelayRatio * latencyOf(operation)
+  const stalls = context.disturbed.filter(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs)
+  if (stalls.some(({ fromMs, toMs }) => toMs - fromMs > delayMs)) return true
+  if (hasFailed(operation) && !hasTimedOut(operation, timeoutMs)) return starvation.explains(operation)
+  return starvation.excuse(span, delayMs) !== null
 }
 
 function describeSamples({ during, normalMs }: Column, behavior: Behavior, timeoutMs: number): string {
   const total = formatCount(during.length, 'request')
-  if (behavior === 'hangs')
-    return `${during.filter(hasTimedOut).length} of ${total} had no response in ${formatMs(timeoutMs)}`
+  const timeouts = during.filter((operation) => hasTimedOut(operation, timeoutMs))
+  if (behavior === 'hangs') return `${timeouts.length} of ${total} had no response in ${formatMs(timeoutMs)}`
   if (behavior === 'fails') return `${during.filter(hasFailed).length} of ${total} failed`
   return `${total} succeeded in about ${formatMs(typicalLatencyOf(during))}, normally ${formatMs(normalMs)}`
 }
 
 /** The reason why samples without a failure do not show that the request works. */
-function findDoubt({ during, cutShort }: Column, { mapCase }: Scene): string | undefined {
-  const doubt = doubtAbout(during)
-  if (doubt !== undefined) return doubt
-  const settled = during.filter(({ fromMs }) => fromMs < (cutShort[0]?.fromMs ?? Infinity))
-  const needed = mapCase.fault === 'rolling-restart' ? 1 : sampleSize.min
-  return settled.length < needed ? `only ${formatCount(settled.length, 'request')} ended during the fault` : undefined
+function findDoubt({ doubts, settled }: Column, { fault }: Scene): string | undefined {
+  const needed = fault?.restarts === undefined ? policy.minCellSamples : 1
+  return (
+    doubts.during ?? (settled < needed ? `only ${formatCount(settled, 'request')} ended during the fault` : undefined)
+  )
 }
 
 /** Whether it began to hang so late that another run may heal before the workers are used up. */
-function hangsLate({ during }: Column, { columns }: Scene): boolean {
-  const firstMs = during.find(hasTimedOut)?.fromMs ?? -Infinity
-  const timeouts = columns.flatMap((column) => column.during).filter(hasTimedOut)
-  return timeouts.filter(({ fromMs }) => fromMs < firstMs).length > wantedTimeouts + columns.length
+function hangsLate({ during }: Column, { columns, timeoutMs }: Scene): boolean {
+  const timeouts = columns.flatMap((column) => column.during).filter((operation) => hasTimedOut(operation, timeoutMs))
+  const firstMs = during.find((operation) => timeouts.includes(operation))?.intendedMs ?? -Infinity
+  return timeouts.filter(({ intendedMs }) => intendedMs < firstMs).length > policy.poolFillingTimeouts + columns.length
 }
 
+const isUser = ({ name }: Column, { uses }: Scene): boolean => uses.some(({ request }) => request === name)
+
 function judgeRequest(column: Column, scene: Scene): Finding {
-  const { runbook, mapCase, drill } = scene
-  const { timeout } = runbook.load
-  if (!wasHealthy(column)) {
-    const status = commonStatusOf(column.before.filter(({ result }) => result !== 'ok'))
-    return unknown(`it did not work before the fault${status === null ? '' : ` (status ${status})`}`)
-  }
-  const behavior = classify(column)
+  const { mapCase, timeoutMs } = scene
+  const { shown: behavior, worst } = classify(column, timeoutMs)
   const doubt = isFailure(behavior) ? undefined : findDoubt(column, scene)
   if (doubt !== undefined) return unknown(doubt)
 
-  const during = column.during.filter((sample) => !isBad(sample, column) || !isDueToMachine(sample, drill))
-  const unexcused = { ...column, during }
+  const isGood = (operation: ClientOperation): boolean =>
+    !hasFailed(operation) && latencyOf(operation) <= column.normalMs + policy.slowCellMs
+  const during = column.during.filter((operation) => isGood(operation) || !isDueToMachine(operation, scene))
+  const unexcused = classify({ ...column, during }, timeoutMs)
   // A request that keeps failing without its own dependency needs no other explanation.
   const isExpected = mapCase.fault !== 'slow' && isUser(column, scene) && column.during.every(hasFailed)
-  const isExcused = behavior !== 'ok' && classify(unexcused) !== behavior
+  const isExcused = behavior !== 'ok' && unexcused.shown !== behavior
   if (isExcused && !isExpected) return unknown(noCpu)
-  const best = behavior === 'ok' || hangsLate(column, scene) ? 'ok' : bestCaseOf(unexcused)
-  const evidence = describeSamples(column, behavior, timeout)
-  const reason = isExcused ? `${evidence}, and ${noCpu}` : evidence
-  return { behavior, range: [best, worstCaseOf(column, timeout)], reason }
+  const best = behavior === 'ok' || hangsLate(column, scene) ? 'ok' : unexcused.best
+  const evidence = describeSamples(column, behavior, timeoutMs)
+  return { behavior, range: [best, worst], reason: isExcused ? `${evidence}, and ${noCpu}` : evidence }
 }
 
-function isUser({ name }: Column, { runbook, mapCase }: Scene): boolean {
-  return usesOf(runbook.map!.discovery, mapCase).some(({ request }) => request === name)
-}
-
-function commonStatusOf(samples: readonly Sample[]): number | null {
-  const groups = [...Map.groupBy(samples, ({ status }) => status)]
+function commonStatusOf(operations: readonly ClientOperation[]): number | null {
+  const groups = [...Map.groupBy(operations, ({ status }) => status)]
   return groups.toSorted(([, left], [, right]) => right.length - left.length)[0]?.[0] ?? null
 }
 
-/** A busy machine does not prolong a recovery that was observed. */
-function findOwnRecoveryMs(column: Column, { span, drill }: Scene): number | null {
-  const observedMs = findRecoveryMs(column, span.toMs)
-  if (observedMs === null) return null
-  const isExcused = (sample: Sample): boolean =>
-    sample.result === 'ok' && isBad(sample, column) && isDueToMachine(sample, drill)
-  const after = column.after.map((sample) => (isExcused(sample) ? { ...sample, toMs: sample.fromMs } : sample))
-  return findRecoveryMs({ ...column, after }, span.toMs) ?? observedMs
+/** The recovery of one series, counted like that of `app-recovery`. */
+function recoveryOf(
+  series: ServiceHistory,
+  { recovery }: Scene,
+  isOverdue: boolean,
+): Pick<MapCell, 'recoveryMs' | 'flags'> {
+  const timing = recovery && recoveryIn(series, { fromMs: recovery.backMs, toMs: recovery.incident.untilMs })
+  const isDown = isOverdue && typeof timing?.ongoingOutageMs === 'number'
+  return { recoveryMs: timing?.ms ?? null, flags: isDown ? ['not-recovered'] : [] }
 }
 
 function requestCell(column: Column, scene: Scene): MapCell {
@@ -169,47 +152,48 @@ function requestCell(column: Column, scene: Scene): MapCell {
   const { behavior } = finding
   const failures = column.during.filter(hasFailed)
   const status = behavior === 'fails' ? commonStatusOf(failures) : null
-  const overdue = column.after.filter((sample) => sample.fromMs > scene.dueMs && isBad(sample, column))
-  const recoveryMs = findOwnRecoveryMs(column, scene)
-  const flags: MapCell['flags'][number][] = []
+  const series = requestSeries(scene.drill.context, column.name)
+  const recovery = recoveryOf(series, scene, scene.recovery?.isLate === true)
+  const flags = [...recovery.flags]
   if (isFailure(behavior) && scene.mapCase.caller !== null && !isUser(column, scene)) flags.push('collateral')
   if (status !== null && status < 500 && !honestClientErrors.has(status)) flags.push('misleading-status')
-  const isStillBad = overdue.some(hasFailed) || overdue.length >= certainFailures
-  if (wasHealthy(column) && recoveryMs === null && isStillBad) flags.push('not-recovered')
   const latencyMs = finding.range
     ? typicalLatencyOf(isFailure(behavior) && !isMostlySlow(finding) ? failures : column.during)
     : null
-  return { request: column.name, ...finding, status, latencyMs, recoveryMs, flags }
+  return { request: column.name, ...finding, status, latencyMs, ...recovery, flags }
 }
 
-function judgeEffect(write: Column, scene: Scene): Finding {
-  const { context, starvation } = scene.drill
-  if (!wasHealthy(write)) return unknown('the write did not work before the fault')
-  const finding = classifyEffect(scene, context.record.originNs, write)
-  const isLate = finding.behavior === 'slow' || finding.behavior === 'hangs'
-  return isLate && starvation.excuse(scene.span, latencyOf(scene.span) / 2) !== null ? unknown(noCpu) : finding
-}
+/** Judges only the first jobs under the fault, so that the result does not depend on how long a backlog could grow. */
+function judgeJobs({ waits }: EffectResult, { drill: { context, starvation }, columns, span, fault }: Scene): Finding {
+  const { originNs, evidence, runbook } = context.record
+  const { withinMs } = runbook.topology.effect!
+  const write = columns.find(({ name }) => name === 'write')
+  if (write?.during.some(hasFailed)) return { behavior: 'untested', reason: 'the write itself failed' }
+  const unreadable = evidence.effects!.unreadable.map((period) => spanSince(originNs, period))
+  if (unreadable.some(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs))
+    return { behavior: 'untested', reason: 'the effects could not be looked up during the fault' }
 
-/** The worker has recovered once it has done the job of a write that followed the heal. */
-function effectCell(write: Column, scene: Scene): MapCell {
-  const { record, effects } = scene.drill.context
-  const waits = waitsOf(scene, record.originNs, write.after)
-  const backMs = Math.min(...waits.map(({ toMs }) => toMs))
-  const isStuck = waits.length > 0 && effects?.doubt === null && effects.outstanding > 0
-  return {
-    request: effectColumn,
-    ...(findObstacle(scene) ?? judgeEffect(write, scene)),
-    status: null,
-    latencyMs: null,
-    recoveryMs: isStuck || backMs === Infinity ? null : backMs - scene.span.toMs,
-    flags: isStuck ? ['not-recovered'] : [],
+  // A restart has no hold, so its effects may be due only after it.
+  const endMs = fault?.momentary ? Infinity : span.toMs
+  const keys = new Set(write?.during.map(({ key }) => key))
+  const first = waits.filter((job) => keys.has(job.write.key)).slice(0, policy.minCellSamples)
+  const countLate = (limitMs: number): number =>
+    first.filter((job) => Math.min(job.absentMs, endMs) > job.write.doneMs + limitMs).length
+  const [done, late] = [first.filter(({ foundMs }) => foundMs < endMs).length, countLate(withinMs)]
+  const marginMs = policy.jobMarginRatio * withinMs
+  if (late === 0) {
+    if (done < policy.minCellSamples) return unknown('too few effects were found or overdue before the heal')
+    const reason = `${done} effects appeared in time`
+    return { behavior: 'ok', range: ['ok', countLate(marginMs) > 0 ? 'slow' : 'ok'], reason }
   }
-}
-
-function hasUnobservedJobs({ runbook, mapCase }: Scene): boolean {
-  const uses = usesOf(runbook.map!.discovery, mapCase)
-  const hasEffect = runbook.topology.effect !== undefined && uses.some(({ request }) => request === 'write')
-  return uses.length > 0 && uses.every(isOfWorker) && !hasEffect
+  if (starvation.excuse(span, policy.excusedDelayRatio * (span.toMs - span.fromMs)) !== null) return unknown(noCpu)
+  const reason = `${late} of ${first.length} effects did not appear within ${formatMs(withinMs)}`
+  // A worker may be busy with a backlog from before the fault.
+  const isWorking = waits.some(
+    (job) => job.foundMs < endMs && (keys.has(job.write.key) || job.absentMs > span.fromMs + marginMs),
+  )
+  if (!isWorking) return { behavior: 'hangs', range: ['hangs', 'hangs'], reason }
+  return { behavior: 'slow', range: [done === first.length ? 'ok' : 'slow', 'slow'], reason }
 }
 
 function hasImproved({ name, cells, isNeededToStart }: MapRow, savedMap: SavedMap | undefined): boolean {
@@ -218,27 +202,33 @@ function hasImproved({ name, cells, isNeededToStart }: MapRow, savedMap: SavedMa
   return cells.some(({ request, range }) => range && isWorse(worstAllowed(saved[request] ?? 'ok'), range[1]))
 }
 
-/** Undefined unless the drill is a case of a map. */
-export function measureRow(drill: DrillMetrics): MeasuredRow | undefined {
-  const { record } = drill.context
-  const { runbook, operations, originNs } = record
-  const mapCase = mapCaseOf(runbook)
-  if (mapCase === undefined) return undefined
+/** Undefined unless the plan has requests to classify. */
+export function measureRow(drill: DrillMetrics, recovery: AppRecovery | undefined): MeasuredRow | undefined {
+  const { context } = drill
+  const { record, effects } = context
+  const { map, load, topology } = record.runbook
+  const mapCase = mapCaseOf(record.runbook)
+  if (map === undefined || mapCase === undefined) return undefined
   const fault = record.faults.find(({ outside }) => !outside)
-  const observed = { runbook, operations, fault, effects: record.evidence.effects }
-  const span = faultSpanOf(observed, originNs)
-  const columns = columnsOf(observed, originNs)
-  const dueMs = recoveryDueMs(observed, originNs)
-  const scene = { ...observed, mapCase, drill, span, columns, dueMs }
+  const span = faultSpanOf(record.originNs, fault)
+  const columns = columnsOf(context, map.discovery.requests, fault)
+  const uses = usesOf(map.discovery, mapCase)
+  const scene = { mapCase, uses, drill, fault, span, columns, recovery, timeoutMs: load.timeout }
 
   const cells = columns.map((column) => requestCell(column, scene))
-  const write = columns.find(({ name }) => name === 'write')
-  if (runbook.topology.effect && write) cells.push(effectCell(write, scene))
+  const jobs = effects && judgeJobs(effects, scene)
+  if (topology.effect !== undefined) {
+    const finding = findObstacle(scene) ?? jobs ?? unknown('the effects were not looked up')
+    const isStuck = effects?.doubt === null && effects.outstanding > 0
+    const recovered = recoveryOf(jobSeries(context), scene, isStuck)
+    cells.push({ request: effectColumn, ...finding, status: null, latencyMs: null, ...recovered })
+  }
   const row: MapRow = { ...mapCase, cells }
   if (fault?.startup !== undefined && record.interruption === null) row.isNeededToStart = couldNotStart(fault)
   const exits = fault === undefined ? [] : exitsDuring(record, fault)
   if (exits.length > 0) row.exited = [...new Set(exits.map(({ container }) => container.replace(/\.[^.]+$/, '')))]
-  if (hasUnobservedJobs(scene)) row.hasUnobservedJobs = true
-  if (hasImproved(row, runbook.map!.saved)) row.hasImproved = true
-  return { row, fault, columns, span, dueMs }
+  const hasEffect = topology.effect !== undefined && uses.some(({ request }) => request === 'write')
+  if (uses.length > 0 && uses.every(isOfWorker) && !hasEffect) row.hasUnobservedJobs = true
+  if (hasImproved(row, map.saved)) row.hasImproved = true
+  return { row, fault, columns, span, jobs }
 }

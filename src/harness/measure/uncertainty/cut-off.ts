@@ -6,7 +6,7 @@ import { sinceMs } from '#schema/nanoseconds.ts'
 import { policy } from '#harness/policy.ts'
 import { ownRestartNs } from '#schema/journal.ts'
 import type { Timing } from '../timing.ts'
-import { commandKind, failoverOf, specOf } from '../incidents/causes.ts'
+import { commandKind, specOf, timedFaultOf } from '../incidents/causes.ts'
 import { faultEnds } from '../history/fault-spans.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import type { PlainIncident } from '../metrics/metrics.ts'
@@ -78,9 +78,9 @@ export function findCutOff(context: MeasurementContext, incident: PlainIncident,
   } = incident
   const cleanupMs = Math.min(...cleanupTimes(record).filter((atMs) => atMs > t0Ms))
   const relief = firstRelief(record, t0Ms)
-  const isEmulated = failoverOf(record, incident.cause) !== undefined
-  // An emulated failover is healed after the load, but only requests can confirm a recovery.
-  const endMs = Math.min(cleanupMs, relief?.atMs ?? Infinity, isEmulated ? context.load.toMs : Infinity)
+  const isTimed = timedFaultOf(record, incident.cause) !== undefined
+  // After the return of a fault's targets, only requests can confirm a recovery.
+  const endMs = Math.min(cleanupMs, relief?.atMs ?? Infinity, isTimed ? context.load.toMs : Infinity)
   const hasResumed = firstAck !== null && firstAck.doneMs < endMs
   // A request that hangs until the heal is still good if it meets the latency bound, so service can seem restored before the heal.
   const isServed = hasResumed && !hangsUntil(context, firstAck.doneMs, endMs)
@@ -94,14 +94,15 @@ export function findCutOff(context: MeasurementContext, incident: PlainIncident,
       ? restored.ms !== 0 && gapSpan !== null && gapSpan.fromMs < endMs && gapSpan.toMs >= endMs
       : !hasResumed
   const hasNewEpoch = hasResumed && firstAck.epoch !== null
-  const hasFailedOver = hasNewEpoch || isEmulated || promotionTimes(record).some((atMs) => atMs > t0Ms && atMs < endMs)
+  const hasFailedOver = hasNewEpoch || isTimed || promotionTimes(record).some((atMs) => atMs > t0Ms && atMs < endMs)
   const hasGivenUp = timeoutsOf(record, 'failover-complete').some((atMs) => atMs > t0Ms && atMs <= untilMs)
   const reason = (isDown: boolean): string | null => {
     if (incident.cause.hasNoEffect) return 'the command had no observed effect'
     if (!isDown) return hasGivenUp && !hasResumed ? 'the expected failover did not happen' : null
     if (endMs === cleanupMs)
       return `service was still down when the rollback or cleanup intervened, after ${formatMs(endMs - t0Ms)}`
-    return `${hasFailedOver ? 'clients had not recovered for certain' : 'no failover was observed'} before fault ${relief?.id} ended`
+    if (relief === undefined) return 'clients had not recovered for certain before the load ended'
+    return `${hasFailedOver ? 'clients had not recovered for certain' : 'no failover was observed'} before fault ${relief.id} ended`
   }
   return { restored: reason(wasDown), firstWrite: reason(wereWritesDown), isByCleanup: wasDown && endMs === cleanupMs }
 }

@@ -1,168 +1,221 @@
-// How an app recovered from each emulated database failover.
+// How an app recovered from each emulated database failover, and from each other fault that the plan waits out.
+import type { AppRecovery } from '#harness/measure/app-recoveries.ts'
 import { formatTiming } from '#harness/measure/format.ts'
 import { bypassDatabase, countMisses, downtimeOf, readsBypassDatabase } from '#harness/measure/history/downtime.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
-import { failoverOf } from '#harness/measure/incidents/causes.ts'
-import { findStrayErrors } from '#harness/measure/incidents/stray-errors.ts'
-import { hasBacklog } from '#harness/measure/services/store-users.ts'
+import { timedFaultOf } from '#harness/measure/incidents/causes.ts'
+import { recoveryIn, requestOf, requestSeries } from '#harness/measure/incidents/series.ts'
+import { percentile } from '#harness/measure/incidents/service.ts'
+import { findStoreUsers, hasBacklog } from '#harness/measure/services/store-users.ts'
 import type { Drill } from '#harness/measure/measure.ts'
-import { compareWithLimit, type Timing, widenLowerBound, worstFirst } from '#harness/measure/timing.ts'
-import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
+import { compareWithLimit, worstFirst } from '#harness/measure/timing.ts'
 import { isOfOptionalStores } from '#schema/database-failover.ts'
+import { isNamedRequest } from '#schema/http-template.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import type { Impact } from '#schema/rules.ts'
 import { appRecoveryLimitMs } from '#schema/runbook.ts'
-import { emulatedFailovers } from '#schema/runbook-steps.ts'
+import { emulatedFailovers, timedFaultIds } from '#schema/runbook-steps.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { policy } from '#harness/policy.ts'
+import { findDisruption } from '../continuity.ts'
 import { describeExemptAccount } from '../excuses.ts'
-import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule.ts'
+import { fail, type Miss, type Outcome, pass, provisional, type Rule, unknown } from '../rule.ts'
+import { withJobDefects } from './effect.ts'
 import { atMostMs } from './objective.ts'
-import { findTrafficDoubt, judgeOptionalStore } from './other-stores.ts'
 import { isHopelessOutage } from '../observation-time.ts'
 
 const backlogHint = 'the app had reconnected, but was overloaded; try a lower load.rate'
 
-/** Unlike the other objectives, it has a limit even if the runbook sets none. */
+/** Unlike the other objectives, it has a limit for a failover even if the runbook sets none. */
 export const appRecovery = {
   id: 'app-recovery',
   kind: 'objective',
   summary:
-    'Once the database is back from a `database-failover`, the app recovers within the limit, with no crash, second outage or missing data. While an optional store is down, it keeps serving.',
+    'Once the database is back from a `database-failover`, the app recovers within the limit, with no crash, second outage or missing data. While an optional store is down, it keeps serving. A stated limit also applies after each `wait-out` fault.',
   remedy:
     'Set timeouts that close their connection and resend no write, handle errors of idle connections, and discard broken ones.',
   excusedBy: ['outside-fault', 'cpu', 'rate-limit'],
   target({ context: { record } }) {
     const { runbook } = record
-    if (emulatedFailovers(runbook).length === 0 && runbook.objectives['app-recovery'] === undefined) return undefined
+    const limitMs = runbook.objectives['app-recovery']
+    if (emulatedFailovers(runbook).length === 0) return limitMs === undefined ? undefined : atMostMs(limitMs)
     if (isOfOptionalStores(record)) return 'service continues'
     return `${atMostMs(appRecoveryLimitMs(runbook.objectives))}, with no crash, second outage or missing data`
   },
-  notApplicable: ({ context: { record } }) =>
-    emulatedFailovers(record.runbook).length === 0 ? 'the runbook has no database-failover' : null,
+  notApplicable: ({
+    context: {
+      record: { runbook },
+    },
+  }) =>
+    emulatedFailovers(runbook).length + timedFaultIds(runbook).length === 0
+      ? 'the runbook has no database-failover, and no limit for a wait-out fault'
+      : null,
   judge(drill) {
-    const { record } = drill.context
-    const verified: Failover[] = []
-    const outcomes: Outcome[] = []
-    for (const incident of drill.incidents) {
-      const fault = failoverOf(record, incident.cause)
-      if (fault?.mode !== undefined) {
-        const backMs = sinceMs(record.originNs, fault.availableNs!)
-        verified.push({ incident, fault, backMs, healMs: sinceMs(record.originNs, fault.healBeganNs ?? fault.firstNs) })
-      } else if (fault !== undefined)
-        outcomes.push({ ...unknown('unknown: the failover could not be verified'), subject: fault.id })
-    }
-    for (const failover of worstFirst(verified, timeAfterReturn))
-      outcomes.push({ ...judgeFailover(drill, failover), subject: failover.fault.id })
-    return outcomes.length > 0 ? outcomes : unknown('not measured: there was no failover')
+    const { incidents, appRecoveries, context } = drill
+    const unreturned = incidents
+      .filter((incident) => appRecoveries.every((recovery) => recovery.incident !== incident))
+      .flatMap(({ cause }) => timedFaultOf(context.record, cause) ?? [])
+    const outcomes = [
+      ...unreturned.map(({ id, returnsBeforeHeal }) => ({
+        ...unknown(`unknown: the ${returnsBeforeHeal ? 'failover' : 'end of the fault'} could not be verified`),
+        subject: id,
+      })),
+      ...worstFirst(appRecoveries, ({ timing }) => timing).map((recovery) => ({
+        ...judgeRecovery(drill, recovery),
+        subject: recovery.fault.id,
+      })),
+    ]
+    return outcomes.length > 0 ? outcomes : unknown('not measured: there was no failover or other fault')
   },
 } as const satisfies Rule
-
-interface Failover {
-  readonly incident: MeasuredIncident
-  readonly fault: FaultRecord
-  /** The time from which the database was back, since the drill's origin. */
-  readonly backMs: number
-  readonly healMs: number
-}
 
 interface Defect {
   readonly impact: Impact
   readonly text: string
 }
 
-function judgeFailover(drill: Drill, failover: Failover): Outcome {
-  const { incident, fault, backMs, healMs } = failover
+/** The heal of an emulated failover closes the broken connections, so that nothing after it is evidence. */
+function observedUntilMs({ context: { record } }: Drill, { fault, incident }: AppRecovery): number {
+  return fault.returnsBeforeHeal && fault.healBeganNs ? sinceMs(record.originNs, fault.healBeganNs) : incident.untilMs
+}
+
+function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
+  const { incident, fault, backMs, dueMs, timing, lateErrors, isLate, relapses } = recovery
   const exemptAccount = fault.demotionDoubts?.exemptAccount
   if (exemptAccount !== undefined) return unknown(describeExemptAccount(exemptAccount))
   const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
-  const timing = timeAfterReturn(failover)
   const comparison = compareWithLimit(timing, limitMs)
-  const strayErrors = comparison === 'above' ? describeStrayErrors(drill, failover) : null
-  const time = strayErrors ?? describeRecovery(timing, fault.store?.service)
-  const isLate = comparison === 'above' && strayErrors === null
+  const time = describeRecovery(recovery)
+  const healMs = observedUntilMs(drill, recovery)
   const isHopeless = isHopelessOutage(drill, timing, limitMs, { marginMs: policy.minOutageMs, minMs: 0 })
   const outages: Impact[] = []
   if (isLate) outages.push(timing.ongoingOutageMs === null ? 'slow' : 'down')
 
-  const defect = findDefect(drill, failover)
+  const defect = findDefect(drill, recovery)
   if (defect !== null) {
     const miss: Miss = { kind: 'event', fromMs: incident.cause.t0Ms, toMs: incident.untilMs }
     const impacts = defect.impact === 'crash' ? [defect.impact] : [...outages, defect.impact]
     const hasCrashed = defect.impact === 'crash' && drill.context.load.toMs > backMs + policy.windowMs
     return { ...fail(`${defect.text}; ${time}`, [miss]), impacts, isDecisive: hasCrashed || isHopeless }
   }
-  if (fault.store?.isOptional) return { ...judgeOptionalStore(drill, fault), impacts: ['degraded'] }
-  const relapses = findRelapses(drill, failover)
+  if (fault.store?.isOptional) return { ...judgeOptionalStore(drill, recovery), impacts: ['degraded'] }
   const details: string[] = []
-  const misses = [...relapses]
+  const misses = relapses.map(({ cause, restored, untilMs }): Miss => ({
+    kind: 'outage',
+    fromMs: cause.t0Ms,
+    toMs: Math.min(cause.t0Ms + restored.highMs, untilMs),
+  }))
   if (relapses.length > 0) {
     details.unshift('went down again')
     outages.push('down')
   }
+  // A late recovery has no such name, so a plan cannot accept it as known.
+  let defectNames: readonly string[] | undefined
   if (isLate) {
+    const down = findDownRequests(drill, recovery)
+    if (down.areOthersUp) details.push(`${down.names.join(', ')} kept failing`)
+    if (down.names.length > 0) defectNames = down.names.map((name) => `request ${name} does not recover`)
     if (hasBacklog(drill.context.record, fault)) details.push(backlogHint)
-    const excessMs = timing.lowMs - limitMs
-    misses.push({ kind: 'delay', fromMs: backMs, toMs: backMs + timing.lowMs, excessMs, isOutage: true })
+    const toMs = backMs + timing.lowMs
+    misses.push({ kind: 'delay', fromMs: backMs, toMs, excessMs: toMs - dueMs, isOutage: true })
   }
   // A recovery in time must not hide the reason for the failure.
   const parts = timing.unknown === null ? [time, ...details] : [...details, `the time is ${time}`]
   const reason = comparison === 'within' ? `${details.join('; ')}, although requests ${time}` : parts.join('; ')
-  if (misses.length > 0) return { ...fail(reason, misses), impacts: outages, isDecisive: isHopeless }
+  // Until a failure is decisive, its excess over the limit is so small that any wait for a CPU would excuse it.
+  const whileDown = (outcome: Outcome): Outcome =>
+    fault.returnsBeforeHeal ? outcome : provisional(outcome, 'requests have not succeeded for long enough')
+  if (misses.length > 0) {
+    const failure = { ...fail(reason, misses), impacts: outages, defects: defectNames, isDecisive: isHopeless }
+    return timing.ongoingOutageMs === null ? failure : whileDown(failure)
+  }
   if (timing.unknown !== null) return unknown(timing.unknown)
-  if (strayErrors !== null) return unknown(`${time}; repeat the case to rule out a broken connection`)
-  if (timing.highMs === Infinity) return unknown(`${time}; hold for longer, without "until"`)
-  const findUseDoubt = fault.store === undefined ? findRequestDoubt : findTrafficDoubt
-  const doubt = findUseDoubt(drill, fault) ?? findRecoveryDoubt(drill, failover, timing.highMs)
-  if (doubt !== null) return unknown(doubt)
-  return comparison === 'within' ? pass(time) : unknown(time)
+  if (lateErrors !== undefined) return unknown(`${time}; repeat the case to rule out a broken connection`)
+  if (timing.highMs === Infinity) {
+    const undecided = unknown(`${time}; hold for longer, without "until"`)
+    return drill.context.load.toMs < dueMs + policy.maxOutagePauseMs ? whileDown(undecided) : undecided
+  }
+  if (countMisses(drill.context, { fromMs: backMs + timing.highMs, toMs: healMs }) > 0)
+    return unknown('reads still missed existing keys after requests succeeded again; the app may hide database errors')
+  if (fault.returnsBeforeHeal) {
+    const findUseDoubt = fault.store === undefined ? findRequestDoubt : findTrafficDoubt
+    const doubt = findUseDoubt(drill, fault) ?? findRecoveryDoubt(drill, fault, healMs)
+    if (doubt !== null) return unknown(doubt)
+  }
+  if (comparison === 'within') return pass(time)
+  return timing.highMs > limitMs ? unknown(time) : withJobDefects(drill, unknown(time))
 }
 
-function describeRecovery(timing: Timing, store = 'the database'): string {
-  if (timing.ongoingOutageMs !== null) return `still down ${formatMs(timing.lowMs)} after ${store} returned`
+function describeRecovery({ timing, lateErrors, fault }: AppRecovery): string {
+  if (lateErrors !== undefined) {
+    const { servedAfterMs, bad, total } = lateErrors
+    return `served again after ${formatMs(servedAfterMs)}, but ${bad} of ${total} later requests failed or were slow`
+  }
+  const event = fault.returnsBeforeHeal ? `${fault.store?.service ?? 'the database'} returned` : 'the fault ended'
+  if (timing.ongoingOutageMs !== null) return `still down ${formatMs(timing.lowMs)} after ${event}`
   const isMeasured = timing.unknown === null && timing.unverified === undefined
-  return isMeasured ? `recovered ${formatTiming(timing)} after ${store} returned` : formatTiming(timing)
+  return isMeasured ? `recovered ${formatTiming(timing)} after ${event}` : formatTiming(timing)
 }
 
-/** Null unless only stray errors missed the limit. */
-function describeStrayErrors({ context }: Drill, { incident, backMs }: Failover): string | null {
-  const stray = findStrayErrors(context, { fromMs: backMs, toMs: incident.untilMs })
-  if (stray === null) return null
-  return `served again after ${formatMs(stray.recoveredInMs)}, but ${stray.bad} of ${stray.total} later requests failed or were slow`
+/** The names of the requests whose own series is still in an outage, and whether any other one works. */
+function findDownRequests({ context }: Drill, { backMs, incident }: AppRecovery) {
+  const span = { fromMs: backMs, toMs: incident.untilMs }
+  const all = [...new Set(context.operations.map(requestOf))]
+  const names = all.filter((name) => recoveryIn(requestSeries(context, name), span).ongoingOutageMs !== null)
+  return { names, areOthersUp: names.length > 0 && names.length < all.length && all.some(isNamedRequest) }
 }
 
-function timeAfterReturn({ incident: { restored, cutOff, cause }, backMs }: Failover): Timing {
-  const downtimeMs = backMs - cause.t0Ms
-  const timing = { ...restored, ...widenLowerBound(restored, downtimeMs) }
-  if (timing.ms === null) return timing
-  const highMs = cutOff.restored === null ? Math.max(0, timing.highMs - downtimeMs) : Infinity
-  return { ...timing, ms: Math.max(0, timing.ms - downtimeMs), highMs }
-}
-
-/** Describes a crash or missing data, which counts even if requests succeeded in time; null if there is none. */
-function findDefect({ context }: Drill, { incident, fault, backMs, healMs }: Failover): Defect | null {
-  const { record, lostByCause } = context
-  const [exit] = exitsDuring(record, fault)
-  if (exit !== undefined) return { impact: 'crash', text: `${exit.container} exited` }
-  const lost = [...lostByCause].find(([cause]) => cause?.id === incident.cause.id)?.[1]
-  if (lost !== undefined)
-    return { impact: 'missing-data', text: `${formatCount(lost.length, 'acknowledged write')} lost` }
-  const dueMs = backMs + appRecoveryLimitMs(record.runbook.objectives)
-  const misses = countMisses(context, { fromMs: dueMs, toMs: healMs })
+/**
+ * Describes a crash or missing data, which counts even if requests succeeded in time; null if there is none. Any other
+ * fault than a failover may itself end processes and lose writes.
+ */
+function findDefect(drill: Drill, recovery: AppRecovery): Defect | null {
+  const { record, lostByCause } = drill.context
+  const { incident, fault, dueMs } = recovery
+  if (fault.returnsBeforeHeal) {
+    const [exit] = exitsDuring(record, fault)
+    if (exit !== undefined) return { impact: 'crash', text: `${exit.container} exited` }
+    const lost = [...lostByCause].find(([cause]) => cause?.id === incident.cause.id)?.[1]
+    if (lost !== undefined)
+      return { impact: 'missing-data', text: `${formatCount(lost.length, 'acknowledged write')} lost` }
+  }
+  const misses = countMisses(drill.context, { fromMs: dueMs, toMs: observedUntilMs(drill, recovery) })
   return misses > 0 ? { impact: 'missing-data', text: `${formatCount(misses, 'read')} missed existing keys` } : null
 }
 
-/** The outages that began after the app had recovered. */
-function findRelapses({ incidents }: Drill, { incident, backMs }: Failover): readonly Miss[] {
-  const span = { fromMs: backMs, toMs: incident.untilMs }
-  return incidents
-    .filter(({ cause }) => cause.kind === 'during' && isWithin(cause.t0Ms, span))
-    .map(({ cause, restored, untilMs }) => ({
-      kind: 'outage',
-      fromMs: cause.t0Ms,
-      toMs: Math.min(cause.t0Ms + restored.highMs, untilMs),
-    }))
+/** Service must continue while an optional store is down, and when it returns. */
+function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecovery): Outcome {
+  const { record, operations, thresholds } = drill.context
+  const store = fault.store!.service
+  const down = { fromMs: sinceMs(record.originNs, fault.firstNs), toMs: backMs }
+  const disruption =
+    findDisruption(drill, down, `while ${store} was down`) ??
+    findDisruption(drill, { fromMs: backMs, toMs: incident.untilMs }, `after ${store} returned`)
+  if (disruption !== null) return disruption
+  const doubt = findTrafficDoubt(drill, fault)
+  if (doubt !== null) return unknown(doubt)
+  // A later request is in time even if it waits for the store's return.
+  const patienceMs = Math.min(thresholds.p99Ms, record.runbook.load.timeout)
+  const requests = operations.filter(({ intendedMs, shed }) => !shed && isWithin(intendedMs, down))
+  const needed = Math.min(policy.cellSamples, (record.runbook.load.rate * policy.windowMs) / 1000)
+  if (requests.filter(({ intendedMs }) => intendedMs + patienceMs < backMs).length < needed)
+    return unknown(
+      `too few requests could have waited ${formatMs(patienceMs)} for ${store}; raise downtime or load.rate`,
+    )
+  const latenciesMs = requests.map(({ intendedMs, doneMs }) => doneMs - intendedMs)
+  return pass(`kept serving without ${store}, p99 ${formatMs(percentile(latenciesMs, 1 - policy.slowRatio))}`)
+}
+
+/** Describes why the traffic does not show that the fault tested the app; null if it does. */
+function findTrafficDoubt({ context }: Drill, fault: FaultRecord): string | null {
+  const { service: store, isOptional } = fault.store!
+  const users = findStoreUsers(context.record, fault)
+  if (users === null) return `the traffic to ${store} could not be counted`
+  if (users.length === 0)
+    return `${store} was not tested: the workload does not reach it; add a request that does, or remove it from "stores"`
+  const stopped = users.flatMap(({ service, hasResumed }) => (hasResumed ? [] : service))
+  return isOptional || stopped.length === 0 ? null : `${stopped.join(', ')} did not use ${store} again`
 }
 
 /** Describes why the requests do not show that they need the main database; null if they do. */
@@ -184,18 +237,11 @@ function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null
 }
 
 /** Describes why successful requests do not show that the app recovered; null if they do. */
-function findRecoveryDoubt(
-  { context }: Drill,
-  { fault, backMs, healMs }: Failover,
-  recoveredInMs: number,
-): string | null {
+function findRecoveryDoubt({ context }: Drill, fault: FaultRecord, healMs: number): string | null {
   const { faults, originNs } = context.record
   const period = { fromMs: sinceMs(originNs, fault.firstNs), toMs: healMs }
   const kill = faults.find(
     ({ killsProcesses, firstNs }) => killsProcesses && isWithin(sinceMs(originNs, firstNs), period),
   )
-  if (kill !== undefined) return `${kill.target} was restarted, so the app may not recover without help`
-  if (countMisses(context, { fromMs: backMs + recoveredInMs, toMs: healMs }) > 0)
-    return 'reads still missed existing keys after requests succeeded again; the app may hide database errors'
-  return null
+  return kill === undefined ? null : `${kill.target} was restarted, so the app may not recover without help`
 }

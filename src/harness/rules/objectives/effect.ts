@@ -5,7 +5,7 @@ import { findBusyWorkers } from '#harness/measure/services/services.ts'
 import type { EffectResult } from '#harness/workloads/effect.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { notRecorded, whyNotCollected } from '../evidence.ts'
-import { fail, type Miss, pass, type Rule, unknown } from '../rule.ts'
+import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule.ts'
 
 /** Only the backlog can show that a missing effect is lost. */
 function describeMissing({ outstanding, skipped, lost, backlog, doubt }: EffectResult): string {
@@ -51,6 +51,20 @@ export function findKilledWorkers({ context: { record, stack } }: Drill): readon
   return [...new Set(victims.filter((names) => names.every((name) => workers.includes(name))).flat())]
 }
 
+/** The names under which a plan can list the failures of jobs as known. A repeated effect has none. */
+function defectsOf({ skipped, outstanding, late, repeated }: EffectResult): readonly string[] | undefined {
+  const names = skipped > 0 ? ['jobs are lost'] : []
+  if (late.length > 0) names.push(outstanding > 0 ? 'jobs do not resume' : 'jobs are late')
+  return names.length === 0 || repeated?.length ? undefined : names
+}
+
+/** Without its job, a write that a worker stores is missing too. If no other is, an outcome about loss has the same defects. */
+export function withJobDefects({ context: { stack, effects, acks } }: Drill, outcome: Outcome): Outcome {
+  const lacksOnlyJobs =
+    stack.effect?.isRead && effects?.expected === acks.length && effects.skipped + effects.outstanding > 0
+  return lacksOnlyJobs && outcome.status !== 'pass' ? { ...outcome, defects: defectsOf(effects) } : outcome
+}
+
 export const effect: Rule = {
   id: 'effect',
   kind: 'objective',
@@ -73,14 +87,15 @@ export const effect: Rule = {
     const { expected, late, undecided, skipped, repeated, doubt, backlog } = effects
     if (expected === 0) return unknown('no acknowledged write remained')
     const reason = describe(effects)
-    if (skipped > 0 || repeated?.length) return fail(reason)
+    const defects = defectsOf(effects)
+    if (skipped > 0 || repeated?.length) return { ...fail(reason), defects }
     const misses = late.map(({ write, absentMs, dueMs }): Miss => ({
       kind: 'delay',
       fromMs: write.doneMs,
       toMs: absentMs,
       excessMs: absentMs - dueMs,
     }))
-    if (misses.length > 0) return fail(reason, misses)
+    if (misses.length > 0) return { ...fail(reason, misses), defects }
     if (missing !== null) return unknown(`${reason}, but ${missing}`)
     if (undecided > 0 || doubt !== null) return unknown(reason)
     if (!backlog) return pass(reason)

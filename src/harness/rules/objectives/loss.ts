@@ -6,6 +6,7 @@ import type { StoreLossMetrics } from '#harness/measure/uncertainty/uncertainty.
 import { worstStatus } from '#schema/rules.ts'
 import { methodLeaves } from '#schema/runbook-steps.ts'
 import { fail, type Outcome, pass, unknown } from '../rule.ts'
+import { withJobDefects } from './effect.ts'
 import { atMostMs, objective } from './objective.ts'
 import { noRecovery } from './recovery.ts'
 
@@ -18,21 +19,23 @@ export const rpo = objective({
   remedy: 'Replicate synchronously, and promote only a replica that has every acknowledged write.',
   excusedBy: [],
   target: (limitMs) => (limitMs === 0 ? noLoss : atMostMs(limitMs)),
-  judge({ stores }, limitMs) {
-    const names = Object.keys(stores)
-    const losses = Object.values(stores)
-    const [first] = losses
-    if (first === undefined) return unknown(noStore)
-    const isAlike = (loss: StoreLossMetrics): boolean =>
-      loss.lostCount === null && loss.atLeast === 0 && loss.unknown === first.unknown
-    if (losses.every(isAlike)) return unknown(`${names.join(', ')} unknown: ${first.unknown ?? 'not measured'}`)
-    const outcomes = losses.map((loss) => judgeStore(loss, limitMs))
-    return {
-      status: worstStatus(outcomes.map(({ status }) => status)),
-      reason: outcomes.map(({ reason }, index) => `${names[index]} ${reason}`).join(', '),
-    }
-  },
+  judge: (drill, limitMs) => withJobDefects(drill, judgeStores(drill, limitMs)),
 })
+
+function judgeStores({ stores }: Drill, limitMs: number): Outcome {
+  const names = Object.keys(stores)
+  const losses = Object.values(stores)
+  const [first] = losses
+  if (first === undefined) return unknown(noStore)
+  const isAlike = (loss: StoreLossMetrics): boolean =>
+    loss.lostCount === null && loss.atLeast === 0 && loss.unknown === first.unknown
+  if (losses.every(isAlike)) return unknown(`${names.join(', ')} unknown: ${first.unknown ?? 'not measured'}`)
+  const outcomes = losses.map((loss) => judgeStore(loss, limitMs))
+  return {
+    status: worstStatus(outcomes.map(({ status }) => status)),
+    reason: outcomes.map(({ reason }, index) => `${names[index]} ${reason}`).join(', '),
+  }
+}
 
 function judgeStore(loss: StoreLossMetrics, limitMs: number): Outcome {
   const { lostCount, windowMs, windowRange, atLeast } = loss

@@ -10,6 +10,8 @@ const twoCases = [
   '--set',
   'objectives.service-recovery=5s',
   '--set',
+  'objectives.app-recovery=5s',
+  '--set',
   'topology.within.steady=5s',
 ]
 

@@ -1,0 +1,35 @@
+// A named request and a job are each a series of good and bad observations, like a client area. The same windows find
+// their outages.
+import type { Span } from '#schema/nanoseconds.ts'
+import type { ClientOperation } from '../history/operations.ts'
+import { type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
+import type { MeasurementContext } from './context.ts'
+import { restoredTiming, ServiceHistory } from './service.ts'
+
+/** The name of an HTTP request, or the kind of any other operation. */
+export const requestOf = ({ request, kind }: Pick<ClientOperation, 'request' | 'kind'>): string => request ?? kind
+
+export function requestSeries({ seriesOf }: MeasurementContext, name: string): ServiceHistory {
+  return seriesOf((operation) => requestOf(operation) === name).service
+}
+
+/**
+ * A job begins when its write is acknowledged, and is good if its effect appears within the limit. One without an effect
+ * has failed.
+ */
+export function jobSeries({ effects, record, thresholds }: MeasurementContext): ServiceHistory {
+  const jobs = (effects?.waits ?? []).map(({ write, absentMs, foundMs }): ClientOperation => {
+    const start = { ...write, intendedMs: write.doneMs, startedMs: write.doneMs }
+    // A lookup may be late, so only the last one that missed the effect shows how long the job took at least.
+    return { ...start, doneMs: Math.max(write.doneMs, absentMs), outcome: foundMs === Infinity ? 'unknown' : 'ok' }
+  })
+  return new ServiceHistory(jobs, { ...thresholds, p99Ms: record.runbook.topology.effect!.withinMs })
+}
+
+/** The time from the start of the span until the end of the series' last outage in it. */
+export function recoveryIn(series: ServiceHistory, { fromMs, toMs }: Span): Timing {
+  const last = series.analyze(fromMs, toMs).stretches.at(-1)
+  if (last?.brokenByMs === null) return restoredTiming(last, fromMs)
+  const lastBadMs = series.lastBadMs(fromMs, toMs)
+  return lastBadMs === null ? unknownTiming('too few observations') : unrecoveredTiming(lastBadMs - fromMs)
+}
