@@ -12,6 +12,7 @@ import { reportDrill } from '#harness/report/past-drill.ts'
 import { recomputeDrill } from '#harness/drill/recompute.ts'
 import { checkFolder } from './checker/check-record.ts'
 import { unpackRecording } from './fixtures/recordings.ts'
+import { assertSameWithoutNames } from './fixtures/without-names.ts'
 
 const recordings = join(import.meta.dirname, 'golden')
 
@@ -21,6 +22,7 @@ for (const name of readdirSync(recordings))
     unpackRecording(join(recordings, name), folder.path)
     const { journal } = await recomputeDrill(folder.path, '.')
     context.assert.fileSnapshot(journal, join(recordings, name, 'journal.json'), { serializers: [journalText] })
+    await assertSameWithoutNames(folder.path, journal)
 
     writeFileSync(join(folder.path, 'journal.json'), journalText(journal))
     assert.deepEqual((await checkFolder(folder.path)).differences, [])

@@ -101,10 +101,10 @@ export function expectsFinalOutage(runbook: Runbook): boolean {
   return last?.step.expect?.acked !== undefined && last.step.expect.from === undefined
 }
 
-/** The method's steps that emulate the failover of a database, including those that are skipped. */
+/** The method's steps that emulate a failover, including those that are skipped. No other fault has a downtime. */
 export function emulatedFailovers(runbook: Runbook): readonly SingleStep[] {
   return methodLeaves(runbook).flatMap(({ step }) =>
-    step.fault?.kind === 'database-failover' && !step.fault.background ? step : [],
+    step.fault?.['downtime'] !== undefined && !step.fault.background ? step : [],
   )
 }
 

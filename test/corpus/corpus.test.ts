@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { renderTerminalReport } from '#harness/report/screen.ts'
 import { judgeRecording } from '../fixtures/recordings.ts'
+import { assertSameWithoutNames } from '../fixtures/without-names.ts'
 import { entries, records } from './entries.ts'
 
 for (const name of readdirSync(records))
@@ -19,6 +20,7 @@ for (const name of readdirSync(records))
       ...unmet.map(({ id, status, reason }) => `${status}: ${id} ${reason}`),
     ].join('\n')
     assert.equal(journal.verdict, truth.verdict, message)
+    await assertSameWithoutNames(folder.path, journal)
 
     const { caughtBy, cause, harmlessFault } = truth
     if (caughtBy !== undefined) {

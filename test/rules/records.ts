@@ -219,7 +219,7 @@ export const incomplete = drill([failover, ['uncollected', 11, 14]])
 
 /** The database is down from 10 s to 15 s. */
 export function emulatedFailover(periods: readonly Period[], changes: Partial<FaultRecord> = {}): DrillRecord {
-  const record = drill(periods, { plan: faultPlan({ kind: 'database-failover' }), hasReads: true })
+  const record = drill(periods, { plan: faultPlan({ kind: 'database-failover', downtime: 5000 }), hasReads: true })
   const emulated = withFault(record, {
     mode: 'reset',
     // Otherwise they are looked up in a compose topology, if another test has registered that stack.

@@ -19,6 +19,7 @@ import { eventually } from '#test/rigs/rig.ts'
 import { docker } from '#test/rigs/take-world.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 
 const root = join(import.meta.dirname, '../../../..')
 const kind = 'database-failover'
@@ -120,7 +121,7 @@ for (const [name, product] of Object.entries(products))
         assert.deepEqual([pool?.open, pool?.spare], [unblocks ? 3 : 2, spare])
         const { held } = summarize(
           mode,
-          await surveyAfterFailover(world as ComposeWorld, { availableNs: availableNs! }),
+          await surveyAfterFailover(world as ContainerWorld as ComposeWorld, { availableNs: availableNs! }),
           0,
         )
         assert.ok(held.every(({ service }) => service === 'app'))
