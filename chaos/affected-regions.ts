@@ -17,7 +17,7 @@ import { endpointSetsOf, namespaceOwner, targetableServices } from './proof/targ
 import { faultOf } from './library.ts'
 
 /** The structured form of a fault's target. @throws RangeError if the target is invalid */
-export function resolveTargets(topology: Topology, fault: FaultRecord): Pick<FaultRecord, 'targets' | 'links'> {
+export function resolveTargets(topology: Topology, fault: Pick<FaultRecord, 'kind' | 'target' | 'regions'>): Pick<FaultRecord, 'targets' | 'links'> {
   const { kind, target, regions } = fault
   const all = targetableServices(topology).map(({ service, site }) => ({ service, site }))
   const inSites = (sites: readonly string[]) => all.filter(({ site }) => sites.includes(site!))
@@ -86,4 +86,17 @@ export function isolatedAreas(topology: Topology, spec: FaultSpec): Area[] {
     (area) =>
       electorateOf(topology).filter((site) => !isCut(area, site) && !isCut(site, area)).length < majorityOf(topology),
   )
+}
+
+/**
+ * Whether a fault leaves no region to fail over to: it isolates each one, or stops containers in each. Within a single
+ * region, a stopped container may have a substitute.
+ */
+export function isBlackout(topology: Topology, fault: Pick<FaultRecord, 'kind' | 'target' | 'isolatedAreas'>): boolean {
+  const { takesRegion, traits } = faultOf(topology, fault.kind)
+  const stopsContainers = traits?.killsProcesses === true || fault.kind === 'container-pause'
+  const stopsRegions = takesRegion === true || (stopsContainers && topology.regions.length > 1)
+  const stopped = stopsRegions ? resolveTargets(topology, fault).targets.map(({ site }) => site) : []
+  const lost = new Set<string | null>([...fault.isolatedAreas, ...stopped])
+  return topology.regions.every((region) => lost.has(region))
 }

@@ -39,7 +39,24 @@ async function load(name: string, ...set: string[]) {
   return { ...runbook, output: [describeAppliedSources(sources).join('; '), ...describeUnapplied(sources)] }
 }
 
+const failoverLimit = 'not applicable: rto 5.00 s from firedrill.yaml: it limits a failover, and no region is left to fail over to'
+
 const cases = [
+  {
+    title: "a topology's limit for a failover does not apply to a blackout, but its limit for a return does",
+    topology: 'objectives: { rto: 5s, region-return: 30s }',
+    name: 'host-reboot',
+    expected: { rto: 60_000, 'region-return': 30_000 },
+    output: ['rto from the built-in runbook; region-return from firedrill.yaml', failoverLimit],
+  },
+  {
+    title: 'a limit on the command line applies to a blackout',
+    topology: 'objectives: { rto: 5s }',
+    name: 'host-reboot',
+    set: ['objectives.rto=4s'],
+    expected: { rto: 4000 },
+    output: ['rto from --set', failoverLimit],
+  },
   {
     title: "a topology's objective applies to a runbook that has none",
     topology: 'objectives: { rto: 2s }',
@@ -116,9 +133,9 @@ const cases = [
   {
     title: 'a topology overrides a built-in runbook, which is reported if it relaxes a limit',
     name: 'blackout',
-    topology: 'objectives: { rto: 9s, rpo: 2s }',
-    expected: { rto: 9000, rpo: 2000 },
-    output: ['rto, rpo from firedrill.yaml', 'overridden: rpo 0 ms from the built-in runbook: 2.00 s applies'],
+    topology: 'objectives: { rpo: 2s }',
+    expected: { rto: 120_000, rpo: 2000 },
+    output: ['rto from the built-in runbook; rpo from firedrill.yaml', 'overridden: rpo 0 ms from the built-in runbook: 2.00 s applies'],
   },
   {
     title: 'a default is named as one, and a skipped failback makes its objective not applicable',
@@ -138,6 +155,21 @@ for (const { title, topology = '', runbook, name = 'ours', set = [], expected, o
     const loaded = await load(name, ...set)
     assert.deepEqual(loaded.objectives, expected)
     assert.deepEqual(loaded.output, output)
+  })
+
+for (const [fault, objectives, rto] of [
+  ["kind: power-loss, target: all regions, wait-out: true", '{}', undefined],
+  ["kind: partition, target: 'east|west|south', wait-out: true", '{}', undefined],
+  ["kind: container-kill, target: 'db1, db2, db3', wait-out: true", '{ rto: 40s }', 40_000],
+  ["kind: container-kill, target: 'db1, db2', wait-out: true", '{ rto: 40s }', 5000],
+  ["kind: power-loss, target: region of primary, wait-out: true", '{ rto: 40s }', 5000],
+  ["kind: power-loss, target: all regions", '{ rto: 40s }', 5000],
+] as const)
+  test(`with ${fault} and the objectives ${objectives}, the rto is ${rto}`, async (context) => {
+    enterProject(context, 'objectives: { rto: 5s }')
+    const runbook = outage.replace('kind: power-loss, target: region east', fault)
+    writeFileSync('gamedays/ours.yaml', `${runbook}objectives: ${objectives}`)
+    assert.equal((await load('ours')).objectives.rto, rto)
   })
 
 test('each objective of a topology applies or has a reason', async (context) => {

@@ -130,6 +130,8 @@ export const faultRecord = z.object({
   offDisks: z.array(z.string()).optional(),
   /** The local client areas that the fault took down or cut off together with their region. */
   isolatedAreas: z.array(areaName).default([]),
+  /** Set if the fault left no region to fail over to. */
+  isBlackout: z.boolean().optional(),
   background: z.boolean(),
   /** True if the fault was healed only after the final reads. */
   permanent: z.boolean().optional(),
@@ -309,6 +311,8 @@ export const incident = z.object({
   longestGapResolutionMs: ms,
   /** True if the gap lasted until the load ended, so `longestGapMs` is a lower bound. */
   longestGapOpen: z.boolean().default(false),
+  /** How long the drill kept every region down on purpose. The times above include it, but the objectives do not. */
+  heldMs: z.number().optional(),
   /** Operations scheduled during the incident that failed or had an unknown outcome. */
   failed: count,
   rpo: z.record(z.string(), storeLoss),

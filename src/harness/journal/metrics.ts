@@ -93,6 +93,7 @@ function incidentOf(metrics: Drill, incident: MeasuredIncident, path: string, re
     longestGapMs: reasons.timing(`${path}.longestGapMs`, gap),
     longestGapResolutionMs: resolutionOf(gap),
     longestGapOpen: gapSpan?.open === true && gap.ms !== null,
+    ...(incident.heldMs > 0 && { heldMs: incident.heldMs }),
     failed: reasons.count(`${path}.failed`, failed),
     rpo: Object.fromEntries(losses.map((each) => [each.name, lossIn(each)])),
     splitBrain: splitBrainOf(context, ownSplit, `${path}.splitBrain`, reasons),

@@ -84,7 +84,7 @@ export function worstFirst<Item>(items: readonly Item[], timingOf: (item: Item) 
     .map(({ item }) => item)
 }
 
-/** `undecided` if the limit is between the bounds. An unknown timing can still be above it by its lower bound. */
+/** `undecided` if the limit is between the bounds. */
 export function compareWithLimit(timing: Timing, limitMs: number): 'within' | 'above' | 'undecided' {
   if (timing.highMs <= limitMs && timing.unverified === undefined) return 'within'
   return timing.lowMs > limitMs ? 'above' : 'undecided'

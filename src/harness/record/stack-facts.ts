@@ -1,5 +1,5 @@
 // Adds to a record everything that measuring would otherwise have to ask the stack and the faults for.
-import { regionsAffectedBy, resolveTargets } from '#chaos/affected-regions.ts'
+import { isBlackout, regionsAffectedBy, resolveTargets } from '#chaos/affected-regions.ts'
 import { describeStack, loadTargetOf, watchedServicesOf } from '#harness/registry.ts'
 import { availableNsOf, type FaultRecord } from '#schema/journal.ts'
 import type { Region } from '#schema/sites.ts'
@@ -72,13 +72,14 @@ export function faultsOfDataSet(
 
 function withFaultFacts(topology: Topology, fault: FaultRecord): FaultRecord {
   const traits = supportsFault(topology, fault.kind) ? faultOf(topology, fault.kind).traits : undefined
-  return {
+  const described = {
     ...fault,
     ...traits,
     ...parseOrDefault(() => resolveTargets(topology, fault), { targets: [] }),
     affectedRegions: affectedRegionsOf(topology, fault),
     availableNs: availableNsOf(fault),
   }
+  return parseOrDefault(() => isBlackout(topology, fault), false) ? { ...described, isBlackout: true } : described
 }
 
 export function withStackFacts<Own extends Omit<DataSetRecord, 'stack'>>(

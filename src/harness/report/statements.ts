@@ -58,7 +58,8 @@ function describeOutage(journal: Journal): string {
   const worst = counted.find(({ id }) => id === journal.rto.incident)
   const isOneOfSeveral = worst !== undefined && counted.length > 1 && worst.restoredMs !== 0
   const scope = isOneOfSeveral ? ` (${worst.id}, worst of ${counted.length})` : ''
-  return [describeDowntime(journal) + scope, describeRequest(worst)].filter(Boolean).join(', ')
+  const held = worst?.heldMs && `of which the ${formatMs(worst.heldMs)} before the heal do not count`
+  return [describeDowntime(journal) + scope, held, describeRequest(worst)].filter(Boolean).join(', ')
 }
 
 function describeLoss(journal: Journal): string {

@@ -1,5 +1,6 @@
 // Finds the objectives that a runbook's steps and load do not exercise. A runbook that states one is refused. One that
 // the topology states for all runbooks is reported as not applicable.
+import { isBlackout, isolatedAreas } from '#chaos/affected-regions.ts'
 import { faultOf } from '#chaos/library.ts'
 import { describeStack, watchedServicesOf } from '#harness/registry.ts'
 import { anomalyKindsOf } from '#schema/consistency.ts'
@@ -15,6 +16,7 @@ import {
 import type { Objectives, Runbook } from '#schema/runbook.ts'
 import { isSharedWorkload } from '#schema/workload.ts'
 import type { Problem } from './problems.ts'
+import { nominalTarget, TargetUnresolved } from './role-targets.ts'
 
 export interface Inapplicable {
   readonly path: Path
@@ -47,6 +49,19 @@ export function disturbs(leaf: LeafStep): boolean {
   )
 }
 
+/** Whether the step takes all of several regions down, and expects no failover. */
+export function waitsOutBlackout({ topology }: Runbook, { fault }: LeafStep['step']): boolean {
+  if (fault?.['wait-out'] !== true || topology.regions.length === 1) return false
+  try {
+    const spec = nominalTarget(topology, fault)
+    return isBlackout(topology, { ...spec, isolatedAreas: isolatedAreas(topology, spec) })
+  } catch (error) {
+    // Another check reports an invalid target.
+    if (error instanceof RangeError || error instanceof TargetUnresolved) return false
+    throw error
+  }
+}
+
 /** A target may name a role, so the affected region is not known before the drill. */
 function mayReturn({ topology }: Runbook, { fault }: LeafStep['step']): boolean {
   if (fault === undefined || fault['permanent'] === true || topology.regions.length === 1) return false
@@ -71,7 +86,7 @@ function* unexercisedBySteps(runbook: Runbook): Generator<Inapplicable> {
     yield* missingFor(['app-recovery'], runbook, 'a database-failover or wait-out fault')
   if (watchedServicesOf(runbook.topology).length === 0 || !leaves.some(({ step }) => mayDisturb(step)))
     yield* missingFor(['service-recovery'], runbook, 'a fault in a compose stack')
-  if (!leaves.some(({ step }) => mayReturn(runbook, step)))
+  if (!leaves.some(({ step }) => mayReturn(runbook, step) || waitsOutBlackout(runbook, step)))
     yield* missingFor(['region-return'], runbook, 'a healed fault that stops or cuts off one of several regions')
   if (runbook.load.reads === 1 && !describeStack(runbook.topology).isAvailabilityOnly)
     yield* missingFor(writeObjectives, runbook, 'a load that writes', 'Set load.reads below 1')

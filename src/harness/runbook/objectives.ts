@@ -3,7 +3,7 @@ import { describeStack } from '#harness/registry.ts'
 import type { ObjectiveSource } from '#schema/objective-source.ts'
 import { allLeaves, emulatedFailovers, formatPath, type Path } from '#schema/runbook-steps.ts'
 import { appRecoveryLimitMs, type Runbook, type RunbookFile, type StatedLimits } from '#schema/runbook.ts'
-import { findInapplicable } from './applicability.ts'
+import { disturbs, findInapplicable, waitsOutBlackout } from './applicability.ts'
 import {
   blocksOf,
   byDefault,
@@ -46,6 +46,14 @@ function defaultStatements(file: RunbookFile, { topology }: Runbook): readonly S
   return isWanted ? statementsIn({ objectives: describeStack(topology).defaults.objectives }, byDefault) : []
 }
 
+const failoverLimits: ReadonlySet<unknown> = new Set(['rto', 'rto-first-write', 'longest-gap'])
+
+/** Whether the runbook only waits out the loss of all of several regions, whose return has its own limit. */
+function isAboutColdStart(runbook: Runbook): boolean {
+  const steps = allLeaves(runbook).filter((leaf) => leaf.step.skipped === undefined && disturbs(leaf))
+  return steps.length > 0 && steps.every(({ step }) => waitsOutBlackout(runbook, step))
+}
+
 /** Returns why a statement does not apply; undefined if it does, or if the runbook must be refused instead. */
 function exemptionsOf(
   runbook: Runbook,
@@ -56,6 +64,7 @@ function exemptionsOf(
   const { objectives = {} } = blocksOf(chooseLimits(statements).map(({ applied }) => applied))
   const inapplicable = findInapplicable({ ...runbook, objectives })
   const skippedFailback = allLeaves(runbook).find(({ step }) => step.action?.kind === 'failback')?.step.skipped
+  const isColdStart = isAboutColdStart(runbook)
   return (statement: Statement): string | undefined => {
     const { path } = statement
     const found = inapplicable.find((each) => each.path.every((key, index) => key === path[index]))
@@ -64,6 +73,9 @@ function exemptionsOf(
     if ((own.includes(statement) && !context.hasOpenMethod) || !isObjective(statement)) return undefined
     const isOwnToo = own.some((other) => formatPath(other.path) === formatPath(path))
     if (context.exemption !== undefined && !isOwnToo) return context.exemption
+    const isOfTopology = statement.kind === 'file' && !own.includes(statement)
+    if (isColdStart && isOfTopology && failoverLimits.has(path[1]))
+      return 'it limits a failover, and no region is left to fail over to'
     return found && `it ${found.reason}`
   }
 }

@@ -15,11 +15,13 @@ import type { Isolation } from '../incidents/isolation.ts'
 import { countedAreas, mapAreas, type ObservedArea } from '../incidents/recovery.ts'
 import type { LossReport } from '../metrics/loss.ts'
 import { gapTime, type PlainIncident, type PlainMetrics, type PlainTime } from '../metrics/metrics.ts'
+import type { DrillRecord } from '../record.ts'
 import { coveredMs } from '../span.ts'
 import { type CutOff, findCutOff } from './cut-off.ts'
+import { type DrillTime, findDrillTime, systemTime } from './own-time.ts'
 import { reduceLoadHint, Starvation } from './starvation.ts'
 
-export interface MeasuredIncident extends Omit<PlainIncident, 'areas' | 'firstWrite'> {
+export interface MeasuredIncident extends Omit<PlainIncident, 'areas' | 'firstWrite'>, DrillTime {
   readonly areas: ReadonlyMap<Area, ObservedArea & { readonly firstWrite: Timing }>
   readonly firstWrite: Timing
   readonly restored: Timing
@@ -146,21 +148,41 @@ function adjustIncident(context: MeasurementContext, incident: PlainIncident): M
     mayBeOurs: disturbed.ms > restored.lowMs,
     failed: countOrLowerBound(missing, failures.length),
     cutOff: findCutOff(context, incident, worst),
+    ...findDrillTime(context, cause, worst),
   }
 }
 
-/** Omits external faults, which no objective judges, and blackouts, which the RTO does. */
+const mayEndInOutage = ({ interruption, runbook }: DrillRecord): boolean =>
+  interruption !== null || expectsFinalOutage(runbook)
+
+/** Omits external faults, which no objective judges, and blackouts, in which the return is the incident's own recovery. */
 function returnsOf(context: MeasurementContext): readonly RegionReturn[] {
   const { isolations, load, record } = context
-  const mayEndInOutage = record.interruption !== null || expectsFinalOutage(record.runbook)
   return isolations.flatMap(({ area, fault, healMs, isBlackout, eventual: { afterHeal, isSuperseded } }) => {
     if (healMs >= load.toMs || fault.outside || isBlackout) return []
     // A disturbance can only delay the return, so the upper bound remains valid.
     const disturbed = disturbance(context, { fromMs: healMs, toMs: healMs + afterHeal.lowMs })
-    const timing = widenLowerBound(afterHeal, disturbed.hasStall ? afterHeal.lowMs : disturbed.ms)
-    const isUnawaited = isSuperseded || (afterHeal.ms === null && mayEndInOutage)
+    const lowered = widenLowerBound(afterHeal, disturbed.hasStall ? afterHeal.lowMs : disturbed.ms)
+    const observed = { fromMs: healMs, toMs: healMs + afterHeal.highMs + policy.stableRecoveryMs }
+    const timing = beyondPauses(context, lowered, observed, area)
+    const isUnawaited = isSuperseded || (afterHeal.ms === null && mayEndInOutage(record))
     return { area, faultId: fault.id, healMs, afterHeal: timing, isUnawaited }
   })
+}
+
+/** The return of several regions that were all down. The default limit would only repeat a stated RTO. */
+function returnsFromBlackout({ record }: MeasurementContext, incident: MeasuredIncident): readonly RegionReturn[] {
+  const { objectives, topology } = record.runbook
+  const { cause, areas, heldMs, cutOff } = incident
+  const isLeftToRto = objectives.rto !== undefined && objectives['region-return'] === undefined
+  if (heldMs === 0 || topology.regions.length === 1 || isLeftToRto) return []
+  return [...areas].map(([area, { restored }]) => ({
+    area,
+    faultId: cause.id,
+    healMs: cause.t0Ms + heldMs,
+    afterHeal: systemTime(restored, incident),
+    isUnawaited: cutOff.restored !== null || (restored.ms === null && mayEndInOutage(record)),
+  }))
 }
 
 /** @param loss the store's total loss, or the part of one incident */
@@ -172,10 +194,11 @@ export function adjustLoss(history: History, { unread }: LossReport, loss: Store
 
 export function addUncertainty(plain: PlainMetrics): DrillMetrics {
   const { context, incidents, gapSpan, losses } = plain
+  const measured = incidents.map((incident) => adjustIncident(context, incident))
   return {
     ...plain,
-    incidents: incidents.map((each) => adjustIncident(context, each)),
-    returns: returnsOf(context),
+    incidents: measured,
+    returns: [...returnsOf(context), ...measured.flatMap((incident) => returnsFromBlackout(context, incident))],
     gap: unlessUnverified(context, adjust(context, gapTime(gapSpan, context.load), undisturbed)),
     stores: Object.fromEntries(losses.map((each) => [each.name, adjustLoss(context, each, each.loss)])),
     starvation: new Starvation(context.record),

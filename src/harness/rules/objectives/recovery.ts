@@ -6,6 +6,7 @@ import type { Drill } from '#harness/measure/measure.ts'
 import type { Gap } from '#harness/measure/metrics/gaps.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { compareWithLimit, type Timing, worstFirst, worstOf } from '#harness/measure/timing.ts'
+import { systemTime } from '#harness/measure/uncertainty/own-time.ts'
 import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
 import { formatMeasuredCount } from '#schema/counts.ts'
 import type { ActionSpec } from '#schema/runbook.ts'
@@ -17,7 +18,7 @@ import { isHopelessOutage } from '../observation-time.ts'
 
 export const rto = objective({
   id: 'rto',
-  summary: 'After each fault or command, service is restored in every client area within the limit.',
+  summary: 'After each fault or command, service is restored in every client area within the limit. If a `wait-out` fault took every region down, the time counts from its heal.',
   remedy: 'Read the diagnosis, which names the longest phase of the outage and the setting that controls it.',
   excusedBy: ['outside-fault', 'cpu', 'rate-limit'],
   target: atMostMs,
@@ -25,10 +26,10 @@ export const rto = objective({
   judge: (drill, limitMs) =>
     judgeTimes(drill, recoveries(drill), limitMs, noRecovery, (incident) => {
       const areas = countedAreas(incident.areas).map(({ restored }) => restored)
-      const timings = areas.length > 0 ? areas : [incident.restored]
+      const timings = (areas.length > 0 ? areas : [incident.restored]).map((timing) => systemTime(timing, incident))
       const { ms, lowMs } = timings.reduce((left, right) => (right.lowMs > left.lowMs ? right : left))
-      const misses = [lateRecovery(drill, incident, ms ?? lowMs, lowMs - limitMs, limitMs)]
-      return { timings, cutOff: incident.cutOff.restored, misses }
+      const misses = [lateRecovery(drill, incident, incident.heldMs + (ms ?? lowMs), lowMs - limitMs, limitMs)]
+      return { timings, cutOff: incident.cutOff.restored, misses, heldMs: incident.heldMs }
     }),
 })
 
@@ -41,12 +42,13 @@ export const rtoFirstWrite = objective({
   notApplicable: whyNothingMoved,
   judge: (drill, limitMs) =>
     judgeTimes(drill, recoveries(drill), limitMs, noRecovery, (incident) => {
-      const { cause, firstAck, firstWrite, gapSpan, cutOff } = incident
+      const { cause, firstAck, gapSpan, cutOff, heldMs } = incident
+      const firstWrite = systemTime(incident.firstWrite, incident)
       const misses =
         firstAck === null
           ? longWaits(gapSpan, limitMs)
           : [lateRecovery(drill, incident, firstAck.doneMs - cause.t0Ms, firstWrite.lowMs - limitMs, limitMs)]
-      return { timings: [firstWrite], cutOff: cutOff.firstWrite, misses }
+      return { timings: [firstWrite], cutOff: cutOff.firstWrite, misses, heldMs }
     }),
 })
 
@@ -106,24 +108,23 @@ interface Time {
   /** The reason why the time is only a lower bound, which can miss a limit but not meet it. */
   readonly cutOff: string | null
   readonly misses: readonly Miss[]
+  /** The time that `timings` leave out, because the drill kept every region down. */
+  readonly heldMs?: number
 }
 
-function judgeTime(drill: Drill, { timings, cutOff, misses }: Time, limitMs: number): Outcome {
+function judgeTime(drill: Drill, { timings, cutOff, misses, heldMs = 0 }: Time, limitMs: number): Outcome {
   const { above = [], undecided = [], within = [] } = Object.groupBy(timings, (own) => compareWithLimit(own, limitMs))
   const worst = (worstOf(above) ?? worstOf(undecided) ?? worstOf(within))!
-  const lowerBound = `at least ${formatMs(worst.lowMs)}`
   const isMeasured = worst.ms !== null
   const isOpen = isMeasured && worst.highMs === Infinity && worst.doubt === undefined
   const isCutOff = isMeasured && cutOff !== null
 
   let text = formatTiming(worst)
-  if (isCutOff) text = `${lowerBound}; ${cutOff}`
+  if (isCutOff) text = `at least ${formatMs(worst.lowMs)}; ${cutOff}`
   else if (isOpen) text += ', and writes had not resumed when the load ended'
+  if (heldMs > 0) text += `, not counting ${formatMs(heldMs)} before the heal`
 
-  if (above.length > 0) {
-    const isDecisive = isHopelessOutage(drill, worst, limitMs)
-    return { ...fail(worst.unknown === null ? text : lowerBound, misses), isDecisive }
-  }
+  if (above.length > 0) return { ...fail(text, misses), isDecisive: isHopelessOutage(drill, worst, limitMs) }
   if (isCutOff || isOpen) return unknown(text)
   if (undecided.length === 0) return pass(text)
   return unknown(
@@ -169,13 +170,14 @@ function judgeIncidents(
 
 function lateRecovery(
   { context: { load } }: Drill,
-  { cause: { t0Ms }, firstWrite }: MeasuredIncident,
+  { cause: { t0Ms }, firstWrite, heldMs }: MeasuredIncident,
   tookMs: number,
   excessMs: number,
   limitMs: number,
 ): Miss {
-  const certainMs = firstWrite.lowMs > limitMs ? t0Ms + limitMs : Infinity
-  return { kind: 'delay', fromMs: t0Ms, toMs: Math.min(t0Ms + tookMs, load.toMs), excessMs, certainMs, isOutage: true }
+  const certainMs = firstWrite.lowMs > heldMs + limitMs ? t0Ms + heldMs + limitMs : Infinity
+  const toMs = Math.min(t0Ms + tookMs, load.toMs)
+  return { kind: 'delay', fromMs: t0Ms + heldMs, toMs, excessMs, certainMs, isOutage: true }
 }
 
 /** Every wait for an acknowledgement that exceeds the limit, the longest first. */

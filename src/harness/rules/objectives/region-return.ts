@@ -49,11 +49,12 @@ function judgedReturns(drill: Drill): readonly RegionReturn[] {
 
 function judgeReturn({ area, healMs, afterHeal }: RegionReturn, limitMs: number): Outcome {
   const { ms, lowMs } = afterHeal
+  if (afterHeal.unknown !== null) return unknown(formatTiming(afterHeal))
   const text = `${ms === null ? `not back ${formatMs(lowMs)}` : formatTiming(afterHeal)} after the heal in ${area}`
   const comparison = compareWithLimit(afterHeal, limitMs)
   if (comparison === 'above')
     return fail(text, [
       { kind: 'delay', fromMs: healMs, toMs: healMs + lowMs, excessMs: lowMs - limitMs, isOutage: true },
     ])
-  return comparison === 'within' ? pass(text) : unknown(text)
+  return comparison === 'within' ? pass(text) : unknown(afterHeal.doubt ? `${text}; ${afterHeal.doubt}` : text)
 }
