@@ -17,7 +17,10 @@ import { endpointSetsOf, namespaceOwner, targetableServices } from './proof/targ
 import { faultOf } from './library.ts'
 
 /** The structured form of a fault's target. @throws RangeError if the target is invalid */
-export function resolveTargets(topology: Topology, fault: Pick<FaultRecord, 'kind' | 'target' | 'regions'>): Pick<FaultRecord, 'targets' | 'links'> {
+export function resolveTargets(
+  topology: Topology,
+  fault: Pick<FaultRecord, 'kind' | 'target' | 'regions'>,
+): Pick<FaultRecord, 'targets' | 'links'> {
   const { kind, target, regions } = fault
   const all = targetableServices(topology).map(({ service, site }) => ({ service, site }))
   const inSites = (sites: readonly string[]) => all.filter(({ site }) => sites.includes(site!))

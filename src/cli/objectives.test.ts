@@ -39,7 +39,8 @@ async function load(name: string, ...set: string[]) {
   return { ...runbook, output: [describeAppliedSources(sources).join('; '), ...describeUnapplied(sources)] }
 }
 
-const failoverLimit = 'not applicable: rto 5.00 s from firedrill.yaml: it limits a failover, and no region is left to fail over to'
+const failoverLimit =
+  'not applicable: rto 5.00 s from firedrill.yaml: it limits a failover, and no region is left to fail over to'
 
 const cases = [
   {
@@ -135,7 +136,10 @@ const cases = [
     name: 'blackout',
     topology: 'objectives: { rpo: 2s }',
     expected: { rto: 120_000, rpo: 2000 },
-    output: ['rto from the built-in runbook; rpo from firedrill.yaml', 'overridden: rpo 0 ms from the built-in runbook: 2.00 s applies'],
+    output: [
+      'rto from the built-in runbook; rpo from firedrill.yaml',
+      'overridden: rpo 0 ms from the built-in runbook: 2.00 s applies',
+    ],
   },
   {
     title: 'a default is named as one, and a skipped failback makes its objective not applicable',
@@ -158,12 +162,12 @@ for (const { title, topology = '', runbook, name = 'ours', set = [], expected, o
   })
 
 for (const [fault, objectives, rto] of [
-  ["kind: power-loss, target: all regions, wait-out: true", '{}', undefined],
+  ['kind: power-loss, target: all regions, wait-out: true', '{}', undefined],
   ["kind: partition, target: 'east|west|south', wait-out: true", '{}', undefined],
   ["kind: container-kill, target: 'db1, db2, db3', wait-out: true", '{ rto: 40s }', 40_000],
   ["kind: container-kill, target: 'db1, db2', wait-out: true", '{ rto: 40s }', 5000],
-  ["kind: power-loss, target: region of primary, wait-out: true", '{ rto: 40s }', 5000],
-  ["kind: power-loss, target: all regions", '{ rto: 40s }', 5000],
+  ['kind: power-loss, target: region of primary, wait-out: true', '{ rto: 40s }', 5000],
+  ['kind: power-loss, target: all regions', '{ rto: 40s }', 5000],
 ] as const)
   test(`with ${fault} and the objectives ${objectives}, the rto is ${rto}`, async (context) => {
     enterProject(context, 'objectives: { rto: 5s }')

@@ -73,7 +73,8 @@ export const commonFaultFields = {
       'How long the fault lasts, even if the drill crashes. By default it lasts until the drill heals it, or up to a minute after a crash.',
   }),
   'wait-out': z.boolean().optional().meta({
-    description: 'No failover is expected, so an outage that lasts until this fault ends can still meet the RTO. If the fault takes every region down, the RTO counts from its end.',
+    description:
+      'No failover is expected, so an outage that lasts until this fault ends can still meet the RTO. If the fault takes every region down, the RTO counts from its end.',
   }),
   background: z
     .boolean()

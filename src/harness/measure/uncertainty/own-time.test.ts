@@ -29,13 +29,19 @@ void test('a blackout that has not been healed yet misses no limit, and meets no
 })
 
 void test('a relapse after a blackout is part of the return', () => {
-  const relapse = blackout([['down', 10, 31], ['down', 36, 42]])
+  const relapse = blackout([
+    ['down', 10, 31],
+    ['down', 36, 42],
+  ])
   assert.deepEqual([judge(relapse, 'rto', '5s'), judge(relapse, 'region-return', '5s')], ['fail', 'fail'])
 })
 
 void test('the summary states the whole outage, and the part that does not count', () => {
   const journal = measure(withObjectives(blackout([['down', 10, 34]]), { rto: '5s' }))
-  assert.match(statementsOf(journal).others[0]!.text, /^down for 24\.\d+ s, of which the 20\.00 s before the heal do not/)
+  assert.match(
+    statementsOf(journal).others[0]!.text,
+    /^down for 24\.\d+ s, of which the 20\.00 s before the heal do not/,
+  )
 })
 
 void test('the whole outage counts if a failover was expected or possible', () => {
@@ -45,18 +51,29 @@ void test('the whole outage counts if a failover was expected or possible', () =
 
 void test('a slow heal of a blackout neither fails the system nor hides its slow start', () => {
   const slow = withFault(blackout([['down', 10, 37]]), { healedNs: at(36) })
-  assert.deepEqual(['500ms', '5s', '8s'].map((limit) => judge(slow, 'rto', limit)), ['fail', 'unknown', 'pass'])
+  assert.deepEqual(
+    ['500ms', '5s', '8s'].map((limit) => judge(slow, 'rto', limit)),
+    ['fail', 'unknown', 'pass'],
+  )
 })
 
 void test('a fault that overran decides nothing unless the interval includes the limit', () => {
   // The hold began only at 18 s, so the fault was meant to last 12 s.
   const overran = withStep(drill([['down', 10, 31]], { plan: faultPlan({ 'wait-out': true }) }), 1, { toNs: at(18) })
-  assert.deepEqual(['10s', '15s', '25s'].map((limit) => judge(overran, 'rto', limit)), ['fail', 'unknown', 'pass'])
+  assert.deepEqual(
+    ['10s', '15s', '25s'].map((limit) => judge(overran, 'rto', limit)),
+    ['fail', 'unknown', 'pass'],
+  )
 })
 
 void test('a fault that was verified late excuses the wait for the next command, but not a slow automatic failover', () => {
   const late = (next: Record<string, unknown>) => {
-    const plan = [[0, { hold: '10s' }], [10, { fault: kill }], [25, next], [26, { hold: '24s' }]] as const
+    const plan = [
+      [0, { hold: '10s' }],
+      [10, { fault: kill }],
+      [25, next],
+      [26, { hold: '24s' }],
+    ] as const
     return drill([['down', 10, 27]], { plan })
   }
   assert.equal(judge(late({ action: 'failover' }), 'rto', '5s'), 'unknown')

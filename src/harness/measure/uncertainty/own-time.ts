@@ -22,10 +22,16 @@ function verificationMs({ runbook, steps }: DrillRecord, { id, firstNs }: FaultR
   return sinceMs(BigInt(firstNs), steps.find(({ at }) => at === path)?.toNs ?? firstNs)
 }
 
-export function findDrillTime({ record, load, services }: MeasurementContext, cause: Cause, restored: Timing): DrillTime {
+export function findDrillTime(
+  { record, load, services }: MeasurementContext,
+  cause: Cause,
+  restored: Timing,
+): DrillTime {
   const { t0Ms, lastMs, widthMs } = cause
   const atMs = (ns: string): number => sinceMs(record.originNs, ns)
-  const faults = record.faults.filter((own) => !own.background && atMs(own.firstNs) >= t0Ms && atMs(own.firstNs) <= lastMs)
+  const faults = record.faults.filter(
+    (own) => !own.background && atMs(own.firstNs) >= t0Ms && atMs(own.firstNs) <= lastMs,
+  )
   const isWaitedOut = (fault: FaultRecord) => faults.includes(fault) && specOf(record, fault)?.['wait-out'] === true
   const waitedOut = faultEnds(record).filter(({ fault, fromMs }) => isWaitedOut(fault) && fromMs < load.toMs)
   const blackout = faults.findLast((fault) => fault.isBlackout && isWaitedOut(fault))
@@ -59,5 +65,8 @@ export function systemTime(timing: Timing, { heldMs, overrunMs }: DrillTime): Ti
   const lowered = widenLowerBound(timing, heldMs + overrunMs)
   const own = { ...lowered, ms: timing.ms === null ? null : less(timing.ms), highMs: less(timing.highMs) }
   if (timing.doubt !== undefined || overrunMs <= timing.highMs - timing.lowMs) return own
-  return { ...own, doubt: `firedrill took ${formatMs(overrunMs)} to apply, verify or end the fault; repeat it on an idle machine` }
+  return {
+    ...own,
+    doubt: `firedrill took ${formatMs(overrunMs)} to apply, verify or end the fault; repeat it on an idle machine`,
+  }
 }

@@ -18,7 +18,8 @@ import { isHopelessOutage } from '../observation-time.ts'
 
 export const rto = objective({
   id: 'rto',
-  summary: 'After each fault or command, service is restored in every client area within the limit. If a `wait-out` fault took every region down, the time counts from its heal.',
+  summary:
+    'After each fault or command, service is restored in every client area within the limit. If a `wait-out` fault took every region down, the time counts from its heal.',
   remedy: 'Read the diagnosis, which names the longest phase of the outage and the setting that controls it.',
   excusedBy: ['outside-fault', 'cpu', 'rate-limit'],
   target: atMostMs,
