@@ -4,6 +4,7 @@ import { buildHistory } from '#harness/measure/history/history.ts'
 import { measureHistory } from '#harness/measure/measure.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { withStackFacts } from '#harness/record/stack-facts.ts'
+import { secondPrimary } from '#schema/external-data.ts'
 import { formatMs } from '#schema/values.ts'
 import { at, failover, watch } from '#test/rules/records.ts'
 import { WatchScreen } from './watch-screen.ts'
@@ -22,9 +23,14 @@ function until(record: DrillRecord, settledS: number, nowS = settledS): DrillRec
   return { ...record, operations, load, endNs: BigInt(at(nowS)) }
 }
 
-function show(context: TestContext, records: readonly DrillRecord[]): readonly string[] {
+function show(
+  context: TestContext,
+  records: readonly DrillRecord[],
+  events: DrillRecord['events'] = [],
+): readonly string[] {
   const write = context.mock.method(process.stderr, 'write', () => true)
   const screen = new WatchScreen(async () => {})
+  for (const event of events) screen.timeline(event)
   for (const record of records) screen.measured(measure(record))
   write.mock.restore()
   return write.mock.calls.flatMap((call) => /DOWN|up\b.*/.exec(String(call.arguments[0])) ?? [])
@@ -35,6 +41,13 @@ void test('the screen shows each outage once, with the duration of the report', 
   const [first, second] = measure(record).incidents.map(({ restored }) => `up after ${formatMs(restored.ms)}`)
   const records = [9, 11, 13, 17, 20, 32, 36, 40, 45].map((seconds) => until(record, seconds))
   assert.deepEqual(show(context, records), ['DOWN', first, 'DOWN', second])
+})
+
+void test('the screen gives no duration to an outage that a second primary has prolonged', (context) => {
+  const record = withStackFacts(watch([failover]))
+  const event = { atNs: at(14), source: 'harness', site: 'harness', kind: secondPrimary, reason: '' } as const
+  const lines = show(context, [until(record, 11), until(record, 20)], [event])
+  assert.deepEqual(lines, ['DOWN', 'up on the new primary; the report has the duration'])
 })
 
 void test('the screen shows an outage while its operations still hang', (context) => {

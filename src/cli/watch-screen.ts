@@ -17,7 +17,7 @@ import { printNotice } from './shared.ts'
 /** For one outage. Some errors differ every time. */
 const maxReasons = 10
 const fenceAdvice =
-  'FENCE THE OLD PRIMARY: stop it, or block its clients. This watch now follows the name. The writes that only the old primary has are lost, so an outage before them lasted until now'
+  'FENCE THE OLD PRIMARY: stop it, or block its clients. This watch now follows the name. The writes that only the old primary has are lost, and the report adds their time to an outage just before them'
 
 export class WatchScreen implements LoadDisplay {
   /** The line of a running step would overwrite the prompt. */
@@ -29,7 +29,10 @@ export class WatchScreen implements LoadDisplay {
   readonly #counts = { ok: 0, failed: 0, unknown: 0 }
   #isOpen = false
   #terminal: Interface | null = null
-  #isLatestOk = true
+  /** Null if the latest operation succeeded. */
+  #latestError: string | null = null
+  /** Acknowledged writes before this time are lost. Only the final reads show which. */
+  #lossEndNs = 0n
   #downSinceNs: bigint | null = null
   /** The outages before this time have been shown. */
   #shownUntilNs = 0n
@@ -70,15 +73,19 @@ export class WatchScreen implements LoadDisplay {
 
   timeline({ atNs, kind, reason }: TimelineEvent): void {
     if (kind !== 'load') this.#print(BigInt(atNs), `${kind}: ${reason}`)
-    if (kind === secondPrimary) this.#print(BigInt(atNs), fenceAdvice)
+    if (kind !== secondPrimary) return
+    this.#lossEndNs = BigInt(atNs)
+    this.#print(this.#lossEndNs, fenceAdvice)
   }
 
   operations(batch: readonly Operation[]): void {
-    for (const { outcome, intendedNs, reason, shed, probe } of batch) {
+    for (const { outcome, intendedNs, doneNs, reason, shed, probe } of batch) {
       if (!shed) this.#counts[outcome] += 1
       else if (!probe) this.#reportOnce(BigInt(intendedNs), `WITHHELD: ${reason}`)
-      this.#isLatestOk = outcome === 'ok'
-      if (this.#isLatestOk && this.#downSinceNs === null) this.#reported.clear()
+      this.#latestError = outcome === 'ok' ? null : reason
+      if (this.#downSinceNs === null && outcome === 'ok') this.#reported.clear()
+      if (this.#downSinceNs !== null && outcome !== 'ok' && !shed)
+        this.#reportOnce(BigInt(doneNs), `still down: ${reason}`)
     }
   }
 
@@ -88,23 +95,23 @@ export class WatchScreen implements LoadDisplay {
     const firstNs = outages[0]?.cause.t0Ns
     const sinceNs = this.#downSinceNs ?? firstNs ?? (isHanging(context) ? load!.toNs : null)
     if (sinceNs === null) return
-    const failures = operations.filter(
-      ({ outcome, shed, intendedNs }) => outcome !== 'ok' && !shed && BigInt(intendedNs) >= sinceNs,
-    )
     if (this.#downSinceNs === null) {
+      const failure = operations.find(({ outcome, intendedNs }) => outcome !== 'ok' && BigInt(intendedNs) >= sinceNs)
+      const reason = failure?.reason ?? this.#latestError ?? 'no response'
+      if (isHanging(context)) this.#latestError ??= reason
       this.#downSinceNs = sinceNs
-      this.#isLatestOk &&= !isHanging(context)
-      this.#print(sinceNs, `DOWN: ${failures[0]?.reason ?? 'no response'}`)
-      this.#reported.add(`still down: ${failures[0]?.reason}`)
+      this.#print(sinceNs, `DOWN: ${reason}`)
+      this.#reported.add(`still down: ${reason}`)
     }
-    for (const { doneNs, reason } of failures) this.#reportOnce(BigInt(doneNs), `still down: ${reason}`)
     if (isHanging(context) || findUnsteadyAreas(context).length > 0) return
 
     // A very long outage began before the part of the record that is judged.
     const fromMs = sinceMs(originNs, sinceNs < load!.fromNs ? sinceNs : (firstNs ?? sinceNs))
     const endsMs = outages.flatMap(({ cause, restored }) => (restored.ms === null ? [] : cause.t0Ms + restored.ms))
     const endMs = Math.max(...endsMs)
-    if (endMs > fromMs) this.#print(originNs + BigInt(Math.round(endMs * 1e6)), `up after ${formatMs(endMs - fromMs)}`)
+    if (this.#lossEndNs > sinceNs) this.#print(this.#lossEndNs, 'up on the new primary; the report has the duration')
+    else if (endMs > fromMs)
+      this.#print(originNs + BigInt(Math.round(endMs * 1e6)), `up after ${formatMs(endMs - fromMs)}`)
     else this.#print(load!.toNs, 'up')
     this.#downSinceNs = null
     this.#shownUntilNs = load!.toNs
@@ -118,7 +125,7 @@ export class WatchScreen implements LoadDisplay {
 
   #describeState(): string {
     if (this.#downSinceNs === null) return 'up'
-    return this.#isLatestOk ? 'recovering' : `DOWN for ${formatMs(sinceMs(this.#downSinceNs, monotonicNs()))}`
+    return this.#latestError === null ? 'recovering' : `DOWN for ${formatMs(sinceMs(this.#downSinceNs, monotonicNs()))}`
   }
 
   #draw(): void {
