@@ -86,8 +86,6 @@ test('an app that did not pass is restarted only if it may be damaged', async ()
   const services = {
     services: [],
     observed: { fromMs: 0, toMs: 30_000 },
-    disturbed: { fromMs: 4000, toMs: 9000 },
-    isServing: true,
   }
   const finalWait = { changedNs: ns(9100), fromNs: ns(9100) }
   const unharmed = measure({ ...record, evidence: { ...record.evidence, services, finalWait } })

@@ -31,7 +31,7 @@ import { requireWritableOut } from './out-option.ts'
 import { canPrompt, promptYesNo } from './prompt.ts'
 import { commandOf } from './run-settings.ts'
 import { createInterruptSignal, hostConfig, print, printNotice } from './shared.ts'
-import { withTemporaryWorld } from './temporary-world.ts'
+import { withTemporaryWorld } from './world-manager.ts'
 import { printExperiment } from './print-experiment.ts'
 import type { WorldManager } from './world-manager.ts'
 

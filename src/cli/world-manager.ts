@@ -13,6 +13,9 @@ import { fingerprintLabel } from '#world/docker/testbed.ts'
 import { EditNeeded, EnvironmentError } from '#util/errors.ts'
 import { topologyDifferences, withWorkloadOf } from '#schema/topology-difference.ts'
 import { recreateCommand } from '#world/topology-environment.ts'
+import { listWorlds } from '#world/docker/world-containers.ts'
+import { removeWorld } from '#world/down.ts'
+import { maxWorldNameLength } from '#schema/names.ts'
 import { bringUp } from '#world/up.ts'
 import type { LockOwner } from '#schema/locks.ts'
 import type { CasesOptions } from '#harness/drill/run-cases.ts'
@@ -146,10 +149,19 @@ export class WorldManager implements AsyncDisposable {
       world,
       resetWorld,
       recreateWorld: (why) => this.recreate(why, runbook.topology),
+      withFreshWorld: (use) => this.#withFreshWorld(runbook.topology, use),
       progress,
       signal: this.signal,
       lost: this.lock.lost,
     })
+  }
+
+  /** A world has its own volumes and its own copies of the bind mounts, so a second one shares no data with it. */
+  #withFreshWorld(topology: Topology, use: (world: DockerWorld) => Promise<void>): Promise<void> {
+    const suffix = '-fresh'
+    const name = this.#options.world.slice(0, maxWorldNameLength - suffix.length) + suffix
+    const temporary = { name, doing: `a healthy period for world ${this.#options.world}`, interrupted: this.signal }
+    return withTemporaryWorld(temporary, async (manager) => use(await manager.ready(topology)))
   }
 
   /** The hash of the files, variables and images from which the started world was created. */
@@ -206,6 +218,34 @@ export class WorldManager implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await using _lock = this.lock
     await this.disconnect()
+  }
+}
+
+interface TemporaryWorld {
+  readonly name: string
+  readonly doing: string
+  readonly interrupted: AbortSignal
+  /** The command generated the name, so an unlocked world that has it was left by a killed attempt. */
+  readonly isOwnName?: true
+}
+
+/** The world is removed however `use` ends. @throws EnvironmentError if the name is taken */
+export async function withTemporaryWorld(
+  { name, doing, interrupted, isOwnName }: TemporaryWorld,
+  use: (manager: WorldManager) => Promise<void>,
+): Promise<void> {
+  await using manager = await WorldManager.open({ world: name, doing, interrupted, isTemporary: true })
+  const { engine, lock } = manager
+  if (isOwnName !== true && (await listWorlds(engine.docker)).includes(name))
+    throw new EnvironmentError(
+      `world ${name} already exists, but this command creates its own; choose another name with --world, or run ./firedrill down --world ${name}`,
+    )
+  try {
+    await use(manager)
+  } finally {
+    await manager.disconnect()
+    await lock.claim()
+    await removeWorld(engine.docker, name)
   }
 }
 

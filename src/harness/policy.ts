@@ -79,6 +79,45 @@ export const policy = {
 
   // Services, jobs and their logs
 
+  /** The accepted probability that a healthy period lacks a normal symptom, which then fails a service. */
+  symptomSignificance: 0.001,
+  /** Logs are timed by a wall clock, so a line this shortly before a fault may be due to it. */
+  logClockErrorMs: 100,
+  /** With jitter of 50 %, one gap of a loop can be this many times another. */
+  jitterFactor: 3,
+  /** Exponential backoff makes each gap this many times the one before. */
+  backoffFactor: 2,
+  /** Something that occurred at most three times is awaited for this long, which covers a loop of 5 s with jitter. */
+  loneSilenceMs: 7500,
+  /** A single long gap is awaited again for at most this long, which covers a loop of 10 s with jitter. */
+  slowLoopMs: 15_000,
+  /** Clients limit their backoff to about a minute, so a longer silence ends any series. */
+  maxSilenceMs: 60_000,
+  /** A gap below this fraction of the longest one lies within one round of a loop. */
+  minRoundRatio: 0.1,
+  /** Up to this many rounds, watching another one takes less time than it saves in a fresh world. */
+  minRounds: 6,
+  /** Further rounds do not shorten the healthy period that is needed: twice the longest gap. */
+  maxRounds: 50,
+  /** A fresh world is observed for this much longer than needed, because the later cases of the run share it. */
+  healthyMarginMs: 20_000,
+  /** A fresh world is observed for at most this long, which suffices for a loop of 10 s with jitter. */
+  maxHealthyMs: 300_000,
+  /** The uses just before the fault show the rhythm under load. Earlier ones include idle periods. */
+  latestUses: 4,
+  /** A consumer that is stuck may still send heartbeats, so this fraction of its former traffic counts as none. */
+  residualRatio: 0.05,
+  /** Fewer messages for each operation of the workload are background traffic, such as heartbeats. */
+  minMessagesPerOperation: 0.1,
+  /** Polls vary, so only a load that multiplies the traffic to a dependency by this factor shows that it uses it. */
+  loadedFactor: 2,
+  /** Polls fall unevenly into the intervals, so this many times the idle rate is still idle. */
+  idleMarginFactor: 1.25,
+  /** A route with less than this fraction of the traffic that it has at another time is idle. */
+  idleRatio: 0.25,
+  /** Another route has taken over if it carries this fraction of the former traffic. */
+  takeoverRatio: 0.5,
+
   // Connections and subscriptions
 
   /** Beyond the limit, a sound app may dial the old address for its TTL, or close a connection in the background, as pgx does. */

@@ -4,7 +4,7 @@ import { clientFacts } from './client-library.ts'
 import { connectionCount } from './connections.ts'
 import { effectEvidence } from './effect.ts'
 import { nanoseconds } from './nanoseconds.ts'
-import { serviceEvidence } from './service-recovery.ts'
+import { healthyPeriod, serviceEvidence } from './service-recovery.ts'
 import { callerTraffic } from './traffic.ts'
 
 const texts = z.array(z.string()).readonly()
@@ -70,6 +70,9 @@ export const evidence = z.object({
   traffic: z.array(callerTraffic).readonly().optional(),
   /** In chronological order. */
   connections: z.array(connectionCount).readonly().optional(),
+  /** Observed at most once in a run, if a rule needed it. The later cases have a copy. */
+  freshWorld: healthyPeriod.optional(),
+  freshWorldError: z.string().optional(),
   effects: effectEvidence.optional(),
   clients: z.array(clientFacts).readonly().optional(),
   /** The readings of a plug-in's observers, under names that it chooses. */

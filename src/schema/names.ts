@@ -7,7 +7,7 @@ const maxDrillNameLength = 67
 const maxSlugLength = 40
 /** A ledger ID is `<drill name>.<fault ID>`, which the WAN limits to 100 characters. */
 export const maxFaultIdLength = 32
-const maxWorldNameLength = 31
+export const maxWorldNameLength = 31
 
 /** Used as a folder name and as the prefix of idempotency keys, ledger IDs and link change IDs. */
 export const drillName = z

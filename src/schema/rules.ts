@@ -28,6 +28,8 @@ export const ruleResult = z.object({
   defects: z.array(z.string()).readonly().optional(),
   /** Classifies the failures of `app-recovery` in one case. */
   impacts: z.array(z.enum(impacts)).readonly().optional(),
+  /** For an unknown result, the length of a period without a fault that could decide it. */
+  neededHealthyMs: z.number().optional(),
   /** The result for each incident, step or kind of anomaly. The rule's own result is the worst of them. */
   parts: z
     .array(z.object({ subject: z.string(), ...outcome }))

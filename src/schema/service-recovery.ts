@@ -1,6 +1,7 @@
 // The evidence and the settings of the rule `service-recovery`. Times are in ms from the drill's origin.
 import { z } from 'zod'
 import { regularExpression } from './log-patterns.ts'
+import { callerTraffic } from './traffic.ts'
 
 /** The error lines of one service that differ only in numbers, addresses and IDs. */
 const loggedError = z.object({
@@ -32,12 +33,12 @@ export const serviceEvidence = z.object({
   services: z.array(observedService).readonly(),
   /** From the start of the load until the last reading. */
   observed: z.object({ fromMs: z.number(), toMs: z.number() }),
-  /** From the first fault or command until the last one was complete or healed. Null if there was none. */
-  disturbed: z.object({ fromMs: z.number(), toMs: z.number() }).nullable(),
-  /** False if requests still failed at the end, so that workers had nothing to do. */
-  isServing: z.boolean(),
 })
 export type ServiceEvidence = z.infer<typeof serviceEvidence>
+
+/** The same observations in a fresh world, under the same load and without a fault. Its times have their own origin. */
+export const healthyPeriod = serviceEvidence.extend({ traffic: z.array(callerTraffic).readonly() })
+export type HealthyPeriod = z.infer<typeof healthyPeriod>
 
 export const ignoreSettings = z.strictObject({
   errors: z.array(regularExpression).default([]).describe('Regular expressions for log lines that are harmless.'),

@@ -61,10 +61,8 @@ export async function swarmWorld(name: string, variables: Readonly<Record<string
   return { rig, attempt, succeed, shell, assertNothingLeft, drill }
 }
 
-/** The rules that did not pass, one per line. Asserts that no host's logs or traffic were missing from the evidence. */
+/** The rules that did not pass, one per line. */
 export function describeProblems(drill: Journal): string {
-  const { status, reason } = drill.rules.find(({ id }) => id === 'unobserved-services')!
-  assert.match(status, /pass|not-applicable/, reason)
   return problemsOf(drill)
     .map((rule) => `${rule.status} ${rule.id}: ${rule.reason}`)
     .join('\n')

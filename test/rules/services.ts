@@ -1,9 +1,9 @@
 // Examples of the rules about each service. The fault lasts from 10 s to 30 s, and the recovery limit ends at 40 s.
 import type { DrillRecord } from '#harness/measure/record.ts'
-import type { ObservedService, ServiceEvidence } from '#schema/service-recovery.ts'
+import type { ObservedService } from '#schema/service-recovery.ts'
 import { loadClients } from '#schema/traffic.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes, warns } from './examples.ts'
-import { good, withEvidence, withObjectives, withTopology } from './records.ts'
+import { drill, good, withEvidence, withFault, withObjectives, withTopology } from './records.ts'
 
 /** The number of answered messages in the second that ends at a time. */
 type Rate = (second: number) => number
@@ -35,9 +35,9 @@ export const logs = (...seconds: number[]): Partial<ObservedService> => ({
 export function application(
   rates: Readonly<Record<string, Rate>>,
   facts: Readonly<Record<string, Partial<ObservedService>>> = {},
-  changes: Partial<ServiceEvidence> = {},
+  { endS = 50, base = good } = {},
 ): DrillRecord {
-  const seconds = every(1, -19)
+  const seconds = every(1, -19, endS)
   const all = { [`${loadClients}>web`]: steady, 'web>db': steady, 'worker>db': steady, ...rates }
   const flows = Object.entries(all).map(([pair, rate]) => {
     const [caller = '', callee = ''] = pair.split('>')
@@ -47,20 +47,23 @@ export function application(
   })
   const names = [...new Set(flows.flatMap(({ caller, callee }) => [caller, callee]))]
   const endsMs = seconds.map((second) => second * 1000)
-  return withEvidence(withObjectives(good, { 'service-recovery': '10s' }), {
+  return withEvidence(withObjectives(base, { 'service-recovery': '10s' }), {
     traffic: names.map((caller) => ({ caller, endsMs, flows: flows.filter((flow) => flow.caller === caller) })),
     services: {
       services: names
         .filter((name) => name !== loadClients)
         .map((name) => ({ name, isMember: name.startsWith('db'), sinceMs: -20_000, errors: [], ...facts[name] })),
-      observed: { fromMs: 4000, toMs: 50_000 },
-      disturbed: { fromMs: 10_000, toMs: 30_000 },
-      isServing: true,
-      ...changes,
+      observed: { fromMs: 4000, toMs: endS * 1000 },
     },
   })
 }
 
+/** Adds the load of `healthy`, which lasts from 4 s to its end, as the observation of a fresh world. */
+export function withFreshWorld(record: DrillRecord, { evidence: { services, traffic } }: DrillRecord): DrillRecord {
+  return withEvidence(record, { freshWorld: { ...services!, traffic: traffic! } })
+}
+
+const quietWorld = application({}, {}, { endS: 304 })
 const workerLogs = (...seconds: number[]) => application({}, { worker: logs(...seconds) })
 const failing = (title: string, record: DrillRecord, reason: string) =>
   fails(title, record, reason, 'outside-fault', 'cpu')
@@ -72,9 +75,20 @@ const exiting = (seconds: readonly number[], restartedMs: number | null) =>
 const healthy = application({})
 export const writingTo = (record: DrillRecord) => withTopology(record, { writeHosts: ['web'] })
 const complaining = workerLogs(...every(0.25, 10))
+const slowLoop = workerLogs(...every(8, 14))
+const pollsSlowly = application({ 'worker>db': atSeconds(-3, 2, 7) })
+const cached = application({ 'web>rates': atSeconds(-9, -2, 3, 5) }, {}, { endS: 60 })
+const afterLoss = (text: string) =>
+  application(
+    { 'web>rates': stops },
+    { rates: { isLost: true }, web: { errors: [{ ...logs(...every(1, 10)).errors![0]!, text }] } },
+  )
 const stuck = application({ 'worker>db': stops })
 const sporadic = [13, 21, 24, 33, 41, 43, 49]
-const usedOnce = { 'worker>db': atSeconds(5) }
+const never: Rate = () => 0
+/** Clients notice nothing. */
+const killing = (service: string, { evidence }: DrillRecord) =>
+  withFault(withEvidence(drill([]), evidence), { target: `${service}.us-east-1` })
 const redis = { product: 'redis' }
 
 export const serviceExamples: Examples = {
@@ -83,20 +97,37 @@ export const serviceExamples: Examples = {
     failing('a restart policy hides a crash loop', exiting([31, 32, 34, 38], null), 'worker kept exiting'),
     sound('a service exits until its database is back', exiting([28, 29, 31, 35], 39_000)),
     sound('a service exits after each batch', exiting(every(3, 5), null)),
-    failing('retries back off exponentially', workerLogs(27, 29, 33, 41), 'worker kept logging'),
+    failing(
+      'retries back off exponentially',
+      withFreshWorld(workerLogs(26, 27, 29, 33, 41), quietWorld),
+      'worker kept logging',
+    ),
     failing(
       'a subscriber only pings, as it did without load',
       application({ 'worker>db': (second) => (second > 4 && second <= 10 ? 40 : 10) }),
       'stopped using db',
     ),
     failing('a new error continues', complaining, 'worker kept logging a new error, for over 10.00 s'),
-    failing('a slow loop fails in each round', workerLogs(...every(8, 14)), 'worker kept logging'),
+    failing('a slow loop fails in each round', withFreshWorld(slowLoop, quietWorld), 'worker kept logging'),
+    isUnknown('no healthy period is long enough for a slow loop', slowLoop, 'begin the method with a hold of 80s'),
+    isUnknown(
+      'a fresh world did not start',
+      withEvidence(slowLoop, { freshWorldError: 'no memory' }),
+      'no fresh world could be observed (no memory)',
+    ),
+    sound('a fresh world has the slow loop too', withFreshWorld(slowLoop, slowLoop)),
+    sound('errors are logged at the start and the end of the outage', workerLogs(10, 10.2, 30.1)),
+    failing(
+      'an earlier case logged the same error',
+      workerLogs(...every(0.5, -15, -10), ...every(0.5, 10)),
+      'worker kept',
+    ),
     failing('the error was also logged at startup', workerLogs(-19, -18, -17, ...every(1, 10)), 'worker kept'),
     failing('errors end after the limit, but before the drill', workerLogs(...every(0.25, 10, 44)), 'worker kept'),
     sound('errors end within the limit', workerLogs(...every(0.25, 10, 39))),
     sound('an error is always logged', workerLogs(...every(1, 4))),
     sound('an error of a timer was last logged before the load', workerLogs(...every(9, -16))),
-    sound('a rare error happens to miss the baseline', workerLogs(...sporadic)),
+    sound('a rare error happens to miss the baseline', withFreshWorld(workerLogs(...sporadic), workerLogs(17))),
     sound(
       "a standby's error moves to another member",
       application({ 'db2>db': steady }, { db2: logs(...every(1, 0, 9)), db: logs(...every(1, 30)) }),
@@ -105,7 +136,11 @@ export const serviceExamples: Examples = {
       'the error is exempt',
       withTopology(complaining, { ignore: { errors: ['already closed'], dependencies: [] } }),
     ),
-    isUnknown('a frequent error begins just before the end', workerLogs(...every(0.2, 42)), 'too irregularly'),
+    isUnknown(
+      'a frequent error begins just before the end',
+      workerLogs(...every(0.2, 42)),
+      'hold for longer at the end',
+    ),
 
     failing('a worker is stuck', stuck, 'worker stopped using db'),
     failing(
@@ -113,10 +148,15 @@ export const serviceExamples: Examples = {
       application({ 'worker>db': (second) => stops(second) + 1 }),
       'stopped using db',
     ),
-    failing('it polled every 5 s', application({ 'worker>db': atSeconds(-3, 2, 7) }), 'stopped using db'),
+    isUnknown('it polled three times', pollsSlowly, 'stopped using db, but the healthy period was too short'),
+    failing(
+      'it polls every 5 s in a fresh world',
+      withFreshWorld(pollsSlowly, application({ 'worker>db': atSeconds(...every(5, 2, 100)) }, {}, { endS: 100 })),
+      'stopped using db',
+    ),
     failing(
       'it reconnects, but does not subscribe',
-      application({ 'worker>db': atSeconds(7, 8, 9, 10, 31) }),
+      application({ 'worker>db': atSeconds(5, 6, 7, 8, 9, 10, 31) }),
       'stopped using db',
     ),
     failing('it resumes after the limit', application({ 'worker>db': resumesAt(45) }), 'stopped using db'),
@@ -131,11 +171,6 @@ export const serviceExamples: Examples = {
       'web stopped using redis1,',
     ),
     failing(
-      'two weak symptoms coincide',
-      application(usedOnce, { worker: logs(...sporadic) }),
-      'a new error and stopped using db',
-    ),
-    failing(
       'a worker does not follow a permanent failover',
       application({ 'worker>db': stops, 'web>db2': begins }, { db: { isLost: true } }),
       'worker stopped using db/db2',
@@ -148,38 +183,79 @@ export const serviceExamples: Examples = {
       'a replica of a store is no longer read',
       application({ 'web>main': steady, 'web>copy': stops, 'copy>main': steady }, { main: redis, copy: redis }),
     ),
-    sound('a response is cached', application({ 'web>rates': atSeconds(-9, -2, 3, 5) })),
     sound(
-      'survivors miss a lost service',
-      application({ 'web>rates': stops }, { rates: { isLost: true }, web: logs(...every(1, 10)) }),
+      'a response is cached',
+      withFreshWorld(cached, application({ 'web>rates': atSeconds(5, 6) }, {}, { endS: 130 })),
     ),
-    sound('the dependency is exempt', withTopology(stuck, { ignore: { errors: [], dependencies: ['worker -> db'] } })),
-    doesNotApply(
-      'a worker gets no jobs',
-      application({ 'worker>db': stops }, {}, { isServing: false }),
-      'requests had not recovered',
+    sound('a survivor names a lost service', afterLoss('ERROR no answer from rates')),
+    sound('a survivor cannot reach an address', afterLoss('ERROR dial tcp 10.0.0.7:80: no route to host')),
+    failing('a survivor cannot reach another', afterLoss('ERROR connect ECONNREFUSED db:5432'), 'web kept logging'),
+    failing('a survivor keeps a broken connection', afterLoss(text), 'web kept logging'),
+    failing(
+      'a survivor has lost its slot',
+      afterLoss('ERROR: replication slot "feed" does not exist'),
+      'web kept logging',
     ),
-    doesNotApply('there is no fault', application({}, {}, { disturbed: null }), 'nothing was disturbed'),
-    doesNotApply('a plug-in has its own rules', withEvidence(good, { services: undefined }), 'not from a compose file'),
-  ],
-  'short-baseline': [
-    passes('an error is always logged', workerLogs(...every(9, -16)), 'nothing'),
-    warns('an error is rare', workerLogs(...sporadic), 'worker kept logging a new error. That may be normal'),
-    warns(
-      'a slow timer had no time to run',
-      application({}, { worker: { ...logs(...every(9, 12)), sinceMs: 3000 } }),
-      'worker kept',
-    ),
-    warns('a dependency was used once', application(usedOnce), 'worker stopped using db'),
-  ],
-  'unobserved-services': [
-    passes('everything was read', healthy, 'nothing'),
-    warns('a log is unreadable', application({}, { worker: { errors: null } }), 'the log of worker'),
-    warns(
+    isUnknown('a log is unreadable', application({}, { worker: { errors: null } }), 'the log of worker'),
+    isUnknown(
       'a pod counts nothing',
       withEvidence(healthy, { traffic: [{ caller: 'worker', endsMs: [], flows: [] }] }),
       'the traffic of worker',
     ),
+    sound('the dependency is exempt', withTopology(stuck, { ignore: { errors: [], dependencies: ['worker -> db'] } })),
+    doesNotApply(
+      'a worker gets no jobs',
+      application({ 'worker>db': stops }, {}, { base: drill([['down', 10, 60]]) }),
+      'requests had not recovered',
+    ),
+    doesNotApply(
+      'there is no fault',
+      application({}, {}, { base: drill([], { plan: [[0, { hold: '1s' }]] }) }),
+      'nothing was disturbed',
+    ),
+    doesNotApply('a plug-in has its own rules', withEvidence(good, { services: undefined }), 'not from a compose file'),
+  ],
+  'fault-tested': [
+    passes('requests use the target', killing('db', healthy), 'met traffic'),
+    isUnknown(
+      'nothing connects to the target',
+      killing('mail', application({ 'mail>dns': never })),
+      'no request used mail; add one',
+    ),
+    isUnknown(
+      'the target is a queue that is only polled',
+      killing('queue', application({ 'web>queue': () => 9 }, { queue: redis })),
+      'no request used queue',
+    ),
+    isUnknown(
+      'the target is a worker without jobs',
+      killing('worker', application({ 'worker>db': atSeconds(...every(5, 0)) })),
+      'no request used worker',
+    ),
+    isUnknown('it matches no packet', withFault(good, { matchedPackets: 0 }), 'matched no traffic'),
+    passes('the target is a busy worker', killing('worker', healthy), 'met traffic'),
+    passes(
+      'a rare request needs the target',
+      withFault(application({ 'mail>dns': never }), { target: 'mail.us-east-1' }),
+      'met traffic',
+    ),
+    passes('the target is an idle replica', killing('web-2', application({ 'web-2>db': never })), 'standby'),
+    passes(
+      'a balancer only checks the target',
+      killing('green', application({ 'web>blue': steady, 'web>green': () => 1 })),
+      'standby',
+    ),
+    passes(
+      'the app holds a lease in the target',
+      killing('etcd', application({ 'web>etcd': () => 1 }, { etcd: { product: 'etcd' } })),
+      'standby',
+    ),
+    passes(
+      'the target is a standby region',
+      withFault(killing('db1', application({ 'web>db': never, 'db1>db': never })), { target: 'region us-east-1' }),
+      'standby',
+    ),
+    doesNotApply('no traffic was counted', withEvidence(good, { services: undefined }), 'was not counted'),
   ],
   'jobs-unchecked': [
     warns('a worker is busy', writingTo(healthy), 'jobs that worker lost'),

@@ -109,7 +109,6 @@ const drillExamples: Examples = {
       'host-loss',
     ),
     isUnknown('it never took effect', withFault(good, { endedNs: at(10), endedBy: 'no proof' }), 'kill: no proof'),
-    isUnknown('it matches no packet', withFault(good, { matchedPackets: 0 }), 'matched no traffic'),
     isUnknown('its heal is missing', withFault(good, { healBeganNs: null, healedNs: null }), 'no heal was recorded'),
     isUnknown('monitoring has a gap', withFault(good, { unmonitoredMs: 10_001 }), 'could not be monitored'),
   ],

@@ -9,7 +9,7 @@ import { renderTerminalSummary } from '#harness/report/summary.ts'
 import { clientLibrary, placeholder } from '#schema/client-library.ts'
 import type { Journal } from '#schema/journal.ts'
 import { resultOf } from '#schema/rules.ts'
-import { application, every, logs } from '#test/rules/services.ts'
+import { application, every, logs, withFreshWorld } from '#test/rules/services.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { type AppModel, modelledFailover, recoversAfter } from '#test/fixtures/modelled-failovers.ts'
 import { librariesOf } from './libraries.ts'
@@ -141,7 +141,7 @@ test('a connect timeout is not advised to a client that has found the new addres
 
 test('the client is blamed for an error that it swallows, and that only the database logs', async () => {
   const record = await modelledFailover({ case: 'read-only', connections: { active: 1, service: 'web' } })
-  const { evidence } = application({}, { db: logs(...every(0.25, 10)) })
+  const { evidence } = withFreshWorld(application({}, { db: logs(...every(0.25, 10)) }), application({}))
   const journal = measure({ ...record, evidence: { ...record.evidence, ...evidence } })
   assert.match(resultOf(journal, 'service-recovery').reason, /^web kept using a read-only connection, and db /)
   assert.match(textOf(journal), /^Check .* discard a connection after a read-only error.* web .*$/)

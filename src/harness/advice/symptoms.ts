@@ -89,12 +89,13 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
   return handlers.map((service) => ({ service, symptoms }))
 }
 
-function findFailedServices(record: DrillRecord, fault: FaultRecord): readonly Finding[] {
+function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
   const { mode } = fault
   const callers = callersOf(record, storeOf(fault))
-  const failed = findAffectedServices(record.runbook, record.evidence).filter(({ state }) => state === 'failed')
+  const isServing = journal.rto.ongoingOutageMs === null
+  const failed = findAffectedServices(record, { isServing }).filter(({ state }) => state === 'failed')
   return failed.flatMap((affected): readonly Finding[] => {
-    const { name, hasRecovered = false } = affected
+    const { name, hasEnded: hasRecovered = false } = affected
     if (!callers.includes(name))
       return clientsBehindError(affected, record).map((service) => ({ service, symptoms: ['read-only'] }))
     const holdsConnection = heldIn(connectionsOf(record, fault)).some(({ service }) => service === name)
@@ -107,7 +108,7 @@ function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecor
   const hasMissed = ['app-recovery', 'pool-recovery'].some((rule) => hasFailedIn(journal, rule, fault))
   const findings = hasMissed ? [...findFailedRequests(record, journal, fault)] : []
   if (hasFailed(journal, 'service-recovery'))
-    for (const finding of findFailedServices(record, fault))
+    for (const finding of findFailedServices(record, journal, fault))
       if (!findings.some(({ service }) => service === finding.service)) findings.push(finding)
   if (hasFailed(journal, 'no-duplicate-rows'))
     for (const service of requestHandlers(record, store)) findings.push({ service, symptoms: ['duplicates'] })

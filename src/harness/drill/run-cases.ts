@@ -19,6 +19,7 @@ import { messageOf } from '#util/errors.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { calibrate } from './calibrate.ts'
 import { SharedCpuMonitor } from './collect/shared-cpu-monitor.ts'
+import { FreshWorld, type WithFreshWorld } from './fresh-world.ts'
 import { LiveDrillFile } from './live-drill.ts'
 import { watchExits } from './monitors/exit-watch.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
@@ -32,6 +33,8 @@ export interface CasesOptions extends DrillOptions {
   readonly resetWorld?: () => Promise<RunningWorld>
   /** Replaces a world that a case has broken for good. @throws if it may have a user's data */
   readonly recreateWorld?: (why: string) => Promise<RunningWorld>
+  /** Lets a rule ask for a longer healthy period. The drill's own world is not touched. */
+  readonly withFreshWorld?: WithFreshWorld | undefined
   /** The results of an earlier run, by case. They are copied, and these cases do not run again. */
   readonly finished?: ReadonlyMap<string, DrillResult> | undefined
 }
@@ -43,8 +46,9 @@ export interface CasesOptions extends DrillOptions {
 export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   const startup = { durationMs: await readUptimeMs(stated.world) }
   const unreachedStore = await reportUnreachedStore(stated)
-  const options = { ...stated, startup, unreachedStore, loaded: await calibrate(stated) }
-  const { loaded, progress } = options
+  const loaded = await calibrate(stated)
+  const options = { ...stated, startup, unreachedStore, loaded, freshWorld: freshWorldOf({ ...stated, loaded }) }
+  const { progress } = options
   using exits = await watchExits(options.world)
   if (loaded.runbook.cases === undefined) return await runDrill({ ...options, exits })
   const cases = casesOf(loaded.runbook)
@@ -70,6 +74,26 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
     if (isSelected) progress.caseEnded?.(result)
   }
   return runner.finish(results)
+}
+
+function freshWorldOf({ withFreshWorld, world, loaded, seed, progress, signal }: CasesOptions): FreshWorld | undefined {
+  if (withFreshWorld === undefined) return undefined
+  return new FreshWorld({
+    create: withFreshWorld,
+    runbook: loaded.runbook,
+    runDrill: (fresh, runbook, drillsFolder) =>
+      runDrill({
+        world: fresh,
+        loaded: { name: 'fresh-world', file: loaded.file, runbook },
+        drillsFolder,
+        seed,
+        progress,
+        approve: null,
+        signal,
+      }),
+    progress,
+    redact: (text) => world.redact(text),
+  })
 }
 
 /** Applies to any fault of the managed database. Without a result, a drill can still show that requests bypass it. */

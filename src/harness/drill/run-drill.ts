@@ -10,7 +10,7 @@ import {
   wasOverloaded,
 } from '#harness/measure/record.ts'
 import type { AppSpeed } from '#schema/calibration.ts'
-import type { AppRestart, Failure } from '#schema/evidence.ts'
+import type { AppRestart, Evidence, Failure } from '#schema/evidence.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
 import type { Journal, Stall } from '#schema/journal.ts'
 import { expectedOperations } from '#schema/runbook-load.ts'
@@ -71,12 +71,10 @@ import { evaluateProbe } from './monitors/probes.ts'
 import { findRunbookSecrets, findStepSecrets, redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
 import { alsoShown, type Progress } from './progress.ts'
 import { EndpointWatch } from './monitors/endpoint-watch.ts'
-import { serviceObserver } from './monitors/service-watch.ts'
+import { listObservers } from './observers.ts'
 import { StallWatch } from './monitors/stall-watch.ts'
-import { disturbedPeriodOf } from './steps/changes.ts'
 import type { Observation } from '#harness/observer.ts'
-import { createMeasurementContext } from '#harness/measure/incidents/context.ts'
-import { findUnsteadyAreas } from '#harness/measure/incidents/steady-state.ts'
+import type { FreshWorld } from './fresh-world.ts'
 import { StepRunner } from './steps/steps.ts'
 
 export interface DrillOptions extends Pick<RestartContext, 'startup'> {
@@ -112,6 +110,8 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
   /** An earlier measurement, which gives this drill the same rate. */
   readonly speed?: AppSpeed | undefined
   readonly stepProvider?: StepProvider
+  /** Without it, a rule that needs a longer healthy period stays unknown. */
+  readonly freshWorld?: FreshWorld | undefined
   /** Set if the drill is one case of a runbook. */
   readonly case?: {
     /** These have prepared the world for it. */
@@ -139,6 +139,7 @@ interface FinishedDrill extends DrillResult {
   readonly survivors: readonly Operation[]
   readonly needsRestart: boolean
   readonly wasOverloaded: boolean
+  readonly evidence: Evidence
 }
 
 /** Disk space for container logs, the report and samples. */
@@ -185,11 +186,7 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   })
   await live.open()
   const scope = { world, runbook, redact, originNs, originWallMs }
-  const services = serviceObserver((record) => ({
-    disturbed: disturbedPeriodOf(run.steps.changes),
-    isServing: findUnsteadyAreas(createMeasurementContext(buildHistory(record))).length === 0,
-  }))
-  const observers = [services, ...(stackOf(world.topology).observers ?? [])]
+  const observers = listObservers(world.topology, options.freshWorld)
   const observations = (await Promise.all(observers.map((observer) => observer.start(scope)))).flatMap(
     (own) => own ?? [],
   )
@@ -254,12 +251,10 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const appExits = options.exits
     ?.take()
     .map((exit) => ({ container: targetName(exit), atMs: exit.wallMs - originWallMs }))
-  const dataSets = dataSetRecordsOf(run, outcome.finalStates, {
-    ...outcome.evidence,
-    clocks: before.clocks,
-    restarts,
-    appExits,
-  })
+  const evidence = { ...outcome.evidence, clocks: before.clocks, restarts, appExits }
+  const recordsOf = () => dataSetRecordsOf(run, outcome.finalStates, { ...evidence, ...options.freshWorld?.evidence })
+  await options.freshWorld?.observeIfNeeded({ ...shared, ...recordsOf()[0]! })
+  const dataSets = recordsOf()
   const journal = await progress
     .step('Write the report', (note) => writeResults(run, shared, dataSets, before.porcupine, note))
     .catch(async (error: unknown) => {
@@ -274,7 +269,7 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   await live.close(journal.verdict, journal.interruption, allDataSetRows(journal), journal.exercise?.summary)
   const survivors = sampleSurvivors({ ...shared, ...dataSets[0]! })
   const needsRestart = mayBeDamaged(journal, outcome.hasReconnected === true)
-  return { journal, folder: folder.path, survivors, needsRestart, wasOverloaded: wasOverloaded(shared) }
+  return { journal, folder: folder.path, survivors, needsRestart, wasOverloaded: wasOverloaded(shared), evidence }
 }
 
 async function createPlace(
@@ -445,7 +440,8 @@ async function perform(run: Run): Promise<Outcome> {
   const { restarts, ...repair } = await repairApps(context, runbook, observed)
   const outcome = await inspectDataSets(run, { ...conducted, evidence: { ...conducted.evidence, restarts } })
   const evidence = { ...outcome.evidence, ...(await returnLostRegions(run)) }
-  const later = await restartAffectedServices(context, runbook, evidence, repair)
+  const record = { ...run.header, ...dataSetRecordsOf(run, [], evidence)[0]! }
+  const later = await restartAffectedServices(context, record, repair)
   return { ...outcome, ...repair, evidence: { ...evidence, restarts: [...restarts, ...later] } }
 }
 

@@ -1,5 +1,5 @@
 // Converts the metrics into the fields of the journal.
-import { findUnexercised } from '#harness/measure/services/services.ts'
+import { findUnexercised } from '#harness/measure/services/exercised.ts'
 import type { Incident, Journal, Range, StoreLoss } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { countAmongAcks, countOrLowerBound } from '#schema/counts.ts'
@@ -254,7 +254,7 @@ export function internalMetrics(metrics: InternalMetrics | undefined, reasons: R
 export function journalMetrics(metrics: Drill, reasons: Reasons) {
   const { context, incidents, gap, gapSpan, stores, split } = metrics
   const { record, account } = context
-  const unexercised = findUnexercised(record.runbook, record.evidence)?.filter((name) =>
+  const unexercised = findUnexercised(record)?.filter((name) =>
     metrics.affectedServices.every((affected) => affected.name !== name),
   )
   return {

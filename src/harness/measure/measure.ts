@@ -6,7 +6,7 @@ import type { History } from './history/history.ts'
 import { findIncidents } from './incidents/incidents.ts'
 import { type MeasuredRow, measureRow } from './map/row.ts'
 import { computeMetrics } from './metrics/metrics.ts'
-import { type AffectedService, findAffectedServices } from './services/services.ts'
+import { type AffectedService, findAffectedServices, isServingAtEnd } from './services/services.ts'
 import { addUncertainty, type DrillMetrics } from './uncertainty/uncertainty.ts'
 
 /** All that is known about one data set of a drill. `context.record` has the raw data. */
@@ -42,7 +42,7 @@ function analysisInputOf({ context, incidents, stores }: DrillMetrics): Analysis
 export function measureHistory(history: History, analyze: (input: AnalysisInput) => Analysis): Drill {
   const metrics = addUncertainty(computeMetrics(findIncidents(history)))
   const analysisInput = analysisInputOf(metrics)
-  const affectedServices = findAffectedServices(history.record.runbook, history.record.evidence)
+  const affectedServices = findAffectedServices(history.record, { isServing: isServingAtEnd(metrics) })
   const appRecoveries = findAppRecoveries(metrics)
   const map = measureRow(metrics, appRecoveries[0])
   return { ...metrics, affectedServices, appRecoveries, map, analysisInput, analysis: analyze(analysisInput) }

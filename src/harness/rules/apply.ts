@@ -22,6 +22,8 @@ export function applyRule<Input>(rule: Rule<Input>, input: Input, drill: Drill):
     const result: RuleResult = withTarget({ id, kind, ...combine(outcomes) }, target)
     const impacts = outcomes.flatMap((outcome) => (outcome.status === 'fail' ? (outcome.impacts ?? []) : []))
     if (impacts.length > 0) result.impacts = [...new Set(impacts)]
+    const healthyMs = Math.max(...outcomes.map(({ neededHealthyMs = 0 }) => neededHealthyMs))
+    if (result.status === 'unknown' && healthyMs > 0) result.neededHealthyMs = Math.ceil(healthyMs)
     const defects = outcomes.flatMap((outcome) => (outcome.status === 'unknown' ? [] : (outcome.defects ?? [])))
     return drill.context.record.runbook.knownDefects && defects.length > 0 ? { ...result, defects } : result
   } catch (error) {

@@ -43,6 +43,6 @@ void test('a fault that matched no traffic is more than a finding', () => {
     [1, 'pass'],
   ] as const) {
     const { rules } = measure({ ...clean, faults: clean.faults.map((fault) => ({ ...fault, matchedPackets })) })
-    assert.partialDeepStrictEqual(rules, [{ id: 'faults-active', status }])
+    assert.partialDeepStrictEqual(rules, [{ id: 'fault-tested', status }])
   }
 })

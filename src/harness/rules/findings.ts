@@ -11,7 +11,7 @@ import { effectHint } from '#schema/effect.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 import { compareSurvivorReads } from '#harness/measure/metrics/loss.ts'
 import { describeRivalPrimaries } from '#harness/measure/metrics/roles.ts'
-import { findBusyWorkers, findUnexercised } from '#harness/measure/services/services.ts'
+import { findBusyWorkers, findUnexercised } from '#harness/measure/services/exercised.ts'
 import { passesStage, sendsProbes } from '#harness/runbook/load-sample.ts'
 import { isOfOptionalStores } from '#schema/database-failover.ts'
 import type { FaultRecord } from '#schema/journal.ts'
@@ -24,7 +24,6 @@ import { rpo } from './objectives/loss.ts'
 import { findKilledWorkers } from './objectives/effect.ts'
 import { demotionFindings } from './demotion.ts'
 import { finding, type Rule } from './rule.ts'
-import { describeSymptoms, whyServicesAreUnjudged } from './services.ts'
 
 const needsWrites = ({ context }: Drill) => (context.stack.isAvailabilityOnly ? 'the workload does not write' : null)
 
@@ -349,34 +348,6 @@ const coverageFindings = [
 
 const serviceFindings = [
   finding({
-    id: 'short-baseline',
-    summary: 'The time before the first fault shows whether each lasting symptom of a service is normal.',
-    remedy: 'Begin the method with a longer `hold`, or list the symptom under `ignore`.',
-    notApplicable: whyServicesAreUnjudged,
-    find({ context: { record }, affectedServices }) {
-      const doubtful = affectedServices.filter(({ state }) => state !== 'failed')
-      if (doubtful.length === 0 || !record.evidence.services?.isServing) return null
-      return `${doubtful.map(describeSymptoms).join('; ')}. That may be normal; to tell, hold for longer before the fault.`
-    },
-  }),
-  finding({
-    id: 'unobserved-services',
-    summary: 'The log and the traffic of every service can be read.',
-    remedy: 'Use a logging driver that Docker can read, and a kernel with nftables.',
-    notApplicable: whyServicesAreUnjudged,
-    find({ context: { record } }) {
-      const { services, traffic = [] } = record.evidence
-      const gaps = (services?.services ?? []).flatMap(({ name, errors, isLost }) => {
-        const endsMs = traffic.find(({ caller }) => caller === name)?.endsMs
-        const isUncounted = endsMs?.every((endMs) => endMs < services!.disturbed!.toMs)
-        if (isLost) return []
-        if (errors === null) return `the log of ${name}`
-        return isUncounted && services!.isServing ? `the traffic of ${name}` : []
-      })
-      return gaps.length === 0 ? null : `The recovery was judged without ${gaps.join(', ')}, which could not be read.`
-    },
-  }),
-  finding({
     id: 'jobs-unchecked',
     summary: 'If an app has a busy worker, the drill counts its jobs.',
     remedy: 'Add an `effect` to the workload.',
@@ -386,7 +357,7 @@ const serviceFindings = [
       const { record, stack } = drill.context
       // The rule `effect` reports a killed worker.
       if (stack.effect !== undefined || findKilledWorkers(drill).length > 0) return null
-      const workers = findBusyWorkers(record.runbook, record.evidence)
+      const workers = findBusyWorkers(record)
       if (workers.length === 0) return null
       return `Any jobs that ${workers.join(', ')} lost were not counted. To count them, add an "effect" to the workload.`
     },
@@ -396,9 +367,9 @@ const serviceFindings = [
     summary: 'The workload causes traffic to or from every service.',
     remedy: 'Add requests that need the named services.',
     notApplicable: ({ context: { record } }) =>
-      findUnexercised(record.runbook, record.evidence) === null ? "the workload's traffic was not counted" : null,
+      findUnexercised(record) === null ? "the workload's traffic was not counted" : null,
     find({ context: { record } }) {
-      const names = findUnexercised(record.runbook, record.evidence)!
+      const names = findUnexercised(record)!
       return names.length === 0 ? null : `The workload did not exercise ${names.join(', ')}.`
     },
   }),

@@ -48,6 +48,8 @@ export interface Outcome {
   readonly pending?: Pending
   /** Set on a failure that no further evidence can change or explain. Unless it is excused, the drill stops waiting. */
   readonly isDecisive?: boolean
+  /** Set if a period of this length without a fault could decide it. The runner then observes a fresh world. */
+  readonly neededHealthyMs?: number | undefined
 }
 
 /** The parts of a drill that the runner can prolong: before the first fault, a `hold` with `until`, and the end of the load. */

@@ -16,7 +16,7 @@ import { failbackFailed, failbackGap, longestGap, rto, rtoFirstWrite } from './o
 import { regionReturn } from './objectives/region-return.ts'
 import type { Period, Rule } from './rule.ts'
 import { safetyRules } from './safety.ts'
-import { serviceRecovery } from './services.ts'
+import { faultTested, serviceRecovery } from './services.ts'
 import { poolRecovery } from './pools.ts'
 import { validityRules } from './validity.ts'
 import { watchRules } from './watch.ts'
@@ -49,6 +49,7 @@ export const coreRules: readonly Rule[] = [
   ...safetyRules,
   ...livenessRules,
   ...validityRules,
+  faultTested,
   ...watchRules,
   ...mapRules,
   ...findingRules,

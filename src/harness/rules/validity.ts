@@ -174,8 +174,6 @@ function findFaultProblem(record: DrillRecord, fault: FaultRecord, healed: Reado
     const reason = `${id} had ended by ${formatMoment(record, endedNs)} (${endedBy ?? 'cause unknown'}), ${heal}`
     return fail(reason, [eventAt(sinceMs(record.originNs, endedNs))])
   }
-  if (fault.matchedPackets === 0 && record.runbook.omittedRules?.['fault-tested'] === undefined)
-    return unknown(`${id} matched no traffic: check its target, port and duration`)
   if (healed.has(id) && endedNs === null && healBeganNs === null) return unknown(`no heal was recorded for ${id}`)
   if (!momentary && unmonitoredMs > policy.maxUnmonitoredMs)
     return unknown(`${id} could not be monitored for ${formatMs(unmonitoredMs)}`)

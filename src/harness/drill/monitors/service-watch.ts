@@ -1,8 +1,8 @@
-// Reads the errors and the traffic of every service, and keeps the load running while the recovery of one is in doubt.
+// Reads the errors and the traffic of every service.
 import { exitsOf } from '#harness/measure/history/exits.ts'
 import { watchedServicesOf } from '#harness/registry.ts'
 import type { Evidence } from '#schema/evidence.ts'
-import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
 import { type Service, type Target, targetName } from '#schema/service.ts'
 import type { ObservedService } from '#schema/service-recovery.ts'
 import type { Site } from '#schema/sites.ts'
@@ -10,7 +10,7 @@ import type { TimelineEvent } from '#schema/timeline.ts'
 import { loadClients } from '#schema/traffic.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 import { listServices } from '#world/registry.ts'
-import { type ContainerWorld, hasContainers, type RunningWorld } from '#world/running-world.ts'
+import { type ContainerWorld, hasContainers } from '#world/running-world.ts'
 import { ErrorLog } from '../collect/error-log.ts'
 import { TrafficLog } from '../collect/traffic-log.ts'
 import { lostRegionsOf } from '#chaos/affected-regions.ts'
@@ -24,12 +24,6 @@ const readWithinMs = 20_000
 const logDelayMs = 100
 
 type WatchScope = Omit<ObserverScope, 'world'>
-
-/** The drill so far; see `ServiceEvidence`. */
-interface DrillCourse {
-  readonly disturbed: Readonly<Record<'fromNs' | 'toNs', bigint>> | null
-  readonly isServing: boolean
-}
 
 interface Source<Log extends ErrorLog | TrafficLog = ErrorLog | TrafficLog> {
   readonly container: Service
@@ -51,15 +45,9 @@ async function readStartMs(world: ContainerWorld, target: Target, scope: WatchSc
 }
 
 /** Observes only the services that are a user's own. */
-export function serviceObserver(course: (record: DrillRecord) => DrillCourse): Observer {
-  return { start: ({ world, ...scope }) => startObservation(world, scope, course) }
-}
+export const serviceObserver: Observer = { start }
 
-async function startObservation(
-  world: RunningWorld,
-  scope: WatchScope,
-  course: (record: DrillRecord) => DrillCourse,
-): Promise<Observation | undefined> {
+async function start({ world, ...scope }: ObserverScope): Promise<Observation | undefined> {
   const services = watchedServicesOf(world.topology)
   if (services.length === 0 || !hasContainers(world)) return undefined
   const open = async (container: Service): Promise<Source<ErrorLog>> => {
@@ -68,7 +56,7 @@ async function startObservation(
     return { container, log: new ErrorLog(), sinceMs: fromMs, readUntilMs: fromMs ?? 0, hasGap: false }
   }
   const watch = new ServiceWatch(world, scope, await Promise.all(services.map(open)))
-  return { isCostly: true, read: (record) => watch.read(record, course(record)) }
+  return { isCostly: true, read: (record) => watch.read(record) }
 }
 
 class ServiceWatch {
@@ -87,7 +75,7 @@ class ServiceWatch {
       .map((container) => ({ container, log: new TrafficLog(), sinceMs: null, readUntilMs: -leadMs, hasGap: false }))
   }
 
-  async read({ load, faults, events }: DrillRecord, { disturbed, isServing }: DrillCourse): Promise<Evidence> {
+  async read({ load, faults, events }: DrillRecord): Promise<Evidence> {
     const lostRegions: readonly (Site | null)[] = lostRegionsOf(this.#world.topology, faults)
     this.#loadFromNs ??= load!.fromNs
     const { originNs, redact } = this.#scope
@@ -110,7 +98,7 @@ class ServiceWatch {
     )
     const observed = { fromMs: sinceMs(originNs, this.#loadFromNs), toMs }
     return {
-      services: { services, observed, disturbed: disturbed && spanSince(originNs, disturbed), isServing },
+      services: { services, observed },
       traffic: this.#pods.map((pod) => pod.log.summarize(callerOf(pod), names)),
     }
   }

@@ -1,11 +1,11 @@
 // Restarts the services that use the managed database. This happens only outside the load, so it never counts as a recovery.
 import { edgesOf } from '#harness/measure/services/dependencies.ts'
 import { findAffectedServices } from '#harness/measure/services/services.ts'
+import type { ServiceRecord } from '#harness/measure/services/symptom.ts'
 import { appsOf, waitLimitMs, watchedServicesOf } from '#harness/registry.ts'
 import { verifyReply } from '#schema/driver.ts'
-import type { AppRestart, Evidence } from '#schema/evidence.ts'
+import type { AppRestart } from '#schema/evidence.ts'
 import { areasOf } from '#schema/layout.ts'
-import type { Runbook } from '#schema/runbook.ts'
 import { waitUntil } from '#util/wait.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import type { Progress } from '../progress.ts'
@@ -53,15 +53,15 @@ export async function restartApps(
 /** The next drill would take the symptoms of a service that is left broken for its normal behavior. Never rejects. */
 export async function restartAffectedServices(
   context: RestartContext,
-  runbook: Runbook,
-  evidence: Evidence,
+  record: ServiceRecord,
   { hasReconnected }: { readonly hasReconnected?: true },
 ): Promise<readonly AppRestart[]> {
   if (context.signal.aborted) return []
-  const names = findAffectedServices(runbook, evidence).flatMap(({ name, isStore, hasRecovered }) =>
-    isStore || hasRecovered ? [] : name,
-  )
+  const { evidence } = record
   const haveAppsRestarted = (evidence.restarts ?? []).length > 0
+  const names = findAffectedServices(record, { isServing: !haveAppsRestarted }).flatMap(({ name, isStore, hasEnded }) =>
+    isStore || hasEnded ? [] : name,
+  )
   // Requests have shown that the services which handle them work again. Nobody calls a worker.
   const proven = hasReconnected ? edgesOf(evidence.traffic ?? []).map(({ callee }) => callee) : []
   const services = watchedServicesOf(context.world.topology).filter(

@@ -7,8 +7,6 @@ export interface Changes {
   readonly faults: Pick<LiveFaults, 'isolating'>
   /** The finished steps, in order. */
   readonly steps: readonly ExecutedStep[]
-  /** When the first fault or command was about to begin; null if there was none. */
-  readonly firstNs: bigint | null
   /** The main branch's latest disturbance, which stands in for the end of an active fault. */
   readonly disturbedNs: bigint
 }
@@ -24,13 +22,4 @@ function completionTimes({ faults, steps, disturbedNs }: Changes): readonly bigi
 export function lastChangeNs(changes: Changes): bigint | null {
   const timesNs = completionTimes(changes)
   return timesNs.length === 0 ? null : timesNs.reduce((latest, ns) => (ns > latest ? ns : latest))
-}
-
-/** From the first fault or command until the last one was complete or healed; null if there was none. */
-export function disturbedPeriodOf(changes: Changes): Record<'fromNs' | 'toNs', bigint> | null {
-  const { faults, firstNs } = changes
-  if (firstNs === null) return null
-  const endsNs = faults.isolating.map(({ endNs }) => endNs)
-  const timesNs = [...completionTimes(changes), ...endsNs.map((ns) => BigInt(ns ?? 0))]
-  return { fromNs: firstNs, toNs: timesNs.reduce((latest, ns) => (ns > latest ? ns : latest), firstNs) }
 }

@@ -283,7 +283,7 @@ export class StepRunner {
 
   get changes(): Changes {
     const steps = [...this.#taken.values()]
-    return { faults: this.liveFaults, steps, firstNs: this.#firstDisturbedNs, disturbedNs: this.#main.disturbedNs }
+    return { faults: this.liveFaults, steps, disturbedNs: this.#main.disturbedNs }
   }
 
   /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */

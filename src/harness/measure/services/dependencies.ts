@@ -1,7 +1,9 @@
 // Derives from the counted traffic who depends on whom, and which services can stand in for one another.
+import { policy } from '#harness/policy.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import type { ObservedService } from '#schema/service-recovery.ts'
 import { type CallerTraffic, type Flow, loadClients, type TrafficCounter } from '#schema/traffic.ts'
+import { firstIndex } from '../sorted.ts'
 
 /** The count of one interval of about a second. */
 export interface Reading {
@@ -13,8 +15,6 @@ export interface Reading {
 export interface Edge extends Flow, Pick<CallerTraffic, 'caller' | 'endsMs'> {}
 
 export const intervalMs = 1000
-/** Fewer messages for each operation of the workload are background traffic, such as heartbeats. */
-const minMessagesPerOperation = 0.1
 
 export function edgesOf(traffic: readonly CallerTraffic[]): readonly Edge[] {
   return traffic.flatMap(({ flows, ...own }) => flows.map((flow) => ({ ...own, ...flow })))
@@ -22,9 +22,12 @@ export function edgesOf(traffic: readonly CallerTraffic[]): readonly Edge[] {
 
 /** Adds up the intervals that end within the span. The edges must come from one pod. */
 export function readingsOf(edges: readonly Edge[], counter: TrafficCounter, span: Span): readonly Reading[] {
-  return (edges[0]?.endsMs ?? [])
-    .map((endMs, index) => ({ endMs, count: edges.reduce((sum, edge) => sum + edge[counter][index]!, 0) }))
-    .filter(({ endMs }) => endMs > span.fromMs && endMs <= span.toMs)
+  const endsMs = edges[0]?.endsMs ?? []
+  const firstAfter = (atMs: number): number => firstIndex(endsMs.length, (index) => endsMs[index]! > atMs)
+  const first = firstAfter(span.fromMs)
+  return endsMs
+    .slice(first, firstAfter(span.toMs))
+    .map((endMs, index) => ({ endMs, count: edges.reduce((sum, edge) => sum + edge[counter][first + index]!, 0) }))
 }
 
 export function totalOf(edges: readonly Edge[], counter: TrafficCounter, span: Span): number {
@@ -117,7 +120,9 @@ export class DependencyMap {
 
   #isOnlyPolled(edges: readonly Edge[], baseline: Span): boolean {
     const idle = this.idleRateOf(edges, baseline.fromMs)
-    return Math.abs(meanOf(readingsOf(edges, 'replies', baseline)) - idle) < idle / 3
+    const loaded = meanOf(readingsOf(edges, 'replies', baseline))
+    // A much higher idle rate was not idle.
+    return loaded < policy.loadedFactor * idle && idle < policy.loadedFactor * loaded
   }
 
   /**
@@ -135,7 +140,7 @@ export class DependencyMap {
       const messages = totalOf(edges, 'messages', span) + totalOf(edges, 'replies', span)
       // A coordinator takes part in a failover, however little it is asked.
       const isInCluster = this.isStore(caller) && this.isStore(callee)
-      return messages > (isInCluster || caller === loadClients ? 0 : minMessagesPerOperation * operations)
+      return messages > (isInCluster || caller === loadClients ? 0 : policy.minMessagesPerOperation * operations)
     }
     const passesLoad = (caller: string, callee: string): boolean =>
       caller === loadClients || this.isStore(caller) || !this.#isOnlyPolled(this.between([caller], [callee]), baseline)

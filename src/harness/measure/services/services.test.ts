@@ -1,7 +1,7 @@
 // The examples in test/rules/services.ts cover the single cases.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createHash } from 'node:crypto'
+import type { DrillRecord } from '../record.ts'
 import { loadClients } from '#schema/traffic.ts'
 import { application, every, logs } from '#test/rules/services.ts'
 import { isErrorLine } from './error-lines.ts'
@@ -41,43 +41,23 @@ test('takes no other line for an error', () => {
   assert.deepEqual(lines.filter(isErrorLine), [])
 })
 
+const affectedIn = (record: DrillRecord) => findAffectedServices(record, { isServing: true })
+
 test('blames the client, and not the store that logs its errors too', () => {
-  const { runbook, evidence } = application({}, { worker: logs(...every(1, 10)), db: logs(...every(1, 10)) })
-  const found = findAffectedServices(runbook, evidence).map(({ name, state, error }) => [name, state, error?.count])
+  const record = application({}, { worker: logs(...every(1, 10)), db: logs(...every(1, 10)) })
+  const found = affectedIn(record).map(({ name, state, error }) => [name, state, error?.count])
   assert.deepEqual(found, [['worker', 'failed', 41]])
 })
 
-test('is undecided until the limit has passed', () => {
-  const observed = { fromMs: 4000, toMs: 36_000 }
-  const { runbook, evidence } = application({}, { worker: logs(...every(1, 10)) }, { observed })
-  assert.equal(findAffectedServices(runbook, evidence)[0]?.state, 'undecided')
+test('needs more time until the limit has passed', () => {
+  const record = application({}, { worker: logs(...every(1, 10)) }, { endS: 36 })
+  assert.partialDeepStrictEqual(affectedIn(record), [{ state: 'open', needsTime: true }])
 })
 
-/** A Poisson process during the load, in seconds. */
-function randomTimes(perSecond: number, seed: number): number[] {
-  const times = [4]
-  while (times.at(-1)! < 50) {
-    const uniform = createHash('sha1').update(`${seed} ${times.length}`).digest().readUInt32BE() / 2 ** 32
-    times.push(times.at(-1)! - Math.log(uniform) / perSecond)
-  }
-  return times.slice(1, -1)
-}
-
-for (const perSecond of [0.1, 0.3, 1])
-  test(`a service that logs errors, or calls another, at random ${perSecond} times per second rarely fails`, () => {
-    const failures = every(1, 1, 300).filter((seed) => {
-      const seconds = randomTimes(perSecond, seed)
-      const calls = (second: number): number => seconds.filter((time) => Math.ceil(time) === second).length
-      const { runbook, evidence } = application({ 'web>rates': calls }, { worker: logs(...seconds) })
-      return findAffectedServices(runbook, evidence).some(({ state }) => state === 'failed')
-    })
-    assert.ok(failures.length <= 1, `seeds ${failures.join()}`)
-  })
-
 test('requests just before the load do not hide that a worker has returned to its idle rate', () => {
-  const { runbook, evidence } = application({
+  const record = application({
     [`${loadClients}>web`]: (second) => (second > 0 ? 40 : 0),
     'worker>db': (second) => (second > 0 && second <= 10 ? 40 : 5),
   })
-  assert.partialDeepStrictEqual(findAffectedServices(runbook, evidence), [{ name: 'worker', state: 'failed' }])
+  assert.partialDeepStrictEqual(affectedIn(record), [{ name: 'worker', state: 'failed' }])
 })

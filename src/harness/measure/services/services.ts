@@ -1,27 +1,21 @@
 // Determines whether each service of a compose stack has recovered (contributing/measuring.md#the-recovery-of-each-service).
-import type { Evidence } from '#schema/evidence.ts'
+import { policy } from '#harness/policy.ts'
+import { heldIn } from '#schema/connections.ts'
 import { appRecoveryLimitMs, regionReturnLimitMs, type Runbook } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
-import { loadClients } from '#schema/traffic.ts'
-import { heldIn } from '#schema/connections.ts'
 import type { DrillRecord } from '../record.ts'
-import { connectionsOf } from './pools.ts'
-import { findCrashLoops } from './crash-loops.ts'
+import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { DependencyMap } from './dependencies.ts'
 import { mostFrequent } from './error-lines.ts'
-import { findRepeatedErrors, type RepeatedError } from './new-errors.ts'
-import { findStoppedUses, type StoppedUse } from './stopped-traffic.ts'
-import { minSilenceMs, type Observation, type Symptom } from './symptom.ts'
+import { connectionsOf } from './pools.ts'
+import { findCrashLoop, findRepeatedErrors, findStoppedUses, type RepeatedError, type StoppedUse } from './subjects.ts'
+import { type Assessment, disturbanceOf, type Scene, type ServiceRecord } from './symptom.ts'
 
-/** A service with symptoms. */
-export interface AffectedService {
+/** A service with symptoms. It has the state of the worst one. */
+export interface AffectedService extends Assessment {
   readonly name: string
-  /** `undecided`: it has not been watched for long enough. `doubtful`: the baseline is too short to tell. */
-  readonly state: 'failed' | 'undecided' | 'doubtful'
   readonly isStore: boolean
   readonly keepsExiting: boolean
-  /** Its symptoms outlasted the limit, but not the drill. */
-  readonly hasRecovered?: boolean
   /** The most frequent one. */
   readonly error: RepeatedError | undefined
   readonly stopped: readonly StoppedUse[]
@@ -36,56 +30,64 @@ export function serviceRecoveryLimitMs(runbook: Runbook): number {
   return Math.max(objectives.rto, appRecoveryLimitMs(objectives))
 }
 
-function findAffected(observation: Observation): readonly AffectedService[] {
-  const allErrors = findRepeatedErrors(observation)
-  const allLoops = findCrashLoops(observation)
-  const allStopped = findStoppedUses(observation)
-  return observation.services.flatMap(({ name }) => {
-    const errors = allErrors.filter(({ service }) => service === name)
-    const stopped = allStopped.filter(({ service }) => service === name)
-    const loops = allLoops.filter(({ service }) => service === name)
-    // Each symptom confirms the other, even if the baseline is too short for either.
-    const hasBoth = errors.some(({ isLasting }) => isLasting) && stopped.some(({ isLasting }) => isLasting)
-    const stateOf = ({ isLasting, isNew }: Symptom): AffectedService['state'] => {
-      if (!isLasting) return 'undecided'
-      return isNew || hasBoth ? 'failed' : 'doubtful'
-    }
-    const states = new Set([...errors, ...stopped, ...loops].map(stateOf))
-    const state = (['failed', 'undecided', 'doubtful'] as const).find((candidate) => states.has(candidate))
+/** While requests fail, a worker has nothing to do. */
+export function isServingAtEnd({ context, incidents }: DrillMetrics): boolean {
+  return context.record.interruption === null && (incidents.at(-1)?.restored.ongoingOutageMs ?? null) === null
+}
+
+const worstFirst = ['failed', 'lasting', 'open', 'fading'] as const
+
+function findAffected(scene: Scene): readonly AffectedService[] {
+  return scene.services.flatMap((service) => {
+    if (service.isLost) return []
+    const errors = findRepeatedErrors(service, scene)
+    const stopped = findStoppedUses(service, scene)
+    const loops = findCrashLoop(service, scene)
+    const all = [...errors, ...stopped, ...loops]
+    const state = worstFirst.find((candidate) => all.some((symptom) => symptom.state === candidate))
     if (state === undefined) return []
-    const isEvidence = (symptom: Symptom): boolean =>
-      state !== 'failed' || stateOf(symptom) === 'failed' || symptom.isNew
-    const error = mostFrequent(errors.filter(isEvidence))
+    const isWorst = (symptom: Assessment): boolean => symptom.state === state
+    // A service that has stopped using a dependency is not watched until that alone would fail it.
+    const isReported = (symptom: Assessment): boolean =>
+      isWorst(symptom) || (state === 'failed' && symptom.state !== 'fading')
     return {
-      name,
+      name: service.name,
       state,
-      isStore: observation.map.isStore(name),
-      keepsExiting: loops.some(isEvidence),
-      error,
-      stopped: stopped.filter(isEvidence),
+      hasEnded: all.filter(isWorst).every(({ hasEnded }) => hasEnded),
+      needsTime: state !== 'failed' && all.some(({ needsTime }) => needsTime),
+      neededHealthyMs: Math.max(...all.map(({ neededHealthyMs = 0 }) => neededHealthyMs)),
+      isStore: scene.map.isStore(service.name),
+      keepsExiting: loops.some(isReported),
+      error: mostFrequent(errors.filter(isWorst)) ?? mostFrequent(errors.filter(isReported)),
+      stopped: stopped.filter(isReported),
     }
   })
 }
 
-/** Empty if every service has recovered, or if there is no evidence or no disturbance. */
+/**
+ * Empty if every service has recovered, or if there is no evidence or no disturbance.
+ * @param isServing false if requests still failed at the end
+ */
 export function findAffectedServices(
-  runbook: Runbook,
-  { services, traffic = [] }: Evidence,
+  record: ServiceRecord,
+  { isServing }: Pick<Scene, 'isServing'>,
 ): readonly AffectedService[] {
-  if (!services?.disturbed) return []
-  const { observed, disturbed } = services
-  const dueMs = disturbed.toMs + serviceRecoveryLimitMs(runbook)
+  const { services, traffic = [], freshWorld } = record.evidence
+  const disturbed = disturbanceOf(record)
+  if (services === undefined || disturbed === null) return []
+  const { observed } = services
+  const dueMs = disturbed.toMs + serviceRecoveryLimitMs(record.runbook)
   const map = new DependencyMap(services.services, traffic)
-  const ignore = runbook.topology.ignore ?? { errors: [], dependencies: [] }
+  const ignore = record.runbook.topology.ignore ?? { errors: [], dependencies: [] }
   const asOf = (toMs: number) =>
-    findAffected({ ...services, observed: { ...observed, toMs }, disturbed, dueMs, map, ignore })
+    findAffected({ ...services, observed: { ...observed, toMs }, disturbed, dueMs, isServing, map, ignore, freshWorld })
 
-  // A long hold must not hide that a service recovered too late.
-  const late = asOf(Math.min(dueMs + minSilenceMs, observed.toMs)).filter(({ state }) => state === 'failed')
   const affected = new Map(asOf(observed.toMs).map((service) => [service.name, service]))
-  for (const service of late)
-    if (affected.get(service.name)?.state !== 'failed')
-      affected.set(service.name, { ...service, hasRecovered: !affected.has(service.name) })
+  // A long hold must not hide that a service recovered too late.
+  const overdueMs = dueMs + policy.windowMs
+  for (const service of observed.toMs > overdueMs ? asOf(overdueMs) : [])
+    if (service.state === 'failed' && affected.get(service.name)?.state !== 'failed')
+      affected.set(service.name, { ...service, hasEnded: !affected.has(service.name) })
 
   // A store also logs the errors that it returns to a broken client.
   const hasBrokenClient = affected.values().some(({ state, isStore }) => state === 'failed' && !isStore)
@@ -97,34 +99,4 @@ export function clientsBehindError({ name, error }: AffectedService, record: Dri
   if (error === undefined) return []
   const active = record.faults.flatMap((fault) => heldIn(connectionsOf(record, fault), 'active'))
   return [...new Set(active.filter(({ store }) => store === name).map(({ service }) => service))]
-}
-
-/** The services that the load did not reach. Null if that is unknown, because some traffic was not counted. */
-export function findUnexercised({ load }: Runbook, { services, traffic = [] }: Evidence): readonly string[] | null {
-  if (services === undefined || traffic.some(({ endsMs }) => endsMs.length === 0)) return null
-  const { observed, disturbed } = services
-  const map = new DependencyMap(services.services, traffic)
-  const baseline = { ...observed, toMs: disturbed?.fromMs ?? observed.toMs }
-  const spans = [baseline]
-  // An outage dilutes the traffic, and a standby may get its first request after it.
-  if (disturbed !== null) spans.push(observed, { ...observed, fromMs: disturbed.toMs })
-  const exercised = spans.flatMap((span) =>
-    map.exercised(span, (load.rate * (span.toMs - span.fromMs)) / 1000, baseline),
-  )
-  const isCounted = (name: string): boolean => traffic.some(({ caller }) => caller === name)
-  const endsOutside = map.edges.some(
-    ({ caller, callee, protocol }) => caller === loadClients && protocol === 'tcp' && !isCounted(callee),
-  )
-  if (endsOutside && !services.services.every(({ name }) => isCounted(name))) return null
-  return services.services
-    .map(({ name }) => name)
-    .filter((name) => isCounted(name) && !map.peersOf(name).some((peer) => exercised.includes(peer)))
-}
-
-/** The workers that the load kept busy. */
-export function findBusyWorkers(runbook: Runbook, evidence: Evidence): readonly string[] {
-  const idle = findUnexercised(runbook, evidence)
-  if (idle === null) return []
-  const { workers } = new DependencyMap(evidence.services!.services, evidence.traffic ?? [])
-  return workers.filter((name) => !idle.includes(name))
 }

@@ -1,7 +1,7 @@
 // The background work of each write. Its limit is part of the workload, so it applies to every runbook.
 import { formatConvergence } from '#harness/measure/format.ts'
 import type { Drill } from '#harness/measure/measure.ts'
-import { findBusyWorkers } from '#harness/measure/services/services.ts'
+import { findBusyWorkers } from '#harness/measure/services/exercised.ts'
 import type { EffectResult } from '#harness/workloads/effect.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { notRecorded, whyNotCollected } from '../evidence.ts'
@@ -44,7 +44,7 @@ function describe(result: EffectResult): string {
  */
 export function findKilledWorkers({ context: { record, stack } }: Drill): readonly string[] {
   if (stack.writeHosts === undefined) return []
-  const workers = findBusyWorkers(record.runbook, record.evidence)
+  const workers = findBusyWorkers(record)
   const victims = record.faults
     .filter(({ killsProcesses, background, moved }) => killsProcesses && !background && !moved)
     .map(({ targets }) => targets.map(({ service }) => service))
