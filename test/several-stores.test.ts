@@ -13,6 +13,7 @@ import { casesOf, runbooksToRun } from '#harness/runbook/cases.ts'
 import { describeStoreCases } from '#harness/runbook/store-cases.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
+import { loadClients } from '#schema/traffic.ts'
 import { resultOf } from '#schema/rules.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { toDrillFiles } from './checker/as-files.ts'
@@ -94,7 +95,7 @@ for (const [settings, expected] of [
 
 /** Replies per second. */
 type Traffic = Readonly<{ idle: number; loaded: number; after: number }>
-const used: Traffic = { idle: 1, loaded: 5, after: 5 }
+const used: Traffic = { idle: 1, loaded: 10, after: 10 }
 const polled: Traffic = { idle: 14, loaded: 20, after: 20 }
 const idleMs = 4000
 
@@ -115,9 +116,19 @@ function withTraffic(record: DrillRecord, { idle, loaded, after }: Traffic): Dri
     messages: replies,
     replies,
   } as const
-  const traffic = [{ caller: 'app', endsMs: replies.map((_, index) => (index + 1) * 1000), flows: [flow] }]
+  const endsMs = replies.map((_, index) => (index + 1) * 1000)
+  const requests = replies.map((_, index) => (index < idleMs / 1000 ? 0 : 40))
+  const traffic = [
+    { caller: loadClients, endsMs, flows: [{ ...flow, callee: 'app', messages: requests, replies: requests }] },
+    { caller: 'app', endsMs, flows: [flow] },
+    { caller: service, endsMs, flows: [] },
+  ]
+  const services = {
+    services: ['app', service].map((name) => ({ name, sinceMs: -1000, errors: [] })),
+    observed: { fromMs: idleMs, toMs: endsMs.at(-1)! },
+  }
   const originNs = record.originNs - BigInt(idleMs * 1e6)
-  return { ...record, originNs, faults: [{ ...fault, store }], evidence: { ...record.evidence, traffic } }
+  return { ...record, originNs, faults: [{ ...fault, store }], evidence: { ...record.evidence, services, traffic } }
 }
 
 const serves: AppModel = { respond: () => 'ok' }
@@ -145,7 +156,6 @@ const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[
   ['job-queue', 'recovers in time', {}, used, /^pass recovered/],
   ['job-queue', 'stays down', { respond: recoversAfter(Infinity) }, used, /^fail still down/],
   ['job-queue', 'keeps a hung connection', { ...serves, connections: { hung: 1 } }, used, /^fail 1 connection hung/],
-  ['job-queue', 'only polls it afterwards', serves, { ...used, after: 1 }, /^unknown app did not use job_queue again/],
   ['job-queue', 'never uses it', serves, { idle: 0, loaded: 0, after: 0 }, /^unknown job_queue was not tested/],
 ]
 for (const [store, behavior, model, traffic, expected] of verdicts)
@@ -160,6 +170,12 @@ for (const [store, behavior, model, traffic, expected] of verdicts)
     assert.match(`${status} ${reason} ${JSON.stringify(journal.incidents[0]!.diagnosis?.causes)}`, expected)
     assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), journalFile.parse(journal)), [])
   })
+
+test('an app that only polls its queue after the failover has not recovered', async (context) => {
+  const record = await modelledFailover({ ...serves, case: 'job-queue-silent' }, await load(context))
+  const { status, reason } = resultOf(measure(withTraffic(record, { ...used, after: 1 })), 'service-recovery')
+  assert.match(`${status} ${reason}`, /^fail app stopped using job_queue/)
+})
 
 test('the baseline shows the use of a cache, although the load begins without reads', async () => {
   const folder = join(checkout, 'examples/pitfalls/optional-cache')

@@ -10,7 +10,7 @@ import { formatOverlap, termsAt } from '#harness/measure/metrics/roles.ts'
 import { restoreSteps } from '#harness/measure/incidents/causes.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { type ConnectionCount, heldIn, ownersOf, totalOf } from '#schema/connections.ts'
-import { findStoreUsers } from '#harness/measure/services/store-users.ts'
+import { findUsersOf } from '#harness/measure/services/exercised.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook.ts'
@@ -256,7 +256,7 @@ function hungConnections(count: ConnectionCount | undefined): Causes {
 /** Names the services that needed a store which should be optional. The outage shows the need even if the traffic does not. */
 function neededStore({ context, t0Ms, durationMs }: Outage, failover: FaultRecord): Causes {
   if (durationMs === 0) return []
-  const users = (findStoreUsers(context.record, failover) ?? []).map(({ service }) => service).join(', ') || 'The app'
+  const users = findUsersOf(context.record, failover.store!.service).join(', ') || 'The app'
   const patienceMs = Math.min(context.thresholds.p99Ms, context.record.runbook.load.timeout)
   const hasWaited = context.operations.some(
     ({ intendedMs, doneMs }) => doneMs > t0Ms && intendedMs < t0Ms + durationMs && doneMs - intendedMs >= patienceMs,

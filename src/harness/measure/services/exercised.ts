@@ -1,6 +1,6 @@
 // Finds the services that the load reaches, and so the faults that have tested something.
 import { loadClients } from '#schema/traffic.ts'
-import { DependencyMap } from './dependencies.ts'
+import { DependencyMap, edgesOf } from './dependencies.ts'
 import { disturbanceOf, type ServiceRecord } from './symptom.ts'
 
 const coordinators = ['coordinator', 'etcd', 'zookeeper']
@@ -29,6 +29,17 @@ export function findUnexercised(record: ServiceRecord): readonly string[] | null
     .filter((name) => isCounted(name) && !map.peersOf(name).some((peer) => exercised.includes(peer)))
 }
 
+/** The services through which the load reaches a store. */
+export function findUsersOf(record: ServiceRecord, store: string): readonly string[] {
+  const idle = findUnexercised(record) ?? [store]
+  const callers = edgesOf(record.evidence.traffic ?? []).flatMap(({ caller, callee }) =>
+    callee === store ? caller : [],
+  )
+  return idle.includes(store)
+    ? []
+    : [...new Set(callers)].filter((name) => name !== loadClients && !idle.includes(name))
+}
+
 /** The workers that the load kept busy. */
 export function findBusyWorkers(record: ServiceRecord): readonly string[] {
   const { evidence } = record
@@ -46,7 +57,7 @@ export function findUnused(record: ServiceRecord): readonly string[] | null {
   const idle = findUnexercised(record)
   if (idle === null) return null
   const { services } = record.evidence.services!
-  const { edges } = new DependencyMap(services, record.evidence.traffic ?? [])
+  const edges = edgesOf(record.evidence.traffic ?? [])
   const isSpareBackend = (name: string): boolean =>
     edges.some(
       ({ caller, callee, port }) =>

@@ -6,7 +6,8 @@ import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { timedFaultOf } from '#harness/measure/incidents/causes.ts'
 import { recoveryIn, requestOf, requestSeries } from '#harness/measure/incidents/series.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
-import { findStoreUsers, hasBacklog } from '#harness/measure/services/store-users.ts'
+import { hasBacklog } from '#harness/measure/services/backlog.ts'
+import { findUnexercised } from '#harness/measure/services/exercised.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { compareWithLimit, worstFirst } from '#harness/measure/timing.ts'
 import { isOfOptionalStores } from '#schema/database-failover.ts'
@@ -209,13 +210,11 @@ function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecove
 
 /** Describes why the traffic does not show that the fault tested the app; null if it does. */
 function findTrafficDoubt({ context }: Drill, fault: FaultRecord): string | null {
-  const { service: store, isOptional } = fault.store!
-  const users = findStoreUsers(context.record, fault)
-  if (users === null) return `the traffic to ${store} could not be counted`
-  if (users.length === 0)
-    return `${store} was not tested: the workload does not reach it; add a request that does, or remove it from "stores"`
-  const stopped = users.flatMap(({ service, hasResumed }) => (hasResumed ? [] : service))
-  return isOptional || stopped.length === 0 ? null : `${stopped.join(', ')} did not use ${store} again`
+  const store = fault.store!.service
+  const unexercised = findUnexercised(context.record)
+  if (unexercised === null) return `the traffic to ${store} could not be counted`
+  if (!unexercised.includes(store)) return null
+  return `${store} was not tested: the workload does not reach it; add a request that does, or remove it from "stores"`
 }
 
 /** Describes why the requests do not show that they need the main database; null if they do. */
