@@ -14,6 +14,7 @@ import type { Topology } from '#schema/topology.ts'
 import { listServices } from '#world/registry.ts'
 import { targetName } from '#schema/service.ts'
 import { endpointSetsOf, namespaceOwner, targetableServices } from './proof/targets.ts'
+import { isMomentary } from './fault.ts'
 import { faultOf } from './library.ts'
 
 /** The structured form of a fault's target. @throws RangeError if the target is invalid */
@@ -96,7 +97,10 @@ export function isolatedAreas(topology: Topology, spec: FaultSpec): Area[] {
  * region, a stopped container may have a substitute.
  */
 export function isBlackout(topology: Topology, fault: Pick<FaultRecord, 'kind' | 'target' | 'isolatedAreas'>): boolean {
-  const { takesRegion, traits } = faultOf(topology, fault.kind)
+  const handler = faultOf(topology, fault.kind)
+  // A crashed process restarts as quickly as the system lets it.
+  if (isMomentary(handler)) return false
+  const { takesRegion, traits } = handler
   const stopsContainers = traits?.killsProcesses === true || fault.kind === 'container-pause'
   const stopsRegions = takesRegion === true || (stopsContainers && topology.regions.length > 1)
   const stopped = stopsRegions ? resolveTargets(topology, fault).targets.map(({ site }) => site) : []

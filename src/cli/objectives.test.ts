@@ -167,6 +167,7 @@ for (const [fault, objectives, rto] of [
   ["kind: container-kill, target: 'db1, db2, db3', wait-out: true", '{ rto: 40s }', 40_000],
   ["kind: container-kill, target: 'db1, db2', wait-out: true", '{ rto: 40s }', 5000],
   ['kind: power-loss, target: region of primary, wait-out: true', '{ rto: 40s }', 5000],
+  ["kind: partition, target: 'east|west|south', flap: { down: 1s, up: 4s }, wait-out: true", '{}', 5000],
   ['kind: power-loss, target: all regions', '{ rto: 40s }', 5000],
 ] as const)
   test(`with ${fault} and the objectives ${objectives}, the rto is ${rto}`, async (context) => {

@@ -51,7 +51,7 @@ export function disturbs(leaf: LeafStep): boolean {
 
 /** Whether the step takes all of several regions down, and expects no failover. */
 export function waitsOutBlackout({ topology }: Runbook, { fault }: LeafStep['step']): boolean {
-  if (fault?.['wait-out'] !== true || topology.regions.length === 1) return false
+  if (fault?.['wait-out'] !== true || fault.flap || topology.regions.length === 1) return false
   try {
     const spec = nominalTarget(topology, fault)
     return isBlackout(topology, { ...spec, isolatedAreas: isolatedAreas(topology, spec) })

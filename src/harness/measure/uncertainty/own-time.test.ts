@@ -5,7 +5,7 @@ import type { DrillRecord } from '#harness/measure/record.ts'
 import { statementsOf } from '#harness/report/statements.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { statusOf } from '#test/fixtures/results.ts'
-import { at, drill, faultPlan, kill, type Period, withFault, withObjectives, withStep } from '#test/rules/records.ts'
+import { at, drill, emulatedFailover, faultPlan, kill, type Period, withFault, withObjectives, withStep } from '#test/rules/records.ts'
 
 /** The power is off from 10 s to 30 s, and the heal is verified at 30.5 s. */
 function blackout(periods: readonly Period[], fault: object = { 'wait-out': true }): DrillRecord {
@@ -78,6 +78,11 @@ void test('a fault that was verified late excuses the wait for the next command,
   }
   assert.equal(judge(late({ action: 'failover' }), 'rto', '5s'), 'unknown')
   assert.equal(judge(late({ hold: '1s' }), 'rto', '5s'), 'fail')
+})
+
+void test('an emulated downtime that overran does not fail the RTO', () => {
+  const backAt = (seconds: number) => emulatedFailover([['down', 10, 20]], { availableNs: at(seconds) })
+  assert.deepEqual([judge(backAt(19), 'rto', '8s'), judge(backAt(15), 'rto', '8s')], ['unknown', 'fail'])
 })
 
 void test('a fault that took effect slowly does not prolong the outage', () => {

@@ -1,5 +1,5 @@
 // Separates the system's part of an outage from the part that the drill itself imposed.
-import type { FaultRecord } from '#schema/journal.ts'
+import { type FaultRecord, storeReturnNs } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { methodLeaves } from '#schema/runbook-steps.ts'
 import { formatMs } from '#schema/values.ts'
@@ -34,7 +34,7 @@ export function findDrillTime(
   )
   const isWaitedOut = (fault: FaultRecord) => faults.includes(fault) && specOf(record, fault)?.['wait-out'] === true
   const waitedOut = faultEnds(record).filter(({ fault, fromMs }) => isWaitedOut(fault) && fromMs < load.toMs)
-  const blackout = faults.findLast((fault) => fault.isBlackout && isWaitedOut(fault))
+  const blackout = faults.findLast((fault) => fault.isBlackout && isWaitedOut(fault) && !specOf(record, fault)!.flap)
   if (blackout !== undefined) {
     const heal = waitedOut.find(({ fault }) => fault === blackout) ?? { fromMs: load.toMs, toMs: load.toMs }
     // The heal may wait for the system, as for a member that others depend on, so only its start is certainly ours.
@@ -52,6 +52,10 @@ export function findDrillTime(
   const commands = record.steps.filter((step) => commandKind(step) !== null && step.at.startsWith('method'))
   if (commands.some(({ fromNs }) => wasAwaited(atMs(fromNs))))
     overruns.push(...faults.map((fault) => verificationMs(record, fault)))
+  for (const fault of faults) {
+    const [returnNs, downtimeMs] = [storeReturnNs(fault), specOf(record, fault)?.['downtime']]
+    if (returnNs !== null && typeof downtimeMs === 'number') overruns.push(atMs(returnNs) - atMs(fault.firstNs) - downtimeMs)
+  }
   // t0 is the earliest time at which the fault can have taken effect.
   const firstBadMs = [...services.values()].map(
     ({ service }) => service.bad().find(({ doneMs }) => doneMs >= t0Ms)?.intendedMs ?? Infinity,
