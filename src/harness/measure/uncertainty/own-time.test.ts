@@ -5,7 +5,17 @@ import type { DrillRecord } from '#harness/measure/record.ts'
 import { statementsOf } from '#harness/report/statements.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { statusOf } from '#test/fixtures/results.ts'
-import { at, drill, emulatedFailover, faultPlan, kill, type Period, withFault, withObjectives, withStep } from '#test/rules/records.ts'
+import {
+  at,
+  drill,
+  emulatedFailover,
+  faultPlan,
+  kill,
+  type Period,
+  withFault,
+  withObjectives,
+  withStep,
+} from '#test/rules/records.ts'
 
 /** The power is off from 10 s to 30 s, and the heal is verified at 30.5 s. */
 function blackout(periods: readonly Period[], fault: object = { 'wait-out': true }): DrillRecord {

@@ -54,7 +54,8 @@ export function findDrillTime(
     overruns.push(...faults.map((fault) => verificationMs(record, fault)))
   for (const fault of faults) {
     const [returnNs, downtimeMs] = [storeReturnNs(fault), specOf(record, fault)?.['downtime']]
-    if (returnNs !== null && typeof downtimeMs === 'number') overruns.push(atMs(returnNs) - atMs(fault.firstNs) - downtimeMs)
+    if (returnNs !== null && typeof downtimeMs === 'number')
+      overruns.push(atMs(returnNs) - atMs(fault.firstNs) - downtimeMs)
   }
   // t0 is the earliest time at which the fault can have taken effect.
   const firstBadMs = [...services.values()].map(
