@@ -16,6 +16,7 @@ void test('the checker imports no product code', () => {
     'causes',
     'effects',
     'outages',
+    'pauses',
     'restored',
     'stuck',
     'sporadic',
