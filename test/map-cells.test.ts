@@ -94,6 +94,12 @@ const afterHeal: readonly (readonly [title: string, app: App, model: MapModel, r
   ['lasting errors', ({ phase }) => (phase === 'before' ? {} : error), {}, /^fail never app-recovery$/],
   ['lasting slowness', ({ phase }) => (phase === 'before' ? {} : { ms: 2000 }), {}, /^fail never app-recovery$/],
   ['one error in 50', ({ phase, index }) => (phase === 'after' && index % 50 === 0 ? error : {}), {}, /^fail /],
+  [
+    'reads that keep missing their keys',
+    ({ name, phase, index }) => (name === 'product' && phase === 'after' && index % 2 === 0 ? { stale: 'first' } : {}),
+    {},
+    /^fail .*app-recovery$/,
+  ],
   ['a single late error', ({ name, index }) => (name === 'ping' && index === 70 ? error : {}), {}, /^pass /],
   ['jobs that wait for the heal', healthy, jobs('until the heal'), /^pass at once$/],
   ['jobs that stay late', healthy, jobs(9000, 9000), /^fail .* effect$/],

@@ -1,6 +1,8 @@
 // Shows the progress of a drill on standard error.
 import type { Progress } from '#harness/drill/progress.ts'
 import { renderResultLine } from '#harness/report/summary.ts'
+import { describeMapCases } from '#harness/runbook/map-runbook.ts'
+import { describeStoreCases } from '#harness/runbook/store-cases.ts'
 import { enterScope, printNotice, printProgress, showStep } from '#world/host/progress.ts'
 import { screenOf } from '#world/host/terminal.ts'
 import { describeStep } from './live-line.ts'
@@ -11,7 +13,10 @@ export const drillProgress: Progress = {
   step: (title, work, readStatus) =>
     showStep(title, work, { describe: readStatus && ((name, note) => describeStep(name, note, readStatus())) }),
   announce: printNotice,
-  casesPlanned: printNotice,
+  casesPlanned(cases) {
+    const estimate = describeMapCases(cases) ?? describeStoreCases(cases)
+    if (estimate !== null) printNotice(estimate)
+  },
   caseBegan(name, position, count) {
     caseScope?.[Symbol.dispose]()
     caseScope = enterScope(`case ${position}/${count} ${name}`)

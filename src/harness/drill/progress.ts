@@ -1,4 +1,5 @@
 // Interface through which a drill reports progress. The terminal implementation is in src/cli/.
+import type { Runbook } from '#schema/runbook.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import type { DrillLines } from '#harness/record/drill-folder.ts'
 import type { CaseResult } from '#schema/journal.ts'
@@ -37,8 +38,8 @@ export interface Progress {
   announce?(text: string): void
   /** Called before the steps of a case that runs. `position` counts from 1 to `count`, among those that run. */
   caseBegan?(name: string, position: number, count: number): void
-  /** Called before the first case, with a line about the stores and the total time. */
-  casesPlanned?(description: string): void
+  /** Called before the first case, with those that will run. */
+  casesPlanned?(cases: readonly Runbook[]): void
   /** Called for every selected case, in order, even if it did not run. */
   caseEnded?(result: CaseResult): void
 }

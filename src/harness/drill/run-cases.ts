@@ -9,8 +9,6 @@ import { watchedServicesOf } from '#harness/registry.ts'
 import { caseResultRows } from '#harness/report/cases.ts'
 import { saveCombinedResults } from '#harness/report/past-drill.ts'
 import { casesOf, locationsInCase, type RunbookCase, willRun } from '#harness/runbook/cases.ts'
-import { describeMapCases } from '#harness/runbook/map-runbook.ts'
-import { describeStoreCases } from '#harness/runbook/store-cases.ts'
 import type { CaseResult, Journal } from '#schema/journal.ts'
 import type { Operation } from '#schema/operation.ts'
 import { resultOf, withholdsPass } from '#schema/rules.ts'
@@ -54,10 +52,8 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   const cases = casesOf(loaded.runbook)
   const kept = cases.filter(willRun).flatMap(({ name }) => options.finished?.get(name) ?? [])
   const running = cases.filter((own) => willRun(own) && !options.finished?.has(own.name))
-  const runbooks = running.map(({ runbook }) => runbook)
-  const plan = describeMapCases(runbooks) ?? describeStoreCases(runbooks)
   if (kept.length > 0) progress.announce?.(`keeping ${formatCount(kept.length, 'finished case')}`)
-  if (plan !== null) progress.casesPlanned?.(plan)
+  progress.casesPlanned?.(running.map(({ runbook }) => runbook))
   await using cpuMonitor = new SharedCpuMonitor()
   const runner = new CaseRunner({ ...options, exits, cpuMonitor })
   await runner.keep(kept)

@@ -82,13 +82,12 @@ function observedUntilMs({ context: { record } }: Drill, { fault, incident }: Ap
 }
 
 function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
-  const { incident, fault, backMs, dueMs, timing, lateErrors, isLate, relapses } = recovery
+  const { incident, fault, backMs, dueMs, timing, isLate, relapses } = recovery
   const exemptAccount = fault.demotionDoubts?.exemptAccount
   if (exemptAccount !== undefined) return unknown(describeExemptAccount(exemptAccount))
   const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
   const comparison = compareWithLimit(timing, limitMs)
   const time = describeRecovery(recovery)
-  const healMs = observedUntilMs(drill, recovery)
   const isHopeless = isHopelessOutage(drill, timing, limitMs, { marginMs: policy.minOutageMs, minMs: 0 })
   const outages: Impact[] = []
   if (isLate) outages.push(timing.ongoingOutageMs === null ? 'slow' : 'down')
@@ -124,27 +123,44 @@ function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
   // A recovery in time must not hide the reason for the failure.
   const parts = timing.unknown === null ? [time, ...details] : [...details, `the time is ${time}`]
   const reason = comparison === 'within' ? `${details.join('; ')}, although requests ${time}` : parts.join('; ')
-  // Until a failure is decisive, its excess over the limit is so small that any wait for a CPU would excuse it.
-  const whileDown = (outcome: Outcome): Outcome =>
-    fault.returnsBeforeHeal ? outcome : provisional(outcome, 'requests have not succeeded for long enough')
   if (misses.length > 0) {
     const failure = { ...fail(reason, misses), impacts: outages, defects: defectNames, isDecisive: isHopeless }
-    return timing.ongoingOutageMs === null ? failure : whileDown(failure)
+    // At first the excess over the limit is so small that any wait for a CPU would excuse it.
+    return timing.ongoingOutageMs === null ? failure : whileDown(fault, failure)
   }
+  return judgeEvidence(drill, recovery)
+}
+
+/** An emulated failover is awaited while it is active, by `hold` with `until`. */
+function whileDown({ returnsBeforeHeal }: FaultRecord, outcome: Outcome): Outcome {
+  return returnsBeforeHeal ? outcome : provisional(outcome, 'requests have not succeeded for long enough')
+}
+
+/** Passes a recovery without a certain failure, unless the evidence leaves a doubt. */
+function judgeEvidence(drill: Drill, recovery: AppRecovery): Outcome {
+  const { fault, backMs, dueMs, timing, lateErrors } = recovery
+  const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
+  const time = describeRecovery(recovery)
+  const healMs = observedUntilMs(drill, recovery)
   if (timing.unknown !== null) return unknown(timing.unknown)
   if (lateErrors !== undefined) return unknown(`${time}; repeat the case to rule out a broken connection`)
   if (timing.highMs === Infinity) {
     const undecided = unknown(`${time}; hold for longer, without "until"`)
-    return drill.context.load.toMs < dueMs + policy.maxOutagePauseMs ? whileDown(undecided) : undecided
+    return drill.context.load.toMs < dueMs + policy.maxOutagePauseMs ? whileDown(fault, undecided) : undecided
   }
-  if (countMisses(drill.context, { fromMs: backMs + timing.highMs, toMs: healMs }) > 0)
-    return unknown('reads still missed existing keys after requests succeeded again; the app may hide database errors')
+  const missesSince = (fromMs: number): number => countMisses(drill.context, { fromMs, toMs: healMs })
+  if (missesSince(backMs + timing.highMs) > 0) {
+    const doubt = unknown(
+      'reads still missed existing keys after requests succeeded again; the app may hide database errors',
+    )
+    return missesSince(drill.context.load.toMs - policy.windowMs) > 0 ? whileDown(fault, doubt) : doubt
+  }
   if (fault.returnsBeforeHeal) {
     const findUseDoubt = fault.store === undefined ? findRequestDoubt : findTrafficDoubt
     const doubt = findUseDoubt(drill, fault) ?? findRecoveryDoubt(drill, fault, healMs)
     if (doubt !== null) return unknown(doubt)
   }
-  if (comparison === 'within') return pass(time)
+  if (compareWithLimit(timing, limitMs) === 'within') return pass(time)
   return timing.highMs > limitMs ? unknown(time) : withJobDefects(drill, unknown(time))
 }
 
