@@ -33,13 +33,13 @@ for (const [behavior, [latencyAt, rate]] of Object.entries(apps))
     assert.equal(fitLoad(await builtIn(), speed!).load.rate, rate)
   })
 
-test('the rate after the heal stays within the capacity of the app, and never falls below the first rate', async () => {
+test('the rate after the heal stays within the capacity of the app', async () => {
   const runbook = await builtIn()
   const light = { ...runbook, load: { ...runbook.load, rate: 16 }, rateAfterHeal: 40 }
-  const rates = [400, 100, 70, 10].map((capacity) => fitLoad(light, { latencyMs: 50, capacity }))
+  const rates = [80, 64, 40, 10].map((capacity) => fitLoad(light, { latencyMs: 50, capacity }))
   assert.deepEqual(
     rates.map(({ load, rateAfterHeal }) => `${load.rate} ${rateAfterHeal}`),
-    ['16 40', '16 20', '16 16', '3 3'],
+    ['16 40', '16 30', '10 20', '3 5'],
   )
 })
 

@@ -1,6 +1,6 @@
 // Measures the load that an app can carry. Each client waits for its response, so the measurement cannot overload it.
 import { sum } from '#harness/report/distribution.ts'
-import { fitLoad, headroom } from '#harness/runbook/fit-load.ts'
+import { fitLoad, sufficientCapacity } from '#harness/runbook/fit-load.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { type AppSpeed, describeLoweredRate } from '#schema/calibration.ts'
 import { extraRequestsCall } from '#schema/operation.ts'
@@ -60,8 +60,7 @@ async function runRound({ world, loaded, signal }: DrillOptions, clients: number
 export async function calibrate(options: DrillOptions): Promise<LoadedRunbook> {
   const { loaded, progress } = options
   if (loaded.runbook.adjustable === undefined) return loaded
-  const { load, rateAfterHeal = load.rate } = loaded.runbook
-  const measure = () => measureSpeed((clients) => runRound(options, clients), headroom * rateAfterHeal)
+  const measure = () => measureSpeed((clients) => runRound(options, clients), sufficientCapacity(loaded.runbook))
   const speed = options.speed ?? (await progress.step("Measure the app's speed", measure))
   if (options.speed === undefined) await options.world.sleep(quietMs)
   if (speed === null) return loaded

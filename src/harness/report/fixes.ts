@@ -112,7 +112,9 @@ function fixForOutage(journal: Journal): string {
   return `${start}. The report has every service's log on a timeline.`
 }
 
-function fixFor(journal: Journal, { id }: RuleResult): string | undefined {
+function fixFor(journal: Journal, { id, defects }: RuleResult): string | undefined {
+  // Such writes are missing only because their jobs are.
+  if (id === 'rpo' && defects !== undefined) return undefined
   if (id === 'rto') return fixForOutage(journal)
   if (id === 'app-recovery' && storeLosses(journal).some(({ lostCount }) => lostCount)) return fixForLoss(journal)
   if (hasAdvice(journal, id)) return undefined

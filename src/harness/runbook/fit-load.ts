@@ -9,7 +9,9 @@ import { measurabilityProblems } from './measurability.ts'
 import type { LimitContext } from './objectives.ts'
 
 /** The app's capacity, as a multiple of the rate. Probes add half of the rate, and the rest clears an outage's backlog. */
-export const headroom = 4
+const headroom = 4
+/** After a heal, the backlog is only that of the lighter load before it, and such a plan sends no probes. */
+const headroomAfterHeal = 2
 /** Coarse steps give most runs the same rate. */
 const rates = [1, 2, 3, 5, 10, 20, 30, 40]
 /** The latency limit, as a multiple of the mean latency. */
@@ -28,6 +30,11 @@ export function withAdjustableLoad(runbook: Runbook, context: LimitContext): Run
   return { ...runbook, adjustable: hasDefaultTimeout && hasDefaultLimit ? 'rate-and-latency' : 'rate' }
 }
 
+/** The capacity at which an app gets the rates that the runbook states. */
+export function sufficientCapacity({ load, rateAfterHeal = 0 }: Runbook): number {
+  return Math.max(headroom * load.rate, headroomAfterHeal * rateAfterHeal)
+}
+
 function canMeasureAt(runbook: Runbook, rate: number): boolean {
   const load = { ...runbook.load, rate }
   return (
@@ -37,9 +44,9 @@ function canMeasureAt(runbook: Runbook, rate: number): boolean {
 }
 
 /** Never chooses a rate that is too low for the runbook's objectives. */
-function chooseRate(runbook: Runbook, capacity: number, builtInRate: number): number {
+function chooseRate(runbook: Runbook, maxRate: number, builtInRate: number): number {
   const usable = [...rates.filter((rate) => rate < builtInRate && canMeasureAt(runbook, rate)), builtInRate]
-  return usable.findLast((rate) => rate <= Math.ceil(capacity / headroom)) ?? usable[0]!
+  return usable.findLast((rate) => rate <= Math.ceil(maxRate)) ?? usable[0]!
 }
 
 /** At a low rate, a full sample would take 30 s. Fifty requests still use each connection of a pool in turn. */
@@ -49,11 +56,11 @@ function chooseSample(rate: number): number | undefined {
 
 export function fitLoad(stated: Runbook, { latencyMs, capacity }: AppSpeed): Runbook {
   const { adjustable, 'steady-state-hypothesis': hypothesis } = stated
-  const rate = chooseRate(stated, capacity, stated.load.rate)
+  const rate = chooseRate(stated, capacity / headroom, stated.load.rate)
   const calibration = { latencyMs, capacity, rate, builtInRate: stated.load.rate }
   const runbook = { ...stated }
   if (stated.rateAfterHeal !== undefined)
-    runbook.rateAfterHeal = Math.max(rate, chooseRate(stated, capacity, stated.rateAfterHeal))
+    runbook.rateAfterHeal = Math.max(rate, chooseRate(stated, capacity / headroomAfterHeal, stated.rateAfterHeal))
   const isAsStated = rate === stated.load.rate && runbook.rateAfterHeal === stated.rateAfterHeal
   if (isAsStated) return { ...runbook, calibration }
   const load = { ...stated.load, rate, sample: stated.load.sample ?? chooseSample(runbook.rateAfterHeal ?? rate) }

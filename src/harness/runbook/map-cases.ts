@@ -15,11 +15,11 @@ export interface MapSelection {
 
 /** For an app that recovers at once, as measured on two cores. */
 const typicalMs: Readonly<Record<MapFault, number>> = {
-  refused: 9000,
-  silent: 14_000,
-  slow: 9000,
-  startup: 14_000,
-  'rolling-restart': 30_000,
+  refused: 14_000,
+  silent: 19_000,
+  slow: 14_000,
+  startup: 19_000,
+  'rolling-restart': 35_000,
 }
 /** The operations of each request that a case needs. At a low rate, they determine its duration. */
 const operationsPerCase = 15
@@ -74,7 +74,7 @@ export function selectMapCases(discovery: Discovery, selection: MapSelection): r
 }
 
 /**
- * Such as `24 cases on 6 dependencies: about 5 min, or more if the app recovers slowly`.
+ * Such as `24 cases on 6 dependencies: about 7 min, or more if the app recovers slowly`.
  * @param rate per second, of each request
  */
 export function estimateMap(cases: readonly MapCase[], rate: number): string {

@@ -9,7 +9,7 @@ void test('a map is interrupted, resumed and saved, and then fails a worse app',
 
   const { exitCode, stderr } = await runAndInterrupt([...map, '--save'], { at: /• Fault: partition/, by: 'SIGINT' })
   assert.equal(exitCode, 2, stderr)
-  assert.match(stderr, /4 cases: about 1 min.*Fault:.*nothing was saved.*--save .*--resume/s)
+  assert.match(stderr, /4 cases: about 2 min.*Fault:.*nothing was saved.*--save .*--resume/s)
   assert.ok(stderr.includes(`--out ${out} `), stderr)
   const [refused, silent] = readLatest().cases!
   assert.ok(silent!.journal!.faults[0]!.healedNs)
