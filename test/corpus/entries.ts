@@ -181,8 +181,19 @@ export const entries: readonly Entry[] = [
     { FAILOVER: 'true' },
     { verdict: 'pass', why: 'The standby has a copy of the slot, so the subscriber continues from it.' },
   ),
+  // Only a heavily overloaded machine can record this one again.
+  logicalSlot(
+    'slow-injection',
+    { FAILOVER: 'true' },
+    {
+      verdict: 'unknown',
+      caughtBy: /^rto /,
+      why: 'The promotion took 2 s, but it could only begin after firedrill had spent 38 s on injecting the fault.',
+    },
+  ),
   kill('unused-service-killed', 'mail', {
     verdict: 'unknown',
+    caughtBy: /^fault-tested /,
     why: 'Nothing ever connects to the service, so the drill has tested nothing.',
   }),
   kill('used-service-killed', 'db', {
