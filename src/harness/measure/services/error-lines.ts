@@ -21,20 +21,17 @@ const connectionErrors =
 const harmlessPhrases =
   /(error|exception|fail)\w*"?[=:] ?(0(?![\w.])|null|<?nil|none|false|""|\[\])|\b(0|no|without) (error|fail)\w*|timeout\w*"?[=:] ?\d|.*the above exception.*/gi
 
-/** A connection that could not be made or got no answer, unlike one that a client has kept after it broke. */
 const reachTerms =
-  /connect(?!ion (is |was |already )+closed)|reach|unavailable|refused|no route|timed? ?out|deadline exceeded|resol[uv]|no such host|not known|\b(dial|down|peer|upstreams?|unhealthy|EAI_AGAIN|ECONN\w+|ENOTFOUND)\b/i
+  /connect|reach|unavailable|refused|no route|timed? ?out|deadline exceeded|resol[uv]|no such host|not known|\b(dial|down|peer|upstreams?|unhealthy|EAI_AGAIN|ENOTFOUND|ECONN\w+)\b/i
+/** The client has kept a broken connection, or has reached a server. */
+const ownConnectionErrors =
+  /connection (is |was |already )+closed|(bad|invalid|too many) connection|not connected|connection slots/i
 
 /** The survivors of a permanent fault are right to log such an error. It names a lost service, or else no survivor. */
 export function isAboutReaching(line: string, lost: readonly string[], survivors: readonly string[]): boolean {
-  const words = new Set(line.split(/[^\w-]+/))
-  if (lost.some((name) => words.has(name))) return true
-  return (
-    reachTerms.test(line) &&
-    !survivors.some((name) =>
-      line.split(/[^\w:-]+/).some((word) => word.startsWith(`${name}:`) && /:\d+:?$/.test(word)),
-    )
-  )
+  if (line.split(/[^\w-]+/).some((word) => lost.includes(word))) return true
+  const namesSurvivor = line.matchAll(/([\w-]+):\d+/g).some(([, host]) => survivors.includes(host!))
+  return reachTerms.test(line) && !ownConnectionErrors.test(line) && !namesSurvivor
 }
 
 function levelOf(line: string): string {

@@ -87,8 +87,13 @@ function hasEndedBy({ observed, disturbed }: Scene, timesMs: readonly number[]):
   // The time between two faults is no gap of a loop.
   const duringMs = silenceMs(timesMs.filter((atMs) => atMs >= disturbed.lastFromMs))
   // No fault explains a gap after the heal, so a single one counts.
-  const gapMs =
-    timesMs.length > 1 ? longestGapMs([disturbed.toMs, ...timesMs.filter((atMs) => atMs > disturbed.toMs)]) : 0
+  const sinceHeal = timesMs.slice(
+    Math.max(
+      0,
+      timesMs.findLastIndex((atMs) => atMs <= disturbed.toMs),
+    ),
+  )
+  const gapMs = longestGapMs(sinceHeal.map((atMs) => Math.max(atMs, disturbed.toMs)))
   const afterMs = Math.min(policy.jitterFactor * gapMs, policy.maxSilenceMs)
   return observed.toMs - timesMs.at(-1)! > Math.max(duringMs, afterMs)
 }
