@@ -122,6 +122,14 @@ export const policy = {
 
   /** Beyond the limit, a sound app may dial the old address for its TTL, or close a connection in the background, as pgx does. */
   connectionGraceMs: 6000,
+  /** An error that arrives this soon is a refusal, because few clients have a shorter timeout. */
+  promptErrorMs: 1000,
+  /** A sound pool discards a connection after one refused write. The margin covers requests that fail earlier. */
+  maxRefusalsPerConnection: 1.1,
+  /** A backlog delays even the requests at this quantile of latency, unlike a few broken connections. */
+  backlogLatencyQuantile: 0.1,
+  /** An app that is draining a backlog gets at least this fraction of its former replies from the store. */
+  backlogTrafficRatio: 0.5,
 
   // The cells of a map
 

@@ -5,12 +5,13 @@ import { appRecoveryLimitMs } from '#schema/runbook.ts'
 import { loadClients } from '#schema/traffic.ts'
 import { heldIn } from '#schema/connections.ts'
 import { connectionsOf } from './pools.ts'
+import { policy } from '../../policy.ts'
 import { toClientOperation } from '../history/operations.ts'
 import { percentile } from '../incidents/service.ts'
 import type { DrillRecord } from '../record.ts'
 import { type Edge, edgesOf, intervalMs, readingsOf } from './dependencies.ts'
 
-/** Whether every service that used the store before the fault got at least half as many replies per second in the span. */
+/** Whether every service that used the store before the fault still got many replies from it in the span. */
 function keepsUsingStore({ originNs, load, evidence }: DrillRecord, fault: FaultRecord, span: Span): boolean {
   const before = { fromMs: sinceMs(originNs, load!.fromNs) + intervalMs, toMs: sinceMs(originNs, fault.firstNs) }
   const rateOf = (edge: Edge, period: Span): number =>
@@ -21,7 +22,9 @@ function keepsUsingStore({ originNs, load, evidence }: DrillRecord, fault: Fault
   const used = edgesOf(evidence.traffic ?? []).filter(
     (edge) => hasTarget(fault, edge.callee) && edge.caller !== loadClients && rateOf(edge, before) > 0,
   )
-  return used.length > 0 && used.every((edge) => rateOf(edge, span) >= rateOf(edge, before) / 2)
+  return (
+    used.length > 0 && used.every((edge) => rateOf(edge, span) >= rateOf(edge, before) * policy.backlogTrafficRatio)
+  )
 }
 
 /** Whether requests were too slow just before the limit, although the apps were working on new connections. */
@@ -34,8 +37,8 @@ export function hasBacklog(record: DrillRecord, fault: FaultRecord): boolean {
     .map((line) => toClientOperation(line, originNs))
     .filter(({ shed, intendedMs }) => !shed && isWithin(intendedMs, span))
     .map(({ intendedMs, doneMs }) => doneMs - intendedMs)
-  // A queue delays nearly all requests, unlike a few broken connections.
-  const isQueued = (percentile(latenciesMs, 0.1) ?? 0) > runbook['steady-state-hypothesis'].p99
+  const isQueued =
+    (percentile(latenciesMs, policy.backlogLatencyQuantile) ?? 0) > runbook['steady-state-hypothesis'].p99
   const isWritable = heldIn(connectionsOf(record, fault), 'active').length === 0
   return isQueued && isWritable && keepsUsingStore(record, fault, span)
 }

@@ -8,13 +8,8 @@ import type { ClientOperation } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'
 import { type Edge, edgesOf, intervalMs, totalOf } from './dependencies.ts'
 
-/** An error that arrives this soon is no timeout. */
-const promptMs = 1000
-/** A sound pool has at most one. The margin covers requests that fail before they reach a connection. */
-const maxRefusalsPerConnection = 1.1
-
 export function isRefusedWrite({ kind, shed, outcome, sentMs, doneMs }: ClientOperation): boolean {
-  return kind === 'write' && !shed && outcome !== 'ok' && doneMs - sentMs < promptMs
+  return kind === 'write' && !shed && outcome !== 'ok' && doneMs - sentMs < policy.promptErrorMs
 }
 
 function edgesToStore({ evidence }: DrillRecord, fault: FaultRecord): readonly Edge[] {
@@ -41,7 +36,7 @@ export function reusesReadOnlyConnections(
   const toMs = sinceMs(record.originNs, fault.healBeganNs ?? fault.firstNs)
   function outnumber(fromMs: number, connections: number): boolean {
     const refusals = operations.filter((write) => isRefusedWrite(write) && isWithin(write.sentMs, { fromMs, toMs }))
-    return refusals.length >= policy.minFailures + maxRefusalsPerConnection * connections
+    return refusals.length >= policy.minFailures + policy.maxRefusalsPerConnection * connections
   }
   return outnumber(downtime.fromMs, opened + (fault.pool?.open ?? 0)) || outnumber(backMs, fault.demotedConnections)
 }
