@@ -1,7 +1,7 @@
 // Interface through which a drill reports progress. The terminal implementation is in src/cli/.
 import type { Runbook } from '#schema/runbook.ts'
 import type { Drill } from '#harness/measure/measure.ts'
-import type { DrillLines } from '#harness/record/drill-folder.ts'
+import type { DrillLines } from '#schema/drill-lines.ts'
 import type { CaseResult } from '#schema/journal.ts'
 
 export interface StepStatus {

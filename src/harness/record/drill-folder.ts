@@ -5,10 +5,8 @@ import { createWriteStream, existsSync } from 'node:fs'
 import { mkdir, readdir, rename, rm, statfs, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { finished } from 'node:stream/promises'
+import type { DrillLines } from '#schema/drill-lines.ts'
 import type { Journal } from '#schema/journal.ts'
-import type { Operation } from '#schema/operation.ts'
-import type { Sample } from '#schema/sample.ts'
-import type { TimelineEvent } from '#schema/timeline.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { slugOf } from '#schema/names.ts'
 import { formatMegabytes } from '#schema/values.ts'
@@ -17,13 +15,6 @@ import { targetName } from '#schema/service.ts'
 import { checksumFile } from './drill-manifest.ts'
 import type { DrillRecord } from '../measure/record.ts'
 import { finalReadsText, recordText } from './record-files.ts'
-
-/** Appends records as they arrive, so that a killed drill leaves partial results. */
-export interface DrillLines {
-  timeline(event: TimelineEvent): void
-  operations(batch: readonly Operation[]): void
-  sample(sample: Sample): void
-}
 
 export interface DrillFolder {
   readonly path: string
