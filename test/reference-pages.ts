@@ -183,7 +183,7 @@ function rulesPage(): string {
   })
   return page(
     'Rules',
-    'Rules, and nothing else, decide the [verdict](../explanation/rto-and-rpo.md#the-verdict). Each has an entry in the `rules` of every `journal.json`, with a reason and the status `pass`, `fail`, `unknown`, `warning` or `not-applicable`. A rule that lacks its evidence, or that throws an error, is `unknown`.',
+    'Rules, and nothing else, decide the [verdict](../explanation/verdicts.md). Each has an entry in the `rules` of every `journal.json`, with a reason and the status `pass`, `fail`, `unknown`, `warning` or `not-applicable`. A rule that lacks its evidence, or that throws an error, is `unknown`.',
     'Each entry states when the rule passes, with its [excuses](#excuses) in parentheses. `firedrill list rules ID` adds the remedy, and also knows the rules of the shipped stacks.',
     ...sections,
     '## Excuses',
