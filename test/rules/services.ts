@@ -176,6 +176,7 @@ export const serviceExamples: Examples = {
       application({ 'worker>db': stops, 'web>db2': begins }, { db: { isLost: true } }),
       'worker stopped using db/db2',
     ),
+    sound('a dependency is used only at startup', application({ 'web>config': atSeconds(3, 4) })),
     sound('it resumes within the limit', application({ 'worker>db': resumesAt(38) })),
     sound('it follows the primary', application({ 'worker>db': stops, 'worker>db2': begins, 'db2>db': stops })),
     sound('a standby worker takes over', application({ 'worker>db': stops, 'worker-2>db': begins })),

@@ -6,7 +6,7 @@ import type { LoggedError, ObservedService } from '#schema/service-recovery.ts'
 import { loadClients, type TrafficCounter } from '#schema/traffic.ts'
 import { type Edge, edgesOf, intervalMs, readingsOf, totalOf } from './dependencies.ts'
 import { isAboutReaching, messageOfLine } from './error-lines.ts'
-import { gapsOf, longestGapMs, neededAbsenceMs, silenceMs } from './recurrence.ts'
+import { gapsOf, longestGapMs, neededAbsenceMs } from './recurrence.ts'
 import { type Assessment, assessRecurrence, type Scene, type Symptom } from './symptom.ts'
 
 export interface RepeatedError extends Symptom {
@@ -136,27 +136,28 @@ function assessUse({ name, sinceMs }: ObservedService, dependency: readonly stri
   const used = readingsOf(edges, counter, before).filter(({ count }) => count > 0)
   const healthyMs = used.map(({ endMs }) => endMs)
   const latest = healthyMs.slice(-policy.latestUses)
+  const gapMs = longestGapMs(latest)
+  const longestPauseMs = policy.jitterFactor * gapMs
   // A use that was not going on when the fault began belongs to the startup.
-  if (latest.length <= 1 || disturbed.fromMs - latest.at(-1)! > silenceMs(latest)) return null
+  if (latest.length <= 1 || disturbed.fromMs - latest.at(-1)! > longestPauseMs) return null
 
   const counts = used.map(({ count }) => count)
   const residual = map.isStore(name) ? 0 : residualOf(edges, counts, scene)
   const usesIn = (span: Span) => readingsOf(edges, counter, span).filter(({ count }) => count > residual)
-  const recent = { fromMs: Math.max(disturbed.toMs, observed.toMs - silenceMs(latest)), toMs: observed.toMs }
+  const recent = { fromMs: Math.max(disturbed.toMs, observed.toMs - longestPauseMs), toMs: observed.toMs }
   // A single use may be only the handshake of a consumer that then fails to subscribe.
   if (usesIn(recent).length > (observed.toMs > dueMs ? 0 : 1)) return null
   if (hasLostItsWork(name, edges, scene, recent)) return null
 
   const readUntilMs = readingsOf(edges, counter, observed).at(-1)?.endMs ?? 0
   const pauseMs = readUntilMs - Math.max(usesIn(observed).at(-1)?.endMs ?? 0, disturbed.toMs)
-  const gapMs = longestGapMs(latest)
   if (pauseMs <= dueMs - disturbed.toMs + gapMs) return { state: 'open', needsTime: true }
   if (pauseMs >= neededAbsenceMs(healthyMs, observed.fromMs + intervalMs)) return { state: 'failed' }
   // Another replica may have the work in a fresh world.
   const fresh = usesInFreshWorld(scene, { callers: map.peersOf(name), callees: dependency, counter, residual })
   if (fresh !== undefined && pauseMs >= neededAbsenceMs(fresh, -Infinity)) return { state: 'failed' }
   const needsTime = pauseMs < policy.minRounds * gapMs
-  if (fresh !== undefined && longestGapMs(fresh) >= Math.max(pauseMs, policy.jitterFactor * gapMs)) return null
+  if (fresh !== undefined && longestGapMs(fresh) >= Math.max(pauseMs, longestPauseMs)) return null
   const neededHealthyMs = policy.jitterFactor * pauseMs
   return { state: 'lasting', needsTime: needsTime || fresh !== undefined, neededHealthyMs }
 }
