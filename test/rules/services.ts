@@ -125,6 +125,10 @@ export const serviceExamples: Examples = {
     failing('the error was also logged at startup', workerLogs(-19, -18, -17, ...every(1, 10)), 'worker kept'),
     failing('errors end after the limit, but before the drill', workerLogs(...every(0.25, 10, 44)), 'worker kept'),
     sound('a store takes most of the limit to start, and then times out briefly', workerLogs(39.2, 39.3, 39.5, 39.6)),
+    sound(
+      'an error of the outage returns once',
+      withFreshWorld(application({}, { worker: logs(...every(2, 10, 30), 41) }, { endS: 80 }), quietWorld),
+    ),
     sound('errors end within the limit', workerLogs(...every(0.25, 10, 39))),
     sound('an error is always logged', workerLogs(...every(1, 4))),
     sound('an error of a timer was last logged before the load', workerLogs(...every(9, -16))),

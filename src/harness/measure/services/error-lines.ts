@@ -17,9 +17,9 @@ const errorTerms =
   /error|exception|fatal|panic|fail(?!-?over)|abort|refus|denied|cannot|can't|could(n't| not)|unable|un(available|reachable)|timed? ?out/i
 const connectionErrors =
   /connection (is |already |was )?(reset|lost|terminated)|(is|already) closed|(lost|bad|invalid) connection|not connected|gone away|broken pipe|deadline exceeded|read.?only (transaction|replica)|\b(ECONN\w+|EPIPE|ENOTFOUND|NOSCRIPT)\b/i
-/** Such as `errors=0`, `"error":null`, `0 failed` and `timeout=5s`, and the sentences between Python's stack traces. */
+/** Such as `errors=0`, `"error":null`, `0 failed`, `timeout=5s`, a transaction of etcd, and the sentences between Python's stack traces. */
 const harmlessPhrases =
-  /(error|exception|fail)\w*"?[=:] ?(0(?![\w.])|null|<?nil|none|false|""|\[\])|\b(0|no|without) (error|fail)\w*|timeout\w*"?[=:] ?\d|.*the above exception.*/gi
+  /(error|exception|fail)\w*"?[=:] ?(0(?![\w.])|null|<?nil|none|false|""|\[\])|\b(0|no|without) (error|fail)\w*|timeout\w*"?[=:] ?\d|\bfailure:<|.*the above exception.*/gi
 
 const reachTerms =
   /connect|reach|unavailable|refused|no route|timed? ?out|deadline exceeded|resol[uv]|no such host|not known|\b(dial|down|peer|upstreams?|unhealthy|EAI_AGAIN|ENOTFOUND|ECONN\w+)\b/i

@@ -32,6 +32,7 @@ test('takes no other line for an error', () => {
     'level=info msg="refreshed feeds" error_count=3',
     '{"t":{"$date":"2026-01-05"},"s":"I","msg":"Failed to refresh key cache"}',
     '2026-01-05 10:00:00 UTC [7] STATEMENT:  SELECT error FROM jobs',
+    '{"level":"warn","msg":"request stats","request content":"compare:<> success:<request_range:<> > failure:<>"}',
     'INFO job done, retry=0 errors=0',
     'synced 12 rows, 0 failed, errors=0 timeout=5s',
     'PUT /notes/database-failover-12 200',

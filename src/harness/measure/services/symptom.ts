@@ -111,7 +111,8 @@ export function assessRecurrence(series: BadSeries, scene: Scene): Assessment | 
   const limitBeforeMs = lastMs - (dueMs - disturbed.toMs)
   const neededMs = neededAbsenceMs(timesMs, limitBeforeMs)
   const isProvable = neededMs <= policy.maxHealthyMs
-  const isLasting = lastMs > dueMs && firstMs <= limitBeforeMs
+  // The faults explain the earlier ones, so a single one after the heal is no recurrence.
+  const isLasting = lastMs > dueMs && firstMs <= limitBeforeMs && timesMs.at(-2)! > disturbed.toMs
   if (hasEnded && !(isLasting && isProvable && firstMs <= dueMs)) return null
   // A healthy period that is too short to prove it new can still show that it is normal.
   const neededHealthyMs = isProvable ? neededMs : policy.minRounds * longestGapMs(timesMs)
