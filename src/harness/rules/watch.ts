@@ -65,7 +65,9 @@ const stableRecovery: Rule = {
   judge({ context }) {
     const outcome = judgeSeries(context)
     // The user can end the load at any time, but a recovery is measured only after a good window.
-    const [unsteady] = isHanging(context) ? ['requests are still in flight'] : findUnsteadyAreas(context)
+    const { steps, load } = context.record
+    const isBehind = steps.some(({ toNs }) => BigInt(toNs) > load!.toNs)
+    const [unsteady] = isBehind || isHanging(context) ? ['requests are still in flight'] : findUnsteadyAreas(context)
     return unsteady === undefined ? outcome : provisional(outcome, unsteady)
   },
 }

@@ -75,7 +75,7 @@ void test('a name that rotates among servers with the same data raises no alarm,
     'standby',
     `DROP TABLE firedrill_set; CREATE EXTENSION postgres_fdw;
     CREATE SERVER first FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '/tmp', port '5432', dbname 'app');
-    CREATE USER MAPPING FOR app SERVER first OPTIONS (password_required 'false');
+    CREATE USER MAPPING FOR PUBLIC SERVER first OPTIONS (user 'postgres', password_required 'false');
     IMPORT FOREIGN SCHEMA public LIMIT TO (firedrill_set) FROM SERVER first INTO public;
     GRANT ALL ON firedrill_set TO app`,
   )
