@@ -27,7 +27,6 @@ function findPlan(generate: (seed: number) => LoadedRunbook): LoadedRunbook {
 
 function shortened(step: Step): Step {
   if (step.parallel !== undefined) return { hold: 500 }
-  if (step['wait-for'] !== undefined) return { ...step, 'wait-for': { ...step['wait-for'], within: 6000 } }
   return step.hold === undefined ? step : { hold: 500 }
 }
 
@@ -50,7 +49,11 @@ async function run(context: TestContext, plan: LoadedRunbook, change = (step: St
   return journal
 }
 
-const withoutHeal = (step: Step): Step => (step.heal === undefined ? step : { hold: 100 })
+/** A wait's limit is one tick of the simulated clock, so that it has expired on that clock however slow the machine is. */
+function withoutHeal(step: Step): Step {
+  if (step['wait-for'] !== undefined) return { ...step, 'wait-for': { ...step['wait-for'], within: 100 } }
+  return step.heal === undefined ? step : { hold: 100 }
+}
 
 void describe('the exit code can be recomputed', { concurrency: true }, () => {
   const fuzz = findPlan((seed) => planFuzz([1], { ...settings, seed }))
@@ -58,7 +61,8 @@ void describe('the exit code can be recomputed', { concurrency: true }, () => {
 
   void test('for a fuzzed run that does not recover, which fails', async (context) => {
     const journal = await run(context, fuzz, withoutHeal)
-    assert.deepEqual([journal.exitCode, resultOf(journal, 'expect').status], [1, 'fail'])
+    const { status, reason } = resultOf(journal, 'expect')
+    assert.deepEqual([journal.exitCode, status], [1, 'fail'], `${reason}; ${journal.interruption}`)
   })
 
   void test('for a soak test, which judges the data and not the availability', async (context) => {
