@@ -3,6 +3,7 @@ import type { ConnectionAttribute } from '#schema/client-library.ts'
 import type { AdminAction, DemotionDoubts } from '#schema/database-failover.ts'
 import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
 import type { Column } from '#schema/search.ts'
+import type { StoreSession } from '#schema/subscriptions.ts'
 import type { WorkloadName } from '#schema/workload.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type {
@@ -166,6 +167,8 @@ export interface FailoverSession extends AdminActions {
   holdCommits(attempt: Attempt): Promise<CommitGate>
   /** The names that the connected clients have reported for their libraries or themselves. */
   readAttributes(attempt: Attempt): Promise<readonly ConnectionAttribute[]>
+  /** Lists the clients' sessions, and marks those that wait for messages. Defined if the server shows that. */
+  listSessions?(attempt: Attempt): Promise<readonly StoreSession[]>
   /** Defined if the demotion can differ from a real one. It covers the time since `demote`. */
   readDemotionDoubts?(attempt: Attempt): Promise<DemotionDoubts>
   /** Discards the state that a promoted standby lacks. Returns the names of the tables that it emptied. */

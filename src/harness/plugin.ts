@@ -47,7 +47,7 @@ export type { StackDescription } from './stack.ts'
 
 // Rules.
 export { alwaysApplies, fail, noneOf, type Outcome, pass, pending, type Rule, unknown } from './rules/rule.ts'
-export type { Observer } from './observer.ts'
+export type { Observation, Observer } from './observer.ts'
 
 // Status and fuzzing.
 export type { StatusContext } from './stack.ts'

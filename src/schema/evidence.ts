@@ -5,6 +5,7 @@ import { connectionCount } from './connections.ts'
 import { effectEvidence } from './effect.ts'
 import { nanoseconds } from './nanoseconds.ts'
 import { healthyPeriod, serviceEvidence } from './service-recovery.ts'
+import { subscriberList } from './subscriptions.ts'
 import { callerTraffic } from './traffic.ts'
 
 const texts = z.array(z.string()).readonly()
@@ -73,6 +74,8 @@ export const evidence = z.object({
   /** Observed at most once in a run, if a rule needed it. The later cases have a copy. */
   freshWorld: healthyPeriod.optional(),
   freshWorldError: z.string().optional(),
+  /** In chronological order. Absent if no service subscribed to a managed store. */
+  subscribers: z.array(subscriberList).readonly().optional(),
   effects: effectEvidence.optional(),
   clients: z.array(clientFacts).readonly().optional(),
   /** The readings of a plug-in's observers, under names that it chooses. */

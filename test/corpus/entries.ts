@@ -1,6 +1,6 @@
 // The corpus: how to record each entry, and its true outcome. See "The corpus" in HACKING.md.
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { Journal } from '#schema/journal.ts'
 import { catalog, pitfalls } from '../rigs/pitfalls.ts'
 
@@ -68,6 +68,13 @@ function logicalSlot(name: string, environment: Record<string, string>, truth: T
 
 function watch(scenario: string, truth: Truth): Entry {
   return { name: `watch-${scenario}`, script: 'test/corpus/watch.ts', command: [scenario], truth }
+}
+
+/** @param runbook in test/fixtures/, next to its topology */
+function variantOf(name: string, runbook: string, variable: string, truth: Truth): Entry {
+  const path = join('test/fixtures', runbook)
+  const topology = ['--topology', join(dirname(path), 'topology.yaml'), '--set', `topology.environment.${variable}`]
+  return { name, command: ['run', path, ...topology], truth }
 }
 
 function kill(name: string, service: string, truth: Truth): Entry {
@@ -181,6 +188,24 @@ export const entries: readonly Entry[] = [
     { FAILOVER: 'true' },
     { verdict: 'pass', why: 'The standby has a copy of the slot, so the subscriber continues from it.' },
   ),
+  variantOf('patroni-hung-pool', 'patroni-app/lose-primary.yaml', 'TIMEOUTS=no', {
+    verdict: 'fail',
+    caughtBy: /^pool-recovery .*hung in app/,
+    why: 'The driver has no timeout, so it waits for the lost primary until that returns.',
+  }),
+  variantOf('patroni-sound-pool', 'patroni-app/lose-primary.yaml', 'TIMEOUTS=yes', {
+    verdict: 'pass',
+    why: 'The kernel closes each connection to the lost primary after 2 s.',
+  }),
+  variantOf('subscriptions-lost', 'subscriptions/break-both.yaml', 'RESUBSCRIBE=no', {
+    verdict: 'fail',
+    caughtBy: /^service-recovery .*subscription on db.*subscription on cache/,
+    why: 'The threads that run LISTEN and SUBSCRIBE end silently when their connections are closed.',
+  }),
+  variantOf('subscriptions-renewed', 'subscriptions/break-both.yaml', 'RESUBSCRIBE=yes', {
+    verdict: 'pass',
+    why: 'Both threads try again every second.',
+  }),
   // Only a heavily overloaded machine can record this one again.
   logicalSlot(
     'slow-injection',

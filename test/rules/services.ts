@@ -63,6 +63,18 @@ export function withFreshWorld(record: DrillRecord, { evidence: { services, traf
   return withEvidence(record, { freshWorld: { ...services!, traffic: traffic! } })
 }
 
+/** The seconds at which the database did and did not list a subscription of web. */
+function subscribed(presentS: readonly number[], absentS: readonly number[]): DrillRecord {
+  const subscribers = [...presentS, ...absentS]
+    .toSorted((left, right) => left - right)
+    .map((second) => ({
+      store: 'db',
+      atMs: 1000 * second,
+      subscribers: presentS.includes(second) ? [{ service: 'web', kind: 'subscription' as const }] : [],
+    }))
+  return withEvidence(application({}), { subscribers })
+}
+
 const quietWorld = application({}, {}, { endS: 304 })
 const workerLogs = (...seconds: number[]) => application({}, { worker: logs(...seconds) })
 const failing = (title: string, record: DrillRecord, reason: string) =>
@@ -94,6 +106,15 @@ const redis = { product: 'redis' }
 export const serviceExamples: Examples = {
   'service-recovery': [
     sound('nothing changes', healthy),
+    failing(
+      'a working pool hides a lost subscription',
+      subscribed([0, 8], [31, 41]),
+      'web lacked its subscription on db',
+    ),
+    sound('the subscription is made again', subscribed([0, 8, 35], [31, 41])),
+    sound('the listener also sends other statements under load', subscribed([0], [8, 31, 41])),
+    sound('a request subscribed for a moment', subscribed([8], [0, 31, 41])),
+    isUnknown('the drill ends while it may still be made again', subscribed([0, 8], [31, 39]), 'hold for longer'),
     failing('a restart policy hides a crash loop', exiting([31, 32, 34, 38], null), 'worker kept exiting'),
     sound('a service exits until its database is back', exiting([28, 29, 31, 35], 39_000)),
     sound('a service exits after each batch', exiting(every(3, 5), null)),

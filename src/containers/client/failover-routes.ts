@@ -117,6 +117,10 @@ function addAdminRoutes(control: FastifyInstance, store: string, url: DatabaseUr
     administer(async (session, attempt) => ({ clients: await session.readAttributes(attempt) })),
   )
 
+  control.post(`/stores/${store}/sessions`, () =>
+    administer(async (session, attempt) => ({ sessions: (await session.listSessions?.(attempt)) ?? [] })),
+  )
+
   control.post(`/stores/${store}/lose-volatile-state`, () =>
     administer(async (session, attempt) => ({ emptiedTables: await session.loseVolatileState(attempt) })),
   )

@@ -1,5 +1,6 @@
 // The statements that emulate a failover (contributing/fault-injection.md#emulated-database-failover).
 import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
+import type { StoreSession } from '#schema/subscriptions.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { CommitGate, FailoverSession } from '../database.ts'
 import { connectPostgres, type Run } from './driver.ts'
@@ -13,6 +14,10 @@ const listSessions = `SELECT host(client_addr), client_port, pid, CASE wait_even
 type SessionRow = [address: string, port: number, pid: number, waitingTransaction: string | null]
 const listAttributes = `SELECT DISTINCT host(client_addr), application_name FROM pg_stat_activity
   WHERE client_port > 0 AND application_name <> ''`
+/** Postgres does not show the channels of another session, but a listener usually sends nothing after its LISTEN. */
+const listSubscribers = String.raw`SELECT host(client_addr), client_port, CASE
+  WHEN backend_type = 'walsender' THEN 'replication stream' WHEN query ~* '(^|;)\s*listen\s' THEN 'subscription' END
+  FROM pg_stat_activity WHERE client_port > 0`
 /** The port is null in the sessions that this user may not end. */
 const endSessions = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
   WHERE client_port > 0 AND pid <> pg_backend_pid() AND application_name <> '${standbyName}'`
@@ -65,6 +70,10 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
     async readAttributes(attempt) {
       const rows = (await link.run(attempt, listAttributes)) as [address: string, name: string][]
       return rows.map(([address, name]) => ({ address, attribute: `application_name=${name}` }))
+    },
+    async listSessions(attempt) {
+      const rows = (await link.run(attempt, listSubscribers)) as [string, number, StoreSession['kind']][]
+      return rows.map(([address, port, kind]) => ({ address, port, kind }))
     },
     async loseVolatileState(attempt) {
       const tables = (await link.query(listUnlogged, attempt)).map(([name]) => name)

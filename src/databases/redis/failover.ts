@@ -6,6 +6,13 @@ import { connectRedis } from './connection.ts'
 import { gateCommand } from './relay-gate.ts'
 import { relayCommand, scriptCommands } from './relay.ts'
 
+/** Patterns for a line of CLIENT LIST. A consumer that has a backlog does not block, so its last command counts too. */
+const subscriberKinds = [
+  [/ flags=\w*P/, 'subscription'],
+  [/ flags=\w*S/, 'replication stream'],
+  [/ flags=\w*b| cmd=(b[lrz]\w*(pop|move)\w*|xreadgroup) /, 'blocking consumer'],
+] as const
+
 export function connectSession(url: DatabaseUrl, address: DatabaseHost): FailoverSession {
   const link = connectRedis(url, address)
   const listWrites = (attempt: Attempt) => link.call<string[]>(attempt, 'ACL', 'CAT', 'write')
@@ -37,6 +44,15 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
         / addr=(\S+):\d+ .* (lib-name=\S+)/g,
       )
       return Array.from(clients, ([, address, attribute]) => ({ address: address!, attribute: attribute! }))
+    },
+    async listSessions(attempt) {
+      const clients = await link.call<string>(attempt, 'CLIENT', 'LIST')
+      const addresses = JSON.parse(await link.call(attempt, relayCommand, 'addresses')) as Record<string, string>
+      return Array.from(clients.matchAll(/ addr=\S+:(\d+) .*/g)).flatMap(([line, port]) => {
+        const address = addresses[port!]
+        const kind = subscriberKinds.find(([pattern]) => pattern.test(line))?.[1] ?? null
+        return address === undefined ? [] : { address, port: Number(port), kind }
+      })
     },
     loseVolatileState: (attempt) => flushScripts(attempt).then(() => []),
     disconnect: (attempt) =>

@@ -82,3 +82,11 @@ void test('the gate holds the reply to EXEC, but not to a read or a queued write
   admin.end()
   assert.equal(await reply, command('EXEC'))
 })
+
+void test('the relay lists the address of each client by its own port at the server', async (context) => {
+  const open = await startRelay(context)
+  const client = open()
+  client.write('PING\r\n')
+  await once(client, 'data')
+  assert.match(await exchange(client, command(relayCommand, 'addresses')), /ECHO\r\n.*\r\n\{"\d+":"127\.0\.0\.1"\}/)
+})

@@ -7,7 +7,8 @@ import { gateCommand, type GatedClient, RelayGate } from './relay-gate.ts'
 
 /**
  * The relay's own command. `demote`, followed by the commands to refuse, makes every connection read-only. `promote` lets
- * later connections write, and `restore` lets all write.
+ * later connections write, and `restore` lets all write. `addresses` returns the address of each client, by the port
+ * from which Redis sees it.
  */
 export const relayCommand = 'firedrill-role'
 
@@ -70,6 +71,7 @@ export function createRelay(port: number): Server {
   let lastDemoted = 0
   let refused = new Set<string>()
   const gate = new RelayGate()
+  const addresses = new Map<number | undefined, string | undefined>()
 
   /** Returns null if the command passes unchanged. */
   function rewrite([first = '', ...rest]: readonly string[], connection: number, client: GatedClient): string | null {
@@ -78,6 +80,7 @@ export function createRelay(port: number): Server {
     gate.observe(client, name)
     if (name === relayCommand) {
       const [action, ...writes] = rest
+      if (action === 'addresses') return encode('ECHO', JSON.stringify(Object.fromEntries(addresses)))
       if (action === 'demote') {
         refused = new Set(writes)
         lastDemoted = Infinity
@@ -133,6 +136,11 @@ export function createRelay(port: number): Server {
   return createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
     accepted += 1
     const server = connect({ host: client.localAddress, port, noDelay: true })
+    server.once('connect', () => {
+      const { localPort } = server
+      addresses.set(localPort, client.remoteAddress?.replace(/^::ffff:/, ''))
+      server.once('close', () => addresses.delete(localPort))
+    })
     // Iterating over a socket directly would destroy it at the end of its input, before the last replies.
     const input = client.iterator({ destroyOnReturn: false })
     const gated = gate.add(client)

@@ -96,6 +96,8 @@ function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultR
   const failed = findAffectedServices(record, { isServing }).filter(({ state }) => state === 'failed')
   return failed.flatMap((affected): readonly Finding[] => {
     const { name, hasEnded: hasRecovered = false } = affected
+    // No setting of a pool makes a subscription again.
+    if (affected.lostSubscriptions.length > 0 && affected.error === undefined) return []
     if (!callers.includes(name))
       return clientsBehindError(affected, record).map((service) => ({ service, symptoms: ['read-only'] }))
     const holdsConnection = heldIn(connectionsOf(record, fault)).some(({ service }) => service === name)

@@ -24,6 +24,7 @@ function describeSymptoms(service: AffectedService, record: DrillRecord): string
   const symptoms = error === undefined ? [] : [`kept logging ${state === 'failed' ? 'a new' : 'an'} error`]
   if (stopped.length > 0)
     symptoms.push(`stopped using ${stopped.map(({ dependency }) => dependency.join('/')).join(', ')}`)
+  for (const { kind, store } of service.lostSubscriptions) symptoms.push(`lacked its ${kind} on ${store}`)
   const clients = clientsBehindError(service, record)
   const cause = clients.length === 0 ? '' : `${clients.join(', ')} kept using a read-only connection, and `
   return `${cause}${name} ${symptoms.join(' and ')}`
@@ -79,8 +80,8 @@ export const serviceRecovery = {
   id: 'service-recovery',
   kind: 'liveness',
   summary:
-    'After the last heal and the recovery limit, no service keeps exiting or logging an error, or has stopped using a dependency, unless it also does so in a healthy period.',
-  remedy: 'Make the service reconnect or restart cleanly. List a harmless error under `ignore`.',
+    'After the last heal and the recovery limit, no service keeps exiting or logging an error, or has lost a subscription or stopped using a dependency, unless it also does so in a healthy period.',
+  remedy: 'Make the service reconnect and subscribe again, or restart cleanly. List a harmless error under `ignore`.',
   excusedBy: ['outside-fault', 'cpu'],
   notApplicable: whyServicesAreUnjudged,
   judge(drill) {

@@ -7,6 +7,7 @@ import { describeMounts } from './bind-mounts.ts'
 import { composeClockSkew } from './clocks.ts'
 import { observeConnections } from './database/connection-observer.ts'
 import { databaseFailover } from './database/failover.ts'
+import { observeSubscriptions } from './database/subscription-observer.ts'
 import { type Definition, loadDefinition, reloadDefinition } from './definition.ts'
 import { describeInternetAccess } from './external-hosts.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, readMembers } from './health.ts'
@@ -99,7 +100,10 @@ export const composeStack: Stack<ComposeTopology> = {
   }),
   dataSets: (topology) => singleDataSet(dataSetName, topology),
   faults: [databaseFailover, composeClockSkew],
-  observers: [{ start: ({ world }) => observeConnections(world as ComposeWorld) }],
+  observers: [
+    { start: ({ world }) => observeConnections(world as ComposeWorld) },
+    { start: ({ world, originNs }) => observeSubscriptions(world as ComposeWorld, originNs) },
+  ],
   commands: addCommands,
   problems: findProblems,
   roles: async (world) => ({ members: await readMembers(world) }),

@@ -9,6 +9,7 @@ import { DependencyMap } from './dependencies.ts'
 import { mostFrequent } from './error-lines.ts'
 import { connectionsOf } from './pools.ts'
 import { findCrashLoop, findRepeatedErrors, findStoppedUses, type RepeatedError, type StoppedUse } from './subjects.ts'
+import { findLostSubscriptions, type LostSubscription } from './subscriptions.ts'
 import { type Assessment, disturbanceOf, type Scene, type ServiceRecord } from './symptom.ts'
 
 /** A service with symptoms. It has the state of the worst one. */
@@ -19,6 +20,7 @@ export interface AffectedService extends Assessment {
   /** The most frequent one. */
   readonly error: RepeatedError | undefined
   readonly stopped: readonly StoppedUse[]
+  readonly lostSubscriptions: readonly LostSubscription[]
 }
 
 /** The members of a cluster may need as long as a returning region. */
@@ -43,7 +45,8 @@ function findAffected(scene: Scene): readonly AffectedService[] {
     const errors = findRepeatedErrors(service, scene)
     const stopped = findStoppedUses(service, scene)
     const loops = findCrashLoop(service, scene)
-    const all = [...errors, ...stopped, ...loops]
+    const subscriptions = findLostSubscriptions(service, scene)
+    const all = [...errors, ...stopped, ...loops, ...subscriptions]
     const state = worstFirst.find((candidate) => all.some((symptom) => symptom.state === candidate))
     if (state === undefined) return []
     const isWorst = (symptom: Assessment): boolean => symptom.state === state
@@ -60,6 +63,7 @@ function findAffected(scene: Scene): readonly AffectedService[] {
       keepsExiting: loops.some(isReported),
       error: mostFrequent(errors.filter(isWorst)) ?? mostFrequent(errors.filter(isReported)),
       stopped: stopped.filter(isReported),
+      lostSubscriptions: subscriptions.filter(isReported),
     }
   })
 }
@@ -72,7 +76,7 @@ export function findAffectedServices(
   record: ServiceRecord,
   { isServing }: Pick<Scene, 'isServing'>,
 ): readonly AffectedService[] {
-  const { services, traffic = [], freshWorld } = record.evidence
+  const { services, traffic = [], subscribers = [], freshWorld } = record.evidence
   const disturbed = disturbanceOf(record)
   if (services === undefined || disturbed === null) return []
   const { observed } = services
@@ -80,7 +84,17 @@ export function findAffectedServices(
   const map = new DependencyMap(services.services, traffic)
   const ignore = record.runbook.topology.ignore ?? { errors: [], dependencies: [] }
   const asOf = (toMs: number) =>
-    findAffected({ ...services, observed: { ...observed, toMs }, disturbed, dueMs, isServing, map, ignore, freshWorld })
+    findAffected({
+      ...services,
+      observed: { ...observed, toMs },
+      disturbed,
+      dueMs,
+      isServing,
+      map,
+      ignore,
+      subscribers,
+      freshWorld,
+    })
 
   const affected = new Map(asOf(observed.toMs).map((service) => [service.name, service]))
   // A long hold must not hide that a service recovered too late.

@@ -3,6 +3,7 @@ import { policy } from '#harness/policy.ts'
 import { availableNsOf } from '#schema/journal.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import type { HealthyPeriod, IgnoreSettings, ServiceEvidence } from '#schema/service-recovery.ts'
+import type { SubscriberList } from '#schema/subscriptions.ts'
 import { commandKind } from '../incidents/causes.ts'
 import type { DrillRecord } from '../record.ts'
 import type { DependencyMap } from './dependencies.ts'
@@ -42,6 +43,7 @@ export interface Scene extends ServiceEvidence {
   readonly isServing: boolean
   readonly map: DependencyMap
   readonly ignore: IgnoreSettings
+  readonly subscribers: readonly SubscriberList[]
   readonly freshWorld: HealthyPeriod | undefined
 }
 

@@ -15,6 +15,7 @@ import {
 } from '#schema/database-failover.ts'
 import { type Service, type Target, targetName } from '#schema/service.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { storeSessions } from '#schema/subscriptions.ts'
 import type { ComposeWorld } from '../health.ts'
 import { composeServices, type ComposeTopology, failoverOf, type ManagedStore, podOf } from '../topology.ts'
 import { type AppSocket, type OwnedSocket, parseSockets } from './sockets.ts'
@@ -152,6 +153,13 @@ export async function readDemotionDoubts(world: ComposeWorld, store: ManagedStor
   const reply = await requestAsAdmin(world, store, 'demotion-doubts', {}, demotionDoubts)
   if ('problem' in reply) throw refusal(store, reply.problem)
   return reply
+}
+
+/** Empty if the product does not show its subscribers. @throws EnvironmentError */
+export async function readSessions(world: ComposeWorld, store: ManagedStore) {
+  const reply = await requestAsAdmin(world, store, 'sessions', {}, storeSessions)
+  if ('problem' in reply) throw refusal(store, reply.problem)
+  return reply.sessions
 }
 
 export function probe(

@@ -1,0 +1,59 @@
+// Lists the services that subscribe to each managed store (contributing/measuring.md#subscriptions).
+import type { DrillRecord, Observation } from '#harness/plugin.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { targetName } from '#schema/service.ts'
+import type { StoreSession, SubscriberList } from '#schema/subscriptions.ts'
+import type { ComposeWorld } from '../health.ts'
+import { failoverOf, type ManagedStore } from '../topology.ts'
+import { readSessions } from './control.ts'
+
+const relistMs = 1000
+
+interface Source {
+  readonly store: ManagedStore
+  /** By address and port. A server may show only a session's last statement, which a later one replaces. */
+  readonly knownKinds: Map<string, StoreSession['kind']>
+  listedMs: number
+}
+
+export async function observeSubscriptions(world: ComposeWorld, originNs: bigint): Promise<Observation | undefined> {
+  const { managedStores = [], instances } = world.topology
+  const sources = managedStores
+    .filter(failoverOf)
+    .map((store): Source => ({ store, knownKinds: new Map(), listedMs: -Infinity }))
+  const lists: SubscriberList[] = []
+
+  async function list(source: Source, { isDisturbed }: { readonly isDisturbed: boolean }): Promise<void> {
+    const { store, knownKinds } = source
+    const [sessions, { hosts }] = await Promise.all([readSessions(world, store), world.wan.readSharedNetwork()])
+    const subscribers = sessions.flatMap((session) => {
+      const id = `${session.address}:${session.port}`
+      const kind = session.kind ?? (isDisturbed ? knownKinds.get(id) : null)
+      const host = hosts.find(({ addresses }) => addresses.includes(session.address))
+      const owner = instances.find((instance) => targetName(instance) === host?.name)
+      if (!kind || owner === undefined || owner.service === store.service) return []
+      knownKinds.set(id, kind)
+      return { service: owner.service, kind }
+    })
+    const distinct = [...new Map(subscribers.map((own) => [`${own.service} ${own.kind}`, own])).values()]
+    const atMs = Math.round(sinceMs(originNs, await world.wan.clockNs()))
+    lists.push({ store: store.service, atMs, subscribers: distinct })
+  }
+
+  async function read({ faults, endNs }: DrillRecord) {
+    const nowMs = sinceMs(originNs, endNs)
+    const isDisturbed = faults.length > 0
+    const isAvailable = faults.every(
+      ({ availableNs, background, permanent }) => availableNs !== null || background || permanent,
+    )
+    const due = subscribed.filter(({ listedMs }) => isAvailable && nowMs - listedMs >= relistMs)
+    for (const source of due) source.listedMs = nowMs
+    await Promise.allSettled(due.map((source) => list(source, { isDisturbed })))
+    return { subscribers: [...lists] }
+  }
+
+  // Without load, no request can subscribe for a moment.
+  await Promise.allSettled(sources.map((source) => list(source, { isDisturbed: false })))
+  const subscribed = sources.filter(({ knownKinds }) => knownKinds.size > 0)
+  return subscribed.length === 0 ? undefined : { read }
+}
