@@ -243,6 +243,14 @@ export const entries: readonly Entry[] = [
       why: "etcd syncs each write, and elects a leader after the power returns. The topology's RTO is for a failover.",
     },
   },
+  {
+    name: 'patroni-permanent-loss',
+    command: ['run', 'region-loss-permanent', '--topology', 'examples/patroni/sync.yaml'],
+    truth: {
+      verdict: 'pass',
+      why: 'The synchronous standby takes over. The survivors log errors only about reaching the lost region.',
+    },
+  },
   watch('failover', {
     verdict: 'pass',
     why: 'The primary stops cleanly, and its standby is promoted and gets the name within the RTO.',
