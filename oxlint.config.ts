@@ -166,7 +166,7 @@ export default {
         'src/util/hybrid-clock.ts',
         'src/world/docker/docker-files.ts',
         'src/harness/drill/live-drill.ts',
-        'src/harness/drill/monitors/stall-watch.ts',
+        'src/harness/drill/monitors/stall-monitor.ts',
         'src/tools/dashboard/**',
         'src/world/steering/traffic.ts',
         'src/cli/commands/up.ts',

@@ -24,8 +24,8 @@ export class NothingToBreak extends FaultUnproven {
   override readonly name = 'NothingToBreak'
 }
 
-/** Interval in which the fault took effect, in monotonic ns on the WAN's kernel. `firstNs` is the incident's t0. */
-export interface FaultEffect {
+/** Interval in which the fault began to act, in monotonic ns on the WAN's kernel. `firstNs` is the incident's t0. */
+export interface FaultOnset {
   readonly firstNs: bigint
   readonly lastNs: bigint
 }
@@ -33,8 +33,8 @@ export interface FaultEffect {
 /** Thrown when an injection fails partway. */
 export class InjectionFailed extends UserError {
   override readonly name = 'InjectionFailed'
-  /** Interval during which the fault may have had an effect. */
-  readonly effect: FaultEffect
+  /** Interval in which the fault may have begun to act. */
+  readonly onset: FaultOnset
   /** Whether the partial injection was rolled back. */
   readonly isUndone: boolean
   /** The ledger entry. It remains in the ledger if the rollback failed. */
@@ -42,11 +42,11 @@ export class InjectionFailed extends UserError {
 
   constructor(
     message: string,
-    { effect, isUndone, entry }: Pick<InjectionFailed, 'effect' | 'isUndone' | 'entry'>,
+    { onset, isUndone, entry }: Pick<InjectionFailed, 'onset' | 'isUndone' | 'entry'>,
     cause: unknown,
   ) {
     super(message, { cause })
-    this.effect = effect
+    this.onset = onset
     this.isUndone = isUndone
     this.entry = entry
   }
@@ -168,7 +168,7 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, N
     world: RunningWorld<T> & Needs,
     entry: LedgerEntry,
     step?: FaultStep & { readonly spec: Spec },
-  ): Promise<FaultEffect>
+  ): Promise<FaultOnset>
   /**
    * Verifies that the fault took effect.
    * @returns a description of the evidence

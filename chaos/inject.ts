@@ -10,7 +10,7 @@ import { repeat } from '#util/repeat.ts'
 import { messageOf } from '#util/errors.ts'
 import { faultDurationMs, leaseMs, renewIntervalMs } from '#schema/fault-lease.ts'
 import { readStackClaims } from '#world/registry.ts'
-import { type FaultEffect, FaultImpossible, type FaultStep, InjectionFailed, NothingToBreak } from './fault.ts'
+import { type FaultOnset, FaultImpossible, type FaultStep, InjectionFailed, NothingToBreak } from './fault.ts'
 import { FaultMayBeActive } from './faults/command-ledger.ts'
 import { faultOfWorld, supportsFault } from './library.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
@@ -19,7 +19,7 @@ import { recordFailedHeal, requireNoUnhealedFault } from './unhealed.ts'
 
 export interface InjectedFault {
   readonly entry: LedgerEntry
-  readonly effect: FaultEffect
+  readonly onset: FaultOnset
 }
 
 /** Returns the reason why this world or machine does not support the fault, or null if it does. */
@@ -113,7 +113,7 @@ export async function injectFault(
     ? repeat({ everyMs: renewIntervalMs, unref: true }, () => renewFault(world, entry))
     : null
   try {
-    return { entry, effect: await handler.inject(world, entry, step && { ...step, spec }) }
+    return { entry, onset: await handler.inject(world, entry, step && { ...step, spec }) }
   } catch (error) {
     if (error instanceof NothingToBreak) {
       await forget(world, entry.id)
@@ -126,7 +126,7 @@ export async function injectFault(
       : `the rollback also failed (${left}). Run ./firedrill fault heal --world ${world.name}`
     const message = left === null ? messageOf(error) : `${messageOf(error)}; ${help}`
     const isUndone = left === null
-    throw new InjectionFailed(message, { effect: { firstNs: nowNs, lastNs }, isUndone, entry }, error)
+    throw new InjectionFailed(message, { onset: { firstNs: nowNs, lastNs }, isUndone, entry }, error)
   }
 }
 

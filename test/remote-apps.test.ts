@@ -2,7 +2,7 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { watchExits } from '#harness/drill/monitors/exit-watch.ts'
+import { monitorExits } from '#harness/drill/monitors/exit-monitor.ts'
 import { readUptimeMs } from '#harness/drill/reset/repair-apps.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 import { targetName } from '#schema/service.ts'
@@ -25,7 +25,7 @@ void test("an app's uptime does not depend on the clock of its host", async () =
 void test('an exit is noticed after the event stream has closed', async () => {
   const world = createFakeWorld((await loadApp()).topology)
   {
-    using exits = await watchExits(world)
+    using exits = await monitorExits(world)
     world.breakEvents()
     await pollFor(async () => world.openEventStreams === 1, 5000)
     world.emit('app.local', 'die')

@@ -53,7 +53,7 @@ const renew = (entry: LedgerEntry): void => void watchdogs.get(idOf(entry))?.chi
 
 export const commandFault: Fault<Topology, typeof options, unknown> = {
   kind: 'command',
-  traits: { hasUnknownEffect: true },
+  traits: { hasUnknownOnset: true },
   summary: 'run your own commands on this machine to inject and heal a fault of an external system',
   alternative: 'an exec step',
   target: z.literal('the system').default('the system').describe('Omit it: the commands determine the target.'),

@@ -18,13 +18,13 @@ function describeDisks(world: ContainerWorld, disks: readonly Disk[]): string {
 }
 
 /** @param verb the fault's effect, such as `erased` */
-async function describeEffect(world: ContainerWorld, target: string, verb: string): Promise<string> {
+async function describeImpact(world: ContainerWorld, target: string, verb: string): Promise<string> {
   const targets = servicesOf(world.topology, target)
   const disks = await world.disks.list(targets)
   const spared = disks.filter((disk) => isSpared(disk, targets))
   const affected = disks.filter((disk) => !spared.includes(disk))
-  const effect = `${verb} ${describeDisks(world, affected)}`
-  return spared.length === 0 ? effect : `${effect}; spared the shared ${describeDisks(world, spared)}`
+  const description = `${verb} ${describeDisks(world, affected)}`
+  return spared.length === 0 ? description : `${description}; spared the shared ${describeDisks(world, spared)}`
 }
 
 async function readDisks(world: ContainerWorld, target: string): Promise<readonly DiskState[]> {
@@ -92,7 +92,7 @@ function conditionFault(steps: {
     async prove(world, { target }) {
       const problem = await findUnaffected(world, target)
       if (problem !== null) throw new FaultUnproven(problem)
-      return describeEffect(world, target, steps.evidence)
+      return describeImpact(world, target, steps.evidence)
     },
 
     probeEnded: (world, { target }) => findUnaffected(world, target),
@@ -160,12 +160,12 @@ export const diskLoss: Fault = {
 
   async inject(world, { target }) {
     const targets = servicesOf(world.topology, target)
-    const effect = await world.wan.time(() => world.kill(targets))
+    const description = await world.wan.time(() => world.kill(targets))
     await world.disks.wipe(targets)
-    return effect
+    return description
   },
 
   async prove(world, entry) {
-    return `${await containerKill.prove(world, entry)}; ${await describeEffect(world, entry.target, 'erased')}`
+    return `${await containerKill.prove(world, entry)}; ${await describeImpact(world, entry.target, 'erased')}`
   },
 }

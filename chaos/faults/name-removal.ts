@@ -49,10 +49,10 @@ export function withNameRemoval(fault: Fault): Fault {
     },
     survey: async (world, spec) => ({ ...(await fault.survey?.(world, spec)), [key]: spec[key] }),
     async inject(world, entry) {
-      const effect = await fault.inject(world, entry)
+      const onset = await fault.inject(world, entry)
       for (const service of removed(world.topology, entry))
         if (await isInForce(world, entry)) await world.kill([namespaceOwner(service)])
-      return effect
+      return onset
     },
     async prove(world, entry) {
       const proof = await fault.prove(world, entry)

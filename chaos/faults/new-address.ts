@@ -50,11 +50,11 @@ export function withNewAddress(fault: Fault): Fault {
       return { ...(await fault.survey!(world, { ...spec, 'remove-names': true })), moves }
     },
     async inject(world, entry) {
-      const effect = await fault.inject(world, entry)
+      const onset = await fault.inject(world, entry)
       const { moves } = moveDetail.parse(entry.detail)
       for (const service of moved(world.topology, entry))
         if (await isInForce(world, entry)) await world.replaceAddresses(namespaceOwner(service), moves)
-      return effect
+      return onset
     },
     async prove(world, entry) {
       const { moves } = moveDetail.parse(entry.detail)

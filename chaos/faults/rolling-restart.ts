@@ -93,7 +93,7 @@ export const rollingRestart: Fault = {
     const counts = await waitForTraffic(world, entry, replicas, counter, step)
     const matchedPackets = counts.reduce((total, count) => total + count)
     const restarts: ReplicaRestart[] = []
-    const effect = await world.wan.time(async () => {
+    const onset = await world.wan.time(async () => {
       for (const [index, replica] of replicas.entries()) {
         if (await isCancelled(world, entry, step)) return
         const result = await restart(world, entry, replica, step)
@@ -106,7 +106,7 @@ export const rollingRestart: Fault = {
       }
     })
     rollouts.set(entry, { restarts, matchedPackets })
-    return effect
+    return onset
   },
 
   async prove(world, entry) {

@@ -75,7 +75,7 @@ function validate(topology: Topology, spec: FaultSpec): readonly FaultOptionErro
   return [{ key: 'target', expected, found: JSON.stringify(spec.target) }]
 }
 
-async function survey(world: ContainerWorld, spec: FaultSpec, effect: Pick<LinkChange, 'set' | 'turns'>) {
+async function survey(world: ContainerWorld, spec: FaultSpec, impairment: Pick<LinkChange, 'set' | 'turns'>) {
   const { hosts, wanAddresses, alternates = {} } = await world.wan.readSharedNetwork()
   const addresses = new Map<string, readonly string[]>(hosts.map((host) => [host.name, host.addresses]))
   // The fault also covers the address to which a service may move. The proof uses the first.
@@ -98,7 +98,7 @@ async function survey(world: ContainerWorld, spec: FaultSpec, effect: Pick<LinkC
       to: [...new Set(pairs.flatMap(([, receiver]) => valuesOf(receiver)))],
     })
     const filter = { ...ends(addressesOf), port: spec['port'] }
-    return { ...ends(({ site }) => site), ...effect, filter, expiresInMs: faultDurationMs(spec) }
+    return { ...ends(({ site }) => site), ...impairment, filter, expiresInMs: faultDurationMs(spec) }
   })
   const paths = directions.flat().flatMap(pathsOf)
   if (paths.length === 0) throw new NothingToBreak(`the sides of ${spec.target} share no network. Name other services`)
@@ -195,7 +195,7 @@ const traffic: FaultHandler = {
 /** @param fault handles whole links. Its `detail` supplies `set` (default: a cut) and `turns` */
 export function withServiceTraffic(fault: Fault): Fault {
   const handlerOf = ({ detail }: LedgerEntry): FaultHandler => ('paths' in detail ? traffic : fault)
-  const effect = z.object({ set: linkChange.shape.set.default({ up: false }), turns: linkChange.shape.turns })
+  const impairment = z.object({ set: linkChange.shape.set.default({ up: false }), turns: linkChange.shape.turns })
   return {
     ...fault,
     validate: (topology, spec) => [
@@ -211,7 +211,7 @@ export function withServiceTraffic(fault: Fault): Fault {
       return sites.filter((site) => isElector(topology, site))
     },
     survey: async (world, spec) =>
-      selectsTraffic(spec) ? survey(world, spec, effect.parse(fault.detail!(world.topology, spec))) : {},
+      selectsTraffic(spec) ? survey(world, spec, impairment.parse(fault.detail!(world.topology, spec))) : {},
     inject: (world, entry) => handlerOf(entry).inject(world, entry),
     prove: (world, entry) => handlerOf(entry).prove(world, entry),
     observe: async (world, entry, stage) => (await handlerOf(entry).observe?.(world, entry, stage)) ?? {},

@@ -138,12 +138,12 @@ export const dnsFail: Fault<Topology, typeof options> = {
   summary: 'make authoritative DNS servers return SERVFAIL, nothing, stale records or empty answers',
   describe(topology, { target, mode }) {
     const isAll = servicesOf(topology, target).length === topology.regions.length
-    const effect = isAll
+    const onset = isAll
       ? 'lookups fail once the TTL of cached records expires'
       : 'resolvers fall back to the other servers'
     const behavior = {
-      servfail: `answer SERVFAIL; ${effect}`,
-      silent: `do not answer; ${effect}`,
+      servfail: `answer SERVFAIL; ${onset}`,
+      silent: `do not answer; ${onset}`,
       stale: 'keep returning the current records, even after a failover',
       empty: 'return no address; resolvers cache that answer for the negative TTL, even after the heal',
     }

@@ -37,10 +37,10 @@ async function watched(fault: FaultSpec, world = createFakeWorld()): Promise<Rig
     onSnapshot: () => {},
   })
   await monitor.start()
-  const { entry, effect } = await injectFault(world, 'drill', fault)
-  monitor.begin(entry, effect)
+  const { entry, onset } = await injectFault(world, 'drill', fault)
+  monitor.begin(entry, onset)
   await monitor.poll()
-  return Object.assign(state, { monitor, entry, firstNs: effect.firstNs })
+  return Object.assign(state, { monitor, entry, firstNs: onset.firstNs })
 }
 
 const why = ({ monitor, entry }: Rig): string | null => monitor.observed(entry.id).ended?.why ?? null
@@ -75,8 +75,8 @@ void describe('detecting the end of a fault', () => {
       }
       const looking = monitor.poll()
       await requestStarted.promise
-      const { entry, effect } = await injectFault(world, receives ? 'other' : 'drill', dead)
-      monitor.begin(entry, effect)
+      const { entry, onset } = await injectFault(world, receives ? 'other' : 'drill', dead)
+      monitor.begin(entry, onset)
       if (receives) world.emit('redis.a', 'start')
       world.containers = containers
       answered.resolve(undefined)

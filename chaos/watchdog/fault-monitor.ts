@@ -11,7 +11,7 @@ import {
   ledgerEntryStatus,
 } from '#schema/fault-status.ts'
 import { repeat, type Repetition } from '#util/repeat.ts'
-import { type FaultEffect, isMomentary } from '../fault.ts'
+import { type FaultOnset, isMomentary } from '../fault.ts'
 import { WorldPoller } from '../proof/poller.ts'
 import { faultOfWorld } from '../library.ts'
 import { claimsOf } from '../conflicts.ts'
@@ -31,7 +31,7 @@ export interface FaultObservation {
 
 interface MonitoredFault {
   readonly entry: LedgerEntry
-  readonly effect: FaultEffect
+  readonly onset: FaultOnset
   /** When each method last confirmed the fault, in ms on the harness's clock. Empty if the fault is no longer monitored. */
   readonly seenAtMs: Map<'snapshot' | 'probe', number>
   ended: FaultEnd | null
@@ -71,7 +71,7 @@ export class FaultMonitor {
     this.#timer ??= repeat({ everyMs: pollIntervalMs, fixedDelay: true, unref: true }, () => this.#enqueue())
   }
 
-  begin(entry: LedgerEntry, effect: FaultEffect): void {
+  begin(entry: LedgerEntry, onset: FaultOnset): void {
     // Docker's events for this fault may not have arrived yet.
     this.#poller.invalidate()
     const handler = faultOfWorld(this.#world, entry.kind)
@@ -81,7 +81,7 @@ export class FaultMonitor {
     if (handler.probeEnded !== undefined) ways.push('probe')
     this.#watched.set(entry.id, {
       entry,
-      effect,
+      onset,
       seenAtMs: new Map(ways.map((method) => [method, nowMs])),
       ended: null,
       unmonitoredMs: 0,
@@ -141,10 +141,10 @@ export class FaultMonitor {
 
   #judge(watched: MonitoredFault, snapshot: FaultSnapshot): void {
     if (watched.seenAtMs.size === 0) return
-    const { entry, effect } = watched
+    const { entry, onset } = watched
     const { topology } = this.#world
     const handler = faultOfWorld(this.#world, entry.kind)
-    const events = snapshot.events.filter(({ atNs }) => atNs > effect.firstNs)
+    const events = snapshot.events.filter(({ atNs }) => atNs > onset.firstNs)
     const judgement = firstEnd(
       handler.endedIn?.(topology, entry, { ...snapshot, events }) ?? 'unseen',
       ledgerEntryStatus(entry, snapshot),

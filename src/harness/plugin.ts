@@ -21,8 +21,8 @@ export { HostUnreachable } from '#world/swarm/host-client.ts'
 export { recreateCommand } from '#world/topology-environment.ts'
 
 // Drills.
-export type { CommandWatcher, FinalStateContext, FinalStateReader, OperatorCommand } from './stack.ts'
-export { watchRivalPrimaries } from './drill/final-state/recovery-wait.ts'
+export type { CommandListener, FinalStateContext, FinalStateReader, OperatorCommand } from './stack.ts'
+export { monitorRivalPrimaries } from './drill/final-state/recovery-wait.ts'
 
 // Faults.
 export { claimsOfOtherFaults } from '#chaos/conflicts.ts'

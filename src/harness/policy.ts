@@ -56,7 +56,7 @@ export const policy = {
   /** A low rate would otherwise need a sample of many minutes. */
   maxSampleSeconds: 30,
   /** The load continues for at least this long after the last change, to reveal a late relapse. */
-  minWatchMs: 7000,
+  minObservationMs: 7000,
 
   // How long a drill observes its clients
 

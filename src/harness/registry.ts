@@ -58,7 +58,7 @@ export function appsOf(topology: Topology): readonly Service[] {
 }
 
 /** The services to which the rule `service-recovery` applies. */
-export function watchedServicesOf(topology: Topology): readonly Service[] {
+export function monitoredServicesOf(topology: Topology): readonly Service[] {
   return listServices(topology).filter(({ isWatched, kind }) => isWatched && kind === 'stack')
 }
 

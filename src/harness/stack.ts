@@ -69,7 +69,7 @@ export interface OperatorCommand extends Pick<ActionSpec, 'force' | 'outcomes'> 
   readonly dataSet?: string | undefined
 }
 
-export interface CommandWatcher {
+export interface CommandListener {
   /** Cancels the preparation. A command that was already sent is still awaited. */
   readonly signal?: AbortSignal
   /** Receives a message that describes the outcome. */
@@ -204,7 +204,7 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
     writes: readonly Operation[],
   ): Promise<readonly string[]>
   /** Sends an operator command. @throws EnvironmentError if it is rejected or its outcome is unknown */
-  operate?(world: RunningWorld<T> & Needs, command: OperatorCommand, watcher: CommandWatcher): Promise<void>
+  operate?(world: RunningWorld<T> & Needs, command: OperatorCommand, listener: CommandListener): Promise<void>
   /**
    * Restores the initial configuration and waits until it is healthy. Default: only waits.
    * @returns a message for each store that earlier drills have nearly filled. The next drill then gets a new world.

@@ -97,7 +97,7 @@ const faultTraits = z.object({
   /** Its targets lose the data that they have not synced. */
   cutsPower: z.boolean().optional(),
   /** Only the clients' operations show whether and when it took effect. */
-  hasUnknownEffect: z.boolean().optional(),
+  hasUnknownOnset: z.boolean().optional(),
   /** Its targets return before the heal, but the old connections stay broken until the heal closes them. */
   returnsBeforeHeal: z.boolean().optional(),
 })
@@ -422,7 +422,7 @@ const dataSetJournal = z.object({
    * The load ran for `watchedMs` after the last fault, command or heal, of which `waitedMs` followed the last step. A
    * later relapse was not tested. Absent if the drill did not wait for a sample.
    */
-  finalWatch: z.object({ watchedMs: z.number(), waitedMs: z.number() }).optional(),
+  finalObservation: z.object({ watchedMs: z.number(), waitedMs: z.number() }).optional(),
   /** Absent for the `set` workload. */
   consistency: consistency.optional(),
   /** Sorted by start time. */

@@ -33,7 +33,7 @@ export const stackFacts = z.object({
   /** The services that receive the writes of an HTTP workload. */
   writeHosts: z.array(z.string()).readonly().optional(),
   /** Set if the drill reads the errors and the traffic of each service. */
-  hasWatchedServices: z.literal(true).optional(),
+  hasMonitoredServices: z.literal(true).optional(),
   /** Set if only their traffic shows whether a worker or a further store does its work. */
   isJudgedByTraffic: z.literal(true).optional(),
   effect: effectFacts.optional(),

@@ -1,6 +1,6 @@
 // Measures the bridges of a new world under a fixed load, and compares the two kinds.
 import { z } from 'zod'
-import { percentile } from '#harness/measure/incidents/service.ts'
+import { percentile } from '#harness/measure/incidents/windows.ts'
 import { renderTable } from '#util/text-table.ts'
 import { sum } from '#harness/report/distribution.ts'
 import { mapSites, otherRegions } from '#schema/layout.ts'

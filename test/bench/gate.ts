@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
 import { ports } from '#schema/sites.ts'
-import { percentile } from '#harness/measure/incidents/service.ts'
+import { percentile } from '#harness/measure/incidents/windows.ts'
 import { renderTable } from '#util/text-table.ts'
 import type { DeveloperBenchOptions } from './options.ts'
 import type { BenchResult } from './bench.ts'

@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { ordersView } from '#shipped-stacks/reference/control/data-set-view.ts'
 import { findIntactAttachments } from '#shipped-stacks/reference/final-reads/object-reads.ts'
-import { percentile } from '#harness/measure/incidents/service.ts'
+import { percentile } from '#harness/measure/incidents/windows.ts'
 import { attachment, attachmentBytes } from '#services/shared/reference/attachments.ts'
 import { otherRegions } from '#schema/layout.ts'
 import { ports } from '#schema/sites.ts'

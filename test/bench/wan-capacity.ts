@@ -1,7 +1,7 @@
 // Finds the highest packet rate at which one WAN link keeps its delay.
 import { z } from 'zod'
 import { discardPort } from '#schema/wan.ts'
-import { percentile } from '#harness/measure/incidents/service.ts'
+import { percentile } from '#harness/measure/incidents/windows.ts'
 import { areasOf } from '#schema/layout.ts'
 import { ports } from '#schema/sites.ts'
 import type { ContainerWorld } from '#world/running-world.ts'

@@ -167,7 +167,7 @@ const drillExamples: Examples = {
 
 const sameServer: Period = ['on db1', 0, 50]
 const series = (toS: number) => withObjectives(watch([failover, ['down', 20, toS]]), { rto: '12s' })
-const commanded = (periods: readonly Period[]) => withFault(drill(periods), { kind: 'command', hasUnknownEffect: true })
+const commanded = (periods: readonly Period[]) => withFault(drill(periods), { kind: 'command', hasUnknownOnset: true })
 
 const watchExamples: Examples = {
   'outage-observed': [
@@ -183,7 +183,7 @@ const watchExamples: Examples = {
     passes('two outages together meet the RTO', series(21), 'no series of outages'),
     isUnknown('only each of them does', series(23), 'a series of outages lasted'),
   ],
-  'effect-observed': [
+  'onset-observed': [
     passes('clients notice a command', commanded([failover]), 'no command or manual step went unnoticed'),
     isUnknown('they do not', commanded([sameServer]), 'no outage and no new server after command'),
     isUnknown(

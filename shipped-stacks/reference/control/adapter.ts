@@ -1,7 +1,7 @@
 // Implements the harness's interfaces for a running reference world.
 import { z } from 'zod'
 import {
-  type CommandWatcher,
+  type CommandListener,
   type FinalStateReader,
   type OperatorCommand,
   steeringProblems,
@@ -51,9 +51,13 @@ export async function reset(
   return describeNearlyFullStores(await readWorldCapacity(world), world.topology)
 }
 
-export async function operate(world: ReferenceWorld, command: OperatorCommand, watcher: CommandWatcher): Promise<void> {
+export async function operate(
+  world: ReferenceWorld,
+  command: OperatorCommand,
+  listener: CommandListener,
+): Promise<void> {
   const views = dataSetViews(world).filter(({ dataSet: { name } }) => name === (command.dataSet ?? name))
-  await movePrimaries(await selectDataSetsToMove(views, command), command, watcher)
+  await movePrimaries(await selectDataSetsToMove(views, command), command, listener)
 }
 
 export async function findProblems(
@@ -86,7 +90,7 @@ export async function beginDrill(world: ReferenceWorld, dataSet: DataSet): Promi
   const view = viewFor(world, dataSet)
   // The stores' client libraries are slow to load.
   const readStores = await (await import('./final-state.ts')).prepareFinalReads(view)
-  const readExports = watchExports(view)
+  const readExports = monitorExports(view)
   return async (context) => ({ ...(await readStores(context)), exports: await readExports() })
 }
 
@@ -143,7 +147,7 @@ export async function readRoles(world: ReferenceWorld, dataSet: DataSet, sampleT
 }
 
 /** Exports are the WAL tails that rewinds have discarded. Skips unresponsive agents. */
-function watchExports({ control, dataSet }: DataSetView): () => Promise<readonly ExportedTail[]> {
+function monitorExports({ control, dataSet }: DataSetView): () => Promise<readonly ExportedTail[]> {
   const get = <Shape extends z.ZodType>(region: Region, path: string, reply: Shape): Promise<z.infer<Shape> | null> =>
     control(`postgres.${region}`, { method: 'GET', path, reply, timeoutMs: queryTimeoutMs }).catch(() => null)
   const list = async (region: Region): Promise<readonly string[]> =>

@@ -1,5 +1,5 @@
 // Sends operator commands (switchover, failover, failback) through the gateway to any responsive controller.
-import type { CommandWatcher, OperatorCommand } from '#harness/plugin.ts'
+import type { CommandListener, OperatorCommand } from '#harness/plugin.ts'
 import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { type MoveReply, moveReply, restoreTimeoutMs } from '#services/shared/reference/controller.ts'
 import { otherElectors } from '#schema/layout.ts'
@@ -144,37 +144,37 @@ export async function selectDataSetsToMove(
 export async function movePrimaries(
   views: readonly DataSetView[],
   move: OperatorCommand,
-  watcher: CommandWatcher,
+  listener: CommandListener,
 ): Promise<void> {
   const failures: { readonly name: string; readonly error: Error }[] = []
   await Promise.all(
     views.map(async (view) => {
       const { name, place } = view.dataSet
       const to = moveDestination(move, view)
-      const notifySend = async (): Promise<void> => watcher.onSend?.(name, to)
+      const notifySend = async (): Promise<void> => listener.onSend?.(name, to)
       const destination = to ?? view.topology.home
       let hasEnded = false
       const end = async (error: Error | null): Promise<void> => {
         hasEnded = true
         const failure = unexpectedOutcome(move, error)
         if (failure !== null) failures.push({ name, error: failure })
-        else if (error !== null) watcher.report(error.message)
-        await watcher.ended?.(name, failure?.message ?? null)
+        else if (error !== null) listener.report(error.message)
+        await listener.ended?.(name, failure?.message ?? null)
       }
       const isPlanned = move.kind !== 'failover'
       const run = async (): Promise<void> => {
         const { primary, epoch, reason } = await (isPlanned
-          ? switchover(view, destination, notifySend, watcher.signal, move.force)
+          ? switchover(view, destination, notifySend, listener.signal, move.force)
           : failover(view, { to, acceptDataLoss: move.acceptDataLoss }, notifySend))
-        watcher.report(
+        listener.report(
           `region ${primary ?? 'none'} is primary${place === 0 ? '' : ` of ${name}`} in epoch ${epoch}: ${reason}`,
         )
         await end(null)
-        if (isPlanned && primary !== null) await scaleDown(view, { primary, epoch, hasClients: true }, watcher.signal)
+        if (isPlanned && primary !== null) await scaleDown(view, { primary, epoch, hasClients: true }, listener.signal)
       }
       // A failure to scale down does not fail the move: the watchdog retries it.
       await (isPlanned ? withScalingIntent(view, destination, run) : run()).catch((error: Error) =>
-        hasEnded ? watcher.report(error.message) : end(error),
+        hasEnded ? listener.report(error.message) : end(error),
       )
     }),
   )

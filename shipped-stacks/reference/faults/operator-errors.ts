@@ -33,10 +33,10 @@ interface OperatorError {
   /** PL/pgSQL that sets `touched` to the number of orders that it has changed. */
   readonly damage: string
   /** Completes the sentence "N orders ...". */
-  readonly effect: string
+  readonly consequence: string
 }
 
-function handlerFor({ damage, effect }: OperatorError) {
+function handlerFor({ damage, consequence }: OperatorError) {
   return {
     missingSetting: needsBackups,
     claims: () => ['broken:table orders'],
@@ -60,7 +60,7 @@ function handlerFor({ damage, effect }: OperatorError) {
       const record = await commentOf(world, id)
       if (record === null || !('lsn' in record))
         throw new FaultUnproven('the damaging transaction is not visible on the primary')
-      return `${record.rows} orders ${effect} at LSN ${record.lsn}, in a commit that replication copies`
+      return `${record.rows} orders ${consequence} at LSN ${record.lsn}, in a commit that replication copies`
     },
 
     async probeEnded(world, { id }) {
@@ -92,7 +92,7 @@ function handlerFor({ damage, effect }: OperatorError) {
     async isHealed(world, { id }) {
       const record = await commentOf(world, id)
       if (record === null) return 'the data on the primary is not damaged'
-      return 'outcome' in record ? `${record.rows} orders ${effect}; ${record.outcome}` : null
+      return 'outcome' in record ? `${record.rows} orders ${consequence}; ${record.outcome}` : null
     },
   } satisfies Partial<Fault<ReferenceTopology>>
 }
@@ -104,7 +104,7 @@ export const badDelete: Fault<ReferenceTopology> = {
   examples: [{ target: 'table orders' }],
   ...handlerFor({
     damage: 'DELETE FROM orders; GET DIAGNOSTICS touched = ROW_COUNT',
-    effect: 'were deleted',
+    consequence: 'were deleted',
   }),
   summary: 'delete every order; healing recovers them with a point-in-time restore',
 }
@@ -115,7 +115,7 @@ export const badDeploy: Fault<ReferenceTopology> = {
   examples: [{ target: 'table orders' }],
   ...handlerFor({
     damage: 'ALTER TABLE orders DROP COLUMN item; touched := count(*) FROM orders',
-    effect: 'lost their column item',
+    consequence: 'lost their column item',
   }),
   summary: 'drop a column that the app needs; healing recovers it with a point-in-time restore',
 }

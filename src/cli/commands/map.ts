@@ -5,7 +5,7 @@ import { type Command, Option } from 'commander'
 import { redactCommand } from '#harness/drill/redaction.ts'
 import { type EarlierMap, findEarlierMap, requireSameInputs } from '#harness/drill/resume-map.ts'
 import { readSavedMap, saveMap } from '#harness/record/saved-map.ts'
-import { describeStack, watchedServicesOf } from '#harness/registry.ts'
+import { describeStack, monitoredServicesOf } from '#harness/registry.ts'
 import { runbooksToRun } from '#harness/runbook/cases.ts'
 import { listMapCases, type MapSelection, requireKnown, selectMapCases } from '#harness/runbook/map-cases.ts'
 import { describeMapCases, loadMapRunbook, loadProvisionalMap } from '#harness/runbook/map-runbook.ts'
@@ -111,7 +111,7 @@ async function loadMappableTopology(file: string | undefined): Promise<Topology>
     throw new EnvironmentError(
       `only a compose stack can be mapped, not the shipped stack or external system of ${file}; run ./firedrill init beside your compose file`,
     )
-  const members = watchedServicesOf(topology).filter(({ role }) => role === 'replica')
+  const members = monitoredServicesOf(topology).filter(({ role }) => role === 'replica')
   if (topology.regions.length > 1 || members.length > 1)
     throw new EnvironmentError(
       `${file} has several regions or database members, and a failover would change its dependencies during a map. Drill it with ./firedrill run, or map a topology that has only "compose" and an HTTP "workload"`,

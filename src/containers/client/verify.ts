@@ -135,14 +135,14 @@ export function createVerifier(
     if (driver.writeOnly === 'unverified') return
     if (driver.writeOnly && hasPassed && !withSetup) return
     // A health check asks only whether requests succeed. The rule `effect` judges the worker.
-    const awaitsEffect = testEffect !== undefined && (withSetup || !hasPassed)
+    const awaitsOnset = testEffect !== undefined && (withSetup || !hasPassed)
     const isRead = driver.effect?.isRead === true
-    const { key: written, id } = isRead && awaitsEffect ? await testEffect(write, deadline) : write
+    const { key: written, id } = isRead && awaitsOnset ? await testEffect(write, deadline) : write
     const has = async (key: string): Promise<boolean> => {
       if (!driver.writeOnly) return !(await invoke({ kind: 'read', type: 'contains', key, id })).stale
       return (await driver.finalRead([{ key, id }], deadline.remainingMs)).some(([stored]) => stored === key)
     }
-    if (isRead && !awaitsEffect) return void (await has(written))
+    if (isRead && !awaitsOnset) return void (await has(written))
     const visibility = new Attempt(visibleWithinMs)
     while (!(await has(written))) {
       if (!hasPassed) onDeferred()
@@ -154,7 +154,7 @@ export function createVerifier(
       await setTimeout(100)
     }
     onWritten?.({ key: written, id })
-    if (!isRead && awaitsEffect) await testEffect(write, deadline)
+    if (!isRead && awaitsOnset) await testEffect(write, deadline)
     if (hasPassed) return
     if (await has(unwritten))
       throw new DriverError('the workload found a key that it never wrote; make its read report missing keys', missing)

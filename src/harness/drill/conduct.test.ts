@@ -13,9 +13,9 @@ import type { DrillRecord } from '#harness/measure/record.ts'
 import { Collector } from './collect/collector.ts'
 import { executeDrill, type ExecutionResult } from './conduct.ts'
 import { LiveDrillFile } from './live-drill.ts'
-import { watchHosts } from './monitors/host-watch.ts'
+import { monitorHosts } from './monitors/host-monitor.ts'
 import { StepRunner } from './steps/steps.ts'
-import { AbortWatch } from './monitors/abort-watch.ts'
+import { AbortMonitor } from './monitors/abort-monitor.ts'
 import type { ReaderEnd } from './collect/operation-reader.ts'
 import '#cli/stacks.ts'
 
@@ -87,7 +87,7 @@ async function run(
     loadEnd = end
     return { planned: 7, sent: null, reason: 'client.na is not responding: operations 1 to 6 were never collected' }
   }
-  const abortWatch = new AbortWatch({
+  const abortMonitor = new AbortMonitor({
     conditions: testRunbook['abort-when'],
     view: async () => ({
       endedSince: () => [],
@@ -108,7 +108,7 @@ async function run(
     step: <Result>(_title: string, work: (note: (text: string) => void) => Promise<Result>) => work(() => {}),
   }
   const steps = new StepRunner({
-    hosts: watchHosts(world, collector),
+    hosts: monitorHosts(world, collector),
     world,
     runbook: testRunbook,
     drill: 'drill',
@@ -120,8 +120,8 @@ async function run(
     observations: [],
     progress,
     approve: () => Promise.resolve({ approved: false, by: 'kim' }),
-    signal: AbortSignal.any([signal, abortWatch.signal]),
-    watcher: live,
+    signal: AbortSignal.any([signal, abortMonitor.signal]),
+    listener: live,
   })
   const options = { world, loaded: { runbook: testRunbook }, progress, lost }
   const ended = await executeDrill({
@@ -129,7 +129,7 @@ async function run(
     signal: new AbortController().signal,
     drill: 'drill',
     collector,
-    abortWatches: [abortWatch],
+    abortMonitors: [abortMonitor],
     steps,
     live,
   })
@@ -139,7 +139,7 @@ async function run(
     ...ended,
     interruption,
     load: collector.loads[0].result,
-    evidence: { ...ended.evidence, abort: abortWatch.evidence },
+    evidence: { ...ended.evidence, abort: abortMonitor.evidence },
     world: fake,
     steps,
     loadEnd,

@@ -12,13 +12,13 @@ import { messageOf } from '#util/errors.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import { Interrupted } from '#util/wait.ts'
 import type { Collector } from './collect/collector.ts'
-import { type EffectWatch, watchEffects } from './collect/effect-watch.ts'
+import { type EffectMonitor, monitorEffects } from './collect/effect-monitor.ts'
 import type { SharedCpuMonitor } from './collect/shared-cpu-monitor.ts'
 import type { LiveDrillFile } from './live-drill.ts'
 import type { Progress } from './progress.ts'
 import { StepFailed } from './steps/branch.ts'
 import type { StepRunner } from './steps/steps.ts'
-import type { AbortWatch } from './monitors/abort-watch.ts'
+import type { AbortMonitor } from './monitors/abort-monitor.ts'
 
 /** Lead times that let every client receive the start and end times before they occur. */
 const beginsInNs = 300_000_000n
@@ -48,7 +48,7 @@ export interface ExecutionContext {
   readonly drill: string
   readonly collector: Collector
   /** One per data set. */
-  readonly abortWatches: readonly AbortWatch[]
+  readonly abortMonitors: readonly AbortMonitor[]
   readonly steps: StepRunner
   readonly live: LiveDrillFile
   /** Aborted on Ctrl-C, on the loss of a host, or when writing to the drill's folder fails. */
@@ -66,11 +66,11 @@ export async function executeDrill(
   run: ExecutionContext,
   onLoadStarted?: () => Promise<void>,
 ): Promise<ExecutionResult> {
-  const { options, collector, abortWatches, steps, live } = run
+  const { options, collector, abortMonitors, steps, live } = run
   // The lookups during the load are no final evidence.
   const evidence: Evidence = { effects: undefined }
   const interruptions: string[] = []
-  using effects = watchEffects({
+  using effects = monitorEffects({
     world: options.world,
     clock: collector.clock,
     load: collector.loads[0],
@@ -82,12 +82,12 @@ export async function executeDrill(
     await steps.liveFaults.start()
     await beginLoad(run, effects)
     await onLoadStarted?.()
-    for (const abortWatch of abortWatches) abortWatch.start()
+    for (const abortMonitor of abortMonitors) abortMonitor.start()
     await steps.method(options.stepProvider)
   } catch (error) {
     interruptions.push(describeInterruption(error))
   } finally {
-    await Promise.all(abortWatches.map((abortWatch) => abortWatch.stop()))
+    await Promise.all(abortMonitors.map((abortMonitor) => abortMonitor.stop()))
     live.rollingBack()
     evidence.rollbackFailures = await rollBack(run)
     await options.progress.step('Heal and end the load', async (note) => {
@@ -142,7 +142,7 @@ export async function returnLostRegions({ options, steps }: ExecutionContext): P
 
 async function beginLoad(
   { options, drill, collector }: ExecutionContext,
-  effects: EffectWatch | undefined,
+  effects: EffectMonitor | undefined,
 ): Promise<void> {
   const { loads } = collector
   if (needsIdleStart(options.loaded.runbook)) await options.world.sleep(idleBeforeLoadMs)

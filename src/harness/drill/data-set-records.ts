@@ -28,7 +28,7 @@ export function dataSetRecordsOf(
   finalStates: readonly InspectedState[],
   evidence: Evidence,
 ): readonly DataSetRecord[] {
-  const { collector, steps, baselines, abortWatches } = run
+  const { collector, steps, baselines, abortMonitors } = run
   return collector.loads.map(({ dataSet, runbook, seed, result, markers }, index) => {
     const finalState = finalStates[index] ?? unread
     const record = {
@@ -48,7 +48,7 @@ export function dataSetRecordsOf(
       eventErrors: collector.eventErrors.filter(belongsTo(dataSet.name)).map(({ reason }) => reason),
       evidence: {
         ...evidence,
-        abort: abortWatches[index]!.evidence,
+        abort: abortMonitors[index]!.evidence,
         world: finalState.world,
         readFailures: finalState.readFailures,
       },

@@ -2,7 +2,7 @@
 import type { Observer } from '#harness/observer.ts'
 import { stackOf } from '#harness/registry.ts'
 import type { Topology } from '#schema/topology.ts'
-import { serviceObserver } from './monitors/service-watch.ts'
+import { serviceObserver } from './monitors/service-monitor.ts'
 
 const coreObservers: readonly Observer[] = [serviceObserver]
 

@@ -45,7 +45,7 @@ export interface Progress {
 }
 
 /** Receives step progress. `at` is the step's path, e.g. `method[2]`. */
-export interface StepsWatcher {
+export interface StepListener {
   began(at: string): void
   noted(at: string, note: string): void
   ended(at: string, failed: string | null, isSkipped: boolean): void

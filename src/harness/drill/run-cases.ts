@@ -5,7 +5,7 @@ import { faultOfWorld } from '#chaos/library.ts'
 import { journalOfCases } from '#harness/journal/cases.ts'
 import { drillName, openDrillFolder, reserveDrillFolder } from '#harness/record/drill-folder.ts'
 import { caseFolder } from '#harness/record/drill-manifest.ts'
-import { watchedServicesOf } from '#harness/registry.ts'
+import { monitoredServicesOf } from '#harness/registry.ts'
 import { caseResultRows } from '#harness/report/cases.ts'
 import { saveCombinedResults } from '#harness/report/past-drill.ts'
 import { casesOf, locationsInCase, type RunbookCase, willRun } from '#harness/runbook/cases.ts'
@@ -19,7 +19,7 @@ import { calibrate } from './calibrate.ts'
 import { SharedCpuMonitor } from './collect/shared-cpu-monitor.ts'
 import { FreshWorld, type WithFreshWorld } from './fresh-world.ts'
 import { LiveDrillFile } from './live-drill.ts'
-import { watchExits } from './monitors/exit-watch.ts'
+import { monitorExits } from './monitors/exit-monitor.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
 import { isFlawless, readUptimeMs } from './reset/repair-apps.ts'
 import { restartApps, staysBroken } from './reset/restart-apps.ts'
@@ -47,7 +47,7 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   const loaded = await calibrate(stated)
   const options = { ...stated, startup, unreachedStore, loaded, freshWorld: freshWorldOf({ ...stated, loaded }) }
   const { progress } = options
-  using exits = await watchExits(options.world)
+  using exits = await monitorExits(options.world)
   if (loaded.runbook.cases === undefined) return await runDrill({ ...options, exits })
   const cases = casesOf(loaded.runbook)
   const kept = cases.filter(willRun).flatMap(({ name }) => options.finished?.get(name) ?? [])
@@ -161,7 +161,8 @@ class CaseRunner {
     const { repairsServices, topology } = this.#options.loaded.runbook
     // Such a case can also break a proxy, or a service that uses no managed store.
     const apps =
-      repairsServices && watchedServicesOf(topology).filter(({ isAppOrProxy, isDormant }) => isAppOrProxy && !isDormant)
+      repairsServices &&
+      monitoredServicesOf(topology).filter(({ isAppOrProxy, isDormant }) => isAppOrProxy && !isDormant)
     const context = { ...this.#options, world: this.#world }
     const restarts = this.#needsRestart ? await restartApps(context, 'before', reason, apps) : []
     const world = (await this.#replaceIfBroken(previous)) ?? (await this.#options.resetWorld?.()) ?? this.#world

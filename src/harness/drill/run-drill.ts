@@ -52,16 +52,16 @@ import {
   type StepProvider,
 } from './conduct.ts'
 import { dataSetRecordsOf, type RecordedRun, unread } from './data-set-records.ts'
-import { announceOutages } from './monitors/outage-watch.ts'
+import { announceOutages } from './monitors/outage-monitor.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
 import { emptyDnsCaches, mayBeDamaged, type Repair, repairApps } from './reset/repair-apps.ts'
 import { restartAffectedServices, type RestartContext } from './reset/restart-apps.ts'
 import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
-import { AbortWatch, abortWatchOptions } from './monitors/abort-watch.ts'
+import { AbortMonitor, abortMonitorOptions } from './monitors/abort-monitor.ts'
 import { type LoadPart, loadPartOf } from './collect/data-set-load.ts'
-import { type HostWatch, watchHosts } from './monitors/host-watch.ts'
+import { type HostMonitor, monitorHosts } from './monitors/host-monitor.ts'
 import type { SharedCpuMonitor } from './collect/shared-cpu-monitor.ts'
-import type { ExitWatch } from './monitors/exit-watch.ts'
+import type { ExitMonitor } from './monitors/exit-monitor.ts'
 import { sampleSurvivors } from './final-state/earlier-writes.ts'
 import type { Operation } from '#schema/operation.ts'
 import { type Target, targetName } from '#schema/service.ts'
@@ -70,9 +70,9 @@ import { checkLinearizability } from './final-state/linearizability.ts'
 import { evaluateProbe } from './monitors/probes.ts'
 import { findRunbookSecrets, findStepSecrets, redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
 import { alsoShown, type Progress } from './progress.ts'
-import { EndpointWatch } from './monitors/endpoint-watch.ts'
+import { EndpointMonitor } from './monitors/endpoint-monitor.ts'
 import { listObservers } from './observers.ts'
-import { StallWatch } from './monitors/stall-watch.ts'
+import { StallMonitor } from './monitors/stall-monitor.ts'
 import type { Observation } from '#harness/observer.ts'
 import type { FreshWorld } from './fresh-world.ts'
 import { StepRunner } from './steps/steps.ts'
@@ -105,7 +105,7 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
   /** Aborted, together with `signal`, when the world lock is lost. The drill then leaves faults and load untouched. */
   readonly lost?: AbortSignal | undefined
   readonly cpuMonitor?: SharedCpuMonitor | undefined
-  readonly exits?: ExitWatch
+  readonly exits?: ExitMonitor
   readonly unreachedStore?: Target | undefined
   /** An earlier measurement, which gives this drill the same rate. */
   readonly speed?: AppSpeed | undefined
@@ -150,7 +150,7 @@ const operationBytes = 600
 interface Run extends RecordedRun {
   readonly options: DrillOptions
   readonly folder: DrillFolder
-  readonly hosts: HostWatch
+  readonly hosts: HostMonitor
   readonly observations: readonly Observation[]
 }
 
@@ -334,11 +334,11 @@ function prepare({
     return failure && { ...failure, reason: redact(failure.reason) }
   })
   const counted: CountedAreas = (areas, sinceNs) => steps.countedAreas(areas, sinceNs)
-  const abortWatches = collector.loads.map((load, index) => {
-    const common = abortWatchOptions(collector, load, epochsBefore[index]!, counted)
-    return new AbortWatch(index === 0 ? { ...common, probes } : { ...common, of: ` of ${load.dataSet.name}` })
+  const abortMonitors = collector.loads.map((load, index) => {
+    const common = abortMonitorOptions(collector, load, epochsBefore[index]!, counted)
+    return new AbortMonitor(index === 0 ? { ...common, probes } : { ...common, of: ` of ${load.dataSet.name}` })
   })
-  const hosts = watchHosts(options.world, collector, options.signal)
+  const hosts = monitorHosts(options.world, collector, options.signal)
   // A full disk interrupts the drill like Ctrl-C, because unrecorded data cannot be measured.
   const signal = AbortSignal.any([options.signal, hosts.signal, folder.broken])
   const steps: StepRunner = new StepRunner({
@@ -353,9 +353,9 @@ function prepare({
     originNs,
     observations,
     // An abort condition stops only the method. Final reads and checks still run.
-    signal: AbortSignal.any([signal, ...abortWatches.map((abortWatch) => abortWatch.signal)]),
+    signal: AbortSignal.any([signal, ...abortMonitors.map((abortMonitor) => abortMonitor.signal)]),
     drill,
-    watcher: live,
+    listener: live,
     approve: async (question, asking) => {
       if (options.approve === null) return null
       const { approved, from } = await live.confirmPrompt(question, options.approve, asking)
@@ -372,7 +372,7 @@ function prepare({
     folder,
     baselines,
     collector,
-    abortWatches,
+    abortMonitors,
     steps,
     live,
     hosts,
@@ -433,7 +433,7 @@ async function performOnHosts(run: Run): Promise<Outcome> {
 }
 
 async function perform(run: Run): Promise<Outcome> {
-  const conducted = await conductWatched(run)
+  const conducted = await conductMonitored(run)
   const context = { ...run.options, signal: run.signal }
   const { runbook } = run.options.loaded
   const observed = { faults: run.steps.faults, events: run.collector.events, evidence: conducted.evidence }
@@ -469,14 +469,14 @@ async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>
   return { ...conducted, finalStates }
 }
 
-async function conductWatched(run: Run): Promise<ExecutionResult & Pick<Outcome, 'stalls'>> {
-  const watch = new StallWatch(run.collector.clock)
-  watch.start()
-  using endpoints = new EndpointWatch(run.options.world, run.collector)
+async function conductMonitored(run: Run): Promise<ExecutionResult & Pick<Outcome, 'stalls'>> {
+  const monitor = new StallMonitor(run.collector.clock)
+  monitor.start()
+  using endpoints = new EndpointMonitor(run.options.world, run.collector)
   const { collector, folder, options } = run
   const { world, progress, loaded } = options
   using resources = new DisposableStack()
-  const readStalls = () => [...watch.spans(), ...endpoints.offline]
+  const readStalls = () => [...monitor.spans(), ...endpoints.offline]
   const checkpoints = resources.use(loaded.runbook.isResumable && new Checkpoints(run, readStalls))
   async function onLoadStarted(): Promise<void> {
     await checkpoints?.start()
@@ -485,11 +485,11 @@ async function conductWatched(run: Run): Promise<ExecutionResult & Pick<Outcome,
   }
   try {
     const result = await executeDrill(run, onLoadStarted)
-    await watch.stop()
+    await monitor.stop()
     await checkpoints?.finish(result)
     return { ...result, stalls: readStalls() }
   } finally {
-    await watch.stop()
+    await monitor.stop()
     await Promise.allSettled(run.observations.map(async (observation) => observation.stop?.()))
   }
 }

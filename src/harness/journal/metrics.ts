@@ -18,7 +18,7 @@ import { machineLoadOf } from '#harness/measure/uncertainty/machine.ts'
 import { adjustLoss, type MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
 import { policy } from '#harness/policy.ts'
 import type { Reasons } from './reasons.ts'
-import { errorRateOf, finalWatchOf } from '#harness/measure/metrics/error-rate.ts'
+import { errorRateOf, finalObservationOf } from '#harness/measure/metrics/error-rate.ts'
 import type { CutOff } from '#harness/measure/uncertainty/cut-off.ts'
 import { clientMetrics, healthyTrafficOf } from '#harness/measure/metrics/clients.ts'
 import type { InternalMetrics } from '#harness/measure/analysis.ts'
@@ -273,7 +273,7 @@ export function journalMetrics(metrics: Drill, reasons: Reasons) {
     clients: clientMetrics(context),
     ...healthyTrafficOf(context),
     errorRate: errorRateOf(metrics.sample),
-    ...(context.record.evidence.finalWait && { finalWatch: finalWatchOf(context) }),
+    ...(context.record.evidence.finalWait && { finalObservation: finalObservationOf(context) }),
     requests: requestsOf(context, reasons),
     incidents: incidents.map((each, index) => incidentOf(metrics, each, `incidents[${index}]`, reasons)),
     collection: collectionOf(account, record.originNs),

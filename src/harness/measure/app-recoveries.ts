@@ -68,20 +68,20 @@ function timeAfter({ restored, cutOff, cause }: MeasuredIncident, backMs: number
 
 /** @param span begins with the return of the fault's targets */
 export function findLateErrors(
-  { record, services, thresholds }: MeasurementContext,
+  { record, availability, thresholds }: MeasurementContext,
   span: Span,
 ): LateErrors | undefined {
   const { fromMs: backMs, toMs } = span
   const dueMs = backMs + appRecoveryLimitMs(record.runbook.objectives)
-  const areas = [...services.values()]
-  const returns = areas.map(({ service }) =>
-    service.analyze(backMs, toMs).stretches.findLast(({ byMs }) => byMs <= dueMs),
+  const areas = [...availability.values()]
+  const returns = areas.map(({ series }) =>
+    series.analyze(backMs, toMs).stretches.findLast(({ byMs }) => byMs <= dueMs),
   )
   const servedMs = Math.max(...returns.map((stretch) => stretch?.byMs ?? Infinity))
   const sample = takeSample(areas, { fromMs: servedMs, toMs }, Infinity)
   const bad = sample.filter((operation) => isBadOperation(operation, thresholds.p99Ms)).length
-  const lateMs = areas.flatMap(({ service }) =>
-    service.bad().flatMap(({ intendedMs }) => (isWithin(intendedMs, { fromMs: servedMs, toMs }) ? intendedMs : [])),
+  const lateMs = areas.flatMap(({ series }) =>
+    series.bad().flatMap(({ intendedMs }) => (isWithin(intendedMs, { fromMs: servedMs, toMs }) ? intendedMs : [])),
   )
   const isOneMoment = lateMs.length > 0 && Math.max(...lateMs) - Math.min(...lateMs) < policy.windowMs
   const isAllowed = isOneMoment && 1 - bad / sample.length >= thresholds.successRate

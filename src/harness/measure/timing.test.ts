@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { write } from '#test/fixtures/histories.ts'
 import type { ClientOperation } from './history/operations.ts'
-import { ServiceHistory } from './incidents/service.ts'
+import { AvailabilitySeries } from './incidents/windows.ts'
 import {
   compareWithLimit,
   measuredTiming,
@@ -43,6 +43,6 @@ void test('the upper bound of recovery uses the actual start of the next operati
     .map((each): ClientOperation =>
       each.intendedMs === 100 ? { ...each, outcome: 'failed' } : { ...each, startedMs: each.intendedMs + 60 },
     )
-  const [stretch] = new ServiceHistory(operations, thresholds).analyze(0, 10_000).stretches
+  const [stretch] = new AvailabilitySeries(operations, thresholds).analyze(0, 10_000).stretches
   assert.deepEqual([stretch?.fromMs, stretch?.byMs], [100, 260])
 })

@@ -1,6 +1,6 @@
 // Adds to a record everything that measuring would otherwise have to ask the stack and the faults for.
 import { isBlackout, regionsAffectedBy, resolveTargets } from '#chaos/affected-regions.ts'
-import { describeStack, loadTargetOf, watchedServicesOf } from '#harness/registry.ts'
+import { describeStack, loadTargetOf, monitoredServicesOf } from '#harness/registry.ts'
 import { availableNsOf, type FaultRecord } from '#schema/journal.ts'
 import type { Region } from '#schema/sites.ts'
 import type { StackFacts } from '#schema/stack-facts.ts'
@@ -46,7 +46,7 @@ export function stackFactsOf(topology: Topology, deployed = topology): StackFact
   const facts: StackFacts = { label, summary, stores, hasPrimary, hasEpochs, notCovered }
   if (loadTargetOf(topology) === 'database') facts.hasOwnClient = true
   if (writeHosts !== undefined) facts.writeHosts = writeHosts
-  if (watchedServicesOf(topology).length > 0) facts.hasWatchedServices = true
+  if (monitoredServicesOf(topology).length > 0) facts.hasMonitoredServices = true
   if (effect !== undefined) facts.effect = effect
   if (isAvailabilityOnly) facts.isAvailabilityOnly = true
   if (services.some(({ readsKeys }) => readsKeys === 'singly')) facts.isReadIndirectly = true
@@ -89,7 +89,7 @@ export function withStackFacts<Own extends Omit<DataSetRecord, 'stack'>>(
   const { topology } = record.runbook
   const faults = record.faults.map((fault) => withFaultFacts(topology, fault))
   const stack = stackFactsOf(topology, deployed)
-  const programs = watchedServicesOf(topology).filter(({ role, product }) => role !== 'replica' && !product)
+  const programs = monitoredServicesOf(topology).filter(({ role, product }) => role !== 'replica' && !product)
   if (programs.length > 1 || needsIdleStart(record.runbook)) stack.isJudgedByTraffic = true
   return { ...record, faults, stack }
 }

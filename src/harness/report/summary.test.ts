@@ -85,7 +85,7 @@ void test('a PASS has at most 8 rows, and an ordinary one has no warning', () =>
 })
 
 void test('a PASS states for how long it watched for a relapse', () => {
-  const journal = { ...recorded('patroni-asynchronous'), finalWatch: { watchedMs: 7600, waitedMs: 7500 } }
+  const journal = { ...recorded('patroni-asynchronous'), finalObservation: { watchedMs: 7600, waitedMs: 7500 } }
   assert.match(
     renderTerminalSummary({ ...journal, verdict: 'pass' }, { report: '' }).replaceAll(/\s+/g, ' '),
     /a relapse after 7 s/,

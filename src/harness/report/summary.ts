@@ -290,8 +290,8 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
   if (unexercised?.length) untested.add(`${unexercised.join(', ')} (not exercised)`)
   for (const [reason, same] of Map.groupBy(unselected, ({ provider }) => describeOmission(provider)))
     untested.add(`${same.map(({ name }) => name).join(', ')} (${reason})`)
-  const watchedMs = measured.flatMap(({ verdict, finalWatch }) =>
-    verdict === 'pass' ? (finalWatch?.watchedMs ?? []) : [],
+  const watchedMs = measured.flatMap(({ verdict, finalObservation }) =>
+    verdict === 'pass' ? (finalObservation?.watchedMs ?? []) : [],
   )
   if (watchedMs.length > 0) untested.add(`a relapse after ${Math.floor(Math.min(...watchedMs) / 1000)} s`)
   const rows: Row[] = [

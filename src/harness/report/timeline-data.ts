@@ -1,5 +1,5 @@
 // Collects the data that a report embeds for its timeline.
-import { percentile } from '#harness/measure/incidents/service.ts'
+import { percentile } from '#harness/measure/incidents/windows.ts'
 import type { Incident, Journal } from '#schema/journal.ts'
 import { clockOf } from './clock.ts'
 import { lostIds } from './format-metrics.ts'

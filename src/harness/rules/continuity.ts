@@ -1,7 +1,7 @@
 // Service must continue without an optional store, whichever fault takes it away.
 import { countMisses } from '#harness/measure/history/downtime.ts'
 import { type ClientOperation, isBadOperation } from '#harness/measure/history/operations.ts'
-import { meetsThresholds } from '#harness/measure/incidents/service.ts'
+import { meetsThresholds } from '#harness/measure/incidents/windows.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { isWithin, type Span } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'

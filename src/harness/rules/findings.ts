@@ -117,7 +117,7 @@ const availabilityFindings = [
     find({ context, incidents }) {
       const messages = incidents
         .filter(({ cutOff, restored }) => cutOff.restored !== null && restored.ms !== null)
-        .filter(({ cause }) => !cause.hasNoEffect && countsTowardsRto(cause.kind) && !failoverOf(context.record, cause))
+        .filter(({ cause }) => !cause.hasNoOnset && countsTowardsRto(cause.kind) && !failoverOf(context.record, cause))
         .map(({ cause, cutOff }) => `The RTO of ${cause.id} is a lower bound: ${cutOff.restored}.`)
       if (messages.length === 0) return null
       if (context.record.runbook.hasOpenMethod && incidents.some(({ cutOff }) => cutOff.isByCleanup))

@@ -128,10 +128,10 @@ function findLastingOutage({ context }: Drill, { cause, areas, firstWrite, cutOf
   const { rto } = context.record.runbook.objectives
   const overdue: Miss = { kind: 'outage', fromMs: cause.t0Ms + (rto ?? 0), toMs: context.load.toMs }
   const hasSilentGroup = (area: Area): boolean =>
-    context.services.get(area)?.runs.some(({ nextMs }) => nextMs === Infinity) === true
+    context.availability.get(area)?.runs.some(({ nextMs }) => nextMs === Infinity) === true
   const isUnconfirmed = (area: Area): boolean =>
     hasSilentGroup(area) &&
-    context.services.get(area)?.service.lastBadMs(context.load.toMs - policy.windowMs, Infinity) === null
+    context.availability.get(area)?.series.lastBadMs(context.load.toMs - policy.windowMs, Infinity) === null
 
   const unrecovered = [...areas].filter(([, own]) => own.restored.ongoingOutageMs !== null && own.isolation === null)
   const names = unrecovered.map(([area]) => area)
@@ -196,8 +196,8 @@ const latencyAfterRecovery: Rule = {
   remedy: 'Look for requests that still try a former member first, and succeed only after a timeout.',
   excusedBy: ['outside-fault', 'stall', 'cpu'],
   notApplicable: whyNoSample,
-  judge({ context: { services, thresholds }, sample }) {
-    const sporadic = new Set([...services.values()].flatMap((area) => area.sporadic))
+  judge({ context: { availability, thresholds }, sample }) {
+    const sporadic = new Set([...availability.values()].flatMap((area) => area.sporadic))
     const slow = sample.filter((operation) => operation.outcome === 'ok' && sporadic.has(operation))
     const allowed = Math.ceil(sample.length / 100)
     const reason = `${slow.length} of ${sample.length} operations took longer than ${formatMs(thresholds.p99Ms)}`

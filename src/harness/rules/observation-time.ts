@@ -1,6 +1,6 @@
 // How long a drill must observe its clients: before the first fault, after the last change, and during an outage.
 import { isBadOperation } from '#harness/measure/history/operations.ts'
-import type { AreaService } from '#harness/measure/incidents/area-service.ts'
+import type { AreaAvailability } from '#harness/measure/incidents/availability.ts'
 import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
 import { findUnsteadyAreas, servableAreas } from '#harness/measure/incidents/steady-state.ts'
 import type { Drill } from '#harness/measure/measure.ts'
@@ -46,16 +46,16 @@ export function isHopelessOutage(
 }
 
 /** The time of an area's last failure that closely followed another. A single error is no outage. */
-function lastOutageMs({ service }: AreaService, { fromMs, toMs }: Span): number {
-  const timesMs = service.operations
-    .slice(service.indexAt(fromMs), service.indexAt(toMs))
+function lastOutageMs({ series }: AreaAvailability, { fromMs, toMs }: Span): number {
+  const timesMs = series.operations
+    .slice(series.indexAt(fromMs), series.indexAt(toMs))
     .flatMap(({ outcome, intendedMs }) => (outcome === 'ok' ? [] : intendedMs))
   return timesMs.findLast((atMs, index) => atMs - (timesMs[index - 1] ?? -Infinity) < policy.windowMs) ?? fromMs
 }
 
 /** Errors in the first window are effects of the change. */
-function hasRelapsed(area: AreaService, span: Span): boolean {
-  const backMs = area.service.analyze(span.fromMs, span.toMs).stretches[0]?.byMs ?? span.toMs
+function hasRelapsed(area: AreaAvailability, span: Span): boolean {
+  const backMs = area.series.analyze(span.fromMs, span.toMs).stretches[0]?.byMs ?? span.toMs
   return lastOutageMs(area, span) > Math.max(backMs, span.fromMs + policy.windowMs, span.toMs - policy.stableRecoveryMs)
 }
 
@@ -102,8 +102,8 @@ export const stableAtEnd: Rule = {
     // A member that has just caught up can still cause a relapse.
     const resyncedNs = events.findLast(({ source, kind }) => source === 'harness' && kind === 'resynced')?.atNs
     const quietMs = span.toMs - Math.max(span.fromMs, sinceMs(originNs, resyncedNs ?? changedNs))
-    if (quietMs < policy.minWatchMs)
-      return pending(`needs ${formatMs(policy.minWatchMs)} of load after the last change`)
+    if (quietMs < policy.minObservationMs)
+      return pending(`needs ${formatMs(policy.minObservationMs)} of load after the last change`)
     const [unsteady] = findUnsteadyAreas(context, span.fromMs, span.toMs)
     if (unsteady !== undefined) return pending(`not steady: ${unsteady}`)
     const need = findSampleNeed(context, span)

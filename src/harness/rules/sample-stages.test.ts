@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ClientOperation } from '#harness/measure/history/operations.ts'
-import { observeService } from '#harness/measure/incidents/area-service.ts'
-import { thresholdsOf } from '#harness/measure/incidents/service.ts'
+import { observeAvailability } from '#harness/measure/incidents/availability.ts'
+import { thresholdsOf } from '#harness/measure/incidents/windows.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { takeSample } from '#harness/measure/metrics/error-rate.ts'
 import { policy } from '#harness/policy.ts'
@@ -34,30 +34,30 @@ const runbook = {
 const rule = livenessRules.find(({ id }) => id === 'error-rate')!
 
 /** Samples a service whose last change was at time 0. */
-function sampleService(errorRate: number, seed: number): { readonly isPass: boolean; readonly endMs: number } {
+function sampleClients(errorRate: number, seed: number): { readonly isPass: boolean; readonly endMs: number } {
   const random = createRandom(seed, 0)
   const history = successes.map((success, seq) => (random() < errorRate ? failures[seq]! : success))
   const isComplete = (nowMs: number): boolean => {
-    const service = observeService(history.slice(0, nowMs / intervalMs), runbook, false, [])
+    const service = observeAvailability(history.slice(0, nowMs / intervalMs), runbook, false, [])
     const services = new Map([[areas[0], service]])
     const context = { record: { runbook }, thresholds: thresholdsOf(runbook), services, isolations: [] }
     return findSampleNeed(context as unknown as MeasurementContext, { fromMs: 0, toMs: nowMs }) === undefined
   }
-  let endMs = policy.minWatchMs
+  let endMs = policy.minObservationMs
   while (endMs < maxMs && !isComplete(endMs)) endMs += pollMs
   const load = { fromMs: 0, toMs: endMs + overrunMs }
-  const service = observeService(history.slice(0, load.toMs / intervalMs), runbook, false, [])
+  const service = observeAvailability(history.slice(0, load.toMs / intervalMs), runbook, false, [])
   const sample = takeSample([service], load, sampleSize(runbook, areas.length))
   const drill = { context: { thresholds: thresholdsOf(runbook), load }, sample } as unknown as Drill
   return { isPass: [rule.judge(drill)].flat().every(({ status }) => status === 'pass'), endMs }
 }
 
 function passesIn1000Runs(errorRate: number): number {
-  return Array.from({ length: 1000 }, (_, seed) => sampleService(errorRate, seed)).filter(({ isPass }) => isPass).length
+  return Array.from({ length: 1000 }, (_, seed) => sampleClients(errorRate, seed)).filter(({ isPass }) => isPass).length
 }
 
 void test('a flawless service is watched for the minimum time', () => {
-  assert.deepEqual(sampleService(0, 1), { isPass: true, endMs: policy.minWatchMs })
+  assert.deepEqual(sampleClients(0, 1), { isPass: true, endMs: policy.minObservationMs })
 })
 
 void test('twice the allowed error rate passes at most 3 % of the time', (context) => {

@@ -33,7 +33,7 @@ function describeSymptoms(service: AffectedService, record: DrillRecord): string
 function whyServicesAreUnjudged({ context: { record, stack } }: Drill): string | null {
   const { services } = record.evidence
   if (services !== undefined) return disturbanceOf(record) === null ? 'nothing was disturbed' : null
-  return stack.hasWatchedServices ? whyNotCollected(record, services) : 'the stack is not from a compose file'
+  return stack.hasMonitoredServices ? whyNotCollected(record, services) : 'the stack is not from a compose file'
 }
 
 function judgeFailed(service: AffectedService, record: DrillRecord): Outcome {

@@ -84,18 +84,18 @@ function judgeSeries({ record, causes }: MeasurementContext): Outcome {
   return pass('no series of outages exceeded the RTO')
 }
 
-const effectObserved: Rule = {
-  id: 'effect-observed',
+const onsetObserved: Rule = {
+  id: 'onset-observed',
   kind: 'validity',
   summary: "Clients notice each `command` fault or manual step. An exit code, or a person's word, proves nothing.",
   remedy: 'Check that it acts on this system, and follow it with a `wait-for` step.',
   excusedBy: [],
   notApplicable({ context: { record, causes } }) {
-    const isRequested = causes.some(({ hasNoEffect, requestedNs }) => hasNoEffect || requestedNs)
+    const isRequested = causes.some(({ hasNoOnset, requestedNs }) => hasNoOnset || requestedNs)
     return isRequested || record.runbook.topology.external ? null : 'firedrill proves its own faults'
   },
   judge({ context: { record, causes } }) {
-    const unproven = causes.filter(({ hasNoEffect }) => hasNoEffect).map(({ title }) => title)
+    const unproven = causes.filter(({ hasNoOnset }) => hasNoOnset).map(({ title }) => title)
     if (causes.length === 0 && record.steps.some(({ kind }) => kind === 'manual')) unproven.push('a manual step')
     if (unproven.length === 0) return pass('no command or manual step went unnoticed')
     return unknown(
@@ -104,4 +104,4 @@ const effectObserved: Rule = {
   },
 }
 
-export const watchRules: readonly Rule[] = [outageObserved, stableRecovery, effectObserved]
+export const watchRules: readonly Rule[] = [outageObserved, stableRecovery, onsetObserved]

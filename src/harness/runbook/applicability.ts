@@ -2,7 +2,7 @@
 // the topology states for all runbooks is reported as not applicable.
 import { isBlackout, isolatedAreas } from '#chaos/affected-regions.ts'
 import { faultOf } from '#chaos/library.ts'
-import { describeStack, watchedServicesOf } from '#harness/registry.ts'
+import { describeStack, monitoredServicesOf } from '#harness/registry.ts'
 import { anomalyKindsOf } from '#schema/consistency.ts'
 import { messageAnomalyKinds } from '#schema/delivery.ts'
 import {
@@ -84,7 +84,7 @@ function* unexercisedBySteps(runbook: Runbook): Generator<Inapplicable> {
   const hasFailover = leaves.some(({ step }) => step.fault?.kind === 'database-failover' && !step.fault.background)
   if (!hasFailover && timedFaultIds(runbook).length === 0)
     yield* missingFor(['app-recovery'], runbook, 'a database-failover or wait-out fault')
-  if (watchedServicesOf(runbook.topology).length === 0 || !leaves.some(({ step }) => mayDisturb(step)))
+  if (monitoredServicesOf(runbook.topology).length === 0 || !leaves.some(({ step }) => mayDisturb(step)))
     yield* missingFor(['service-recovery'], runbook, 'a fault in a compose stack')
   if (!leaves.some(({ step }) => mayReturn(runbook, step) || waitsOutBlackout(runbook, step)))
     yield* missingFor(['region-return'], runbook, 'a healed fault that stops or cuts off one of several regions')

@@ -1,5 +1,5 @@
 // Generates the runbook of a resilience map. It is validated like a built-in one, and takes the same settings.
-import { describeStack, watchedServicesOf } from '#harness/registry.ts'
+import { describeStack, monitoredServicesOf } from '#harness/registry.ts'
 import type { MapCase, MapPlan } from '#schema/map.ts'
 import { mapCaseOf, type Runbook, type Step } from '#schema/runbook.ts'
 import type { Topology } from '#schema/topology.ts'
@@ -43,7 +43,7 @@ function load(content: object, totalRate: number, settings: MapSettings): Promis
  * @throws RunbookInvalid
  */
 export async function loadProvisionalMap(settings: MapSettings): Promise<Runbook> {
-  const { service } = watchedServicesOf(settings.topology).find(({ site, isDormant }) => site !== null && !isDormant)!
+  const { service } = monitoredServicesOf(settings.topology).find(({ site, isDormant }) => site !== null && !isDormant)!
   const method = [{ fault: { id: 'any', kind: 'container-pause', target: service, 'wait-out': true } }, hold]
   return (await load({ method }, rate.min, settings)).runbook
 }

@@ -10,7 +10,7 @@ import {
 } from '#schema/consistency.ts'
 import type { ReadValue, SharedWorkloadName } from '#schema/workload.ts'
 import { type ClientOperation, isAcked } from '#harness/measure/history/operations.ts'
-import { percentile } from '#harness/measure/incidents/service.ts'
+import { percentile } from '#harness/measure/incidents/windows.ts'
 import { checkKey } from './check-key.ts'
 import { type Heal, measureConvergence } from './convergence.ts'
 import type { Finding, KeyHistory, Model, Read } from './model.ts'

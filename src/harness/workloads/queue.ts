@@ -3,7 +3,7 @@ import type { Consistency } from '#schema/consistency.ts'
 import { countDeliveries, type FinalDeliveries, type Message, type messageAnomalyKinds } from '#schema/delivery.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { type ClientOperation, isAcked } from '#harness/measure/history/operations.ts'
-import { percentile } from '#harness/measure/incidents/service.ts'
+import { percentile } from '#harness/measure/incidents/windows.ts'
 import { firstAfter } from '#harness/measure/sorted.ts'
 import type { ConsistencyInput } from './check.ts'
 

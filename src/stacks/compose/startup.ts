@@ -1,5 +1,5 @@
 // Starts a compose stack and waits until it is set up.
-import { type PrepareContext, type ReadyOptions, type StartContext, watchRivalPrimaries } from '#harness/plugin.ts'
+import { type PrepareContext, type ReadyOptions, type StartContext, monitorRivalPrimaries } from '#harness/plugin.ts'
 import { sitesOf } from '#schema/layout.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { retryUntilSuccess, waitUntil } from '#util/wait.ts'
@@ -167,7 +167,7 @@ export async function waitUntilResolved(
     problems = await findProblems(world)
     return problems.map(({ message }) => message)
   }
-  const isHopeless = isNew ? undefined : watchRivalPrimaries(world)
+  const isHopeless = isNew ? undefined : monitorRivalPrimaries(world)
   const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs, isHopeless)
   if (unmet.length === 0) return
   if (await isHopeless?.()) throw new EnvironmentError(`nothing demotes the second primary: ${unmet.join('; ')}`)

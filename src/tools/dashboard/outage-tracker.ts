@@ -1,8 +1,8 @@
 // Applies the judge's definition of an outage to the latest operations of one load client, in bounded memory.
 // Times are in ms on the world's monotonic clock.
 import { type ClientOperation, toClientOperation } from '#harness/measure/history/operations.ts'
-import { observeService } from '#harness/measure/incidents/area-service.ts'
-import { type BadPeriod, type ServiceHistory, type StatedHypothesis } from '#harness/measure/incidents/service.ts'
+import { observeAvailability } from '#harness/measure/incidents/availability.ts'
+import { type BadPeriod, type AvailabilitySeries, type StatedHypothesis } from '#harness/measure/incidents/windows.ts'
 import { policy } from '#harness/policy.ts'
 import { maxLiveOutages } from '#schema/live-drill.ts'
 import type { Operation } from '#schema/operation.ts'
@@ -56,7 +56,7 @@ export class OutageTracker {
     this.judgedMs = nowMs
     this.operations = this.#listDecided(nowMs, criteria['steady-state-hypothesis'].p99)
     if (this.operations.length === 0) return
-    const history = observeService(this.operations, criteria, criteria.hasEpochs, []).service
+    const history = observeAvailability(this.operations, criteria, criteria.hasEpochs, []).series
     const fromMs = Math.max(this.#fromMs, this.operations[0]!.intendedMs)
     const outages = this.outages.filter((outage) => outage.fromMs < fromMs)
     for (const period of history.badPeriods(fromMs, nowMs)) {
@@ -83,7 +83,7 @@ export class OutageTracker {
     return decided.toReversed()
   }
 
-  #describe(history: ServiceHistory, period: BadPeriod, earlier: ClientOutage | undefined): ClientOutage {
+  #describe(history: AvailabilitySeries, period: BadPeriod, earlier: ClientOutage | undefined): ClientOutage {
     const next = history.operations[history.indexAt(period.toMs, true)]
     const isInside = ({ intendedMs }: Observed): boolean => intendedMs >= period.fromMs && intendedMs <= period.toMs
     const error = this.operations.findLast((own) => isInside(own) && own.error !== undefined)?.error ?? earlier?.error

@@ -15,7 +15,7 @@ import { concealState } from './conceal.ts'
 import { StateBroadcaster } from './live.ts'
 import { emptyObservations } from './observed.ts'
 import { createDashboardServer } from './server.ts'
-import { WorldWatcher } from './watch.ts'
+import { WorldPoller } from './world-poller.ts'
 
 /** Changes within this interval are batched into one update. */
 const publishMs = 100
@@ -50,11 +50,11 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
   const publishing = debounced(publishMs, () => void publish())
   const { topology } = hasDocker ? await requireInventory(source.docker, world) : source
   const observed = emptyObservations(world, topology)
-  const watch = new WorldWatcher(hasDocker ? source.docker : source, observed, publishing)
+  const poller = new WorldPoller(hasDocker ? source.docker : source, observed, publishing)
   const token = randomBytes(24).toString('base64url')
   let port = 0
   const server = await createDashboardServer({
-    watch,
+    poller,
     live,
     metrics: async () => {
       // Imported lazily, because most dashboards are never scraped.
@@ -72,9 +72,9 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
   writeFileSync(dashboardFile(world), JSON.stringify(address), { mode: 0o600 })
   say(`listening on 127.0.0.1:${port}`)
   options.onListening?.()
-  signal.addEventListener('abort', () => watch.stop())
-  if (signal.aborted) watch.stop()
-  await watch.run()
+  signal.addEventListener('abort', () => poller.stop())
+  if (signal.aborted) poller.stop()
+  await poller.run()
   live.end(signal.aborted ? 'the dashboard was stopped' : `world ${world} was removed`)
   await server.close()
   rmSync(dashboardFile(world), { force: true })

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { StateBroadcaster } from './live.ts'
 import { createDashboardServer, type ServerDependencies } from './server.ts'
-import type { WorldWatcher } from './watch.ts'
+import type { WorldPoller } from './world-poller.ts'
 
 void test('every response has the security and no-store headers, including errors and the live stream', async () => {
   const host = 'localhost:7'
   const parts = {
     credentials: () => ({ port: 7, token: 'secret' }),
-    watch: { addViewer: () => undefined } as Partial<WorldWatcher>,
+    poller: { addViewer: () => undefined } as Partial<WorldPoller>,
     live: { add: (page) => page.end() } as Partial<StateBroadcaster>,
   } as Partial<ServerDependencies> as ServerDependencies
   await using server = await createDashboardServer(parts)
@@ -34,7 +34,7 @@ void test('every response has the security and no-store headers, including error
 })
 
 test('without a game day, nothing is offered and a step is refused with the way to start one', async () => {
-  const parts = { credentials: () => ({ port: 7, token: 'secret' }), watch: { observed: { world: 'no-game-day' } } }
+  const parts = { credentials: () => ({ port: 7, token: 'secret' }), poller: { observed: { world: 'no-game-day' } } }
   await using server = await createDashboardServer(parts as ServerDependencies)
   const headers = { host: 'localhost:7', origin: 'http://localhost:7', authorization: 'Bearer secret' }
   const send = (body: object) => server.inject({ method: 'POST', url: '/api/steps', headers, body })

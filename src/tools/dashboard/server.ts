@@ -14,7 +14,7 @@ import { checkAccess, type AccessPolicy, reportPath } from './access.ts'
 import { approvalRequest, approve, listOffers, sendStep } from './actions.ts'
 import type { StateBroadcaster } from './live.ts'
 import { Tickets } from './tickets.ts'
-import type { WorldWatcher } from './watch.ts'
+import type { WorldPoller } from './world-poller.ts'
 
 const bodyLimitBytes = 64 * 1024
 const clientFolder = join(checkout, 'src/tools/dashboard/client')
@@ -54,7 +54,7 @@ const reportHeaders: FastifyHelmetOptions = {
 }
 
 export interface ServerDependencies {
-  readonly watch: WorldWatcher
+  readonly poller: WorldPoller
   readonly live: StateBroadcaster
   /** Renders the world's metrics in the Prometheus text format. */
   readonly metrics: () => Promise<string>
@@ -70,8 +70,8 @@ export async function createDashboardServer(parts: ServerDependencies): Promise<
   await server.register(helmet, defaultHeaders)
   addAccessCheck(server, () => ({ ...parts.credentials(), pages, takeTicket: (ticket) => tickets.redeem(ticket) }))
   addPages(server, parts)
-  addReport(server, tickets, parts.watch)
-  addActions(server, parts.watch)
+  addReport(server, tickets, parts.poller)
+  addActions(server, parts.poller)
   server.setNotFoundHandler((incoming, reply) =>
     reply.code(404).send({ reason: `no route for ${incoming.method} ${incoming.url}` }),
   )
@@ -90,7 +90,7 @@ function addAccessCheck(server: FastifyInstance, policy: () => AccessPolicy): vo
   })
 }
 
-function addPages(server: FastifyInstance, { watch, live, metrics }: ServerDependencies): void {
+function addPages(server: FastifyInstance, { poller, live, metrics }: ServerDependencies): void {
   for (const { path, type, load } of assets)
     server.get(path, (_incoming, reply) => reply.type(`${type}; charset=utf-8`).send(load()))
   server.get('/metrics', async (_incoming, reply) => {
@@ -100,22 +100,22 @@ function addPages(server: FastifyInstance, { watch, live, metrics }: ServerDepen
   server.get('/api/live', (_incoming, reply) => {
     reply.hijack()
     reply.raw.writeHead(200, { 'content-type': 'application/x-ndjson; charset=utf-8' })
-    live.add(reply.raw, () => watch.removeViewer())
-    watch.addViewer()
+    live.add(reply.raw, () => poller.removeViewer())
+    poller.addViewer()
   })
 }
 
-function addReport(server: FastifyInstance, tickets: Tickets, watch: WorldWatcher): void {
+function addReport(server: FastifyInstance, tickets: Tickets, poller: WorldPoller): void {
   server.post('/api/report-ticket', () => ({ done: `${reportPath}?ticket=${tickets.issue()}` }))
   server.get(reportPath, { helmet: reportHeaders }, async (_incoming, reply) => {
-    const drill = await readLiveDrill(watch.observed.world)
+    const drill = await readLiveDrill(poller.observed.world)
     const report = drill === null ? null : await readFile(join(drill.folder, 'report.html')).catch(() => null)
     if (report === null) return reply.code(404).type('text/plain').send('the last drill has no report yet\n')
     return reply.type('text/html; charset=utf-8').send(report)
   })
 }
 
-function addActions(server: FastifyInstance, { observed }: WorldWatcher): void {
+function addActions(server: FastifyInstance, { observed }: WorldPoller): void {
   server.get('/api/offers', async ({ query }) => ({
     offers: await listOffers(observed, expectShape(z.object({ subject: z.string() }), query).subject),
   }))

@@ -135,9 +135,9 @@ void test('no two faults claim one container at the same time', () => {
 })
 
 void test('service is required during faults only if two regions are healthy, and never with commit: async', () => {
-  forEverySchedule(({ faults, requiresService }, { topology }) => {
+  forEverySchedule(({ faults, requiresAvailability }, { topology }) => {
     const specs = faults.map((each) => each.spec)
-    if (requiresService)
+    if (requiresAvailability)
       assert.ok(isReference(topology) && topology.commit === 'quorum' && isSurvivable(topology, specs))
   })
 })
@@ -151,7 +151,7 @@ void test('a hundred runs include survivable and unsurvivable schedules, and com
     ),
   ).length
   assert.ok(survivable > 20 && survivable < 80, String(survivable))
-  assert.ok(schedules.filter((each) => each.requiresService).length > 10)
+  assert.ok(schedules.filter((each) => each.requiresAvailability).length > 10)
   const amid = schedules.filter((each) =>
     each.commands.some(({ atMs }) => each.faults.some((fault) => atMs > fault.fromMs && atMs < fault.toMs)),
   )
@@ -160,8 +160,8 @@ void test('a hundred runs include survivable and unsurvivable schedules, and com
 
 void test('a stack without a profile gets generic faults, its own wait limits, and a role only where it is safe', () => {
   const schedules = Array.from({ length: 60 }, (_, run) => generateSchedule({ seed: 1, run, topology: plainTopology }))
-  for (const { runbook, faults, commands, requiresService } of schedules) {
-    assert.deepEqual([runbook.topology, commands, requiresService], [plainTopology, [], false])
+  for (const { runbook, faults, commands, requiresAvailability } of schedules) {
+    assert.deepEqual([runbook.topology, commands, requiresAvailability], [plainTopology, [], false])
     assert.deepEqual(
       runbook.method.flatMap((step) => step['wait-for']?.within ?? []),
       [120_000, 300_000],

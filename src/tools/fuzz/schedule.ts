@@ -41,7 +41,7 @@ export interface FuzzSchedule {
   readonly faults: readonly PlannedFault[]
   readonly commands: readonly PlannedCommand[]
   /** Whether service must come back before anything is healed. */
-  readonly requiresService: boolean
+  readonly requiresAvailability: boolean
   readonly mayLoseData: boolean
   readonly method: readonly StepInput[]
 }
@@ -57,7 +57,7 @@ type Plan = Omit<FuzzSchedule, 'name' | 'scenario'>
 function planScript(script: FuzzScript, profile: CompleteProfile): Plan {
   // Keep the load running until the last step has had its full effect.
   const method = [...script.steps, waitFor('resynced', profile), waitFor('steady', profile)]
-  return { faults: [], commands: [], script, requiresService: false, mayLoseData: false, method }
+  return { faults: [], commands: [], script, requiresAvailability: false, mayLoseData: false, method }
 }
 
 function planFaults(
@@ -69,7 +69,7 @@ function planFaults(
   const { topology } = options
   const named = generateFaults(random, opening, options, profile)
   const commands = profile.commands.length > 0 ? generateCommands(topology, random, named, profile) : []
-  const requiresService =
+  const requiresAvailability =
     stackOf(topology).mustSurvive?.(
       topology,
       named.map(({ spec }) => spec),
@@ -77,8 +77,8 @@ function planFaults(
     canLastTogether(topology, named) &&
     random.withProbability(0.7)
   const faults = profile.usesRoles ? withLeadingRole(topology, named) : named
-  const method = methodOf(topology, faults, commands, requiresService, profile)
-  return { faults, commands, script: null, requiresService, mayLoseData: opening.mayLoseData === true, method }
+  const method = methodOf(topology, faults, commands, requiresAvailability, profile)
+  return { faults, commands, script: null, requiresAvailability, mayLoseData: opening.mayLoseData === true, method }
 }
 
 export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
@@ -221,7 +221,7 @@ function methodOf(
   topology: Topology,
   faults: readonly PlannedFault[],
   commands: readonly PlannedCommand[],
-  requiresService: boolean,
+  requiresAvailability: boolean,
   profile: CompleteProfile,
 ): readonly StepInput[] {
   const takesMs = (kind: string) => faultOf(topology, kind).takesMs ?? defaultTakesMs
@@ -241,7 +241,7 @@ function methodOf(
   const steady: readonly StepInput[] = [{ hold: '4s' }, waitFor('steady', profile)]
   return [
     { hold: '1s' },
-    ...(requiresService
+    ...(requiresAvailability
       ? [...inOrder(begins, 0), ...steady, ...inOrder(heals, Math.min(...heals.map((each) => each.atMs)))]
       : inOrder([...begins, ...heals], 0)),
     ...steady,

@@ -12,7 +12,7 @@ import type { DataSetLoad } from '../collect/data-set-load.ts'
 import { readFinalDeliveries } from './final-deliveries.ts'
 import { readFinalValues } from './final-values.ts'
 import { expectsHomePrimary } from './home-again.ts'
-import { watchExitedMembers, watchRivalPrimaries } from './recovery-wait.ts'
+import { monitorExitedMembers, monitorRivalPrimaries } from './recovery-wait.ts'
 import type { Note } from '../progress.ts'
 import { tryWorkload } from '../reset/restart-apps.ts'
 import type { StepRunner } from '../steps/steps.ts'
@@ -137,8 +137,8 @@ async function awaitFreshWorld(
   }
   const isHealed = steps.faults.every(({ healedNs, outside }) => outside || healedNs !== null)
   const withinMs = isHealed ? waitLimitMs(topology, 'resynced', recoveryTimeoutMs) : 0
-  const hasRivals = watchRivalPrimaries(world, dataSet)
-  const haveExited = watchExitedMembers(world, dataSet)
+  const hasRivals = monitorRivalPrimaries(world, dataSet)
+  const haveExited = monitorExitedMembers(world, dataSet)
   // Such an app has already been restarted, and waited for.
   const isBeyondRepair = async () => runbook.repairsServices === true && (await tryWorkload(world)).length > 0
   const isHopeless = async () => (await hasRivals()) || (await haveExited()) || isBeyondRepair()

@@ -5,14 +5,14 @@ import { parseFault } from '#chaos/fault-schema.ts'
 import { dataSetsOf } from '#harness/registry.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { plainStack, plainTopology as topology } from '#test/fixtures/plain-stack.ts'
-import { watchExitedMembers, watchRivalPrimaries } from './recovery-wait.ts'
+import { monitorExitedMembers, monitorRivalPrimaries } from './recovery-wait.ts'
 
 void test('a wait is hopeless once two primaries have persisted without a fault', async ({ mock }) => {
   const world = createFakeWorld(topology)
   let [nowMs, roles] = [0, ['primary', 'primary']]
   mock.method(performance, 'now', () => nowMs)
   mock.method(plainStack, 'roles', async () => ({ members: roles.map((role) => ({ role })) }))
-  const isHopeless = watchRivalPrimaries(world)
+  const isHopeless = monitorRivalPrimaries(world)
   const after = (ms: number): Promise<boolean> => {
     nowMs += ms
     return isHopeless()
@@ -33,7 +33,7 @@ void test('a wait is hopeless once every member has exited for 10 s', async ({ m
   mock.method(plainStack, 'roles', async () => ({ members }))
   const isHopelessAfter = async (ms: number, ...states: string[]): Promise<boolean> => {
     mock.method(world, 'containers', async () => members.map((member, index) => ({ ...member, state: states[index] })))
-    const isHopeless = watchExitedMembers(world, dataSetsOf(topology)[0])
+    const isHopeless = monitorExitedMembers(world, dataSetsOf(topology)[0])
     await isHopeless()
     nowMs += ms
     return isHopeless()

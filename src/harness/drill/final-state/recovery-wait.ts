@@ -14,7 +14,11 @@ const restartMs = 10_000
 const resyncPollMs = 750
 
 /** Returns a function to poll: whether several members have claimed to be primary for `forMs` without any active fault. */
-export function watchRivalPrimaries(world: RunningWorld, dataSet = dataSetsOf(world.topology)[0], forMs = demotionMs) {
+export function monitorRivalPrimaries(
+  world: RunningWorld,
+  dataSet = dataSetsOf(world.topology)[0],
+  forMs = demotionMs,
+) {
   const { hasPrimary, hasEpochs } = describeStack(dataSet.topology)
   let sinceMs = Infinity
   return async (): Promise<boolean> => {
@@ -35,7 +39,7 @@ export async function haveAllMembersExited(world: RunningWorld, dataSet: DataSet
 }
 
 /** Returns a function to poll: whether every member has exited, and nothing has started one again. */
-export function watchExitedMembers(world: RunningWorld, dataSet: DataSet) {
+export function monitorExitedMembers(world: RunningWorld, dataSet: DataSet) {
   let sinceMs = Infinity
   return async (): Promise<boolean> => {
     sinceMs = (await haveAllMembersExited(world, dataSet)) ? Math.min(sinceMs, performance.now()) : Infinity
@@ -49,7 +53,7 @@ export async function waitForResync(
   ...[poll, withinMs, signal, note]: Parameters<typeof waitUntil>
 ): Promise<readonly string[]> {
   const mayGiveUp = withinMs === waitLimitMs(world.topology, 'resynced', 0)
-  const isHopeless = mayGiveUp ? watchRivalPrimaries(world, undefined, 2 * demotionMs) : undefined
+  const isHopeless = mayGiveUp ? monitorRivalPrimaries(world, undefined, 2 * demotionMs) : undefined
   const missing = await waitUntil(poll, withinMs, signal, note, resyncPollMs, isHopeless)
   if (missing.length === 0 || !(await isHopeless?.())) return missing
   throw new Error(`nothing demoted the second primary: ${missing.join('; ')}. To wait longer, set "within"`)

@@ -5,7 +5,7 @@ import type { ClientOperation } from '#harness/measure/history/operations.ts'
 import { ns, toOperation, write } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { findAbortTrigger } from './abort-conditions.ts'
-import { AbortWatch } from './abort-watch.ts'
+import { AbortMonitor } from './abort-monitor.ts'
 
 /** One write every 100 ms for 30 s. `outcome` overrides each write's fields. */
 function history(outcome: (atMs: number) => Partial<ClientOperation>): readonly ClientOperation[] {
@@ -111,22 +111,22 @@ const view = {
 
 void test('a met condition aborts with its reason and fails the check; an unmet one passes', async () => {
   const reasons: string[] = []
-  const abortWatch = new AbortWatch({
+  const abortMonitor = new AbortMonitor({
     conditions: abortConditions.parse({ 'no-acks-for': '5s' }),
     view: () => Promise.resolve(view),
     hasResponsiveClient: () => true,
     reached: ({ reason }) => Promise.resolve(reasons.push(reason)),
   })
-  abortWatch.start()
-  await new Promise((resolve) => abortWatch.signal.addEventListener('abort', resolve))
-  await abortWatch.stop()
-  assert.match(String(abortWatch.signal.reason), /abort condition: no-acks-for: no write was acked for 5\.00 s/)
+  abortMonitor.start()
+  await new Promise((resolve) => abortMonitor.signal.addEventListener('abort', resolve))
+  await abortMonitor.stop()
+  assert.match(String(abortMonitor.signal.reason), /abort condition: no-acks-for: no write was acked for 5\.00 s/)
   assert.deepEqual(reasons, ['no write was acked for 5.00 s (limit 5.00 s)'])
-  assert.deepEqual(abortWatch.evidence?.trigger, {
+  assert.deepEqual(abortMonitor.evidence?.trigger, {
     reason: 'no-acks-for: no write was acked for 5.00 s (limit 5.00 s)',
     isSystemAtFault: true,
   })
-  const calm = new AbortWatch({
+  const calm = new AbortMonitor({
     conditions: abortConditions.parse({ 'no-acks-for': '6s', epochs: '> 3' }),
     view: () => Promise.resolve(view),
     hasResponsiveClient: () => true,
@@ -146,7 +146,7 @@ void test('the check is unknown after a gap in polling or in client data', async
     let skippedMs = 0
     context.mock.method(performance, 'now', () => now() + skippedMs)
     const polled = Promise.withResolvers<void>()
-    const abortWatch = new AbortWatch({
+    const abortMonitor = new AbortMonitor({
       conditions: abortConditions.parse({ 'no-acks-for': '6s' }),
       view: () => {
         if (skippedMs > 0) polled.resolve()
@@ -157,10 +157,10 @@ void test('the check is unknown after a gap in polling or in client data', async
       hasResponsiveClient: () => true,
       reached: () => Promise.resolve(),
     })
-    abortWatch.start()
+    abortMonitor.start()
     await polled.promise
-    await abortWatch.stop()
-    assert.equal(Math.floor(abortWatch.evidence!.unmonitoredMs / 1000), 20)
+    await abortMonitor.stop()
+    assert.equal(Math.floor(abortMonitor.evidence!.unmonitoredMs / 1000), 20)
     context.mock.restoreAll()
   }
 })
@@ -168,7 +168,7 @@ void test('the check is unknown after a gap in polling or in client data', async
 void test('aborts when all clients stay silent, even without conditions; a response resets the count', async (context) => {
   context.mock.timers.enable({ apis: ['setTimeout', 'setInterval'] })
   let polls = 0
-  const abortWatch = new AbortWatch({
+  const abortMonitor = new AbortMonitor({
     conditions: undefined,
     view: () => Promise.reject(new Error('not asked for')),
     hasResponsiveClient: () => {
@@ -177,13 +177,13 @@ void test('aborts when all clients stay silent, even without conditions; a respo
     },
     reached: () => Promise.resolve(),
   })
-  abortWatch.start()
-  while (!abortWatch.signal.aborted) {
+  abortMonitor.start()
+  while (!abortMonitor.signal.aborted) {
     context.mock.timers.tick(500)
     await new Promise((resolve) => setImmediate(resolve))
   }
   assert.equal(polls, 35)
-  assert.match(String(abortWatch.signal.reason), /all clients stopped responding, so nothing can be measured/)
-  assert.equal(abortWatch.evidence, undefined)
-  await abortWatch.stop()
+  assert.match(String(abortMonitor.signal.reason), /all clients stopped responding, so nothing can be measured/)
+  assert.equal(abortMonitor.evidence, undefined)
+  await abortMonitor.stop()
 })

@@ -6,7 +6,7 @@ import type { AbortConditions } from '#schema/runbook-conditions.ts'
 import type { Area } from '#schema/sites.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
 import { formatMs } from '#schema/values.ts'
-import { percentile } from '#harness/measure/incidents/service.ts'
+import { percentile } from '#harness/measure/incidents/windows.ts'
 import type { Operation } from '#schema/operation.ts'
 
 export interface AbortView {

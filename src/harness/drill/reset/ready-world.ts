@@ -8,7 +8,7 @@ import { waitUntil } from '#util/wait.ts'
 import { scalesStandbys } from '#world/registry.ts'
 import { healWorld } from './heal-world.ts'
 import { isDueForRecreation, leftoverReason } from './leftover-state.ts'
-import { watchRivalPrimaries } from '../final-state/recovery-wait.ts'
+import { monitorRivalPrimaries } from '../final-state/recovery-wait.ts'
 import type { Note, Progress } from '../progress.ts'
 
 const readyWithinMs = 120_000
@@ -60,7 +60,7 @@ export async function restoreHomePrimary(
   if (stack.reset !== undefined) return stack.reset(world, note, signal)
   const poll = () => readProblems(world, { atHome: true })
   const withinMs = waitLimitMs(world.topology, 'resynced', readyWithinMs)
-  const missing = await waitUntil(poll, withinMs, signal, note, undefined, watchRivalPrimaries(world))
+  const missing = await waitUntil(poll, withinMs, signal, note, undefined, monitorRivalPrimaries(world))
   if (missing.length > 0) throw new Error(`the world did not become ready: ${missing.join('; ')}`)
   return []
 }

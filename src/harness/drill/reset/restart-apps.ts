@@ -2,7 +2,7 @@
 import { edgesOf } from '#harness/measure/services/dependencies.ts'
 import { findAffectedServices } from '#harness/measure/services/services.ts'
 import type { ServiceRecord } from '#harness/measure/services/symptom.ts'
-import { appsOf, waitLimitMs, watchedServicesOf } from '#harness/registry.ts'
+import { appsOf, waitLimitMs, monitoredServicesOf } from '#harness/registry.ts'
 import { verifyReply } from '#schema/driver.ts'
 import type { AppRestart } from '#schema/evidence.ts'
 import { areasOf } from '#schema/layout.ts'
@@ -64,7 +64,7 @@ export async function restartAffectedServices(
   )
   // Requests have shown that the services which handle them work again. Nobody calls a worker.
   const proven = hasReconnected ? edgesOf(evidence.traffic ?? []).map(({ callee }) => callee) : []
-  const services = watchedServicesOf(context.world.topology).filter(
+  const services = monitoredServicesOf(context.world.topology).filter(
     ({ service, isApp }) => names.includes(service) && !(isApp && haveAppsRestarted) && !proven.includes(service),
   )
   return restartApps(context, 'after', 'its symptoms remained', services).catch(() => [])

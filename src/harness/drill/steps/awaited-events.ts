@@ -1,6 +1,6 @@
 // Evaluates the events of `wait-for` steps across all data sets.
 import { toClientOperation } from '#harness/measure/history/operations.ts'
-import { firstEffectMs } from '#harness/measure/incidents/effects.ts'
+import { findOnsetMs } from '#harness/measure/incidents/onset.ts'
 import { policy } from '#harness/policy.ts'
 import { describeStack, loadTargetOf, readProblems, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -55,7 +55,7 @@ export class AwaitedEvents {
   readonly #judge: LiveJudge
   /** A request that clients have not noticed yet. It is awaited until `untilMs`, on the clock of `performance`. */
   #request: { readonly fromNs: bigint; readonly untilMs: number } | null = null
-  #effectNs = 0n
+  #onsetNs = 0n
   /** When a wait last found a new primary. */
   #failedOverNs = 0n
   #lastPrimaries: readonly string[] = []
@@ -86,14 +86,14 @@ export class AwaitedEvents {
   }
 
   /** Makes later waits begin with the effect of a command or a person. Null cancels that. */
-  expectEffect(fromNs: bigint | null, withinMs = Infinity): void {
+  expectOnset(fromNs: bigint | null, withinMs = Infinity): void {
     // A manual step must not shorten the wait for a command.
     if (this.#request?.untilMs === Infinity && withinMs < Infinity) return
     this.#request = fromNs === null ? null : { fromNs, untilMs: performance.now() + withinMs }
   }
 
   /** @param check receives `disturbedNs`, or the time at which the effect was noticed if that is later */
-  async #afterEffect(disturbedNs: bigint, check: (sinceNs: bigint) => Unmet): Unmet {
+  async #afterOnset(disturbedNs: bigint, check: (sinceNs: bigint) => Unmet): Unmet {
     if (this.#request !== null) {
       const { fromNs, untilMs } = this.#request
       const [load] = this.#collector.loads
@@ -101,12 +101,12 @@ export class AwaitedEvents {
       const lines = load.endedSince(fromNs - BigInt(policy.windowMs * 1e6))
       const operations = lines.map((line) => toClientOperation(line, fromNs))
       operations.sort((left, right) => left.intendedMs - right.intendedMs)
-      if (firstEffectMs(load.runbook, operations, { fromMs: 0, toMs: Infinity }) !== undefined)
-        this.#effectNs = (await this.#collector.clock.now()).atNs
+      if (findOnsetMs(load.runbook, operations, { fromMs: 0, toMs: Infinity }) !== undefined)
+        this.#onsetNs = (await this.#collector.clock.now()).atNs
       else if (performance.now() < untilMs) return ['clients have not noticed an outage or a new server yet']
       this.#request = null
     }
-    return check(this.#effectNs > disturbedNs ? this.#effectNs : disturbedNs)
+    return check(this.#onsetNs > disturbedNs ? this.#onsetNs : disturbedNs)
   }
 
   /** Returns a function to poll, which lists the unmet conditions. */
@@ -135,11 +135,11 @@ export class AwaitedEvents {
         const isSuspected = events.some(({ kind, atNs }) => kind === 'suspect' && BigInt(atNs) >= before.atNs)
         return isSuspected ? [] : ['the primary is not suspected']
       },
-      'write-acked': () => this.#afterEffect(disturbedNs, (sinceNs) => this.#missingAck(sinceNs)),
+      'write-acked': () => this.#afterOnset(disturbedNs, (sinceNs) => this.#missingAck(sinceNs)),
       'home-primary': () => labelledConditions(dataSets, (dataSet) => missingForHome(this.#world, dataSet)),
       resynced: () => readProblems(this.#world, { atHome: false }),
       steady: () =>
-        this.#afterEffect(disturbedNs, (sinceNs) =>
+        this.#afterOnset(disturbedNs, (sinceNs) =>
           this.#judge.check((context) => findUnsteadyAreas(context, sinceMs(context.record.originNs, sinceNs))),
         ),
     }
@@ -186,14 +186,14 @@ export class AwaitedEvents {
     const maxMs = Math.max(withinMs, backNs === undefined ? 0 : limitMs + load.timeout + 2 * policy.windowMs)
     const deadlineMs = performance.now() + maxMs
     await pause(minMs, signal)
-    const noticed = () => this.#afterEffect(disturbedNs, async () => [])
+    const noticed = () => this.#afterOnset(disturbedNs, async () => [])
     let unmet = await waitUntil(noticed, deadlineMs - performance.now(), signal, note)
     const condition: Condition = (context) => {
       const at = (ns: bigint): number => sinceMs(context.record.originNs, ns)
       const unconfirmed = findUnconfirmedAreas(context, at(backNs ?? before.atNs))
       return unconfirmed.length > 0
         ? unconfirmed
-        : findUnsteadyAreas(context, Math.max(at(disturbedNs), at(this.#effectNs)))
+        : findUnsteadyAreas(context, Math.max(at(disturbedNs), at(this.#onsetNs)))
     }
     if (unmet.length === 0)
       unmet = await this.#judge.waitForRules('fault', deadlineMs - performance.now(), wait, { condition })

@@ -1,6 +1,6 @@
 // Tracks the client areas that a fault has cut off together with their region, until they recover after its heal.
 import { toClientOperation } from '#harness/measure/history/operations.ts'
-import { meetsThresholds, thresholdsOf } from '#harness/measure/incidents/service.ts'
+import { meetsThresholds, thresholdsOf } from '#harness/measure/incidents/windows.ts'
 import { steadyWindow } from '#harness/runbook/duration.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import type { Area } from '#schema/sites.ts'

@@ -7,7 +7,7 @@ import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultUnproven } from '#chaos/fault.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 import { healFault } from '#chaos/inject.ts'
-import { watchHosts } from '../monitors/host-watch.ts'
+import { monitorHosts } from '../monitors/host-monitor.ts'
 import { LiveFaults } from './live-faults.ts'
 import '#cli/stacks.ts'
 
@@ -32,7 +32,7 @@ function createRig(): Rig {
   }
   return {
     world,
-    faults: new LiveFaults({ world, drill: 'd', collector, redact: String, hosts: watchHosts(world, collector) }),
+    faults: new LiveFaults({ world, drill: 'd', collector, redact: String, hosts: monitorHosts(world, collector) }),
     notes,
     events,
   }
@@ -183,7 +183,13 @@ void test('records the exit code and a bounded, escaped log of a container that 
   const details: unknown[] = []
   const note = async (_kind: string, _reason: string, detail?: unknown) => BigInt(details.push(detail))
   const redact = redactor(['old'])
-  const faults = new LiveFaults({ world, drill: 'd', redact, collector: { note }, hosts: watchHosts(world, { note }) })
+  const faults = new LiveFaults({
+    world,
+    drill: 'd',
+    redact,
+    collector: { note },
+    hosts: monitorHosts(world, { note }),
+  })
   await faults.start()
   world.emit('app.b', 'die')
   assert.ok((await faults.stop()) < policy.maxUnmonitoredMs)

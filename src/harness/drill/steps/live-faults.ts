@@ -8,7 +8,7 @@ import type { LedgerEntry } from '#schema/wan.ts'
 import { sanitizeLine } from '#schema/names.ts'
 import { listServices } from '#world/registry.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
-import { type FaultEffect, type FaultStep, InjectionFailed, isMomentary, NothingToBreak } from '#chaos/fault.ts'
+import { type FaultOnset, type FaultStep, InjectionFailed, isMomentary, NothingToBreak } from '#chaos/fault.ts'
 import { undoFaultWithRetry } from '#chaos/heal.ts'
 import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
 import { recordFailedHeal } from '#chaos/unhealed.ts'
@@ -23,7 +23,7 @@ import { truncate } from '#harness/report/format.ts'
 import { formatMs } from '#schema/values.ts'
 import { targetName } from '#schema/service.ts'
 import { faultOfWorld } from '#chaos/library.ts'
-import type { HostWatch } from '../monitors/host-watch.ts'
+import type { HostMonitor } from '../monitors/host-monitor.ts'
 import type { IsolatingFault } from './isolation.ts'
 import type { Note } from '../progress.ts'
 import type { Collector } from '../collect/collector.ts'
@@ -51,7 +51,7 @@ const exitLog = { searchedLines: 500, maxLines: 10, maxLineLength: 300, timeoutM
 export interface LiveFaultsContext {
   readonly world: RunningWorld
   readonly drill: string
-  readonly hosts: HostWatch
+  readonly hosts: HostMonitor
   /** Also knows the runbook's secrets, unlike the world. */
   readonly redact: Redact
   readonly collector: Pick<Collector, 'note'>
@@ -66,7 +66,7 @@ export class LiveFaults {
   /** Faults whose injection failed partway. Their partial effect may explain client errors. */
   readonly #broken: FaultRecord[] = []
   readonly #injecting = new Set<FaultIdentity>()
-  readonly #watch: FaultMonitor
+  readonly #monitor: FaultMonitor
   readonly #outside: InterferenceDetector
   readonly #background: Promise<unknown>[] = []
   readonly #healFailed = new AbortController()
@@ -81,7 +81,7 @@ export class LiveFaults {
       onFound: ({ id, kind, target, firstNs }) =>
         this.#recordEvent('fault-outside', `${kind} of ${target}, not caused by this drill (${id})`, BigInt(firstNs)),
     })
-    this.#watch = new FaultMonitor(context.world, {
+    this.#monitor = new FaultMonitor(context.world, {
       nowMs: () => performance.now(),
       onEnded: (id, { atNs, why }) => {
         if (this.claimEvent !== undefined) return
@@ -120,12 +120,12 @@ export class LiveFaults {
 
   /** Starts monitoring the world, including for external faults. */
   start(): Promise<void> {
-    return this.#watch.start()
+    return this.#monitor.start()
   }
 
   /** Processes Docker's latest events. Never rejects. */
   poll(): Promise<void> {
-    return this.#watch.poll()
+    return this.#monitor.poll()
   }
 
   /** Records a fault that a person has caused with Docker as one of the drill's own. */
@@ -155,15 +155,15 @@ export class LiveFaults {
     // The original limit must be restored. Any other heal could undo the person's next command.
     const release = entry.kind === 'cpu-starvation' ? undoFault(world, entry) : world.wan.deleteLedgerEntry(entry.id)
     // After a failure, the watchdog heals the entry when its lease expires.
-    this.#background.push(Promise.allSettled([release, this.#watch.end(entry.id)]))
+    this.#background.push(Promise.allSettled([release, this.#monitor.end(entry.id)]))
   }
 
   /** Polls a last time and returns the longest gap in the monitoring, in ms. External faults are listed in `records`. */
   async stop(): Promise<number> {
     this.#stopped = true
     clearTimeout(this.#renewing)
-    await this.#watch.poll()
-    this.#watch.stop()
+    await this.#monitor.poll()
+    this.#monitor.stop()
     this.#outside.finish()
     await Promise.all(this.#background)
     return this.#outside.unmonitoredMs
@@ -199,9 +199,9 @@ export class LiveFaults {
     requestedTarget = spec.target,
     members: string[] = [],
     step?: FaultStep,
-  ): Promise<FaultEffect | null> {
+  ): Promise<FaultOnset | null> {
     const { world, drill, collector } = this.#context
-    await this.#watch.start()
+    await this.#monitor.start()
     const isOptional = faultOfWorld(this.#context.world, spec.kind).isOptional?.(spec) ?? false
     const { id, kind, target, background } = spec
     const role = requestedTarget === target ? {} : { requestedTarget, members }
@@ -217,23 +217,23 @@ export class LiveFaults {
       note(`skipped: ${injected.message}`)
       return null
     }
-    const { entry, effect } = injected
+    const { entry, onset } = injected
     this.#outside.registerOwnFault(entry)
     const fault: LiveFault = {
       entry,
-      record: newRecord(identity, effect),
+      record: newRecord(identity, onset),
       healing: null,
       healsInBackground: isOptional,
     }
     if (isPermanent(spec)) fault.record.permanent = true
     this.#faults.push(fault)
-    this.#watch.begin(entry, effect)
+    this.#monitor.begin(entry, onset)
     this.#keepRenewing()
-    await collector.note('fault', faultName(spec), { id, ...role }, effect.firstNs)
+    await collector.note('fault', faultName(spec), { id, ...role }, onset.firstNs)
     note(await this.#prove(fault))
     // Start this after verification, because a process that has not exited yet would appear to have restarted.
     if (isMomentary(faultOfWorld(this.#context.world, spec.kind))) void this.#noteReturn(fault)
-    return effect
+    return onset
   }
 
   /** Records a failed injection. If it could not be undone, it is healed later like any other fault. */
@@ -337,7 +337,7 @@ export class LiveFaults {
 
   async #heal(fault: LiveFault, note: Note, retries = false): Promise<string> {
     const { world, collector, hosts } = this.#context
-    await this.#watch.end(fault.entry.id)
+    await this.#monitor.end(fault.entry.id)
     const { endedNs, endedBy, firstNs, id } = this.#currentRecord(fault)
     if (endedNs !== null)
       note(
@@ -367,7 +367,7 @@ export class LiveFaults {
   }
 
   #currentRecord({ entry, record, isRepaired }: LiveFault): FaultRecord {
-    const { momentary, ended, unmonitoredMs } = this.#watch.observed(entry.id)
+    const { momentary, ended, unmonitoredMs } = this.#monitor.observed(entry.id)
     if (isRepaired || record.endedNs !== null || ended === null) return { ...record, momentary, unmonitoredMs }
     return {
       ...record,
@@ -406,7 +406,7 @@ function leaseFrom(atNs: bigint): Pick<LedgerEntry, 'injectedNs' | 'expiresNs'> 
   return { injectedNs: `${atNs}`, expiresNs: `${atNs + BigInt(leaseMs) * 1_000_000n}` }
 }
 
-function newRecord(identity: FaultIdentity, { firstNs, lastNs }: FaultEffect): FaultRecord {
+function newRecord(identity: FaultIdentity, { firstNs, lastNs }: FaultOnset): FaultRecord {
   return {
     ...identity,
     targets: [],
@@ -425,14 +425,14 @@ function newRecord(identity: FaultIdentity, { firstNs, lastNs }: FaultEffect): F
   }
 }
 
-function brokenRecord(identity: FaultIdentity, { message, effect, isUndone }: InjectionFailed): FaultRecord {
+function brokenRecord(identity: FaultIdentity, { message, onset, isUndone }: InjectionFailed): FaultRecord {
   return {
-    ...newRecord(identity, effect),
+    ...newRecord(identity, onset),
     proof: `none: ${message}`,
-    healedNs: isUndone ? effect.lastNs.toString() : null,
+    healedNs: isUndone ? onset.lastNs.toString() : null,
     healProof: isUndone ? 'the partial injection was undone' : null,
-    healBeganNs: isUndone ? effect.lastNs.toString() : null,
-    endedNs: effect.firstNs.toString(),
+    healBeganNs: isUndone ? onset.lastNs.toString() : null,
+    endedNs: onset.firstNs.toString(),
     endedBy: `the injection failed partway: ${message}`,
   }
 }

@@ -3,9 +3,9 @@ import type { Target } from '#schema/service.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import type { Redact } from '#util/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { HostWatch } from '../monitors/host-watch.ts'
+import type { HostMonitor } from '../monitors/host-monitor.ts'
 import type { Collector } from '../collect/collector.ts'
-import type { Progress, StepsWatcher } from '../progress.ts'
+import type { Progress, StepListener } from '../progress.ts'
 import type { Observation } from '#harness/observer.ts'
 
 export interface StepsContext {
@@ -22,7 +22,7 @@ export interface StepsContext {
   readonly epochsBefore: readonly number[]
   readonly originNs: bigint
   readonly observations: readonly Observation[]
-  readonly hosts: HostWatch
+  readonly hosts: HostMonitor
   readonly unreachedStore?: Target | undefined
   readonly seed: number
   readonly targetChoice?: number | undefined
@@ -36,5 +36,5 @@ export interface StepsContext {
   ) => Promise<{ readonly approved: boolean; readonly by: string } | null>
   readonly signal: AbortSignal
   readonly finish?: AbortSignal | undefined
-  readonly watcher: StepsWatcher
+  readonly listener: StepListener
 }

@@ -12,7 +12,7 @@ import { toOperation, write } from '#test/fixtures/histories.ts'
 import type { Failure } from '#schema/evidence.ts'
 import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import { Collector } from '../collect/collector.ts'
-import { watchHosts } from '../monitors/host-watch.ts'
+import { monitorHosts } from '../monitors/host-monitor.ts'
 import { StepFailed } from './branch.ts'
 import { StepRunner } from './steps.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
@@ -83,7 +83,7 @@ function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new Abo
     }),
   }
   const steps = new StepRunner({
-    hosts: watchHosts(world, { note: async () => 0n }),
+    hosts: monitorHosts(world, { note: async () => 0n }),
     world,
     runbook: testRunbook,
     drill: 'drill',
@@ -96,7 +96,7 @@ function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new Abo
     progress: { step: (_title, work) => work(() => {}) },
     approve: () => Promise.resolve({ approved: false, by: 'kim' }),
     signal,
-    watcher: {
+    listener: {
       began: (at) => progress.push(`began ${at}`),
       noted: () => {},
       ended: (at, failed) => progress.push(`ended ${at}${failed === null ? '' : `: ${failed}`}`),

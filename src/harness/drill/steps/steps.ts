@@ -191,7 +191,7 @@ export class StepRunner {
 
   /** @throws StepFailed, Interrupted */
   async #perform(leaf: LeafStep, branch: Branch): Promise<void> {
-    const { watcher, collector, redact, progress, runbook } = this.#context
+    const { listener, collector, redact, progress, runbook } = this.#context
     const { at } = leaf
     const step = redactStep(leaf.step, redact)
     const skipped = whySkipped(step, runbook)
@@ -200,7 +200,7 @@ export class StepRunner {
     const fromNs = (await collector.clock.now()).atNs
     let failed: string | null = null
     let action = skipped === undefined ? (step.action?.kind ?? null) : null
-    watcher.began(at)
+    listener.began(at)
     const [load] = collector.loads
     const latestSample = () => collector.samples.findLast(belongsTo(load.dataSet.name))
     const leaves = branch.rollingBack ? rollbackLeaves(runbook) : methodLeaves(runbook)
@@ -214,7 +214,7 @@ export class StepRunner {
         async (note) => {
           const noteBoth: Note = (text) => {
             note(text)
-            watcher.noted(at, text)
+            listener.noted(at, text)
           }
           if (skipped !== undefined) noteBoth(`skipped: ${skipped}`)
           else if (await this.#isRedundant(leaf, branch, noteBoth)) action = null
@@ -240,7 +240,7 @@ export class StepRunner {
         ...this.#commands.get(at),
         ...(skipped === undefined ? {} : { skipped }),
       })
-      watcher.ended(at, failed, skipped !== undefined)
+      listener.ended(at, failed, skipped !== undefined)
     }
   }
 
@@ -340,7 +340,7 @@ export class StepRunner {
       await this.liveFaults.heal(step.heal, note)
       await this.syncTraffic(note)
       if (!branch.rollingBack) for (const load of this.#context.collector.loads) await load.raiseRate()
-      this.#events.expectEffect(null)
+      this.#events.expectOnset(null)
       branch.isUnsettled = false
       if (branch.rollingBack && !this.liveFaults.isKnown(step.heal)) note('skipped: the fault was not injected')
     }
@@ -369,7 +369,7 @@ export class StepRunner {
     if (confirmedBy === undefined) return note('skipped by --skip-manual')
     this.#commands.set(at, { confirmedBy })
     branch.disturbedNs = (await collector.clock.now()).atNs
-    if (world.topology.external) this.#events.expectEffect(atNs, policy.stableRecoveryMs)
+    if (world.topology.external) this.#events.expectOnset(atNs, policy.stableRecoveryMs)
   }
 
   /** Waits for steady state before the first disturbance, so that results reflect it alone. Records the baseline. */
@@ -411,7 +411,7 @@ export class StepRunner {
     if (failed !== null) throw new StepFailed(summary)
     // A cloud API returns before it acts. After an earlier effect, the script may only clean up.
     if (isLikeFault && (step.http === undefined || canChangeState(step.http)))
-      this.#events.expectEffect(this.#firstDisturbedNs, policy.stableRecoveryMs)
+      this.#events.expectOnset(this.#firstDisturbedNs, policy.stableRecoveryMs)
     if (verifyLoss) branch.disturbedNs = await verifyLoss(branch.signal, note)
     note(summary)
   }
@@ -425,10 +425,10 @@ export class StepRunner {
     if (!spec.background) await startBurst(world, this.#context.collector.loads, branch.followsFault)
     const members = describeMembers(world.topology, spec.target, roles)
     const step = { secrets: this.#context.secrets ?? [], job: this.#context.job, signal: branch.signal }
-    const effect = await this.liveFaults.inject(spec, note, requested.target, members, step)
+    const onset = await this.liveFaults.inject(spec, note, requested.target, members, step)
     // Writes acked during the injection do not show recovery.
-    if (effect !== null) branch.disturbedNs = effect.lastNs
-    if (effect && spec.kind === 'command' && !spec.background) this.#events.expectEffect(effect.firstNs)
+    if (onset !== null) branch.disturbedNs = onset.lastNs
+    if (onset && spec.kind === 'command' && !spec.background) this.#events.expectOnset(onset.firstNs)
   }
 
   async #waitFor(event: AwaitedEvent, withinMs: number, branch: Branch, note: Note): Promise<void> {

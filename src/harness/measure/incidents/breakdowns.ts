@@ -10,7 +10,7 @@ import { type Cause, observedCause } from './causes.ts'
 import { type FaultEnd, faultEnds, type FaultSpan, faultSpans } from '../history/fault-spans.ts'
 import type { MeasurementContext } from './context.ts'
 import { type ObservedIncident, observeIncident } from './recovery.ts'
-import { ServiceHistory, type Thresholds } from './service.ts'
+import { AvailabilitySeries, type Thresholds } from './windows.ts'
 
 interface Breakdown {
   readonly area: Area
@@ -50,11 +50,11 @@ function quietPeriods(
 
 /** Excludes operations still in flight when the next incident starts, because they count toward that incident. */
 function operationsInPeriod(
-  { services, thresholds, isCounted }: MeasurementContext,
+  { availability, thresholds, isCounted }: MeasurementContext,
   area: Area,
   { fromMs, toMs, isLast }: QuietPeriod,
 ): readonly ClientOperation[] {
-  return (services.get(area)?.service.operations ?? []).filter((each) => {
+  return (availability.get(area)?.series.operations ?? []).filter((each) => {
     const { intendedMs } = each
     if (intendedMs < fromMs || intendedMs >= toMs) return false
     return isCounted(each) && (isLast || outcomeTimeMs(each, thresholds.p99Ms) < toMs)
@@ -62,10 +62,10 @@ function operationsInPeriod(
 }
 
 function breakdownsIn(context: MeasurementContext, area: Area, zone: QuietPeriod): readonly Breakdown[] {
-  const service = new ServiceHistory(operationsInPeriod(context, area, zone), context.thresholds)
-  const periods = service.badPeriods(zone.fromMs, zone.toMs, zone.isFirst ? zone.fromMs + policy.warmUpMs : -Infinity)
+  const series = new AvailabilitySeries(operationsInPeriod(context, area, zone), context.thresholds)
+  const periods = series.badPeriods(zone.fromMs, zone.toMs, zone.isFirst ? zone.fromMs + policy.warmUpMs : -Infinity)
   return periods
-    .filter(({ fromMs, toMs }) => service.isOutage(fromMs, toMs))
+    .filter(({ fromMs, toMs }) => series.isOutage(fromMs, toMs))
     .map(({ fromMs, toMs, isFromStart }) => ({ area, fromMs, toMs, isFromStart: zone.isFirst && isFromStart }))
 }
 
@@ -97,23 +97,23 @@ function undisturbed(operations: readonly ClientOperation[], spans: readonly Spa
 }
 
 /** Whether a client area is still in an outage when the load ends. */
-export function endsInOutage({ services, load }: MeasurementContext, area: Area): boolean {
-  const service = services.get(area)?.service
-  if (service === undefined) return false
-  const bad = service
+export function endsInOutage({ availability, load }: MeasurementContext, area: Area): boolean {
+  const series = availability.get(area)?.series
+  if (series === undefined) return false
+  const bad = series
     .bad()
     .filter(({ intendedMs }) => intendedMs >= load.toMs - policy.maxOutagePauseMs && intendedMs <= load.toMs)
-  return service.isOutage(bad[0]?.intendedMs ?? load.toMs, bad.at(-1)?.intendedMs ?? load.toMs)
+  return series.isOutage(bad[0]?.intendedMs ?? load.toMs, bad.at(-1)?.intendedMs ?? load.toMs)
 }
 
 /** Whether CPU starvation explains most failed or slow operations in the span, leaving too few in any area for an outage. */
 export function isOutageCausedByStarvation(
-  { services, isCounted }: MeasurementContext,
+  { availability, isCounted }: MeasurementContext,
   starvation: Starvation,
   { fromMs, toMs }: Span,
 ): boolean {
-  const bad = [...services.values()]
-    .flatMap(({ service }) => service.bad().filter(isCounted))
+  const bad = [...availability.values()]
+    .flatMap(({ series }) => series.bad().filter(isCounted))
     .filter(({ intendedMs }) => intendedMs >= fromMs && intendedMs < toMs)
   const unexplained = bad.filter((each) => !starvation.explains(each))
   const isNoise = (rest: readonly ClientOperation[]): boolean =>
@@ -152,15 +152,15 @@ function quietOperations(context: MeasurementContext, incidents: readonly Observ
  * together, in the whole load and in each period between faults, commands and heals.
  */
 export function noisyAreas(context: MeasurementContext, incidents: readonly ObservedIncident[]): readonly NoisyArea[] {
-  const { services, thresholds, disturbed, causes, endsMs, load, isCounted } = context
+  const { availability, thresholds, disturbed, causes, endsMs, load, isCounted } = context
   const changesMs = [...causes.map(({ t0Ms }) => t0Ms), ...endsMs].sort((left, right) => left - right)
-  const inService = [...services].map(([area, { service, sporadic }]) => {
+  const whileAvailable = [...availability].map(([area, { series, sporadic }]) => {
     const quiet = new Set(quietOperations(context, incidents, area))
-    const own = service.operations.filter((operation, index) => !service.isBad(index) || quiet.has(operation))
+    const own = series.operations.filter((operation, index) => !series.isBad(index) || quiet.has(operation))
     return [...own, ...sporadic].filter((each) => isCounted(each) && each.intendedMs >= load.fromMs + policy.warmUpMs)
   })
   const judge = (operations: readonly ClientOperation[]): readonly NoisyArea[] => {
-    const bad = undisturbed(new ServiceHistory(operations, thresholds).bad(), disturbed)
+    const bad = undisturbed(new AvailabilitySeries(operations, thresholds).bad(), disturbed)
     const noise = noiseIn(operations, bad, thresholds)
     if (noise === null) return []
     const isTolerable = (remaining: readonly ClientOperation[]) => noiseIn(operations, remaining, thresholds) === null
@@ -171,8 +171,8 @@ export function noisyAreas(context: MeasurementContext, incidents: readonly Obse
     const found = [...periods.values()].flatMap(judge)
     return found.length > 0 ? found : judge(operations)
   }
-  const found = inService.flatMap(judgePeriods)
-  return found.length > 0 ? found : judgePeriods(inService.flat())
+  const found = whileAvailable.flatMap(judgePeriods)
+  return found.length > 0 ? found : judgePeriods(whileAvailable.flat())
 }
 
 /** Approximate 99.9th percentile of a Poisson count with the given mean. */
@@ -235,7 +235,7 @@ export function breakdownIncidents(
   incidents: readonly ObservedIncident[],
   suspects: CandidateCauses,
 ): readonly ObservedIncident[] {
-  const all = [...context.services.keys()]
+  const all = [...context.availability.keys()]
     .flatMap((area) => quietPeriods(context, incidents, area).flatMap((zone) => breakdownsIn(context, area, zone)))
     .toSorted((left, right) => left.fromMs - right.fromMs)
   const merged: {

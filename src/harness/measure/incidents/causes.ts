@@ -11,7 +11,7 @@ import type { History } from '../history/history.ts'
 import { isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import type { DrillRecord, ExecutedStep } from '../record.ts'
 import { faultEnds, faultSpans, timedFaults } from '../history/fault-spans.ts'
-import { firstEffectMs } from './effects.ts'
+import { findOnsetMs } from './onset.ts'
 import { findOutages } from './found-outages.ts'
 
 export interface Cause {
@@ -32,7 +32,7 @@ export interface Cause {
   /** Start of the inject command or the manual step, if t0 is its first effect. */
   readonly requestedNs?: string
   /** Set for a `command` fault or a script on an external system that had no effect on clients. */
-  readonly hasNoEffect?: true
+  readonly hasNoOnset?: true
   /** Set for a breakdown in areas that had not been served since their isolation, so the heal did not cause it. */
   readonly hasStayedDown?: true
   /** Set if a watch saw only a change of server. Its t0 is the first operation that the new server answered. */
@@ -152,8 +152,8 @@ function scriptCauses({ record, operations, acks, lost }: History, others: reado
   if (!record.runbook.topology.external || others.length > 0) return causes
   // As with a `command` fault, only an effect shows that a script acted on this system.
   const period = { fromMs: Math.min(...scripts.map(({ t0Ms }) => t0Ms)), toMs: Infinity }
-  if (firstEffectMs(record.runbook, operations, period) !== undefined) return causes
-  return causes.map((cause) => ({ ...cause, hasNoEffect: true }))
+  if (findOnsetMs(record.runbook, operations, period) !== undefined) return causes
+  return causes.map((cause) => ({ ...cause, hasNoOnset: true }))
 }
 
 /** The cause of an incident that only the clients' operations show. */
@@ -170,21 +170,21 @@ function withEffects({ record, operations }: History, causes: readonly Cause[]):
   const all = causes.map((cause): Cause => {
     const { t0Ms, lastMs, endMs } = cause
     const requestedNs = cause.t0Ns.toString()
-    if (!faults.some(({ hasUnknownEffect, firstNs }) => hasUnknownEffect && firstNs === requestedNs)) return cause
-    const effectMs = firstEffectMs(runbook, operations, { fromMs: t0Ms, toMs: nextChangeMs(lastMs) })
-    if (effectMs === undefined) return { ...cause, hasNoEffect: true }
-    const moved = observedCause(originNs, Math.max(t0Ms, effectMs), cause)
-    return { ...moved, lastMs: Math.max(lastMs, effectMs), endMs, requestedNs }
+    if (!faults.some(({ hasUnknownOnset, firstNs }) => hasUnknownOnset && firstNs === requestedNs)) return cause
+    const onsetMs = findOnsetMs(runbook, operations, { fromMs: t0Ms, toMs: nextChangeMs(lastMs) })
+    if (onsetMs === undefined) return { ...cause, hasNoOnset: true }
+    const moved = observedCause(originNs, Math.max(t0Ms, onsetMs), cause)
+    return { ...moved, lastMs: Math.max(lastMs, onsetMs), endMs, requestedNs }
   })
   for (const step of steps.filter(({ kind, confirmedBy, failed }) => kind === 'manual' && (confirmedBy ?? failed))) {
     const { fromMs, toMs } = spanSince(originNs, step)
     const untilMs = Math.min(toMs + policy.stableRecoveryMs, nextChangeMs(fromMs))
-    const effectMs = firstEffectMs(runbook, operations, { fromMs, toMs: untilMs })
+    const onsetMs = findOnsetMs(runbook, operations, { fromMs, toMs: untilMs })
     // A person who responds to an outage or a fault has not caused it.
-    if (effectMs === undefined || effectMs < fromMs) continue
-    if (all.some(({ t0Ms, endMs }) => t0Ms <= effectMs && effectMs <= endMs)) continue
-    const cause = observedCause(originNs, effectMs, { id: 'manual', kind: 'manual', title: step.title })
-    all.push({ ...cause, endMs: Math.max(effectMs, toMs), requestedNs: step.fromNs })
+    if (onsetMs === undefined || onsetMs < fromMs) continue
+    if (all.some(({ t0Ms, endMs }) => t0Ms <= onsetMs && onsetMs <= endMs)) continue
+    const cause = observedCause(originNs, onsetMs, { id: 'manual', kind: 'manual', title: step.title })
+    all.push({ ...cause, endMs: Math.max(onsetMs, toMs), requestedNs: step.fromNs })
   }
   return all
 }

@@ -6,12 +6,12 @@ import { policy } from '#harness/policy.ts'
 import type { History } from '../history/history.ts'
 import { type AckedWrite, ackedWrites, type ClientOperation } from '../history/operations.ts'
 import { increasing } from '../sorted.ts'
-import { type AreaService, observeService } from './area-service.ts'
+import { type AreaAvailability, observeAvailability } from './availability.ts'
 import { type Cause, causesOf, specOf } from './causes.ts'
 import { faultEnds, faultSpans, timedFaults } from '../history/fault-spans.ts'
 import { isExcluded, type Isolation, isolationsOf } from './isolation.ts'
 import { attributeLoss, type LossByCause, voidWrites, writesBeforeRestore } from './lost-writes.ts'
-import { type Thresholds, thresholdsOf } from './service.ts'
+import { type Thresholds, thresholdsOf } from './windows.ts'
 
 /** The writes of one or all client areas. Void writes have the outcome `unknown`. */
 export interface Writes {
@@ -44,9 +44,9 @@ export interface MeasurementContext extends History {
   /** End times of non-background faults. */
   readonly endsMs: readonly number[]
   /** Operations by client area. Void writes are bad. Excludes shed operations, and successes that the client sent late. */
-  readonly services: ReadonlyMap<Area, AreaService>
+  readonly availability: ReadonlyMap<Area, AreaAvailability>
   /** The same for any other subject, such as one request. */
-  readonly seriesOf: (isIncluded: (operation: ClientOperation) => boolean) => AreaService
+  readonly seriesOf: (isIncluded: (operation: ClientOperation) => boolean) => AreaAvailability
   /** Sorted by scheduled time. Void writes are bad. Excludes shed ones. */
   readonly probes: readonly ClientOperation[]
   readonly isolations: readonly Isolation[]
@@ -93,7 +93,7 @@ function blindReads(reads: readonly ClientOperation[], causes: readonly Cause[])
 }
 
 /** Returns a function that gives an operation the outcome that counts for availability. */
-function serviceOutcomes(
+function availabilityOutcomes(
   { record, operations }: History,
   causes: readonly Cause[],
   voided: ReadonlySet<ClientOperation>,
@@ -119,7 +119,7 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const causes = causesOf(history)
   const lostByCause = attributeLoss(history, causes, history.lost ?? [])
   const voided = new Set([...voidWrites(lostByCause, causes), ...writesBeforeRestore(history, causes)])
-  const asServed = serviceOutcomes(history, causes, voided)
+  const asServed = availabilityOutcomes(history, causes, voided)
   const served = operations.map(asServed)
   const probes = account.probes.filter((probe) => probe.shed !== true).map(asServed)
   probes.sort((left, right) => left.intendedMs - right.intendedMs)
@@ -136,10 +136,10 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const seriesOf: MeasurementContext['seriesOf'] = (isIncluded) => {
     const included = served.filter((operation) => operation.shed !== true && isIncluded(operation))
     included.sort((left, right) => left.intendedMs - right.intendedMs)
-    return observeService(included, record.runbook, record.stack.hasEpochs, causes, waitedOut)
+    return observeAvailability(included, record.runbook, record.stack.hasEpochs, causes, waitedOut)
   }
-  const services = new Map(areas.map((area) => [area, seriesOf((operation) => operation.area === area)]))
-  const isolations = isolationsOf(history, services, causes)
+  const availability = new Map(areas.map((area) => [area, seriesOf((operation) => operation.area === area)]))
+  const isolations = isolationsOf(history, availability, causes)
   const isCounted = (operation: ClientOperation): boolean => !isExcluded(isolations, areas, operation)
   const withProbes = [...served, ...probes]
   const allWrites = writesOf(withProbes.filter(isCounted))
@@ -150,7 +150,7 @@ export function createMeasurementContext(history: History): MeasurementContext {
     causes,
     lostByCause,
     endsMs: faultEnds(record).flatMap(({ fault, fromMs }) => (fault.background ? [] : fromMs)),
-    services,
+    availability,
     seriesOf,
     probes,
     isolations,

@@ -5,7 +5,7 @@ import { isAcked, isBadOperation, type AckedWrite, type ClientOperation } from '
 import { firstAbove, firstAfter } from '../sorted.ts'
 import type { Cause } from './causes.ts'
 import type { MeasurementContext, Writes } from './context.ts'
-import { percentile } from './service.ts'
+import { percentile } from './windows.ts'
 
 export interface IncidentScope extends Pick<Cause, 't0Ms' | 'lastMs'> {
   /** Start of the incident's first new epoch or of its interruption; Infinity if there is none. */

@@ -3,7 +3,7 @@ import { policy } from '#harness/policy.ts'
 import type { History } from '../history/history.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import type { Runbook } from '#schema/runbook.ts'
-import { observeService } from './area-service.ts'
+import { observeAvailability } from './availability.ts'
 
 function clusters(timesMs: readonly number[]): readonly Span[] {
   const spans: { fromMs: number; toMs: number }[] = []
@@ -17,7 +17,7 @@ function clusters(timesMs: readonly number[]): readonly Span[] {
 
 /** An outage spans two or more failed or slow operations. */
 export function outageSpans(runbook: Runbook, operations: History['operations']): readonly Span[] {
-  const bad = observeService(operations, runbook, false, []).service.bad()
+  const bad = observeAvailability(operations, runbook, false, []).series.bad()
   return clusters(bad.map(({ intendedMs }) => intendedMs)).filter(({ fromMs, toMs }) => toMs > fromMs)
 }
 

@@ -9,9 +9,9 @@ import type { History } from '../history/history.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import { faultSpans } from '../history/fault-spans.ts'
 import { type Timing, unrecoveredTiming } from '../timing.ts'
-import type { AreaService } from './area-service.ts'
+import type { AreaAvailability } from './availability.ts'
 import { type Cause, specOf } from './causes.ts'
-import { type HealthyPeriod, restoredTiming, type ServiceHistory } from './service.ts'
+import { type HealthyPeriod, restoredTiming, type AvailabilitySeries } from './windows.ts'
 
 /** Lasts from a fault until the area has returned after the heal. `toMs` is Infinity if the load ended too soon. */
 export interface Isolation extends Span {
@@ -35,17 +35,17 @@ export interface Isolation extends Span {
  * fail an area that is served in between, and pass one that stays down.
  */
 function findReturn(
-  service: ServiceHistory,
+  series: AvailabilitySeries,
   periods: readonly HealthyPeriod[],
   { dueMs, untilMs }: Record<'dueMs' | 'untilMs', number>,
 ): HealthyPeriod | undefined {
-  const bad = service.bad().map(({ intendedMs }) => intendedMs)
+  const bad = series.bad().map(({ intendedMs }) => intendedMs)
   let back = periods[0]
   for (const [index, { byMs, brokenByMs }] of periods.entries()) {
     if (brokenByMs === null || brokenByMs > Math.max(dueMs, back!.byMs + policy.stableRecoveryMs)) break
     const next = periods[index + 1]
     const relapse = bad.filter((atMs) => atMs > byMs && atMs <= (next?.fromMs ?? untilMs))
-    if (service.isOutage(relapse[0] ?? byMs, relapse.at(-1) ?? byMs)) back = next
+    if (series.isOutage(relapse[0] ?? byMs, relapse.at(-1) ?? byMs)) back = next
   }
   return back
 }
@@ -53,17 +53,17 @@ function findReturn(
 /** @param nextMs the start of the next fault or command, whose incident the area then shares; or Infinity */
 function observeReturn(
   { record, load }: History,
-  service: ServiceHistory,
+  series: AvailabilitySeries,
   { healMs, isBlackout }: Pick<Isolation, 'healMs' | 'isBlackout'>,
   nextMs: number,
 ): Pick<Isolation, 'toMs' | 'afterHeal' | 'isSuperseded'> {
   const isSuperseded = nextMs < load.toMs
-  const untilMs = isSuperseded ? service.decidedUntil(healMs, nextMs) : load.toMs
-  const { stretches, isShort } = service.analyze(healMs, untilMs)
+  const untilMs = isSuperseded ? series.decidedUntil(healMs, nextMs) : load.toMs
+  const { stretches, isShort } = series.analyze(healMs, untilMs)
   const dueMs = healMs + regionReturnLimitMs(record.runbook.objectives)
-  const back = isBlackout ? stretches[0] : findReturn(service, stretches, { dueMs, untilMs })
+  const back = isBlackout ? stretches[0] : findReturn(series, stretches, { dueMs, untilMs })
   if (back) return { toMs: back.byMs, afterHeal: restoredTiming(back, healMs), isSuperseded: false }
-  const afterHeal = unrecoveredTiming((service.lastBadMs(healMs, untilMs) ?? healMs) - healMs)
+  const afterHeal = unrecoveredTiming((series.lastBadMs(healMs, untilMs) ?? healMs) - healMs)
   if (isSuperseded) return { toMs: nextMs, afterHeal, isSuperseded }
   // An area that is still down at the end counts like any other, so that its last outage is an incident.
   return { toMs: isShort ? Infinity : (stretches.at(-1)?.byMs ?? healMs), afterHeal, isSuperseded }
@@ -72,15 +72,15 @@ function observeReturn(
 /** The isolations of the loaded areas. */
 export function isolationsOf(
   history: History,
-  services: ReadonlyMap<Area, AreaService>,
+  availability: ReadonlyMap<Area, AreaAvailability>,
   causes: readonly Cause[],
 ): readonly Isolation[] {
   const { record } = history
   const cuts = faultSpans(record, true).flatMap(({ fault, fromMs, toMs }) => {
     // An expiry can be observed late.
     const healMs = Math.min(toMs, fromMs + (specOf(record, fault)?.for ?? Infinity))
-    const areas = fault.isolatedAreas.filter((area) => services.has(area))
-    return areas.map((area) => ({ area, fault, fromMs, healMs, isBlackout: areas.length === services.size }))
+    const areas = fault.isolatedAreas.filter((area) => availability.has(area))
+    return areas.map((area) => ({ area, fault, fromMs, healMs, isBlackout: areas.length === availability.size }))
   })
   return cuts.map((cut) => {
     const { area, healMs } = cut
@@ -89,7 +89,7 @@ export function isolationsOf(
         ...others.filter(({ t0Ms }) => t0Ms > healMs).map(({ t0Ms }) => t0Ms),
         ...cuts.filter((other) => other.area === area && other.healMs > healMs).map(({ fromMs }) => fromMs),
       ]
-      return observeReturn(history, services.get(area)!.service, cut, Math.max(healMs, Math.min(...startsMs)))
+      return observeReturn(history, availability.get(area)!.series, cut, Math.max(healMs, Math.min(...startsMs)))
     }
     const observed = observeUntil(causes)
     if (!observed.isSuperseded) return { ...cut, ...observed, eventual: observed }

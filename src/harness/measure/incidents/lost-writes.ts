@@ -46,17 +46,16 @@ export function attributeLoss(history: History, causes: readonly Cause[], lost: 
         : causes.findLast(({ t0Ms }) => t0Ms <= replacedMs)
     const cause = replacing ?? causes.findLast(({ t0Ms }) => t0Ms < untilMs) ?? null
     if (history.stack.hasEpochs) return cause
-    const isInEffect = ({ endMs }: Cause): boolean => doneMs <= endMs + policy.stableRecoveryMs
+    const isRecent = ({ endMs }: Cause): boolean => doneMs <= endMs + policy.stableRecoveryMs
     // Another cause during a cut must not split the loss on the cut-off primary into two shorter windows.
-    const cut = causes.findLast((each) => each.isolatedAreas.includes(area) && each.t0Ms <= doneMs && isInEffect(each))
+    const cut = causes.findLast((each) => each.isolatedAreas.includes(area) && each.t0Ms <= doneMs && isRecent(each))
     if (cut !== undefined && cause !== null && cause.t0Ms < cut.endMs) return cut
     // Nor may a failover script take the writes that the region had not replicated.
     const active = causes.findLast(
       (each) => each.isolatedAreas.length > 0 && cause && each.t0Ms < cause.t0Ms && cause.t0Ms < each.endMs,
     )
-    if (active !== undefined && cause?.kind !== 'fault' && cause?.kind !== 'outside' && isInEffect(active))
-      return active
-    if (cause !== null && isInEffect(cause)) return cause
+    if (active !== undefined && cause?.kind !== 'fault' && cause?.kind !== 'outside' && isRecent(active)) return active
+    if (cause !== null && isRecent(cause)) return cause
     // A store with several logs can lose a write although later ones survive.
     return causes.find(({ t0Ms }) => t0Ms >= doneMs && t0Ms <= doneMs + policy.stableRecoveryMs) ?? cause
   })

@@ -10,7 +10,7 @@ import type { Cause } from './causes.ts'
 import type { MeasurementContext } from './context.ts'
 import { firstWrite, type FirstWrite, incidentScope, type IncidentScope } from './first-write.ts'
 import { type Isolation, isolationIn } from './isolation.ts'
-import { type HealthyPeriod, restoredTiming, type ServiceHistory } from './service.ts'
+import { type HealthyPeriod, restoredTiming, type AvailabilitySeries } from './windows.ts'
 import { awaitEveryGroup } from './stuck-clients.ts'
 
 /** Candidate ends of the observation period (horizons), ascending. Service must recover and stay good until one of them. */
@@ -70,8 +70,8 @@ function refineWithProbes({ context, area, horizonMs }: RecoveryQuery, stretch: 
   // Probes that never failed do not show when reads recovered.
   const previous = context.probes.findLast((probe) => probe.area === area && probe.intendedMs <= fromMs)
   if (previous === undefined || !isBadOperation(previous, p99Ms)) return stretch
-  const { service } = context.services.get(area)!
-  const nextMs = service.operations[service.indexAt(fromMs, true)]?.startedMs ?? horizonMs
+  const { series } = context.availability.get(area)!
+  const nextMs = series.operations[series.indexAt(fromMs, true)]?.startedMs ?? horizonMs
   const byMs = Math.min(nextMs, ...probes.map(({ intendedMs }) => intendedMs).filter((atMs) => atMs > fromMs))
   return { ...stretch, fromMs, byMs, undisturbed: stretch.undisturbed && badMs.length === 0 }
 }
@@ -108,15 +108,20 @@ function settledBy(query: RecoveryQuery, stretch: HealthyPeriod): Recovery | nul
 }
 
 /** Returns the recovery time at the earliest observation cutoff by which service had recovered and stayed healthy. */
-function restoredIn(context: MeasurementContext, area: Area, service: ServiceHistory, scope: IncidentScope): Recovery {
+function restoredIn(
+  context: MeasurementContext,
+  area: Area,
+  series: AvailabilitySeries,
+  scope: IncidentScope,
+): Recovery {
   const { t0Ms } = scope
   let hasFullWindow = false
   let isWriteless = false
   for (const horizonMs of observationEnds(context, scope)) {
     // Exclude operations that were in flight when the next incident started.
     const isCause = context.causes.some((each) => each.t0Ms === horizonMs)
-    const untilMs = isCause ? service.decidedUntil(t0Ms, horizonMs) : horizonMs
-    const { stretches, isShort } = service.analyze(t0Ms, untilMs)
+    const untilMs = isCause ? series.decidedUntil(t0Ms, horizonMs) : horizonMs
+    const { stretches, isShort } = series.analyze(t0Ms, untilMs)
     hasFullWindow ||= !isShort
     const query = { context, area, scope, horizonMs }
     for (const stretch of stretches) {
@@ -131,7 +136,7 @@ function restoredIn(context: MeasurementContext, area: Area, service: ServiceHis
     }
   }
   return {
-    timing: ongoingOutageTiming(context, service, t0Ms, { hasFullWindow, isWriteless }),
+    timing: ongoingOutageTiming(context, series, t0Ms, { hasFullWindow, isWriteless }),
     horizonMs: context.load.toMs,
   }
 }
@@ -139,11 +144,11 @@ function restoredIn(context: MeasurementContext, area: Area, service: ServiceHis
 /** Reports an ongoing outage if errors continued into the last window or writes never resumed; otherwise unknown. */
 function ongoingOutageTiming(
   { load }: MeasurementContext,
-  service: ServiceHistory,
+  series: AvailabilitySeries,
   t0Ms: number,
   { hasFullWindow, isWriteless }: { readonly hasFullWindow: boolean; readonly isWriteless: boolean },
 ): Timing {
-  const lastBadMs = service.lastBadMs(t0Ms, load.toMs)
+  const lastBadMs = series.lastBadMs(t0Ms, load.toMs)
   if (!hasFullWindow || lastBadMs === null || (load.toMs - lastBadMs > policy.windowMs && !isWriteless))
     return unknownTiming(
       'too few operations before the load ended (a 3 s window with at least 5 operations is required)',
@@ -157,15 +162,15 @@ function ongoingOutageTiming(
  */
 function withoutLaterOutages(context: MeasurementContext, area: Area, scope: IncidentScope, whole: Recovery): Recovery {
   const { t0Ms } = scope
-  const { service } = context.services.get(area)!
+  const { series } = context.availability.get(area)!
   const { p99Ms } = context.thresholds
   const { acks, sent } = context.writes(area)
   const backMs = t0Ms + (whole.timing.ms ?? whole.timing.ongoingOutageMs ?? 0)
   for (const next of context.causes.filter((cause) => cause.t0Ms > t0Ms)) {
-    const untilMs = service.decidedUntil(t0Ms, next.t0Ms)
+    const untilMs = series.decidedUntil(t0Ms, next.t0Ms)
     if (backMs === t0Ms || backMs < untilMs) break
     const seen = [
-      ...service.operations.slice(service.indexAt(t0Ms), service.indexAt(untilMs)),
+      ...series.operations.slice(series.indexAt(t0Ms), series.indexAt(untilMs)),
       ...context.probes.filter(
         (probe) => probe.area === area && probe.intendedMs >= t0Ms && probe.intendedMs < untilMs,
       ),
@@ -173,7 +178,7 @@ function withoutLaterOutages(context: MeasurementContext, area: Area, scope: Inc
     const bad = seen.filter((own) => isBadOperation(own, p99Ms) && outcomeTimeMs(own, p99Ms) < next.t0Ms)
     const fromMs = bad.reduce((latest, { intendedMs }) => Math.max(latest, intendedMs), t0Ms)
     const sinceMs = Math.max(fromMs, scope.lastMs)
-    const good = service.operations.slice(service.indexAt(sinceMs, true), service.indexAt(untilMs))
+    const good = series.operations.slice(series.indexAt(sinceMs, true), series.indexAt(untilMs))
     const hasAck = sent.length === 0 || acks.some(({ sentMs, doneMs }) => sentMs > sinceMs && doneMs < next.t0Ms)
     const isServed = good.length > 0 && hasAck && observationEnds(context, scope).includes(next.t0Ms)
     if (bad.length === 0 && isServed)
@@ -215,8 +220,8 @@ export function observeIncident(context: MeasurementContext, cause: Cause): Obse
   const { t0Ms } = cause
   const { load, account, isolations, causes } = context
   const scope = incidentScope(context, cause)
-  const observed = mapAreas(context.services, ({ service, runs }, area) => {
-    const recovery = withoutLaterOutages(context, area, scope, restoredIn(context, area, service, scope))
+  const observed = mapAreas(context.availability, ({ series, runs }, area) => {
+    const recovery = withoutLaterOutages(context, area, scope, restoredIn(context, area, series, scope))
     const restored = awaitEveryGroup(recovery.timing, runs, t0Ms)
     const horizonMs = restored.ms === null ? load.toMs : recovery.horizonMs
     const span = { fromMs: t0Ms, toMs: horizonMs }

@@ -4,30 +4,30 @@ import type { Span } from '#schema/nanoseconds.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import { type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
 import type { MeasurementContext } from './context.ts'
-import { restoredTiming, ServiceHistory } from './service.ts'
+import { restoredTiming, AvailabilitySeries } from './windows.ts'
 
 /** The name of an HTTP request, or the kind of any other operation. */
 export const requestOf = ({ request, kind }: Pick<ClientOperation, 'request' | 'kind'>): string => request ?? kind
 
-export function requestSeries({ seriesOf }: MeasurementContext, name: string): ServiceHistory {
-  return seriesOf((operation) => requestOf(operation) === name).service
+export function requestSeries({ seriesOf }: MeasurementContext, name: string): AvailabilitySeries {
+  return seriesOf((operation) => requestOf(operation) === name).series
 }
 
 /**
  * A job begins when its write is acknowledged, and is good if its effect appears within the limit. One without an effect
  * has failed.
  */
-export function jobSeries({ effects, record, thresholds }: MeasurementContext): ServiceHistory {
+export function jobSeries({ effects, record, thresholds }: MeasurementContext): AvailabilitySeries {
   const jobs = (effects?.waits ?? []).map(({ write, absentMs, foundMs }): ClientOperation => {
     const start = { ...write, intendedMs: write.doneMs, startedMs: write.doneMs }
     // A lookup may be late, so only the last one that missed the effect shows how long the job took at least.
     return { ...start, doneMs: Math.max(write.doneMs, absentMs), outcome: foundMs === Infinity ? 'unknown' : 'ok' }
   })
-  return new ServiceHistory(jobs, { ...thresholds, p99Ms: record.runbook.topology.effect!.withinMs })
+  return new AvailabilitySeries(jobs, { ...thresholds, p99Ms: record.runbook.topology.effect!.withinMs })
 }
 
 /** The time from the start of the span until the end of the series' last outage in it. */
-export function recoveryIn(series: ServiceHistory, { fromMs, toMs }: Span): Timing {
+export function recoveryIn(series: AvailabilitySeries, { fromMs, toMs }: Span): Timing {
   const last = series.analyze(fromMs, toMs).stretches.at(-1)
   if (last?.brokenByMs === null) return restoredTiming(last, fromMs)
   const lastBadMs = series.lastBadMs(fromMs, toMs)

@@ -4,20 +4,20 @@ import { sinceMs } from '#schema/nanoseconds.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import type { Area } from '#schema/sites.ts'
 import { policy } from '#harness/policy.ts'
-import type { AreaService } from './area-service.ts'
+import type { AreaAvailability } from './availability.ts'
 import type { MeasurementContext } from './context.ts'
-import { percentile } from './service.ts'
+import { percentile } from './windows.ts'
 
 const inArea = (area: string, text: string): string => (area === implicitRegion ? text : `${area}: ${text}`)
 
 /** The loaded areas that no fault cuts off at this time, or all of them if there are none. */
 export function servableAreas(
-  { services, isolations }: MeasurementContext,
+  { availability, isolations }: MeasurementContext,
   atMs: number,
-): ReadonlyMap<Area, AreaService> {
+): ReadonlyMap<Area, AreaAvailability> {
   const isolated = isolations.filter(({ fromMs, healMs }) => fromMs <= atMs && atMs <= healMs).map(({ area }) => area)
-  const others = [...services].filter(([area]) => !isolated.includes(area))
-  return others.length === 0 ? services : new Map(others)
+  const others = [...availability].filter(([area]) => !isolated.includes(area))
+  return others.length === 0 ? availability : new Map(others)
 }
 
 /** The time after which an operation in flight counts as hanging. */
@@ -41,13 +41,13 @@ export function findUnsteadyAreas(
 ): readonly string[] {
   const fromMs = toMs - policy.windowMs - policy.steadyMarginMs
   if (sinceMs > fromMs) return [`${policy.windowMs / 1000} s of operations since the last fault or operator command`]
-  return [...servableAreas(context, toMs)].flatMap(([area, { service, runs }]) => {
+  return [...servableAreas(context, toMs)].flatMap(([area, { series, runs }]) => {
     if (runs.some((run) => run.fromMs < toMs && run.nextMs >= toMs))
       return inArea(area, 'the last request of a client group failed')
-    const end = service.indexAt(toMs)
-    const first = Math.max(0, Math.min(service.indexAt(fromMs), end - policy.minWindowOperations))
-    if (service.meetsBetween(first, end)) return []
-    const succeeded = service.operations.slice(first, end).filter(({ outcome }) => outcome === 'ok')
+    const end = series.indexAt(toMs)
+    const first = Math.max(0, Math.min(series.indexAt(fromMs), end - policy.minWindowOperations))
+    if (series.meetsBetween(first, end)) return []
+    const succeeded = series.operations.slice(first, end).filter(({ outcome }) => outcome === 'ok')
     const latenciesMs = succeeded.map(({ intendedMs, doneMs }) => doneMs - intendedMs)
     const p99Ms = percentile(latenciesMs, 0.99)
     const latency = p99Ms === null ? 'none' : `${Math.round(p99Ms)} ms`
@@ -61,10 +61,10 @@ export function findUnsteadyAreas(
  */
 export function findUnconfirmedAreas(context: MeasurementContext, sinceMs: number): readonly string[] {
   const { toMs } = context.load
-  const failing = [...servableAreas(context, toMs)].flatMap(([area, { service, sporadic }]) => {
+  const failing = [...servableAreas(context, toMs)].flatMap(([area, { series, sporadic }]) => {
     const lastBadMs = sporadic.reduce(
       (latestMs, { intendedMs }) => Math.max(latestMs, intendedMs),
-      service.lastBadMs(sinceMs, toMs) ?? sinceMs,
+      series.lastBadMs(sinceMs, toMs) ?? sinceMs,
     )
     const confirmedMs = lastBadMs + Math.min(lastBadMs - sinceMs, policy.maxOutagePauseMs) + policy.steadyMarginMs
     return confirmedMs > toMs ? inArea(area, 'requests have not succeeded for long enough') : []

@@ -6,7 +6,7 @@ import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { type ClientOperation, hasTimedOut } from '../history/operations.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { requestOf } from '../incidents/series.ts'
-import { percentile } from '../incidents/service.ts'
+import { percentile } from '../incidents/windows.ts'
 
 /** The operations of one request, in scheduled order. */
 export interface Column {

@@ -25,7 +25,7 @@ import { describeExternalFault } from '../format.ts'
 import { exitsDuring } from '../history/exits.ts'
 import { type ClientOperation, hasTimedOut } from '../history/operations.ts'
 import { jobSeries, recoveryIn, requestSeries } from '../incidents/series.ts'
-import type { ServiceHistory } from '../incidents/service.ts'
+import type { AvailabilitySeries } from '../incidents/windows.ts'
 import { reduceLoadHint } from '../uncertainty/starvation.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { classify, type Column, columnsOf, faultSpanOf, hasFailed, latencyOf, typicalLatencyOf } from './columns.ts'
@@ -138,7 +138,7 @@ function commonStatusOf(operations: readonly ClientOperation[]): number | null {
 
 /** The recovery of one series, counted like that of `app-recovery`. */
 function recoveryOf(
-  series: ServiceHistory,
+  series: AvailabilitySeries,
   { recovery }: Scene,
   isOverdue: boolean,
 ): Pick<MapCell, 'recoveryMs' | 'flags'> {

@@ -5,17 +5,15 @@ import type { Area } from '#schema/sites.ts'
 import { lowestRate, sampleSize } from '#harness/runbook/load-sample.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import type { AreaService } from '../incidents/area-service.ts'
+import type { AreaAvailability } from '../incidents/availability.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import type { Runbook } from '#schema/runbook.ts'
 
 /** The last `size` operations of the span, counting each area from its first return to service in it. */
-export function takeSample(areas: readonly AreaService[], span: Span, size: number): readonly ClientOperation[] {
-  const served = areas.flatMap(({ service, sporadic }) => {
-    const backMs = service.analyze(span.fromMs, span.toMs).stretches[0]?.fromMs ?? Infinity
-    return [...service.operations, ...sporadic].filter(
-      ({ intendedMs }) => intendedMs > backMs && intendedMs < span.toMs,
-    )
+export function takeSample(areas: readonly AreaAvailability[], span: Span, size: number): readonly ClientOperation[] {
+  const served = areas.flatMap(({ series, sporadic }) => {
+    const backMs = series.analyze(span.fromMs, span.toMs).stretches[0]?.fromMs ?? Infinity
+    return [...series.operations, ...sporadic].filter(({ intendedMs }) => intendedMs > backMs && intendedMs < span.toMs)
   })
   return served.sort((left, right) => left.intendedMs - right.intendedMs).slice(-size)
 }
@@ -34,7 +32,7 @@ function lastChangeMs({ record, load, causes, endsMs, isolations }: MeasurementC
 }
 
 /** Undefined if the drill did not wait for a sample. */
-export function finalWatchOf(context: MeasurementContext): Journal['finalWatch'] {
+export function finalObservationOf(context: MeasurementContext): Journal['finalObservation'] {
   const { record, load } = context
   const { finalWait } = record.evidence
   if (finalWait === undefined) return undefined
@@ -46,10 +44,10 @@ export function finalWatchOf(context: MeasurementContext): Journal['finalWatch']
 
 /** The sample after the last change, from the areas that are not isolated at the end. */
 export function finalSample(context: MeasurementContext): readonly ClientOperation[] {
-  const { record, load, isolations, services, isCounted } = context
+  const { record, load, isolations, availability, isCounted } = context
   const fromMs = lastChangeMs(context)
   const isolated = new Set(isolations.filter(({ toMs }) => toMs >= load.toMs).map(({ area }) => area))
-  const areas = [...services].flatMap(([area, service]) => (isolated.has(area) ? [] : service))
+  const areas = [...availability].flatMap(([area, series]) => (isolated.has(area) ? [] : series))
   const sample = takeSample(areas, { fromMs, toMs: load.toMs }, sampleSize(record.runbook, areas.length))
   // The errors of an area that has not yet returned count towards the time of its return.
   return sample.filter((operation) => operation.outcome === 'ok' || isCounted(operation))

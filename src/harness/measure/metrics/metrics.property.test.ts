@@ -8,7 +8,7 @@ import { firstWrite } from '../incidents/first-write.ts'
 import { writesOf } from '../incidents/context.ts'
 import { longestGap } from './gaps.ts'
 import { ackedWrites, type ClientOperation } from '../history/operations.ts'
-import { meetsThresholds, percentile, ServiceHistory } from '../incidents/service.ts'
+import { meetsThresholds, percentile, AvailabilitySeries } from '../incidents/windows.ts'
 import { supersededAcks } from './split-brain.ts'
 import * as fc from 'fast-check'
 
@@ -140,7 +140,7 @@ void test('a healthy period starts at the first good window and ends at the next
       const operations = operationsOf(generated)
       const untilMs = 15_000
       const strict = { ...thresholds, successRate: 0.99 }
-      const { stretches, isShort } = new ServiceHistory(operations, strict).analyze(-1, untilMs)
+      const { stretches, isShort } = new AvailabilitySeries(operations, strict).analyze(-1, untilMs)
       const starts = [-1, ...new Set(operations.map(({ intendedMs }) => intendedMs))].toSorted(
         (left, right) => left - right,
       )
@@ -201,7 +201,7 @@ void test('each operation is read a bounded number of times, however many there 
       }
       return new Proxy<ClientOperation>(each, { get })
     })
-    new ServiceHistory(operations, thresholds).analyze(0, count * 10)
+    new AvailabilitySeries(operations, thresholds).analyze(0, count * 10)
     return accesses / count
   }
   const [few, many] = [reads(2000), reads(40_000)]

@@ -7,7 +7,7 @@ import { heldIn } from '#schema/connections.ts'
 import { connectionsOf } from './pools.ts'
 import { policy } from '../../policy.ts'
 import { toClientOperation } from '../history/operations.ts'
-import { percentile } from '../incidents/service.ts'
+import { percentile } from '../incidents/windows.ts'
 import type { DrillRecord } from '../record.ts'
 import { type Edge, edgesOf, intervalMs, readingsOf } from './dependencies.ts'
 

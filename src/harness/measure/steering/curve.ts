@@ -1,7 +1,7 @@
 // Sums the clients' bounds into a recovery curve, and compares it with the prediction.
 import type { Prediction, Recovery, SteeringTime } from '#schema/steering/results.ts'
 import { policy } from '#harness/policy.ts'
-import { percentile } from '../incidents/service.ts'
+import { percentile } from '../incidents/windows.ts'
 import type { Bounds, Client } from './clients.ts'
 
 type Summary = Omit<Recovery, 'population' | 'requests' | 'prediction'>

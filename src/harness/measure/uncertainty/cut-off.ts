@@ -97,7 +97,7 @@ export function findCutOff(context: MeasurementContext, incident: PlainIncident,
   const hasFailedOver = hasNewEpoch || isTimed || promotionTimes(record).some((atMs) => atMs > t0Ms && atMs < endMs)
   const hasGivenUp = timeoutsOf(record, 'failover-complete').some((atMs) => atMs > t0Ms && atMs <= untilMs)
   const reason = (isDown: boolean): string | null => {
-    if (incident.cause.hasNoEffect) return 'the command had no observed effect'
+    if (incident.cause.hasNoOnset) return 'the command had no observed effect'
     if (!isDown) return hasGivenUp && !hasResumed ? 'the expected failover did not happen' : null
     if (endMs === cleanupMs)
       return `service was still down when the rollback or cleanup intervened, after ${formatMs(endMs - t0Ms)}`

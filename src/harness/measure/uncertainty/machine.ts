@@ -2,7 +2,7 @@
 import type { MachineLoadSummary } from '#schema/journal.ts'
 import type { Sample } from '#schema/sample.ts'
 import type { Span } from '#schema/nanoseconds.ts'
-import { percentile } from '../incidents/service.ts'
+import { percentile } from '../incidents/windows.ts'
 import type { Starvation } from './starvation.ts'
 
 function meanUtilization(samples: readonly Sample[], host?: string): number | null {

@@ -23,7 +23,7 @@ function verificationMs({ runbook, steps }: DrillRecord, { id, firstNs }: FaultR
 }
 
 export function findDrillTime(
-  { record, load, services }: MeasurementContext,
+  { record, load, availability }: MeasurementContext,
   cause: Cause,
   restored: Timing,
 ): DrillTime {
@@ -58,8 +58,8 @@ export function findDrillTime(
       overruns.push(atMs(returnNs) - atMs(fault.firstNs) - downtimeMs)
   }
   // t0 is the earliest time at which the fault can have taken effect.
-  const firstBadMs = [...services.values()].map(
-    ({ service }) => service.bad().find(({ doneMs }) => doneMs >= t0Ms)?.intendedMs ?? Infinity,
+  const firstBadMs = [...availability.values()].map(
+    ({ series }) => series.bad().find(({ doneMs }) => doneMs >= t0Ms)?.intendedMs ?? Infinity,
   )
   return { heldMs: 0, overrunMs: Math.max(0, Math.min(widthMs, Math.min(...firstBadMs) - t0Ms), ...overruns) }
 }

@@ -5,7 +5,7 @@ import { bypassDatabase, countMisses, downtimeOf, readsBypassDatabase } from '#h
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { timedFaultOf } from '#harness/measure/incidents/causes.ts'
 import { recoveryIn, requestOf, requestSeries } from '#harness/measure/incidents/series.ts'
-import { percentile } from '#harness/measure/incidents/service.ts'
+import { percentile } from '#harness/measure/incidents/windows.ts'
 import { hasBacklog } from '#harness/measure/services/backlog.ts'
 import { findUnexercised } from '#harness/measure/services/exercised.ts'
 import type { Drill } from '#harness/measure/measure.ts'

@@ -4,7 +4,7 @@ import { policy } from '#harness/policy.ts'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { healFault, injectFault, renewFault } from '#chaos/inject.ts'
 import { c } from '#test/fixtures/layouts.ts'
-import { watchHosts } from '#harness/drill/monitors/host-watch.ts'
+import { monitorHosts } from '#harness/drill/monitors/host-monitor.ts'
 import { LiveFaults } from '#harness/drill/steps/live-faults.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { ports } from '#schema/sites.ts'
@@ -26,7 +26,7 @@ describe('fault monitoring', () => {
     const collector = {
       note: (_kind: unknown, _reason: unknown, _detail: unknown, atNs?: bigint) => Promise.resolve(atNs ?? 0n),
     }
-    const faults = new LiveFaults({ world, drill, collector, redact: String, hosts: watchHosts(world, collector) })
+    const faults = new LiveFaults({ world, drill, collector, redact: String, hosts: monitorHosts(world, collector) })
     opened.push(faults)
     return faults
   }

@@ -1,6 +1,6 @@
 // Reads the errors and the traffic of every service.
 import { exitsOf } from '#harness/measure/history/exits.ts'
-import { watchedServicesOf } from '#harness/registry.ts'
+import { monitoredServicesOf } from '#harness/registry.ts'
 import type { Evidence } from '#schema/evidence.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { type Service, type Target, targetName } from '#schema/service.ts'
@@ -23,7 +23,7 @@ const readWithinMs = 20_000
 /** Docker may not have stored the newest lines yet. */
 const logDelayMs = 100
 
-type WatchScope = Omit<ObserverScope, 'world'>
+type MonitorScope = Omit<ObserverScope, 'world'>
 
 interface Source<Log extends ErrorLog | TrafficLog = ErrorLog | TrafficLog> {
   readonly container: Service
@@ -34,12 +34,12 @@ interface Source<Log extends ErrorLog | TrafficLog = ErrorLog | TrafficLog> {
   hasGap: boolean
 }
 
-async function originOn(world: ContainerWorld, target: Target, { originWallMs }: WatchScope): Promise<number> {
+async function originOn(world: ContainerWorld, target: Target, { originWallMs }: MonitorScope): Promise<number> {
   return originWallMs + (await readClockOffset(world, targetName(target))).wallOffsetMs
 }
 
 /** In ms from the origin, but no earlier than the logs are read. Null if the container is not running. */
-async function readStartMs(world: ContainerWorld, target: Target, scope: WatchScope): Promise<number | null> {
+async function readStartMs(world: ContainerWorld, target: Target, scope: MonitorScope): Promise<number | null> {
   const [wallMs, originMs] = await Promise.all([world.runningSinceMs(target), originOn(world, target, scope)])
   return wallMs === null ? null : Math.max(-leadMs, Math.round(wallMs - originMs))
 }
@@ -48,25 +48,25 @@ async function readStartMs(world: ContainerWorld, target: Target, scope: WatchSc
 export const serviceObserver: Observer = { start }
 
 async function start({ world, ...scope }: ObserverScope): Promise<Observation | undefined> {
-  const services = watchedServicesOf(world.topology)
+  const services = monitoredServicesOf(world.topology)
   if (services.length === 0 || !hasContainers(world)) return undefined
   const open = async (container: Service): Promise<Source<ErrorLog>> => {
     // The errors of an earlier process, which another drill may have broken, are not normal.
     const fromMs = await readStartMs(world, container, scope).catch(() => null)
     return { container, log: new ErrorLog(), sinceMs: fromMs, readUntilMs: fromMs ?? 0, hasGap: false }
   }
-  const watch = new ServiceWatch(world, scope, await Promise.all(services.map(open)))
-  return { isCostly: true, read: (record) => watch.read(record) }
+  const monitor = new ServiceMonitor(world, scope, await Promise.all(services.map(open)))
+  return { isCostly: true, read: (record) => monitor.read(record) }
 }
 
-class ServiceWatch {
+class ServiceMonitor {
   readonly #world: ContainerWorld
-  readonly #scope: WatchScope
+  readonly #scope: MonitorScope
   readonly #services: readonly Source<ErrorLog>[]
   #loadFromNs: bigint | undefined
   readonly #pods: readonly Source<TrafficLog>[]
 
-  constructor(world: ContainerWorld, scope: WatchScope, services: readonly Source<ErrorLog>[]) {
+  constructor(world: ContainerWorld, scope: MonitorScope, services: readonly Source<ErrorLog>[]) {
     this.#world = world
     this.#scope = scope
     this.#services = services

@@ -1,7 +1,7 @@
 // The evidence for the rules no-late-relapse and healthy-start.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { watchExits } from '#harness/drill/monitors/exit-watch.ts'
+import { monitorExits } from '#harness/drill/monitors/exit-monitor.ts'
 import { appsOf } from '#harness/registry.ts'
 import type { DockerEvent, RunningWorld } from '#world/running-world.ts'
 import { modelledFailover, withWrites } from './fixtures/modelled-failovers.ts'
@@ -20,7 +20,7 @@ test("an app's crash is reported once, and a requested stop or another service's
     for (const event of history) onEvent(event)
     return Promise.resolve({ closed: Promise.withResolvers().promise, close() {} })
   }
-  using exits = await watchExits({ topology, events } as unknown as RunningWorld)
+  using exits = await monitorExits({ topology, events } as unknown as RunningWorld)
   assert.deepEqual(exits.take(), history.slice(-1))
   assert.deepEqual(exits.take(), [])
 })

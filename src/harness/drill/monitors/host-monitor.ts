@@ -33,9 +33,9 @@ async function readHosts(world: RunningWorld) {
 }
 
 type HostReading = Awaited<ReturnType<typeof readHosts>>[number]
-export type HostWatch = ReturnType<typeof watchHosts>
+export type HostMonitor = ReturnType<typeof monitorHosts>
 
-export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note'>, ...interrupts: AbortSignal[]) {
+export function monitorHosts(world: RunningWorld, collector: Pick<Collector, 'note'>, ...interrupts: AbortSignal[]) {
   const { topology } = world
   const faults: FaultRecord[] = []
   const [lost, stopping] = [new AbortController(), new AbortController()]

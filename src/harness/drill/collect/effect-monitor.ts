@@ -36,12 +36,12 @@ interface Source {
 }
 
 /** Returns undefined if the workload has no effect. */
-export function watchEffects(source: Source): EffectWatch | undefined {
+export function monitorEffects(source: Source): EffectMonitor | undefined {
   const { effect } = source.world.topology
-  return effect && new EffectWatch(source, effect)
+  return effect && new EffectMonitor(source, effect)
 }
 
-export class EffectWatch implements Disposable, Observation {
+export class EffectMonitor implements Disposable, Observation {
   readonly #source: Source
   readonly #facts: EffectFacts
   readonly #byKey = new Map<string, EffectLookup>()

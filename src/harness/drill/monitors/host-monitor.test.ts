@@ -6,18 +6,18 @@ import { parseRunbook } from '#harness/runbook/validate.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { FakeHost, withRemoteHost } from '#test/fixtures/fake-host.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import { watchHosts } from './host-watch.ts'
+import { monitorHosts } from './host-monitor.ts'
 
 const topology = withRemoteHost(referenceTopology.parse({}))
 const snapshot = { atNs: 20n, containers: null, wan: null, ledger: null, events: [] }
 
-function watchWithoutDocker() {
+function monitorWithoutDocker() {
   const world = Object.assign(new FakeHost(), { isDockerDown: true }).attach(createFakeWorld(topology))
-  return watchHosts(world, { note: async () => 0n }, AbortSignal.abort())
+  return monitorHosts(world, { note: async () => 0n }, AbortSignal.abort())
 }
 
 void test('a loss is not verified while the uplink responds, nor healed while Docker is down', async () => {
-  const hosts = watchWithoutDocker()
+  const hosts = monitorWithoutDocker()
   await assert.rejects(hosts.expectLoss('lab-2', 10n)(AbortSignal.abort(), () => {}))
   await hosts.heal('lab-2', () => {})
   assert.partialDeepStrictEqual(hosts.faults, [{ proof: 'none', healedNs: null }])
@@ -25,7 +25,7 @@ void test('a loss is not verified while the uplink responds, nor healed while Do
 })
 
 void test('a loss explains only later events on its own host', () => {
-  const hosts = watchWithoutDocker()
+  const hosts = monitorWithoutDocker()
   hosts.expectLoss('lab-2', 10n)
   const kill = (name: string, atNs: bigint) => ({
     name,
@@ -60,15 +60,15 @@ void test('loses-host must name a host of the topology', async () => {
 })
 
 /** Each reading of the clock advances it by 10 s. */
-function watch() {
+function monitor() {
   const [host, fake] = [new FakeHost(), createFakeWorld(topology)]
   fake.wanState.tickNs = 10_000_000_000n
   const world = host.attach(fake)
-  return { host, world, hosts: watchHosts(world, { note: () => world.wan.clockNs() }) }
+  return { host, world, hosts: monitorHosts(world, { note: () => world.wan.clockNs() }) }
 }
 
 void test('an outage between two polls is a loss, but one before the drill is not', async () => {
-  const { host, world, hosts } = watch()
+  const { host, world, hosts } = monitor()
   host.outage = { fromMs: -2000, toMs: 0 }
   await hosts.poll()
   assert.equal(hosts.signal.aborted, false)
@@ -83,7 +83,7 @@ void test('an outage between two polls is a loss, but one before the drill is no
 })
 
 void test('the loss of Docker alone dates from its last listing', async () => {
-  const { host, world, hosts } = watch()
+  const { host, world, hosts } = monitor()
   await hosts.poll()
   const beforeNs = await world.wan.clockNs()
   await hosts.poll()
@@ -96,7 +96,7 @@ void test('the loss of Docker alone dates from its last listing', async () => {
 
 for (const isExpected of [false, true])
   void test(`a host that returns ${isExpected ? 'after a script does not end' : 'unprompted ends'} its loss early`, async () => {
-    const { host, world, hosts } = watch()
+    const { host, world, hosts } = monitor()
     await hosts.poll()
     const verify = hosts.expectLoss('lab-2', await world.wan.clockNs())
     await world.exec({ site: null, service: 'wan' }, ['power-off'])

@@ -27,7 +27,7 @@ export function percentile(values: readonly number[], quantile: number): number 
 
 /** Returns false for an empty list, because no traffic is no evidence of service. */
 export function meetsThresholds(operations: readonly ClientOperation[], thresholds: Thresholds): boolean {
-  return new ServiceHistory(operations, thresholds).meetsBetween(0, operations.length)
+  return new AvailabilitySeries(operations, thresholds).meetsBetween(0, operations.length)
 }
 
 /** A period that meets the thresholds. Service recovered between `fromMs` and `byMs`. */
@@ -63,7 +63,7 @@ interface Window {
   readonly untilMs: number
 }
 
-export class ServiceHistory {
+export class AvailabilitySeries {
   readonly operations: readonly ClientOperation[]
   readonly thresholds: Thresholds
   readonly #intended: Float64Array

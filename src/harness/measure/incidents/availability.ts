@@ -3,12 +3,12 @@ import type { Span } from '#schema/nanoseconds.ts'
 import { policy } from '#harness/policy.ts'
 import { isLate } from '../history/collection.ts'
 import { type ClientOperation, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
-import { ServiceHistory, type StatedHypothesis, thresholdsOf } from './service.ts'
+import { AvailabilitySeries, type StatedHypothesis, thresholdsOf } from './windows.ts'
 import { type FailureRun, failureRuns, failWhileStuck, isCoincidence } from './stuck-clients.ts'
 
-export interface AreaService {
+export interface AreaAvailability {
   /** The operations that decide when the area was down. Excludes the sporadic ones. */
-  readonly service: ServiceHistory
+  readonly series: AvailabilitySeries
   /** Failed or slow operations that count towards the error rate, but are no outage. */
   readonly sporadic: readonly ClientOperation[]
   readonly runs: readonly FailureRun[]
@@ -29,22 +29,22 @@ function* shortRuns(operations: readonly ClientOperation[], p99Ms: number): Gene
   }
 }
 
-function sporadicIn(service: ServiceHistory, waitedOut: readonly Span[]): readonly ClientOperation[] {
-  const { successRate, p99Ms } = service.thresholds
+function sporadicIn(series: AvailabilitySeries, waitedOut: readonly Span[]): readonly ClientOperation[] {
+  const { successRate, p99Ms } = series.thresholds
   const isSporadic = ({ outcome, intendedMs, group }: ClientOperation, runLength: number): boolean => {
     const allowedRatio = outcome === 'ok' ? policy.slowRatio : 1 - successRate
     if (!isCoincidence(allowedRatio, runLength)) return false
     const [first, end] = [
-      service.indexAt(intendedMs - policy.windowMs),
-      service.indexAt(intendedMs + policy.windowMs, true),
+      series.indexAt(intendedMs - policy.windowMs),
+      series.indexAt(intendedMs + policy.windowMs, true),
     ]
-    const bad = service.countBad(first, end)
+    const bad = series.countBad(first, end)
     const isWaitedOut = waitedOut.some(({ fromMs, toMs }) => intendedMs >= fromMs && intendedMs < toMs)
     if (group !== undefined || isWaitedOut) return bad === 1
     const maxRatio = Math.min(policy.sporadicErrorFactor * allowedRatio, allowedRatio + policy.maxSporadicExcessRatio)
     return bad === 1 || bad <= Math.round((end - first) * maxRatio)
   }
-  return [...Map.groupBy(service.operations, ({ kind }) => kind).values()]
+  return [...Map.groupBy(series.operations, ({ kind }) => kind).values()]
     .flatMap((ofKind) => [...shortRuns(ofKind, p99Ms)])
     .flatMap((run) => run.filter((operation) => isSporadic(operation, run.length)))
 }
@@ -53,13 +53,13 @@ function sporadicIn(service: ServiceHistory, waitedOut: readonly Span[]): readon
  * @param operations those of one area, in scheduled order
  * @param waitedOut periods in which the runbook expects errors, which then count as downtime
  */
-export function observeService(
+export function observeAvailability(
   operations: readonly ClientOperation[],
   runbook: StatedHypothesis,
   hasEpochs: boolean,
   causes: readonly Record<'t0Ms' | 'lastMs', number>[],
   waitedOut: readonly Span[] = [],
-): AreaService {
+): AreaAvailability {
   const thresholds = thresholdsOf(runbook)
   // Client lateness can explain high latency, but not a failure.
   const timely = operations.filter((each) => each.shed !== true && (each.outcome !== 'ok' || !isLate(each)))
@@ -72,8 +72,10 @@ export function observeService(
   const sporadic = [...byCause].flatMap(([cause, own]) => {
     // Even one error right after a fault is its effect.
     const fromMs = (cause?.lastMs ?? -Infinity) + policy.windowMs
-    return sporadicIn(new ServiceHistory(own, thresholds), waitedOut).filter(({ intendedMs }) => intendedMs >= fromMs)
+    return sporadicIn(new AvailabilitySeries(own, thresholds), waitedOut).filter(
+      ({ intendedMs }) => intendedMs >= fromMs,
+    )
   })
   const rest = new Set(all).difference(new Set(sporadic))
-  return { service: new ServiceHistory([...rest], thresholds), sporadic, runs }
+  return { series: new AvailabilitySeries([...rest], thresholds), sporadic, runs }
 }

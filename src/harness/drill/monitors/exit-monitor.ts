@@ -6,7 +6,7 @@ import type { DockerEvent, RunningWorld } from '#world/running-world.ts'
 
 const reopenMs = 1000
 
-export interface ExitWatch extends Disposable {
+export interface ExitMonitor extends Disposable {
   /** Returns the exits since the previous call. */
   take(): readonly DockerEvent[]
 }
@@ -29,7 +29,7 @@ async function subscribe(world: RunningWorld, onEvent: (event: DockerEvent) => v
   }
 }
 
-export async function watchExits(world: RunningWorld): Promise<ExitWatch> {
+export async function monitorExits(world: RunningWorld): Promise<ExitMonitor> {
   const apps = appsOf(world.topology)
   const exits: DockerEvent[] = []
   const signalled = new Set<string>()

@@ -12,7 +12,7 @@ const wanPollMs = 500
 /** Linux reports uptime in hundredths of a second, other systems in seconds. */
 const bootResolutionMs = process.platform === 'linux' ? 10 : 1000
 
-export class StallWatch {
+export class StallMonitor {
   readonly #clock: WorldClock
   readonly #stalls = new StallTracker(bootResolutionMs)
   readonly #stopping = new AbortController()

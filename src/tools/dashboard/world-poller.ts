@@ -33,7 +33,7 @@ const operationsMs = 200
 const routeMs = 1500
 const maxEvents = 100
 
-export class WorldWatcher {
+export class WorldPoller {
   readonly observed: WorldObservations
   readonly changed: () => void
   readonly #docker: Engine['docker'] | null

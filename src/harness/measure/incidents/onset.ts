@@ -1,4 +1,4 @@
-// Finds when a `command` fault or a `manual` step took effect. A cloud API returns before it acts, and a person takes time.
+// Finds the onset of a `command` fault or a `manual` step. A cloud API returns before it acts, and a person takes time.
 import type { Span } from '#schema/nanoseconds.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { policy } from '#harness/policy.ts'
@@ -10,7 +10,7 @@ import { outageSpans } from './found-outages.ts'
  * first write was intended that another server acknowledged.
  * @param operations in scheduled order
  */
-export function firstEffectMs(
+export function findOnsetMs(
   runbook: Runbook,
   operations: readonly ClientOperation[],
   { fromMs, toMs }: Span,

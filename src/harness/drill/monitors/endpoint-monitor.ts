@@ -31,7 +31,7 @@ async function sourceOf(address: string): Promise<string | null> {
 
 const nameOf = (host: string): string => host.replaceAll(/:\d+$|[[\]]/g, '')
 
-export class EndpointWatch {
+export class EndpointMonitor {
   /** The periods in which this machine had lost its route. The last one may still grow. */
   readonly offline: Stall[] = []
   readonly #world: RunningWorld

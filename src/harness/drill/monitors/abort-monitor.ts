@@ -19,7 +19,7 @@ const probeIntervalMs = 1000
 /** Limit on consecutive polls without a client response. A time limit would also fire when this process is paused. */
 const maxSilentPolls = 20
 
-export interface AbortWatchOptions {
+export interface AbortMonitorOptions {
   /** Names the data set in messages, e.g. ` of stock`. Empty if there is only one. */
   readonly of?: string
   readonly conditions: AbortConditions | undefined
@@ -33,8 +33,8 @@ export interface AbortWatchOptions {
   readonly reached: (reached: AbortTrigger) => Promise<unknown>
 }
 
-export class AbortWatch {
-  readonly #options: AbortWatchOptions
+export class AbortMonitor {
+  readonly #options: AbortMonitorOptions
   readonly #aborting = new AbortController()
   readonly #stopping = new AbortController()
   readonly #neverPassed = new Map<ProbeSpec, string>()
@@ -43,7 +43,7 @@ export class AbortWatch {
   #unmonitoredMs = 0
   #started = false
 
-  constructor(options: AbortWatchOptions) {
+  constructor(options: AbortMonitorOptions) {
     this.#options = options
   }
 
@@ -55,7 +55,7 @@ export class AbortWatch {
   start(): void {
     this.#started = true
     const probes = this.#options.conditions?.probes ?? []
-    this.#running = Promise.all([this.#watch(), ...probes.map((probe, index) => this.#watchProbe(probe, index))])
+    this.#running = Promise.all([this.#monitor(), ...probes.map((probe, index) => this.#monitorProbe(probe, index))])
   }
 
   async stop(): Promise<void> {
@@ -75,7 +75,7 @@ export class AbortWatch {
   }
 
   /** A probe that cannot be evaluated also stops the drill, because it no longer protects anything. */
-  #watchProbe(probe: ProbeSpec, index: number): Promise<void> {
+  #monitorProbe(probe: ProbeSpec, index: number): Promise<void> {
     let failingSinceMs: number | null = null
     this.#neverPassed.set(probe, describeProbe(probe))
     const poll = async (): Promise<void> => {
@@ -93,7 +93,7 @@ export class AbortWatch {
     return repeat({ everyMs: probeIntervalMs, immediate: true, signal: this.#stopping.signal }, poll).ended
   }
 
-  async #watch(): Promise<void> {
+  async #monitor(): Promise<void> {
     const { conditions, hasResponsiveClient } = this.#options
     const { signal } = this.#stopping
     let evaluatedAtMs = performance.now()
@@ -120,12 +120,12 @@ export class AbortWatch {
   }
 }
 
-export function abortWatchOptions(
+export function abortMonitorOptions(
   collector: Collector,
   load: DataSetLoad,
   epochBefore: number,
   counted: CountedAreas,
-): AbortWatchOptions {
+): AbortMonitorOptions {
   const { runbook, dataSet } = load
   return {
     conditions: runbook['abort-when'],
