@@ -10,7 +10,7 @@ interface Layer {
 
 const storeClients = ['pg', 'ioredis', 'kafkajs']
 const io = ['node:fs', 'node:fs/*', ...storeClients]
-const pluginInterface = 'src/harness/plugin.ts'
+const pluginInterface = 'src/stacks/plugin.ts'
 const cores = '{orchestrator,services}/*/core'
 
 /** A key is a folder or a glob of files. The last row that matches a file applies. */
@@ -29,30 +29,27 @@ const layers: Readonly<Record<string, Layer>> = {
   // On the host
   'src/world': { imports: ['src/util'], forbids: storeClients },
   chaos: { imports: ['src/world'], forbids: storeClients },
-  'src/harness': { imports: ['chaos', 'src/databases'], forbids: storeClients },
-  'src/harness/runbook': {
-    imports: ['src/harness'],
-    forbids: [...storeClients, '**/{measure,rules,journal,diagnose,record,report,drill}/**'],
-  },
-  'src/harness/{measure,workloads}': {
-    imports: ['src/util', 'src/harness/**'],
-    forbids: [...io, '**/registry.ts', '**/{rules,journal,diagnose,advice,products,record,report,drill}/**'],
-  },
-  'src/harness/{rules,journal,diagnose}': {
-    imports: ['src/util', 'src/harness/**'],
-    forbids: [...io, '**/registry.ts', '**/{advice,products,record,report,drill}/**'],
-  },
-  'src/harness/record': { imports: ['src/harness'], forbids: [...storeClients, '**/{report,drill}/**'] },
-  'src/harness/report': { imports: ['src/harness'], forbids: [...storeClients, '**/drill/**'] },
-  'src/tools': { imports: ['src/harness'], forbids: storeClients },
-  'src/cli': { imports: ['src/tools', 'src/stacks/{compose,external}/**'] },
-  'src/cli/plugins.ts': { imports: ['src/harness/**', 'src/stacks/**', 'shipped-stacks/**'] },
+  'src/judge': { imports: ['src/util'], forbids: io },
+  'src/judge/measure': { imports: ['src/judge'], forbids: [...io, '**/{rules,journal}/**', '!#schema/**'] },
+  'src/plugins': { imports: ['src/judge', 'chaos', 'src/databases'], forbids: storeClients },
+  'src/plan': { imports: ['src/plugins'], forbids: storeClients },
+  'src/explain': { imports: ['src/plan'], forbids: storeClients },
+  'src/explain/diagnose': { imports: ['src/judge'], forbids: [...io, '**/{advice,products}/**'] },
+  'src/record': { imports: ['src/explain'], forbids: storeClients },
+  'src/report': { imports: ['src/record'], forbids: storeClients },
+  'src/observe': { imports: ['src/record'], forbids: storeClients },
+  'src/run': { imports: ['src/observe', 'src/report'], forbids: storeClients },
+  'src/experiments': { imports: ['src/run'], forbids: storeClients },
+  'src/dashboard': { imports: ['src/run'], forbids: storeClients },
+  'src/cli': { imports: ['src/experiments', 'src/dashboard', 'src/stacks/{compose,external}/**'] },
+  'src/cli/plugins.ts': { imports: ['src/plugins/stack.ts', 'src/stacks/**', 'shipped-stacks/**'] },
 
   // Stacks are independent of each other, and reach the core only through the plug-in interface.
   'src/stacks': {
     imports: ['src/databases', pluginInterface],
     forbids: ['#stacks/*/**', '../**/compose/**', '!../compose/{definition,http-workload,source-file}.ts'],
   },
+  'src/stacks/*.ts': { imports: ['src/run'] },
   'shipped-stacks': {
     imports: ['src/databases', pluginInterface, 'services/shared/**'],
     forbids: ['#shipped-stacks/**', '../**/{reference,multi-writer}/**'],
@@ -165,9 +162,9 @@ export default {
         'src/containers/wan/{gateway,host-estimates,uplink}.ts',
         'src/util/hybrid-clock.ts',
         'src/world/docker/docker-files.ts',
-        'src/harness/drill/live-drill.ts',
-        'src/harness/drill/monitors/stall-monitor.ts',
-        'src/tools/dashboard/**',
+        'src/run/live-drill.ts',
+        'src/observe/machine/stall-monitor.ts',
+        'src/dashboard/**',
         'src/world/steering/traffic.ts',
         'src/cli/commands/up.ts',
         'src/cli/commands/fault.ts',

@@ -5,14 +5,14 @@ import {
   parseFaultTarget,
   regionInTarget,
   regionsDependingOn,
-} from '#schema/fault-target.ts'
-import type { FaultSpec } from '#schema/faults.ts'
-import type { FaultRecord } from '#schema/journal.ts'
-import { areasOf, electorateOf, isRemoteArea, majorityOf } from '#schema/layout.ts'
-import type { Area, Region, Site } from '#schema/sites.ts'
-import type { Topology } from '#schema/topology.ts'
+} from '#schema/faults/fault-target.ts'
+import type { FaultSpec } from '#schema/faults/faults.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import { areasOf, electorateOf, isRemoteArea, majorityOf } from '#schema/topology/layout.ts'
+import type { Area, Region, Site } from '#schema/topology/sites.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { listServices } from '#world/registry.ts'
-import { targetName } from '#schema/service.ts'
+import { targetName } from '#schema/topology/service.ts'
 import { endpointSetsOf, namespaceOwner, targetableServices } from './proof/targets.ts'
 import { isMomentary } from './fault.ts'
 import { faultOf } from './library.ts'

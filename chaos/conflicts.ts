@@ -1,10 +1,10 @@
 // Detects conflicting claims. A fault is refused unless it can be healed independently of all active faults.
-import type { Topology } from '#schema/topology.ts'
-import type { FaultSpec } from '#schema/faults.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
-import type { Claim, ClaimOwners, ClaimType, SharedClaimType } from '#schema/claims.ts'
-import { parseOrDefault } from '#schema/fault-target.ts'
-import { targetName } from '#schema/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { FaultSpec } from '#schema/faults/faults.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
+import type { Claim, ClaimOwners, ClaimType, SharedClaimType } from '#schema/faults/claims.ts'
+import { parseOrDefault } from '#schema/faults/fault-target.ts'
+import { targetName } from '#schema/topology/service.ts'
 import { faultOf } from './library.ts'
 import { servicesOf } from './proof/targets.ts'
 

@@ -1,7 +1,7 @@
 // Builds the schema and the help of the registered fault kinds.
 import { z } from 'zod'
-import { anyServices, commonFaultFields, type FaultSpec } from '#schema/faults.ts'
-import type { Topology } from '#schema/topology.ts'
+import { anyServices, commonFaultFields, type FaultSpec } from '#schema/faults/faults.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { memoize } from '#util/memoize.ts'
 import type { Fault } from './fault.ts'
 import { allFaults, supportedFaults } from './library.ts'

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
-import type { FaultSpec } from '#schema/faults.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
+import type { FaultSpec } from '#schema/faults/faults.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { a } from '#test/fixtures/layouts.ts'
+import { leaseMs } from '#schema/faults/fault-lease.ts'
 import { FaultUnproven, NothingToBreak } from './fault.ts'
 import { healAll } from './heal.ts'
 import { healFault, injectFault, proveFault } from './inject.ts'
-import { leaseMs } from '#schema/fault-lease.ts'
 import { parseFault } from './fault-schema.ts'
 
 const specs: readonly FaultSpec[] = [

@@ -1,7 +1,7 @@
 // Heals a world using only its ledger, links and containers, so any process can do it. Idempotent and safe to run concurrently.
 import { pause, retryUntilSuccess } from '#util/wait.ts'
-import { type ContainerFacts, includesTarget, targetName } from '#schema/service.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
+import { type ContainerFacts, includesTarget, targetName } from '#schema/topology/service.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import type { ContainerWorld, RunningWorld } from '#world/running-world.ts'
 import { HostUnreachable, requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#util/errors.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseFault } from '#chaos/fault-schema.ts'
-import { manualDrill } from '#schema/wan.ts'
+import { manualDrill } from '#schema/world/wan.ts'
 import { DockerTimeoutError } from '#world/docker/docker-client.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { InjectionFailed } from './fault.ts'

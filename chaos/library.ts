@@ -1,9 +1,9 @@
 // The registry of fault kinds.
 import { z } from 'zod'
-import type { Topology } from '#schema/topology.ts'
-import type { FaultSpec } from '#schema/faults.ts'
-import { anyOf, serviceNamePattern, servicesPattern } from '#schema/fault-target.ts'
-import { targetName } from '#schema/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { FaultSpec } from '#schema/faults/faults.ts'
+import { anyOf, serviceNamePattern, servicesPattern } from '#schema/faults/fault-target.ts'
+import { targetName } from '#schema/topology/service.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { withCallerRestart } from './faults/caller-restart.ts'
 import { connectionRefused } from './faults/connection-refused.ts'

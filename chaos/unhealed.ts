@@ -1,5 +1,5 @@
 // The rule that no fault is injected on top of an unhealed one. On three nodes, the second could take the quorum.
-import type { LedgerEntry } from '#schema/wan.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import { messageOf } from '#util/errors.ts'
 import { waitUntil } from '#util/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { clockSettingFile } from '#schema/clock-skew.ts'
+import { clockSettingFile } from '#schema/faults/clock-skew.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
 import { threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'

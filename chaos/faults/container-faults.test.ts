@@ -1,7 +1,7 @@
 // Container faults in a fake world: previous state is restored from the ledger, and ineffective faults fail verification.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { FaultSpec } from '#schema/faults.ts'
+import type { FaultSpec } from '#schema/faults/faults.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { ap } from '#test/fixtures/layouts.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'

@@ -1,5 +1,5 @@
-import { regionTarget } from '#schema/faults.ts'
-import { regionOf } from '#schema/fault-target.ts'
+import { regionTarget } from '#schema/faults/faults.ts'
+import { regionOf } from '#schema/faults/fault-target.ts'
 import type { Fault } from '../fault.ts'
 import { pausingFault } from '../proof/pausing.ts'
 import { containersOf, regionsOfServices, servicesOf } from '../proof/targets.ts'

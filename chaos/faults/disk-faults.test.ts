@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Disk } from '#schema/disks.ts'
+import type { Disk } from '#schema/topology/disks.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { b } from '#test/fixtures/layouts.ts'

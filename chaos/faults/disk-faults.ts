@@ -1,8 +1,8 @@
-// Faults of the real disks under a service's volumes (src/schema/disks.ts).
-import { claimOn } from '#schema/claims.ts'
-import { defaultDiskSize, type Disk, type DiskState, isSpared } from '#schema/disks.ts'
-import type { FaultSpec } from '#schema/faults.ts'
-import { includesTarget, shortName, type Target, targetName } from '#schema/service.ts'
+// Faults of the real disks under a service's volumes (src/schema/topology/disks.ts).
+import { claimOn } from '#schema/faults/claims.ts'
+import { defaultDiskSize, type Disk, type DiskState, isSpared } from '#schema/topology/disks.ts'
+import type { FaultSpec } from '#schema/faults/faults.ts'
+import { includesTarget, shortName, type Target, targetName } from '#schema/topology/service.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, FaultImpossible, FaultUnproven } from '../fault.ts'
 import { regionsOfServices, servicesOf, targetableServices } from '../proof/targets.ts'

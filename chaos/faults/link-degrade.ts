@@ -1,15 +1,21 @@
 // Adds delay, loss, reordering or a bandwidth limit to links, for all traffic or for one traffic class.
 import { z } from 'zod'
-import type { Topology } from '#schema/topology.ts'
-import { anyOf, parseFaultTarget, targetPatterns } from '#schema/fault-target.ts'
-import { baseDelayMs, sitesOf } from '#schema/layout.ts'
-import { type LinkClass, linkClasses } from '#schema/sites.ts'
-import { effectiveLinkSetting, type LedgerEntry, type LinkChange, linkSetting, type LinkSetting } from '#schema/wan.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { anyOf, parseFaultTarget, targetPatterns } from '#schema/faults/fault-target.ts'
+import { baseDelayMs, sitesOf } from '#schema/topology/layout.ts'
+import { type LinkClass, linkClasses } from '#schema/topology/sites.ts'
+import {
+  effectiveLinkSetting,
+  type LedgerEntry,
+  type LinkChange,
+  linkSetting,
+  type LinkSetting,
+} from '#schema/world/wan.ts'
 import { delayMs, durationWithin, formatExactMs, fraction } from '#schema/values.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { bitsPerSecond, classOption, maxTargetLength, portOption } from '#schema/faults.ts'
-import { faultDurationMs } from '#schema/fault-lease.ts'
-import { linkFaultStatus } from '#schema/fault-status.ts'
+import { bitsPerSecond, classOption, maxTargetLength, portOption } from '#schema/faults/faults.ts'
+import { faultDurationMs } from '#schema/faults/fault-lease.ts'
+import { linkFaultStatus } from '#schema/faults/fault-status.ts'
 import {
   type LinkSample,
   proveBandwidth,

@@ -1,12 +1,12 @@
 // Limits the memory of containers. At the limit, the kernel reclaims caches and then kills a process.
 import { z } from 'zod'
 import { settleAllOrThrow } from '#util/all-done.ts'
-import { targetName } from '#schema/service.ts'
+import { targetName } from '#schema/topology/service.ts'
 import { memoryLimitText } from '#schema/values.ts'
-import type { Topology } from '#schema/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#schema/faults/claims.ts'
 import { checkContainersRunning, inspectContainers, startStoppedContainers } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
-import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#schema/claims.ts'
 import { findChangedLimit, readLimitsToLower, savedLimits } from '../proof/limits.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
 

@@ -1,10 +1,10 @@
 // The `remove-names` option of the faults that kill containers. A pod owns its service's names, so killing it too makes
 // Docker's DNS forward lookups upstream, as under Compose. The heal needs no change: starting a service starts its pod.
 import { z } from 'zod'
-import { combineStatuses, containerFaultStatus } from '#schema/fault-status.ts'
-import { includesTarget, type Service } from '#schema/service.ts'
-import type { Topology } from '#schema/topology.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
+import { combineStatuses, containerFaultStatus } from '#schema/faults/fault-status.ts'
+import { includesTarget, type Service } from '#schema/topology/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import { listServices } from '#world/registry.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'

@@ -1,8 +1,8 @@
 // The `new-address` option of the faults that kill containers (contributing/fault-injection.md#new-addresses).
 import { z } from 'zod'
-import type { Service } from '#schema/service.ts'
-import type { Topology } from '#schema/topology.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
+import type { Service } from '#schema/topology/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, FaultImpossible, FaultUnproven } from '../fault.ts'
 import { containersInState, isInForce, killedInPods } from '../proof/containers.ts'

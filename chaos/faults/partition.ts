@@ -1,6 +1,6 @@
 // Network partitions: links are cut while all containers keep running.
 import { z } from 'zod'
-import type { Topology } from '#schema/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import {
   anyOf,
   linkEndpointsOf,
@@ -8,14 +8,14 @@ import {
   parseOrDefault,
   rolePatterns,
   targetPatterns,
-} from '#schema/fault-target.ts'
-import { isRemoteArea, otherRegions, remoteAreasOf } from '#schema/layout.ts'
-import { targetName } from '#schema/service.ts'
-import { untilHealedMs } from '#schema/wan.ts'
+} from '#schema/faults/fault-target.ts'
+import { isRemoteArea, otherRegions, remoteAreasOf } from '#schema/topology/layout.ts'
+import { targetName } from '#schema/topology/service.ts'
+import { untilHealedMs } from '#schema/world/wan.ts'
 import { formatExactMs } from '#schema/values.ts'
-import { classOption, flapOption, maxTargetLength, portOption } from '#schema/faults.ts'
-import { faultDurationMs } from '#schema/fault-lease.ts'
-import { linkFaultStatus } from '#schema/fault-status.ts'
+import { classOption, flapOption, maxTargetLength, portOption } from '#schema/faults/faults.ts'
+import { faultDurationMs } from '#schema/faults/fault-lease.ts'
+import { linkFaultStatus } from '#schema/faults/fault-status.ts'
 import type { Fault, FaultOptionError, SpecWith } from '../fault.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
 import { containersOf, expandLinks, type Link, linkName, parseCutTarget, regionsOfLinks } from '../proof/targets.ts'

@@ -1,15 +1,15 @@
 // A region loses power: its links are cut at one instant, its containers are frozen, its real disks are cut, and then
 // the containers are killed.
 // Its clients keep running, and so do its pods, so that the names of the dead services still resolve.
-import { type ContainerFacts, type Service, type Target, targetName } from '#schema/service.ts'
-import type { Topology } from '#schema/topology.ts'
+import { type ContainerFacts, type Service, type Target, targetName } from '#schema/topology/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { isElector } from '#schema/layout.ts'
-import { permanentOption, regionsTarget } from '#schema/faults.ts'
-import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#schema/claims.ts'
-import { faultDurationMs } from '#schema/fault-lease.ts'
-import { combineStatuses, containerFaultStatus, linkFaultStatus } from '#schema/fault-status.ts'
-import { allRegions, regionsOf } from '#schema/fault-target.ts'
+import { isElector } from '#schema/topology/layout.ts'
+import { permanentOption, regionsTarget } from '#schema/faults/faults.ts'
+import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#schema/faults/claims.ts'
+import { faultDurationMs } from '#schema/faults/fault-lease.ts'
+import { combineStatuses, containerFaultStatus, linkFaultStatus } from '#schema/faults/fault-status.ts'
+import { allRegions, regionsOf } from '#schema/faults/fault-target.ts'
 import { listServices } from '#world/registry.ts'
 import { checkContainersRunning, containersInState, inspectContainers, isInForce } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'

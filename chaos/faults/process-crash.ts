@@ -1,13 +1,13 @@
 // Sends SIGKILL to one process inside a container.
 import { z } from 'zod'
 import { pollFor } from '#util/wait.ts'
-import { type Service, type Target, targetName } from '#schema/service.ts'
+import { type Service, type Target, targetName } from '#schema/topology/service.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 import { nonEmptyText } from '#schema/names.ts'
-import type { Topology } from '#schema/topology.ts'
-import { describeClaims, noClaims, unclaimedTargets } from '#schema/claims.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { describeClaims, noClaims, unclaimedTargets } from '#schema/faults/claims.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import { checkContainersRunning, containersInState, startStoppedContainers } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
 import {

@@ -1,9 +1,9 @@
 // The `reboot` option of `power-loss`: the heal starts only the services that Docker would start without an operator.
 import { z } from 'zod'
-import { claimOn, type ClaimOwners, noClaims, unclaimedTargets } from '#schema/claims.ts'
-import { includesTarget, type Service, type Target } from '#schema/service.ts'
-import type { Topology } from '#schema/topology.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
+import { claimOn, type ClaimOwners, noClaims, unclaimedTargets } from '#schema/faults/claims.ts'
+import { includesTarget, type Service, type Target } from '#schema/topology/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import { readStackClaims } from '#world/registry.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import type { Fault } from '../fault.ts'

@@ -1,9 +1,9 @@
 // Restarts replicas one at a time, as a deployment does. It tests their shutdown and the proxy in front of them.
-import { noClaims } from '#schema/claims.ts'
-import type { ReplicaRestart } from '#schema/restart.ts'
-import type { Service } from '#schema/service.ts'
+import { noClaims } from '#schema/faults/claims.ts'
+import type { ReplicaRestart } from '#schema/faults/restart.ts'
+import type { Service } from '#schema/topology/service.ts'
 import { formatMs } from '#schema/values.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import { pollFor } from '#util/wait.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, type FaultStep, FaultUnproven } from '../fault.ts'

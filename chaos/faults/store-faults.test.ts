@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { parseFault } from '#chaos/fault-schema.ts'
-import { type Target, targetName } from '#schema/service.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultUnproven, NothingToBreak } from '../fault.ts'

@@ -1,10 +1,10 @@
 // Container status helpers for fault handlers.
 import { requireReachable } from '#world/swarm/host-client.ts'
-import { type ContainerFacts, type Service, type Target, targetName } from '#schema/service.ts'
+import { type ContainerFacts, type Service, type Target, targetName } from '#schema/topology/service.ts'
 import type { ContainerWorld, RunningWorld } from '#world/running-world.ts'
-import { claimOn, type ClaimOwners, unclaimedTargets } from '#schema/claims.ts'
-import type { Topology } from '#schema/topology.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
+import { claimOn, type ClaimOwners, unclaimedTargets } from '#schema/faults/claims.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import { listServices } from '#world/registry.ts'
 import type { Fault } from '../fault.ts'
 

@@ -1,7 +1,7 @@
 // Cuts links and verifies that packets are dropped. Shared by `power-loss` and `partition`.
 import { z } from 'zod'
-import { linkClasses, siteName } from '#schema/sites.ts'
-import { flapSchedule, type LedgerEntry, type LinkChange } from '#schema/wan.ts'
+import { linkClasses, siteName } from '#schema/topology/sites.ts'
+import { flapSchedule, type LedgerEntry, type LinkChange } from '#schema/world/wan.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { FaultUnproven } from '../fault.ts'
 import { expandLinks, linkName, type Link } from './targets.ts'

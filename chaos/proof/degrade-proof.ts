@@ -1,8 +1,8 @@
 // Verifies link degradation by timing TCP handshakes from inside a site and by reading the WAN's packet counters.
 // Each check takes at most about 3 s.
 import { pause, pollFor } from '#util/wait.ts'
-import type { LinkClass } from '#schema/sites.ts'
-import { effectiveLinkSetting, type LinkSetting, type LinksReply } from '#schema/wan.ts'
+import type { LinkClass } from '#schema/topology/sites.ts'
+import { effectiveLinkSetting, type LinkSetting, type LinksReply } from '#schema/world/wan.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { FaultUnproven } from '../fault.ts'
 import { handshakeTimes, type LinkEndpoints, sendDatagrams } from './network-probes.ts'

@@ -1,7 +1,7 @@
 // Records container resource limits before a fault. They are stored in the ledger so that any process can restore them.
 import { z } from 'zod'
 import type { ContainerLimits, ContainerWorld } from '#world/running-world.ts'
-import { type Target, targetName } from '#schema/service.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
 import { NothingToBreak } from '../fault.ts'
 
 /** Resource limits by container name. */

@@ -1,11 +1,11 @@
 // Network probes that run inside a site. They use only bash, which is cheap to start and present in firedrill's images.
 import * as dnsPacket from 'dns-packet'
 import type { Packet, StringAnswer } from 'dns-packet'
-import type { Topology } from '#schema/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { listServices } from '#world/registry.ts'
-import { type Service, type Target, targetName } from '#schema/service.ts'
-import { type LinkClass, packetClass, ports, type Site } from '#schema/sites.ts'
-import { discardPort, filterProbePort } from '#schema/wan.ts'
+import { type Service, type Target, targetName } from '#schema/topology/service.ts'
+import { type LinkClass, packetClass, ports, type Site } from '#schema/topology/sites.ts'
+import { discardPort, filterProbePort } from '#schema/world/wan.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { type Link, namespaceOwner, servicesOf } from './targets.ts'
 

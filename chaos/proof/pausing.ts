@@ -1,12 +1,12 @@
 // Helpers shared by `region-freeze` and `container-pause`.
-import { clockReply } from '#schema/wan.ts'
+import { clockReply } from '#schema/world/wan.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { type Service, type Target, targetName } from '#schema/service.ts'
-import type { Topology } from '#schema/topology.ts'
-import { claimOn, type ClaimOwners, describeClaims, noClaims, unclaimedTargets } from '#schema/claims.ts'
-import { containerFaultStatus } from '#schema/fault-status.ts'
-import { inspectContainers } from './containers.ts'
+import { type Service, type Target, targetName } from '#schema/topology/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { claimOn, type ClaimOwners, describeClaims, noClaims, unclaimedTargets } from '#schema/faults/claims.ts'
+import { containerFaultStatus } from '#schema/faults/fault-status.ts'
 import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { inspectContainers } from './containers.ts'
 
 /** A process that does not respond within this time is considered paused. */
 const responseTimeoutMs = 1000

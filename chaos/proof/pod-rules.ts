@@ -1,7 +1,7 @@
 // Commands and nftables rules in the pods. Each fault has a table of its own, so that faults can overlap.
-import type { FaultSnapshot, FaultEnd } from '#schema/fault-status.ts'
-import { type Service, type Target, targetName } from '#schema/service.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
+import type { FaultSnapshot, FaultEnd } from '#schema/faults/fault-status.ts'
+import { type Service, type Target, targetName } from '#schema/topology/service.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { FaultUnproven } from '../fault.ts'
 import { containersInState } from './containers.ts'

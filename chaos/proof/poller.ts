@@ -1,10 +1,10 @@
 // Takes one snapshot for all active faults: container states, WAN state, and the Docker events since the previous
 // snapshot. All times are on the WAN's clock.
-import type { WanSnapshot } from '#schema/wan-snapshot.ts'
+import type { WanSnapshot } from '#schema/world/wan-snapshot.ts'
 import { withTimeout } from '#util/wait.ts'
 import type { DockerEvent, EventStream, RunningWorld } from '#world/running-world.ts'
-import { targetName } from '#schema/service.ts'
-import type { ContainerEvent, FaultSnapshot } from '#schema/fault-status.ts'
+import { targetName } from '#schema/topology/service.ts'
+import type { ContainerEvent, FaultSnapshot } from '#schema/faults/fault-status.ts'
 
 /** Shorter than the Docker client's own timeout. */
 const timeoutMs = 3000

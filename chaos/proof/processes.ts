@@ -1,7 +1,7 @@
 // Lists and signals processes inside a container, using only /proc and a shell.
 import { z } from 'zod'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { type Target, targetName } from '#schema/service.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { NothingToBreak } from '../fault.ts'
 import { checkContainersRunning } from './containers.ts'

@@ -1,8 +1,8 @@
 // Observes the restart of a user's service from its pod, without sending it anything
 // (contributing/fault-injection.md#faults-of-one-dependency).
 import { z } from 'zod'
-import { type Service, targetName } from '#schema/service.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
+import { type Service, targetName } from '#schema/topology/service.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import { pollFor } from '#util/wait.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { type FaultStep, NothingToBreak } from '../fault.ts'

@@ -1,7 +1,7 @@
 // Resolves fault targets in runbook syntax to regions, containers and links.
-import type { Topology } from '#schema/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { listServices } from '#world/registry.ts'
-import type { Service, Target } from '#schema/service.ts'
+import type { Service, Target } from '#schema/topology/service.ts'
 import {
   parseFaultTarget,
   regionOf,
@@ -9,9 +9,17 @@ import {
   regionsDependingOn,
   servicesInTarget,
   siteOfEndpoint,
-} from '#schema/fault-target.ts'
-import { isElector, isRegion, isSite, type Layout, otherElectors, remoteAreasOf, sitesOf } from '#schema/layout.ts'
-import type { Region, Site } from '#schema/sites.ts'
+} from '#schema/faults/fault-target.ts'
+import {
+  isElector,
+  isRegion,
+  isSite,
+  type Layout,
+  otherElectors,
+  remoteAreasOf,
+  sitesOf,
+} from '#schema/topology/layout.ts'
+import type { Region, Site } from '#schema/topology/sites.ts'
 
 /** The containers that a fault may target. Clients, pods and jobs are not among them. */
 export function targetableServices(topology: Topology): readonly Service[] {

@@ -1,6 +1,6 @@
 // Reads the WAN's packet counters, and generates traffic on idle links so that there is something to count.
-import { type LinkClass, linkClasses } from '#schema/sites.ts'
-import { type Counters, effectiveLinkSetting, type LinksReply } from '#schema/wan.ts'
+import { type LinkClass, linkClasses } from '#schema/topology/sites.ts'
+import { type Counters, effectiveLinkSetting, type LinksReply } from '#schema/world/wan.ts'
 import { pause } from '#util/wait.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { findEndpoints, type LinkEndpoints, runningContainerNames, sendDatagrams } from './network-probes.ts'

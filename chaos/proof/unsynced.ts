@@ -1,10 +1,10 @@
 // Finds the data of database members that is not on a real disk, and that a power loss or a disk fault therefore misses.
-import { faultRecord } from '#schema/journal.ts'
-import type { Topology } from '#schema/topology.ts'
+import { faultRecord } from '#schema/journal/journal.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { Service } from '#schema/topology/service.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import type { Fault } from '../fault.ts'
 import { containersInState } from './containers.ts'
-import type { Service } from '#schema/service.ts'
-import type { ContainerWorld } from '#world/running-world.ts'
 
 /**
  * Prints the regular files that are open for writing, except those on a loop device (major number 7), in memory, or

@@ -1,13 +1,13 @@
 // Verifies that traffic between sites crosses the WAN. A pod without its routes would reach its peers directly,
 // without delay and through every partition.
-import { sitesOf } from '#schema/layout.ts'
-import { packetClass } from '#schema/sites.ts'
+import { sitesOf } from '#schema/topology/layout.ts'
+import { packetClass } from '#schema/topology/sites.ts'
 import { UserError } from '#util/errors.ts'
 import { pollFor } from '#util/wait.ts'
 import { listServices } from '#world/registry.ts'
-import { type Service, targetName } from '#schema/service.ts'
+import { type Service, targetName } from '#schema/topology/service.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { discardPort, effectiveLinkSetting } from '#schema/wan.ts'
+import { discardPort, effectiveLinkSetting } from '#schema/world/wan.ts'
 import { runningContainerNames } from './network-probes.ts'
 import { linkName, namespaceOwner } from './targets.ts'
 import { isUsable, linkCounterValue } from './traffic.ts'

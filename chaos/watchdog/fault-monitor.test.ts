@@ -2,17 +2,17 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { z } from 'zod'
-import type { FaultSpec } from '#schema/faults.ts'
-import { clockReply, type LedgerEntry } from '#schema/wan.ts'
+import type { FaultSpec } from '#schema/faults/faults.ts'
+import { clockReply, type LedgerEntry } from '#schema/world/wan.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import { allFaultExamples } from '#test/fixtures/fault-examples.ts'
 import { isMomentary } from '../fault.ts'
 import { healFault, injectFault } from '../inject.ts'
-import { FaultMonitor } from './fault-monitor.ts'
 import { parseFault } from '../fault-schema.ts'
 import { faultOf } from '../library.ts'
+import { FaultMonitor } from './fault-monitor.ts'
 
 interface Rig {
   readonly world: FakeWorld

@@ -1,15 +1,15 @@
 // Polls a drill's world about once a second to detect faults that end before they are healed, and to record gaps in
 // monitoring. Each snapshot is also passed to a listener.
-import type { LedgerEntry } from '#schema/wan.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { leaseMs } from '#schema/fault-lease.ts'
+import { leaseMs } from '#schema/faults/fault-lease.ts'
 import {
   combineStatuses,
   type FaultEnd,
   type FaultSnapshot,
   type FaultStatus,
   ledgerEntryStatus,
-} from '#schema/fault-status.ts'
+} from '#schema/faults/fault-status.ts'
 import { repeat, type Repetition } from '#util/repeat.ts'
 import { type FaultOnset, isMomentary } from '../fault.ts'
 import { WorldPoller } from '../proof/poller.ts'

@@ -1,12 +1,12 @@
 // Detects interference with a drill: faults injected by others, and Docker events that neither a fault nor the stack
 // explains. Does no I/O; the drill passes in its snapshots.
-import { parseOrDefault, servicesInTarget } from '#schema/fault-target.ts'
-import { faultRecord, type FaultRecord } from '#schema/journal.ts'
-import type { Topology } from '#schema/topology.ts'
-import type { LedgerEntry, LedgerHistory } from '#schema/wan.ts'
+import { parseOrDefault, servicesInTarget } from '#schema/faults/fault-target.ts'
+import { faultRecord, type FaultRecord } from '#schema/journal/journal.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { LedgerEntry, LedgerHistory } from '#schema/world/wan.ts'
 import { deploymentOf, listServices } from '#world/registry.ts'
-import { targetName } from '#schema/service.ts'
-import type { ContainerEvent, FaultSnapshot } from '#schema/fault-status.ts'
+import { targetName } from '#schema/topology/service.ts'
+import type { ContainerEvent, FaultSnapshot } from '#schema/faults/fault-status.ts'
 import type { PlannedActivity } from '#world/deployment.ts'
 import { isolatedAreas } from '../affected-regions.ts'
 import { removesNames } from '../faults/name-removal.ts'

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseFault } from '#chaos/fault-schema.ts'
-import type { LockOwner, LockStatus } from '#schema/locks.ts'
-import { manualDrill, type LedgerEntry } from '#schema/wan.ts'
+import type { LockOwner, LockStatus } from '#schema/world/locks.ts'
+import { manualDrill, type LedgerEntry } from '#schema/world/wan.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
-import { decideCleanup, Watchdog, type WatchdogPorts } from './watchdog.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import { healAll, type HealReport } from '../heal.ts'
 import { healFault, injectFault } from '../inject.ts'
-import { overrideGateway } from '#test/fixtures/override-gateway.ts'
+import { decideCleanup, Watchdog, type WatchdogPorts } from './watchdog.ts'
 
 const owner: Omit<LockOwner, 'doing'> = {
   id: 'somebody',

@@ -1,8 +1,8 @@
 // The watchdog heals expired faults and cleans up after crashed drills. Its decisions depend only on the ledger, the WAN's
 // clock and the world's driver lock. Side effects go through WatchdogPorts.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { LockOwner, LockStatus } from '#schema/locks.ts'
-import { type LedgerEntry, manualDrill } from '#schema/wan.ts'
+import type { LockOwner, LockStatus } from '#schema/world/locks.ts'
+import { type LedgerEntry, manualDrill } from '#schema/world/wan.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { messageOf } from '#util/errors.ts'
 import { deploymentOf } from '#world/registry.ts'

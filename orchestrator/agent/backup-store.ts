@@ -16,8 +16,8 @@ import {
   recoveryWindows,
   type RecoveryWindows,
 } from '#services/shared/reference/recovery.ts'
-import { clockLibrary } from '#schema/clock-skew.ts'
-import { ports, type Region } from '#schema/sites.ts'
+import { clockLibrary } from '#schema/faults/clock-skew.ts'
+import { ports, type Region } from '#schema/topology/sites.ts'
 import type { Secrets } from '#util/config.ts'
 import { call } from '#util/http.ts'
 import { pgbackrest, type PgbackrestOptions, repositoryOptions } from '#services/shared/clients/pgbackrest.ts'

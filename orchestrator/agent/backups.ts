@@ -16,7 +16,7 @@ import {
   type RecoveryTarget,
   type RecoveryWindows,
 } from '#services/shared/reference/recovery.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { EventLog } from '#util/event-log.ts'
 import { expectShape, expectSite } from '#util/malformed.ts'
 import { messageOf } from '#util/errors.ts'

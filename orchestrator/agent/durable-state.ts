@@ -4,9 +4,9 @@ import { open, readFile, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 import { z } from 'zod'
-import type { PersistedState } from './core/decisions.ts'
 import { history } from '#services/shared/reference/epoch.ts'
-import { regionName } from '#schema/sites.ts'
+import { regionName } from '#schema/topology/sites.ts'
+import type { PersistedState } from './core/decisions.ts'
 
 const shape = z.strictObject({
   disk: z.string().min(1),

@@ -1,6 +1,6 @@
 // The first commit of an epoch records the epoch number and proves that a quorum follows the new primary.
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
 import { pause } from '#util/wait.ts'
 import type { Cluster } from './paths.ts'

@@ -1,7 +1,7 @@
 // Sends the agent's heartbeats periodically, and immediately after a status change.
 import { lookup } from 'node:dns/promises'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { Beat } from '#services/shared/clients/beat.ts'
 import type { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
 import type { Log } from '#util/log.ts'

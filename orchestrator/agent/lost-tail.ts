@@ -1,6 +1,6 @@
 // Exports the transactions that a rewind will discard to a file, so that reports can refer to them.
 import { mkdir, readdir, readFile } from 'node:fs/promises'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { exportedTail, type ExportedTail } from '#services/shared/reference/agent.ts'
 import type { Session } from '#services/shared/clients/postgres.ts'
 import { oldestContiguousLsn, walRemovedSqlState } from './core/wal-files.ts'

@@ -1,7 +1,7 @@
 // Entry point of a region's Postgres container. Starts one agent per data set.
 import { randomUUID } from 'node:crypto'
 import { type DataSet, dataSetsInRegion } from '#services/shared/reference/data-set.ts'
-import { electorateOf } from '#schema/layout.ts'
+import { electorateOf } from '#schema/topology/layout.ts'
 import { loadSecrets } from '#util/config.ts'
 import { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
 import { createLog } from '#util/log.ts'

@@ -1,12 +1,12 @@
 // Configuration and callbacks of a `Node`.
-import type { PersistedState } from './core/decisions.ts'
 import type { TimelineNotice } from '#services/shared/reference/agent.ts'
 import type { History } from '#services/shared/reference/epoch.ts'
 import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { EventLog } from '#util/event-log.ts'
 import type { Log } from '#util/log.ts'
+import type { PersistedState } from './core/decisions.ts'
 import type { Cluster } from './paths.ts'
 import type { ReplicationLink } from './replication-link.ts'
 

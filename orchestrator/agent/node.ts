@@ -10,7 +10,7 @@ import type {
   RestoreRequest,
 } from '#services/shared/reference/agent.ts'
 import type { Position } from '#services/shared/reference/epoch.ts'
-import { otherRegions } from '#schema/layout.ts'
+import { otherRegions } from '#schema/topology/layout.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { Session } from '#services/shared/clients/postgres.ts'

@@ -1,6 +1,6 @@
 // Paths in the Postgres container. Everything outside `volume` is part of the image.
 import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 
 export const paths = {
   volume: '/var/lib/firedrill/postgres',

@@ -1,7 +1,7 @@
 // Announces the new timeline to the other regions' agents after a promotion.
 import { agentCommandBody, agentStatus, type TimelineNotice, timelineReply } from '#services/shared/reference/agent.ts'
 import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { onBeat } from '#services/shared/clients/beat.ts'
 import { call } from '#util/http.ts'
 import type { Log } from '#util/log.ts'

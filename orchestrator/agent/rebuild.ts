@@ -1,7 +1,7 @@
 // Rebuilds this node from the primary with pg_rewind or pg_basebackup.
 import { spawn } from 'node:child_process'
 import { rename, rm } from 'node:fs/promises'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
 import type { Log } from '#util/log.ts'
 import { syncFolder } from './durable-state.ts'

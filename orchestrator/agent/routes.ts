@@ -13,7 +13,7 @@ import {
   restoreRequest,
   timelineNotice,
 } from '#services/shared/reference/agent.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { createControlListener } from '#util/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#util/event-log.ts'
 import type { Log } from '#util/log.ts'

@@ -28,7 +28,7 @@ import {
   type PermitRequest,
 } from '#services/shared/reference/permit.ts'
 import { provisionJob } from '#services/shared/reference/provisioner.ts'
-import { ports, type Region } from '#schema/sites.ts'
+import { ports, type Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { fenceReply } from '#services/shared/reference/fence.ts'
 import { CallRefused, messageOf } from '#util/errors.ts'

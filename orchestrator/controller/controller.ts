@@ -2,7 +2,7 @@
 import type { Registry } from 'prom-client'
 import type { Heartbeat } from '#services/shared/reference/heartbeat.ts'
 import type { ControllerStatus, MoveReply } from '#services/shared/reference/controller.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { onBeat } from '#services/shared/clients/beat.ts'
 import { monotonicMs } from '#util/clock.ts'
 import type { EventLog } from '#util/event-log.ts'

@@ -1,6 +1,6 @@
 // Stores the epoch record, the leader keys and this process's lease in etcd.
 import { epochRecord, type EpochRecord } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { monotonicMs } from '#util/clock.ts'
 import type { Etcd } from '#services/shared/clients/etcd.ts'
 import { messageOf } from '#util/errors.ts'

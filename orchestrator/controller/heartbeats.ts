@@ -2,7 +2,7 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import type { Heartbeat } from '#services/shared/reference/heartbeat.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { decodeHeartbeats } from '#services/shared/clients/heartbeat.ts'
 import { hybridClock } from '#util/hybrid-clock.ts'
 import { servicePorts } from '#services/shared/ports.ts'

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
 import { successorsOf } from '#services/shared/reference/failover-policy.ts'
-import { electorateOf, otherElectors } from '#schema/layout.ts'
+import { electorateOf, otherElectors } from '#schema/topology/layout.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import { addressOf } from '#services/shared/site-addresses.ts'
 import { onBeat } from '#services/shared/clients/beat.ts'

@@ -2,7 +2,7 @@
 import { Registry } from 'prom-client'
 import { type Heartbeat, standbyHeartbeatIntervalMs } from '#services/shared/reference/heartbeat.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { registerCounters, registerGauge, registerGauges } from '#util/metrics.ts'
 import type { Announcement } from './core/effects.ts'
 import type { Settings } from './core/settings.ts'

@@ -1,8 +1,8 @@
 // Health checks of the local region's app and derived stores. They run concurrently, each with its own deadline.
 import { connect, type Socket } from 'node:net'
-import { type Layout } from '#schema/layout.ts'
+import { type Layout } from '#schema/topology/layout.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { type DerivedStore, derivedStores, mapStores, stores } from '#services/shared/reference/stores.ts'
 import { attemptRequest, createConnectionPool } from '#util/attempt.ts'
 import { onBeat } from '#services/shared/clients/beat.ts'

@@ -1,8 +1,8 @@
 // Publishes the write region to gates and bridges concurrently, so that a hung one does not delay the rest.
 import { z } from 'zod'
 import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
-import { otherRegions } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { otherRegions } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
 import { call } from '#util/http.ts'
 import { messageOf } from '#util/errors.ts'

@@ -9,7 +9,7 @@ import {
   restoreTimeoutMs,
   switchoverRequest,
 } from '#services/shared/reference/controller.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { CallRefused, messageOf } from '#util/errors.ts'
 import { createControlListener } from '#util/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#util/event-log.ts'

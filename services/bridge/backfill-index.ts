@@ -1,6 +1,6 @@
 // Tracks the event IDs in the local Kafka during a backfill. Every source has every event, but each is copied only once.
 import { bridgedPartitions, eventHeaders } from '#services/shared/bridge.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { KafkaSession } from '#services/shared/clients/kafka.ts'
 
 export class BackfillIndex {

@@ -1,6 +1,6 @@
 // Replicates Kafka events into one region, with one copier per source region.
 import type { PositionsReply } from '#services/shared/bridge.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { OpenKafka } from '#services/shared/clients/kafka.ts'
 import type { Log } from '#util/log.ts'
 import { servicePorts } from '#services/shared/ports.ts'

@@ -1,7 +1,7 @@
 // Stores the bridge's offsets in the local Kafka, so that offsets and copied records can only be lost together.
 // A checkpoint is written after its records: after a crash the bridge may duplicate records, but never skips any.
 import { bridgeCheckpoint, bridgePositionsTopic, type BridgeCheckpoint } from '#services/shared/bridge.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { KafkaSession } from '#services/shared/clients/kafka.ts'
 
 /** The last checkpoint of a source, or null. */

@@ -1,14 +1,14 @@
 // Runs the procedure in core/copy-steps.ts against real Kafka brokers.
 import { longPollMs, bridgedPartitions, type BridgeSource } from '#services/shared/bridge.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { type FetchedRecord, KafkaError, type KafkaSession, type OpenKafka } from '#services/shared/clients/kafka.ts'
 import type { Log } from '#util/log.ts'
 import { runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
+import { pause } from '#util/wait.ts'
 import { readCheckpoint, writeCheckpoint } from './checkpoints.ts'
 import type { LogSpan } from './core/copy-rules.ts'
 import { type CopyCommands, CopySteps, type SharedCopyState } from './core/copy-steps.ts'
 import type { BackfillIndex } from './backfill-index.ts'
-import { pause } from '#util/wait.ts'
 
 export interface CopierOptions {
   readonly source: Region

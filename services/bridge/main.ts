@@ -2,7 +2,7 @@
 import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
 import { writeRegion } from '#services/shared/reference/permit.ts'
-import { otherRegions } from '#schema/layout.ts'
+import { otherRegions } from '#schema/topology/layout.ts'
 import { loadSecrets } from '#util/config.ts'
 import { createControlListener } from '#util/control-listener.ts'
 import { withTopicPrefix } from '#services/shared/clients/kafka.ts'

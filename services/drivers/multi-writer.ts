@@ -1,7 +1,7 @@
 // The driver of the multi-writer stack. It stores each key of the `set` workload as a register.
 import type { Dispatcher } from 'undici'
 import { errorReply, readReply, type Write, writeReply } from '#services/shared/multi-writer/api.ts'
-import { ports } from '#schema/sites.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { dnsZone } from '#schema/steering/dns.ts'
 import { createConnectionPool } from '#util/attempt.ts'
 import { parseJson } from '#util/parse-json.ts'

@@ -12,7 +12,7 @@ import {
   type PermitRequest,
   type WriteRegion,
 } from '#services/shared/reference/permit.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { createControlListener } from '#util/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#util/event-log.ts'
 import { expectShape, expectSite } from '#util/malformed.ts'

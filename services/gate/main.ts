@@ -1,9 +1,9 @@
 // Entry point of a region's gates, one per data set.
 import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#services/shared/reference/data-set.ts'
-import { otherRegions } from '#schema/layout.ts'
+import { otherRegions } from '#schema/topology/layout.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
-import { ports } from '#schema/sites.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { loadSecrets } from '#util/config.ts'
 import { withTopicPrefix } from '#services/shared/clients/kafka.ts'
 import { openKafka } from '#services/shared/clients/kafka-session.ts'

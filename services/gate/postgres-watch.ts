@@ -1,5 +1,5 @@
 // Implements the Postgres commands of core/gate-steps.ts, using a dedicated session for each purpose.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommandHandlers } from '#services/shared/procedure.ts'
 import { preparedStatement, QueryTimeout, type Session } from '#services/shared/clients/postgres.ts'
 import { pollUntil } from '#util/wait.ts'

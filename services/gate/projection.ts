@@ -4,7 +4,7 @@ import { type BusReply } from '#services/shared/reference/bus.ts'
 import { maxEpoch } from '#services/shared/reference/epoch-limits.ts'
 import { bridgeHeaders, longPollMs, bridgedPartitions, eventHeaders } from '#services/shared/bridge.ts'
 import { orderEvent, ordersTopic, redisKeys } from '#services/shared/reference/order.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import {
   KafkaError,
   type FetchedPartition,

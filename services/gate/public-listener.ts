@@ -3,12 +3,12 @@ import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, ty
 import { z } from 'zod'
 import { maxRequestBodyBytes } from '#services/shared/reference/attachments.ts'
 import type { ReadHealth } from '#schema/steering/readiness.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import { forwardedHeader } from '#services/shared/reference/order.ts'
 import type { WriteResponse } from './core/gate-commands.ts'
 import type { Readiness } from './core/readiness.ts'
 import { maxForwardedDelayMs } from './core/write-path.ts'
 import { holdHeader } from './forward.ts'
-import { forwardedHeader } from '#services/shared/reference/order.ts'
 import { type ReadResponse, parseReason, type WriteRequest } from './region-app.ts'
 
 export interface ReadResult {

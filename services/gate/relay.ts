@@ -2,16 +2,16 @@
 import { partitionOf, type BusReply } from '#services/shared/reference/bus.ts'
 import { bridgedPartitions, positionsReply, eventHeaders } from '#services/shared/bridge.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { call } from '#util/http.ts'
 import { KafkaError, type KafkaRecord, type KafkaSession, type OpenKafka } from '#services/shared/clients/kafka.ts'
 import type { Log } from '#util/log.ts'
 import type { Session } from '#services/shared/clients/postgres.ts'
 import { runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
+import { pause } from '#util/wait.ts'
 import type { Confirmations } from './core/confirmations.ts'
 import { batchSize, type OutboxBatch, type RecordPosition, type RelayCommands, RelaySteps } from './core/relay-steps.ts'
-import { pause } from '#util/wait.ts'
 
 const queryTimeoutMs = 5000
 

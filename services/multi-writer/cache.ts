@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { type ReadReply, readReply } from '#services/shared/multi-writer/api.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
-import { type ReadType, readTypes } from '#schema/workload.ts'
+import { type ReadType, readTypes } from '#schema/load/workload.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { parseJson } from '#util/parse-json.ts'
 

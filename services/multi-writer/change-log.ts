@@ -1,8 +1,8 @@
 // A region's view of the replicated log. Hides the Kafka topics, which depend on the kind of bridge.
 import { bridgedPartitions, copiesPartition, eventHeaders, longPollMs } from '#services/shared/bridge.ts'
-import { otherRegions } from '#schema/layout.ts'
+import { otherRegions } from '#schema/topology/layout.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { KafkaSession, OpenKafka } from '#services/shared/clients/kafka.ts'
 import { openKafka } from '#services/shared/clients/kafka-session.ts'
 import type { Log } from '#util/log.ts'

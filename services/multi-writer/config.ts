@@ -1,4 +1,4 @@
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { loadTestbedConfig, ownSite, type TestbedConfig } from '#util/config.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 

@@ -1,8 +1,8 @@
 // Entry point of a region's app in the multi-writer stack.
 import { z } from 'zod'
-import { otherRegions, roundTripMs } from '#schema/layout.ts'
+import { otherRegions, roundTripMs } from '#schema/topology/layout.ts'
 import { readReply } from '#services/shared/multi-writer/api.ts'
-import { ports } from '#schema/sites.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { loadSecrets } from '#util/config.ts'
 import { createControlListener } from '#util/control-listener.ts'
 import { call } from '#util/http.ts'
@@ -32,7 +32,7 @@ const app = await createApp({
   readHome: (key, type) => call({ ...home, path: `/keys/${key}/${type}` }),
 })
 const probe = { method: 'GET', path: '/healthz/shallow', reply: z.unknown(), timeoutMs: 1000 } as const
-// This check depends on something that all regions share; see runbooks/backbone-loss.md.
+// This check depends on something that all regions share; see runbooks/reference/backbone-loss.md.
 app.get('/healthz/backbone', () =>
   Promise.any(otherRegions(topology, region).map((peer) => call({ ...probe, authority: `app.${peer}:${ports.app}` }))),
 )

@@ -1,6 +1,6 @@
 // Caches the recovery windows of the other regions' stores, so that a slow or unreachable store delays no caller.
 import type { RecoveryWindow, RecoveryWindows } from '#services/shared/reference/recovery.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 
 const minRefreshMs = 400
 

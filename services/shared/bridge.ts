@@ -1,6 +1,6 @@
 // The layout of a topic that the bridge replicates, and the bridge's checkpoints and status.
 import { z } from 'zod'
-import { regionName } from '#schema/sites.ts'
+import { regionName } from '#schema/topology/sites.ts'
 
 export const eventHeaders = { id: 'event-id', origin: 'origin-region', epoch: 'epoch', type: 'event-type' } as const
 

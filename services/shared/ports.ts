@@ -1,4 +1,4 @@
-/** The shipped stacks' ports, in addition to those in src/schema/sites.ts. The fence device uses the control port. */
+/** The shipped stacks' ports, in addition to those in src/schema/topology/sites.ts. The fence device uses the control port. */
 export const servicePorts = {
   postgres: 5432,
   redis: 6379,

@@ -1,8 +1,8 @@
-// The addresses of hosts in a world with a network per site (src/schema/site-networks.ts).
+// The addresses of hosts in a world with a network per site (src/schema/world/site-networks.ts).
 import { z } from 'zod'
-import { linkClasses, type Site } from '#schema/sites.ts'
-import { type AddressPlan, hostBits } from '#schema/site-networks.ts'
-import { type Layout, siteIndex } from '#schema/layout.ts'
+import { linkClasses, type Site } from '#schema/topology/sites.ts'
+import { type AddressPlan, hostBits } from '#schema/world/site-networks.ts'
+import { type Layout, siteIndex } from '#schema/topology/layout.ts'
 
 /** Host number and link class, by site and service. The WAN reads this table as JSON from FIREDRILL_HOSTS. */
 export const hostTable = z.record(z.string(), z.record(z.string(), z.tuple([z.number(), z.enum(linkClasses)])))

@@ -1,20 +1,20 @@
-// The compose file of a stack in which each site has its own network (src/schema/site-networks.ts).
-import { clockLibrary } from '#schema/clock-skew.ts'
-import { sitesOf } from '#schema/layout.ts'
-import type { AddressPlan } from '#schema/site-networks.ts'
-import type { Site } from '#schema/sites.ts'
+// The compose file of a stack in which each site has its own network (src/schema/world/site-networks.ts).
+import { clockLibrary } from '#schema/faults/clock-skew.ts'
+import { sitesOf } from '#schema/topology/layout.ts'
+import type { AddressPlan } from '#schema/world/site-networks.ts'
+import type { Site } from '#schema/topology/sites.ts'
 import type { Origins } from '#schema/steering/agent.ts'
-import type { Topology } from '#schema/topology.ts'
-import type { Resources, Service } from '#schema/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { Resources, Service } from '#schema/topology/service.ts'
 import {
   type ComposeEntry,
   composeKey,
   secretsMount,
   type StackComposeFile,
   type WorldAllocation,
-} from '#schema/compose-file.ts'
-import { defaultMemoryMiB, parseBytes } from '#schema/capacity.ts'
-import { roleLabel, siteLabel } from '#schema/labels.ts'
+} from '#schema/world/compose-file.ts'
+import { defaultMemoryMiB, parseBytes } from '#schema/topology/capacity.ts'
+import { roleLabel, siteLabel } from '#schema/world/labels.ts'
 import { steeringContainers } from '#schema/steering/modes.ts'
 import { addressOf, lastOctet, siteHosts, type SiteNetworks } from './site-addresses.ts'
 

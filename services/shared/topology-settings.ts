@@ -1,6 +1,6 @@
 // Conversions of the settings that both shipped stacks have.
-import type { Links } from '#schema/links.ts'
-import type { Topology } from '#schema/topology.ts'
+import type { Links } from '#schema/topology/links.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { steeringOf } from '#schema/steering/settings.ts'
 
 /** Converts links to their YAML form. The inverse of `linksInText`. */

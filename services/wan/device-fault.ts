@@ -1,5 +1,5 @@
 // The fault currently injected into a WAN device (the fence device or the provisioner). It expires automatically.
-import type { EndedFault } from '#schema/wan.ts'
+import type { EndedFault } from '#schema/world/wan.ts'
 import { monotonicNs } from '#util/clock.ts'
 import type { Log } from '#util/log.ts'
 import { EndedFaults } from '#containers/wan/ended-faults.ts'

@@ -1,9 +1,9 @@
 // The fence device cuts a region's network links on request (fabric fencing). It listens on the WAN's address in each
 // site. An accepted command is persisted and applied before the response is sent.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { electorateOf, type Layout } from '#schema/layout.ts'
-import { siteOfOctet } from '#schema/site-networks.ts'
-import type { Region, Site } from '#schema/sites.ts'
+import { electorateOf, type Layout } from '#schema/topology/layout.ts'
+import { siteOfOctet } from '#schema/world/site-networks.ts'
+import type { Region, Site } from '#schema/topology/sites.ts'
 import { type FenceBreak, type FenceReply, fenceRequest, type FenceState } from '#services/shared/reference/fence.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { createControlListener } from '#util/control-listener.ts'

@@ -1,6 +1,6 @@
 // Pure state and rules of the fence device: the fenced regions and the highest epoch of each data set.
 import { z } from 'zod'
-import { type Region, regionName } from '#schema/sites.ts'
+import { type Region, regionName } from '#schema/topology/sites.ts'
 import type { fenceRequest } from '#services/shared/reference/fence.ts'
 
 /** Persisted state. `epoch` is the highest epoch received for the data set. */

@@ -1,6 +1,6 @@
 // The reference stack's WAN module (src/containers/wan/extension.ts): the fence device, the provisioner and the intents.
-import { electorateOf, sitesOf } from '#schema/layout.ts'
-import { ports } from '#schema/sites.ts'
+import { electorateOf, sitesOf } from '#schema/topology/layout.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { referenceSecrets, requireReference } from '#services/shared/reference/config.ts'
 import type { WanContext, WanExtension } from '#containers/wan/extension.ts'
 import { servicePorts } from '#services/shared/ports.ts'

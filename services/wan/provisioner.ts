@@ -2,7 +2,7 @@
 // A request is persisted before it is acknowledged (contributing/protocol.md#patterns-and-the-provisioner).
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import type { Layout } from '#schema/layout.ts'
+import type { Layout } from '#schema/topology/layout.ts'
 import { supersedingEpoch } from '#services/shared/reference/epoch-limits.ts'
 import { type PatternName, provisionedHosts } from '#services/shared/reference/patterns/patterns.ts'
 import {
@@ -20,8 +20,8 @@ import { createControlListener } from '#util/control-listener.ts'
 import type { Log } from '#util/log.ts'
 import { expectShape, expectSite, MalformedRequest } from '#util/malformed.ts'
 import { ConditionVariable } from '#util/condition-variable.ts'
-import { DeviceFault } from './device-fault.ts'
 import { readJson, writeDurably } from '#containers/wan/durable.ts'
+import { DeviceFault } from './device-fault.ts'
 
 /** Number of past requests to keep, ample for a drill that polls once a second. */
 const maxRecentRequests = 50

@@ -1,14 +1,14 @@
 // Determines whether a multi-writer world is healthy and has replicated its changes.
 import type { z } from 'zod'
 import { positionsReply } from '#services/shared/bridge.ts'
-import { areasOf, otherRegions } from '#schema/layout.ts'
+import { areasOf, otherRegions } from '#schema/topology/layout.ts'
 import { statusReply } from '#services/shared/multi-writer/api.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
-import { type Area, ports, type Region } from '#schema/sites.ts'
+import { type Area, ports, type Region } from '#schema/topology/sites.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { waitUntil } from '#util/wait.ts'
-import { type ReadyOptions, type ContainerWorld, steeringProblems } from '#harness/plugin.ts'
-import { includesTarget, targetName, wanTarget } from '#schema/service.ts'
+import { type ReadyOptions, type ContainerWorld, steeringProblems } from '#stacks/plugin.ts'
+import { includesTarget, targetName, wanTarget } from '#schema/topology/service.ts'
 import { containersOf } from './containers.ts'
 
 export type World = ContainerWorld<MultiWriterTopology>

@@ -1,5 +1,5 @@
 import '#cli/stacks.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
 import type { GroupName } from '#services/shared/multi-writer/delivery.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { multiWriterTopology } from '#test/fixtures/multi-writer.ts'

@@ -4,15 +4,16 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { topologyFromOptions } from '#cli/topology-options.ts'
-import { nominalTarget } from '#harness/runbook/role-targets.ts'
-import { parseTopology } from '#harness/runbook/topology-file.ts'
-import { loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
+import { topologyFromOptions } from '#cli/options/topology-options.ts'
+import { nominalTarget } from '#plan/runbook/role-targets.ts'
+import { parseTopology } from '#plan/topology/topology-file.ts'
+import { builtInRunbooks } from '#plan/runbook/built-in.ts'
+import { loadRunbooks } from '#plan/runbook/validate.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 import { defaultTopology } from '#test/fixtures/reference-runbook.ts'
-import type { Topology } from '#schema/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { deploymentOf } from '#world/registry.ts'
-import { topologyDifferences } from '#schema/topology-difference.ts'
+import { topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { originsOf } from './containers.ts'
 
 const options = { set: [], canApprove: true }
@@ -84,7 +85,7 @@ test('a runbook inherits all settings, only the sites if it names the stack, and
 })
 
 test('every any-stack runbook is valid', async () => {
-  const { valid } = await loadRunbooks(await shippedRunbooks(), options)
+  const { valid } = await loadRunbooks([...builtInRunbooks().keys()], options)
   const names = valid.flatMap(({ name, runbook }) => (runbook.tags.includes('any-stack') ? name : []))
   assert.ok(names.length > 10)
   assert.deepEqual((await loadRunbooks(names, { ...options, world: await topologyWith() })).problems, [])

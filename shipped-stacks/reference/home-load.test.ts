@@ -1,9 +1,9 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadFromAreas } from '#schema/data-set.ts'
-import { stackOf } from '#harness/registry.ts'
-import { loadRunbook } from '#harness/runbook/validate.ts'
+import { loadFromAreas } from '#schema/topology/data-set.ts'
+import { stackOf } from '#plugins/registry.ts'
+import { loadRunbook } from '#plan/runbook/validate.ts'
 
 async function shares(...set: readonly string[]): Promise<readonly string[]> {
   const loaded = await loadRunbook('region-loss', { set: ['load.rate=60/s', ...set], canApprove: false })

@@ -1,10 +1,10 @@
-import type { CommandContext } from '#harness/stack.ts'
+import type { CommandContext } from '#plugins/stack.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { sendIfGameDay, stepJsonOption } from './game-day-step.ts'
 import { hostConfig, print, printNotice, worldOption } from './shared.ts'
-import { ensureWatchdog } from './watchdog.ts'
+import { ensureWatchdog } from './watchdog/watchdog.ts'
 
 export const commandContext: CommandContext = {
   worldOption,

@@ -2,20 +2,13 @@
 import { hash, randomInt } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { importJsx } from '#harness/report/bundle.ts'
-import type { Plan, Trial } from '#tools/experiment/plan.ts'
-import { renderJunit, renderMarkdown } from '#tools/experiment/render.ts'
-import { findResult, readResult, type Result, type Run, runOf, writeResult } from '#tools/experiment/result.ts'
-import {
-  adoptRuns,
-  findSpeed,
-  nextTrial,
-  randomizeRun,
-  remainingMs,
-  remainingRuns,
-} from '#tools/experiment/schedule.ts'
-import { createResultsFolder, formatFileTimestamp } from '#harness/record/drill-folder.ts'
-import { sum } from '#harness/report/distribution.ts'
+import { importJsx } from '#report/html/bundle.ts'
+import type { Plan, Trial } from '#experiments/plan.ts'
+import { renderJunit, renderMarkdown } from '#experiments/render.ts'
+import { findResult, readResult, type Result, type Run, runOf, writeResult } from '#experiments/result.ts'
+import { adoptRuns, findSpeed, nextTrial, randomizeRun, remainingMs, remainingRuns } from '#experiments/schedule.ts'
+import { createResultsFolder, formatFileTimestamp } from '#record/drill-folder.ts'
+import { sum } from '#util/distribution.ts'
 import { formatCount } from '#schema/values.ts'
 import { slugOf } from '#schema/names.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
@@ -23,17 +16,17 @@ import { ensureCompose } from '#world/docker/compose.ts'
 import { enterScope, printProgress } from '#world/host/progress.ts'
 import { displayPath } from '#util/files.ts'
 import { screenOf } from '#world/host/terminal.ts'
-import { renderResultLine, type NamedResult } from '#harness/report/summary.ts'
+import { renderResultLine, type NamedResult } from '#report/terminal/summary.ts'
 import { prepareInputs } from '#world/prepare.ts'
-import type { ExperimentOptions } from './experiment-options.ts'
-import { writeJunitError, writeOutput } from './output-file.ts'
-import { requireWritableOut } from './out-option.ts'
-import { canPrompt, promptYesNo } from './prompt.ts'
-import { commandOf } from './run-settings.ts'
+import type { ExperimentOptions } from './options/experiment-options.ts'
+import { writeJunitError, writeOutput } from './output/output-file.ts'
+import { requireWritableOut } from './options/out-option.ts'
+import { canPrompt, promptYesNo } from './output/prompt.ts'
+import { commandOf } from './options/run-settings.ts'
 import { createInterruptSignal, hostConfig, print, printNotice } from './shared.ts'
-import { withTemporaryWorld } from './world-manager.ts'
-import { printExperiment } from './print-experiment.ts'
-import type { WorldManager } from './world-manager.ts'
+import { withTemporaryWorld } from './target/world-manager.ts'
+import { printExperiment } from './output/print-experiment.ts'
+import type { WorldManager } from './target/world-manager.ts'
 
 const confirmAboveMs = 3_600_000
 
@@ -137,7 +130,7 @@ export async function runExperiment(plan: Plan, options: ExperimentOptions): Pro
   const save = async (): Promise<void> => {
     await createResultsFolder(options.out)
     await writeResult(folder, result)
-    const { renderPage } = await importJsx(() => import('#tools/experiment/page.tsx'))
+    const { renderPage } = await importJsx(() => import('#experiments/page.tsx'))
     await writeFile(join(folder, 'report.html'), renderPage(result))
     await writeFile(join(folder, 'report.md'), renderMarkdown(result, options))
     await writeSummaries(result, options)

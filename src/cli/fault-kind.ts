@@ -1,5 +1,5 @@
 import { unsupportedFaults } from '#chaos/fault-schema.ts'
-import { suggestWord } from '#harness/runbook/suggest-word.ts'
+import { suggestWord } from '#plan/files/suggest-word.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { faultKinds } from '#chaos/library.ts'
 

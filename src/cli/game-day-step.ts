@@ -1,8 +1,8 @@
 // Turns a command into a step of the game day that runs in its world.
 import { randomUUID } from 'node:crypto'
 import { Option } from 'commander'
-import { findGameDay, sendToGameDay } from '#harness/drill/game-day/client.ts'
-import type { StepSource } from '#harness/runbook/game-day-runbook.ts'
+import { findGameDay, sendToGameDay } from '#run/game-day/client.ts'
+import type { StepSource } from '#plan/game-day/game-day-runbook.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { formatWorldFlag, print, printEntry } from './shared.ts'
 

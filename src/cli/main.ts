@@ -11,7 +11,7 @@ if (process.argv[2] === 'watch') {
 const { checkout } = await import('#world/host/checkout.ts')
 const { environmentExitCode } = await import('#util/errors.ts')
 const { restoreOwnership } = await import('#world/host/ownership.ts')
-const { formatError } = await import('./format-error.ts')
+const { formatError } = await import('./output/format-error.ts')
 const { runCommand } = await import('./run-command.ts')
 
 /** First write error on standard output, such as a closed pipe or a full disk. */

@@ -3,13 +3,13 @@ import './stacks.ts'
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { runbooksToRun } from '#harness/runbook/cases.ts'
-import { listMapCases, type MapSelection, selectMapCases } from '#harness/runbook/map-cases.ts'
-import { describeMapCases, loadMapRunbook } from '#harness/runbook/map-runbook.ts'
-import type { Discovery } from '#schema/map.ts'
+import { runbooksToRun } from '#plan/runbook/cases.ts'
+import { listMapCases, type MapSelection, selectMapCases } from '#plan/map/map-cases.ts'
+import { describeMapCases, loadMapRunbook } from '#plan/map/map-runbook.ts'
+import type { Discovery } from '#schema/journal/map.ts'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
-import { topologyFromOptions } from './topology-options.ts'
+import { topologyFromOptions } from './options/topology-options.ts'
 
 const names = Array.from({ length: 30 }, (_, index) => `s${index}x`)
 const edge = (caller: string, callee: string, port = 80) => ({ caller, callee, protocol: 'tcp' as const, port })

@@ -1,4 +1,4 @@
-import type { Stack } from '#harness/stack.ts'
+import type { Stack } from '#plugins/stack.ts'
 import { multiWriterStack } from '#shipped-stacks/multi-writer/stack.ts'
 import { referenceStack } from '#shipped-stacks/reference/stack.ts'
 

@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { Command, Help } from 'commander'
 import { EnvironmentError } from '#util/errors.ts'
-import { registeredStacks } from '#harness/registry.ts'
+import { registeredStacks } from '#plugins/registry.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { helpExamples } from './examples.ts'
 import manifest from '../../package.json' with { type: 'json' }
+import { helpExamples } from './examples.ts'
 
 type Register = (program: Command) => void
 

@@ -3,7 +3,7 @@ import { CommanderError } from 'commander'
 import { environmentExitCode } from '#util/errors.ts'
 import { printProgress } from '#world/host/progress.ts'
 import { formatMessage, screenOf } from '#world/host/terminal.ts'
-import { formatError } from './format-error.ts'
+import { formatError } from './output/format-error.ts'
 import { createProgram } from './program.ts'
 
 /** Runs one command line (without the program name). A failure prints one line and sets `process.exitCode`. */
@@ -24,7 +24,7 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
     const message = formatError(error, argv)
     printProgress(formatMessage(screenOf(process.stderr), 'red', message))
     if (!['run', 'map', 'watch', 'compare', 'report'].includes(argv[0] ?? '')) return
-    const { writeJunitError, writeOutput } = await import('./output-file.ts')
+    const { writeJunitError, writeOutput } = await import('./output/output-file.ts')
     // Commander stops at the first invalid option, which may precede these.
     const options = { junit: { type: 'string' }, markdown: { type: 'string' } } as const
     const { junit, markdown } = parseArgs({ args: argv, strict: false, options }).values

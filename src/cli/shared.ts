@@ -1,11 +1,11 @@
 // Output, option parsing and signal handling shared by the commands.
 import { Option } from 'commander'
 import { toLogEntry, toPrintable, worldNameOf } from '#schema/names.ts'
-import { load } from '#schema/runbook-load.ts'
+import { load } from '#schema/runbook/runbook-load.ts'
 import { maxSeed, parseDuration } from '#schema/values.ts'
 import { type HostConfig, loadHostConfig } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { hypothesis } from '#schema/runbook-conditions.ts'
+import { hypothesis } from '#schema/runbook/runbook-conditions.ts'
 import { eraseLiveLine, printNotice } from '#world/host/progress.ts'
 
 export { printNotice }

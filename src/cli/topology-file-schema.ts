@@ -1,16 +1,14 @@
 // Generates the JSON Schema of topology files, such as firedrill.yaml, from the zod schemas of the stacks.
-import { join } from 'node:path'
 import { parse } from 'yaml'
 import { z } from 'zod'
-import { drillKeys, drillName, drillsSetting } from '#harness/runbook/chosen-drills.ts'
-import { readText } from '#harness/runbook/read-yaml.ts'
-import { configurableStacks } from '#harness/runbook/topology-file.ts'
-import { shippedRunbooks } from '#harness/runbook/validate.ts'
-import { type RunbookFile, runbookDefaultsShape } from '#schema/runbook.ts'
+import { drillKeys, drillName, drillsSetting } from '#plan/runbook/chosen-drills.ts'
+import { readText } from '#plan/files/read-yaml.ts'
+import { configurableStacks } from '#plan/topology/topology-file.ts'
+import { builtInRunbooks } from '#plan/runbook/built-in.ts'
+import { type RunbookFile, runbookDefaultsShape } from '#schema/runbook/runbook.ts'
 import { anyHttpWorkload } from '#stacks/compose/http-workload.ts'
 import { anyTopologySchema } from '#stacks/compose/topology-schema.ts'
 import { settingsSchema } from '#stacks/external/definition.ts'
-import { checkout } from '#world/host/checkout.ts'
 
 interface BuiltInRunbook extends Partial<Pick<RunbookFile, 'parameters'>> {
   readonly title: string
@@ -28,8 +26,8 @@ function parameterSchema(declared: RunbookFile['parameters'][string]): z.ZodType
 /** The keys of each built-in runbook that does not configure a shipped stack. */
 async function drillSchemas(): Promise<ReadonlyMap<string, z.ZodType>> {
   const schemas = new Map<string, z.ZodType>()
-  for (const name of (await shippedRunbooks()).toSorted()) {
-    const text = await readText(join(checkout, 'runbooks', `${name}.yaml`))
+  for (const [name, file] of [...builtInRunbooks()].toSorted(([left], [right]) => (left < right ? -1 : 1))) {
+    const text = await readText(file)
     const { title, topology = {}, parameters = {}, cases }: BuiltInRunbook = parse(text)
     if (Object.keys(topology).some((key) => key !== 'disks')) continue
     const shape: Record<string, z.ZodType> = { objectives: drillKeys.objectives, load: drillKeys.load }

@@ -7,20 +7,20 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { measure } from '#test/fixtures/measure.ts'
 import { renderTable } from '#util/text-table.ts'
-import { renderJunit } from '#harness/report/junit.ts'
-import { renderMarkdown } from '#harness/report/markdown.ts'
-import { reportInput } from '#harness/report/report-input.ts'
-import { renderTerminalReport } from '#harness/report/screen.ts'
-import { renderTerminalSummary } from '#harness/report/summary.ts'
+import { renderJunit } from '#report/ci/junit.ts'
+import { renderMarkdown } from '#report/ci/markdown.ts'
+import { reportInput } from '#report/report-input.ts'
+import { renderTerminalReport } from '#report/terminal/screen.ts'
+import { renderTerminalSummary } from '#report/terminal/summary.ts'
 import { renderHtml } from '#test/fixtures/html.ts'
-import { journal as journalShape } from '#schema/journal.ts'
+import { journal as journalShape } from '#schema/journal/journal.ts'
 import { toPrintable } from '#schema/names.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { lintRoles } from '#test/rigs/firedrill.ts'
-import { formatError } from './format-error.ts'
-import { formatStatus } from './status-screen.ts'
+import { formatError } from './output/format-error.ts'
+import { formatStatus } from './output/status-screen.ts'
 
 const forged = 'ok\n  ::stop-commands::x\nFORGED ##[error]x ##vso[task.complete] ##teamcity[buildStatus]'
 const node = (...argv: string[]) => spawnSync(process.execPath, argv, { cwd: import.meta.dirname, encoding: 'utf8' })
@@ -54,7 +54,7 @@ test('a cell cannot forge table rows', () => assertHarmless(renderTable([[forged
 test('results, notices, step titles and step failures cannot forge lines', () => {
   const script = `
     import { printEntry, printNotice } from './shared.ts'
-    import { drillProgress } from './drill-progress.ts'
+    import { drillProgress } from './output/drill-progress.ts'
     import { listSteps } from '#world/host/progress.ts'
     const text = process.argv[1]
     listSteps()

@@ -2,7 +2,7 @@
 // It runs as long as the world exists, so it imports few modules to save memory.
 import './stacks.ts'
 import { runStackTasks, Watchdog, type WatchdogPorts } from '#chaos/watchdog/watchdog.ts'
-import { endLoad, healWorld } from '#harness/drill/reset/heal-world.ts'
+import { endLoad, healWorld } from '#run/reset/heal-world.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { messageOf } from '#util/errors.ts'
 import { pause } from '#util/wait.ts'

@@ -1,10 +1,10 @@
 // Everything that the core knows about a database. See "Adding a database" in HACKING.md.
-import type { ConnectionAttribute } from '#schema/client-library.ts'
-import type { AdminAction, DemotionDoubts } from '#schema/database-failover.ts'
-import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
-import type { Column } from '#schema/search.ts'
-import type { StoreSession } from '#schema/subscriptions.ts'
-import type { WorkloadName } from '#schema/workload.ts'
+import type { ConnectionAttribute } from '#schema/journal/client-library.ts'
+import type { AdminAction, DemotionDoubts } from '#schema/faults/database-failover.ts'
+import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts'
+import type { Column } from '#schema/load/search.ts'
+import type { StoreSession } from '#schema/record/subscriptions.ts'
+import type { WorkloadName } from '#schema/load/workload.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type {
   Connector,

@@ -1,5 +1,5 @@
 // The failovers that managed services document. `npm run docs` renders this table in docs/reference/providers.md.
-import type { FailoverMode } from '#schema/database-failover.ts'
+import type { FailoverMode } from '#schema/faults/database-failover.ts'
 
 export interface Provider {
   readonly label: string

@@ -1,6 +1,6 @@
 // The list of databases. src/cli/database-plugins.ts adds those from other folders.
 import { join } from 'node:path'
-import type { DatabaseUrl } from '#schema/database-url.ts'
+import type { DatabaseUrl } from '#schema/topology/database-url.ts'
 import type { Database, ExternalSupport, Scheme } from './database.ts'
 import { database as etcd } from './etcd/database.ts'
 import { database as kafka } from './kafka/database.ts'

@@ -1,6 +1,6 @@
 // Parses database URLs with a list of hosts, which the WHATWG URL parser rejects.
-import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/database-url.ts'
-import { parseTlsSettings, requiresTls } from '#schema/tls-settings.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
+import { parseTlsSettings, requiresTls } from '#schema/topology/tls-settings.ts'
 import { findScheme, requireScheme } from './registry.ts'
 
 /** The password ends at the last `@`, because a substituted variable is not percent-encoded. */

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { build, type BuildOptions, transform } from 'esbuild'
 import { replaceModules, toAsyncFunction } from '#containers/images/runtime/script.ts'
-import { browserEntries, browserOptions, bundledFile } from '#harness/report/bundle.ts'
+import { browserEntries, browserOptions, bundledFile } from '#report/html/bundle.ts'
 import { checkout, entryPoints } from '#world/host/checkout.ts'
 
 /** It has a binary for each platform, so npm installs it. */

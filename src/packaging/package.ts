@@ -14,8 +14,8 @@ const data = [
   '{runbooks,examples,docs,README.md,CHANGELOG.md,LICENSE}',
   '{action.yml,src/packaging/action.sh}',
   'src/cli/init/templates',
-  'src/harness/{products,advice/libraries}/*.yaml',
-  'src/tools/dashboard/client/*.{html,svg}',
+  'src/explain/{products,advice/libraries}/*.yaml',
+  'src/dashboard/client/*.{html,svg}',
 ]
 const omitted = /\.test\.ts$|\/(tsconfig\.json|node_modules|drills)$|^docs\/(pictures|results)$/
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
-import { areasOf, standardLayout } from '#schema/layout.ts'
-import { arrivals, countArrivalsBefore, ArrivalSchedule } from './arrivals.ts'
+import { areasOf, standardLayout } from '#schema/topology/layout.ts'
 import { createRandom, xoshiro128 } from '#util/random.ts'
 import { eu, na } from '#test/fixtures/layouts.ts'
+import { arrivals, countArrivalsBefore, ArrivalSchedule } from './arrivals.ts'
 
 const anySeed = fc.integer({ min: Number.MIN_SAFE_INTEGER, max: Number.MAX_SAFE_INTEGER })
 const areas = areasOf(standardLayout)

@@ -1,7 +1,7 @@
 // The open-loop arrival process: generates the time and kind of each operation deterministically from the seed.
-import { type Layout, siteIndex } from '#schema/layout.ts'
-import type { LoadPlan } from '#schema/operation.ts'
-import type { Area } from '#schema/sites.ts'
+import { type Layout, siteIndex } from '#schema/topology/layout.ts'
+import type { LoadPlan } from '#schema/load/operation.ts'
+import type { Area } from '#schema/topology/sites.ts'
 import { createRandom } from '#util/random.ts'
 
 export interface Arrival {

@@ -1,16 +1,16 @@
 // Reads and validates environment variables. No other module accesses the environment.
 import { readFileSync } from 'node:fs'
 import { z } from 'zod'
-import { type ClientSettings, clientSettings } from '#schema/driver.ts'
-import { type TransitNetwork, transitNetwork } from '#schema/hosts.ts'
-import { areasOf, sitesOf } from '#schema/layout.ts'
+import { type ClientSettings, clientSettings } from '#schema/load/driver.ts'
+import { type TransitNetwork, transitNetwork } from '#schema/topology/hosts.ts'
+import { areasOf, sitesOf } from '#schema/topology/layout.ts'
 import { worldName } from '#schema/names.ts'
-import { type SharedNetwork, sharedNetwork } from '#schema/shared-network.ts'
-import type { AddressPlan } from '#schema/site-networks.ts'
-import type { Area, Site } from '#schema/sites.ts'
+import { type SharedNetwork, sharedNetwork } from '#schema/world/shared-network.ts'
+import type { AddressPlan } from '#schema/world/site-networks.ts'
+import type { Area, Site } from '#schema/topology/sites.ts'
 import { type Origins, origins } from '#schema/steering/agent.ts'
 import { steeringOf, type SteeringSettings } from '#schema/steering/settings.ts'
-import { storedTopology, type Topology } from '#schema/topology.ts'
+import { storedTopology, type Topology } from '#schema/topology/topology.ts'
 import { pause } from './wait.ts'
 
 export const jsonText = z.string().transform((text, context): unknown => {

@@ -1,7 +1,7 @@
 // The HTTP server for control APIs, which use JSON and bearer token authentication.
 import { timingSafeEqual } from 'node:crypto'
 import fastify, { type FastifyInstance } from 'fastify'
-import { hybridHeader } from '#schema/hybrid-stamp.ts'
+import { hybridHeader } from '#schema/load/hybrid-stamp.ts'
 import { monotonicNs } from './clock.ts'
 import { hybridClock } from './hybrid-clock.ts'
 import { MalformedRequest } from './malformed.ts'

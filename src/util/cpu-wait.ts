@@ -1,6 +1,6 @@
 // Records the run-queue delay of this process. It is the load client of an external system, where no CPU monitor runs.
 import { readFileSync } from 'node:fs'
-import type { CpuWaitInterval } from '#schema/cpu-wait.ts'
+import type { CpuWaitInterval } from '#schema/record/cpu-wait.ts'
 import { monotonicNs } from './clock.ts'
 import { repeat, type Repetition } from './repeat.ts'
 

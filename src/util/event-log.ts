@@ -1,8 +1,8 @@
 // Logs a process's observations and decisions, and keeps the latest in memory for GET /events?from=N.
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import type { Site } from '#schema/sites.ts'
-import type { TimelineEvent } from '#schema/timeline.ts'
+import type { Site } from '#schema/topology/sites.ts'
+import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { monotonicNs } from './clock.ts'
 import { hybridClock } from './hybrid-clock.ts'
 import type { Log } from './log.ts'

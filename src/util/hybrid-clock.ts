@@ -1,7 +1,7 @@
 // A hybrid logical clock (Kulkarni, Demirbas et al., "Logical Physical Clocks and Consistent Snapshots in Globally
 // Distributed Databases", 2014). Its timestamps preserve causal order across machines despite clock skew, and stay
 // close to real time when the wall clocks are correct.
-import { type HybridStamp, hybridStamp } from '#schema/hybrid-stamp.ts'
+import { type HybridStamp, hybridStamp } from '#schema/load/hybrid-stamp.ts'
 
 const maxCount = 0xffff
 /** The year 6429. A later timestamp could overflow the clock, which would invalidate all of this process's messages. */

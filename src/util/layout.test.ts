@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { siteEntries, siteKeys, regionAt, standardLayout, mapSites, valueForSite } from '#schema/layout.ts'
-import { areaName, regionName, siteName } from '#schema/sites.ts'
+import { siteEntries, siteKeys, regionAt, standardLayout, mapSites, valueForSite } from '#schema/topology/layout.ts'
+import { areaName, regionName, siteName } from '#schema/topology/sites.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 
 const { regions } = standardLayout

@@ -1,6 +1,6 @@
 // Request validation for control listeners.
 import type { z } from 'zod'
-import type { Site } from '#schema/sites.ts'
+import type { Site } from '#schema/topology/sites.ts'
 
 /** An invalid request. Control listeners respond with 400. */
 export class MalformedRequest extends Error {}

@@ -4,13 +4,13 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { areasOf, sitesOf, standardLayout } from '#schema/layout.ts'
+import { areasOf, sitesOf, standardLayout } from '#schema/topology/layout.ts'
 import { areaHosts, regionHosts } from '#services/shared/reference/host-numbers.ts'
 
 const checkout = join(import.meta.dirname, '../..')
 const folders = 'src,chaos,shipped-stacks,services,orchestrator'
 /** The default topology, and examples written for it. */
-const exemptFiles = ['src/schema/layout.ts', 'src/cli/init/starter-files.ts', 'src/cli/examples.ts']
+const exemptFiles = ['src/schema/topology/layout.ts', 'src/cli/init/starter-files.ts', 'src/cli/examples.ts']
 
 const anyOf = (words: readonly string[]): string => `(?:${words.join('|')})`
 const site = anyOf(sitesOf(standardLayout))

@@ -1,12 +1,12 @@
 // The part of a stack that `src/world/` needs in order to create, inspect and repair its containers.
-import type { Topology } from '#schema/topology.ts'
-import type { RecreatedContainer, Service } from '#schema/service.ts'
-import type { StackComposeFile, WorldAllocation } from '#schema/compose-file.ts'
-import type { ProcessResult, RunOptions } from '#util/child-process.ts'
-import type { Region } from '#schema/sites.ts'
-import type { WanSnapshot } from '#schema/wan-snapshot.ts'
-import type { ContainerWorld } from './running-world.ts'
 import type Dockerode from 'dockerode'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { RecreatedContainer, Service } from '#schema/topology/service.ts'
+import type { StackComposeFile, WorldAllocation } from '#schema/world/compose-file.ts'
+import type { ProcessResult, RunOptions } from '#util/child-process.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import type { WanSnapshot } from '#schema/world/wan-snapshot.ts'
+import type { ContainerWorld } from './running-world.ts'
 
 /** Returns the Docker client of a remote host, or of the hub for undefined. */
 export type DockerAt = (host: string | undefined) => Dockerode

@@ -1,11 +1,11 @@
 // Tests world removal against an in-memory Docker.
 import assert from 'node:assert/strict'
 import { afterEach, beforeEach, mock, test } from 'node:test'
+import type Dockerode from 'dockerode'
 import { EnvironmentError } from '#util/errors.ts'
-import { siteLabel } from '#schema/labels.ts'
+import { siteLabel } from '#schema/world/labels.ts'
 import { freeProjectName } from './docker/compose.ts'
 import { removeWorld } from './down.ts'
-import type Dockerode from 'dockerode'
 
 const endpointsError = 'error while removing network: network n has active endpoints'
 

@@ -1,5 +1,5 @@
 import { lastLines } from '#util/child-process.ts'
-import { includesTarget, type Target, targetName } from '#schema/service.ts'
+import { includesTarget, type Target, targetName } from '#schema/topology/service.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { ContainerWorld } from './running-world.ts'

@@ -1,8 +1,8 @@
 // Converts the timestamps of remote hosts to the hub's clock. Containers on the hub cost no request.
-import type { HostClock, HostEstimate } from '#schema/hosts.ts'
-import { eventsReply } from '#schema/timeline.ts'
+import type { HostClock, HostEstimate } from '#schema/topology/hosts.ts'
+import { eventsReply } from '#schema/record/timeline.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { targetName } from '#schema/service.ts'
+import { targetName } from '#schema/topology/service.ts'
 import { hostOfTarget, listServices } from './registry.ts'
 import type { RunningWorld } from './running-world.ts'
 

@@ -2,12 +2,12 @@
 // routes of both the load client and the WAN.
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import type { Topology } from '#schema/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { redactor } from '#util/secrets.ts'
+import { pause } from '#util/wait.ts'
 import { DockerGateway } from './docker/docker-gateway.ts'
 import type { RunningWorld } from './running-world.ts'
 import { WanClient } from './wan-client.ts'
-import { pause } from '#util/wait.ts'
 
 export interface HostWorldSettings {
   /** Unique to the run. It is also the prefix of the run's keys. */

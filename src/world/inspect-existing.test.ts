@@ -2,15 +2,15 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type Dockerode from 'dockerode'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
-import { serviceLabel, siteLabel } from '#schema/labels.ts'
+import { serviceLabel, siteLabel } from '#schema/world/labels.ts'
 import { maxOrderCount } from '#shipped-stacks/reference/deployment/count-orders.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { preparedReference } from '#test/fixtures/compose-files.ts'
 import { inspectExistingWorld } from './inspect-existing.ts'
 import { targetsOf } from './docker/world-containers.ts'
 import { fingerprintLabel } from './docker/testbed.ts'
-import type Dockerode from 'dockerode'
 
 const topology = referenceTopology.parse({})
 const targets = targetsOf(topology)

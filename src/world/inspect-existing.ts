@@ -1,9 +1,9 @@
 // Inspects an existing world's containers, ledger and data before `up` or `run` changes it.
 import type Dockerode from 'dockerode'
-import type { Topology } from '#schema/topology.ts'
-import { ledgerReply } from '#schema/wan.ts'
-import { type ContainerFacts, includesTarget, type Target, targetName } from '#schema/service.ts'
-import { type TopologyDifference, topologyDifferences } from '#schema/topology-difference.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { ledgerReply } from '#schema/world/wan.ts'
+import { type ContainerFacts, includesTarget, type Target, targetName } from '#schema/topology/service.ts'
+import { type TopologyDifference, topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import type { ExistingWorld } from './existing.ts'
 import { readTopology, recreateCommand } from './topology-environment.ts'

@@ -2,8 +2,9 @@
 import { hash } from 'node:crypto'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { findImageLabelProblem } from '#schema/labels.ts'
-import type { Topology } from '#schema/topology.ts'
+import type Dockerode from 'dockerode'
+import { findImageLabelProblem } from '#schema/world/labels.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { runProcess } from '#util/child-process.ts'
 import type { HostConfig } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
@@ -19,7 +20,6 @@ import { imageId } from './images/base.ts'
 import { buildImages, type BuiltImages, imageNames } from './images/build-images.ts'
 import { deploymentOf, imagesOf, userImagesOf } from './registry.ts'
 import { dockerAt } from './swarm/host-client.ts'
-import type Dockerode from 'dockerode'
 
 /** The number of placeholder prefixes with which a stack's networks are counted. */
 const maxNetworks = 255

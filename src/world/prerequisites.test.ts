@@ -1,7 +1,7 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { standardLayout } from '#schema/layout.ts'
+import { standardLayout } from '#schema/topology/layout.ts'
 import { wideLayout } from '#test/fixtures/layouts.ts'
 import { topologyWith } from '#test/fixtures/reference-layouts.ts'
 import { checkHostResources } from './prerequisites.ts'

@@ -1,8 +1,8 @@
 // Checks prerequisites for `doctor`: the Docker engine, compose, images, memory, disk space and address ranges.
 import { existsSync, statfsSync } from 'node:fs'
 import { availableParallelism, hostname, totalmem } from 'node:os'
-import { sitesOf } from '#schema/layout.ts'
-import type { Topology } from '#schema/topology.ts'
+import { sitesOf } from '#schema/topology/layout.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import type { HostConfig } from '#util/config.ts'
 import { checkAddressRange, freeRangeHint } from './docker/address-range.ts'
 import { findCompose } from './docker/compose.ts'

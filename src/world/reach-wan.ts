@@ -1,8 +1,8 @@
 // Verifies that a newly started WAN is reachable. If it listens but is unreachable, the Docker host address is wrong.
-import { ports } from '#schema/sites.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { pollFor, retryUntilSuccess } from '#util/wait.ts'
-import { wanTarget } from '#schema/service.ts'
+import { wanTarget } from '#schema/topology/service.ts'
 import type { DockerWorld } from './docker/docker-world.ts'
 
 /** Colima forwards a new port after up to 5 s (abiosoft/colima issue 71). */

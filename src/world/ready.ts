@@ -1,4 +1,4 @@
-import { wanTarget } from '#schema/service.ts'
+import { wanTarget } from '#schema/topology/service.ts'
 import { repeat } from '#util/repeat.ts'
 import type { ReadyOptions } from './deployment.ts'
 import { findExit } from './find-exit.ts'

@@ -1,6 +1,6 @@
 // Reconnects containers that were disconnected from their site's network, with their original static addresses.
 import type Dockerode from 'dockerode'
-import { targetName } from '#schema/service.ts'
+import { targetName } from '#schema/topology/service.ts'
 import { containerHandle, listContainers } from './docker/world-containers.ts'
 import { dockerAt } from './swarm/host-client.ts'
 

@@ -1,10 +1,10 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { regionName } from '#schema/sites.ts'
+import { regionName } from '#schema/topology/sites.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { describePermanentLosses } from '#shipped-stacks/reference/deployment/lost-disks.ts'
-import type { RecreatedContainer } from '#schema/service.ts'
+import type { RecreatedContainer } from '#schema/topology/service.ts'
 import { describeRecreated } from './recreate-containers.ts'
 
 const topology = referenceTopology.parse({})

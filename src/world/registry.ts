@@ -1,12 +1,12 @@
 // Finds the deployment that a topology names, and its containers.
-import { hostOfSite, remoteHostsOf } from '#schema/hosts.ts'
-import { hostOfService, includesTarget, type Service, type Target, uplinkOf } from '#schema/service.ts'
-import type { Topology } from '#schema/topology.ts'
-import { otherRegions } from '#schema/layout.ts'
-import { claimOn, type ClaimOwners } from '#schema/claims.ts'
+import { hostOfSite, remoteHostsOf } from '#schema/topology/hosts.ts'
+import { hostOfService, includesTarget, type Service, type Target, uplinkOf } from '#schema/topology/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { otherRegions } from '#schema/topology/layout.ts'
+import { claimOn, type ClaimOwners } from '#schema/faults/claims.ts'
+import { diskKeeper } from '#schema/topology/disks.ts'
 import type { Deployment } from './deployment.ts'
 import { hasContainers, type RunningWorld } from './running-world.ts'
-import { diskKeeper } from '#schema/disks.ts'
 
 const deployments = new Map<string, Deployment>()
 

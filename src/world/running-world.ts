@@ -1,13 +1,13 @@
 // The interface through which higher layers use a running world. Only `src/world/` talks to Docker.
-import type { Topology } from '#schema/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import type { Secrets } from '#util/config.ts'
-import type { ContainerFacts, Target } from '#schema/service.ts'
+import type { ContainerFacts, Target } from '#schema/topology/service.ts'
+import type { Environment } from '#schema/journal/journal.ts'
+import type { CpuReading } from '#schema/record/cpu-wait.ts'
+import type { Disks } from '#schema/topology/disks.ts'
 import type { UnsupportedFault } from './docker/fault-support.ts'
 import type { WanClient } from './wan-client.ts'
 import type { Gateway } from './gateway.ts'
-import type { Environment } from '#schema/journal.ts'
-import type { CpuReading } from '#schema/cpu-wait.ts'
-import type { Disks } from '#schema/disks.ts'
 
 /** The Docker that a world runs on, for reports. */
 export type EngineFacts = NonNullable<Environment['docker']>

@@ -1,10 +1,10 @@
 // Collects a world's status: containers from Docker, and faults from the ledger.
 // If the WAN is unreachable, only the information from Docker is available.
 import type Dockerode from 'dockerode'
-import type { Topology } from '#schema/topology.ts'
-import { clockReply, type LedgerEntry, ledgerReply, type LinkChange } from '#schema/wan.ts'
-import type { ContainerFacts } from '#schema/service.ts'
-import type { LockOwner } from '#schema/locks.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { clockReply, type LedgerEntry, ledgerReply, type LinkChange } from '#schema/world/wan.ts'
+import type { ContainerFacts } from '#schema/topology/service.ts'
+import type { LockOwner } from '#schema/world/locks.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import type { ContainerWorld } from './running-world.ts'
 import { requireInventory } from './docker/world-containers.ts'

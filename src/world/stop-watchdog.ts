@@ -1,13 +1,13 @@
 // Stops a world's watchdog. The request goes through the WAN, because the process may belong to another user.
 import { rmSync } from 'node:fs'
-import type { LockOwner } from '#schema/locks.ts'
+import type Dockerode from 'dockerode'
+import type { LockOwner } from '#schema/world/locks.ts'
 import { pollFor } from '#util/wait.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import { describeLockOwner, ownerProcessState } from './locks/lock-owner.ts'
 import { callLease, readLocks } from './locks/lock-state.ts'
 import type { RunningWorld } from './running-world.ts'
 import { watchdogLogFile } from './host/checkout.ts'
-import type Dockerode from 'dockerode'
 
 const endsWithinMs = 3000
 const pollIntervalMs = 20

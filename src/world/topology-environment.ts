@@ -1,5 +1,5 @@
 // Reads a topology from a container's environment, and formats the options that select it.
-import { storedTopology, type Topology } from '#schema/topology.ts'
+import { storedTopology, type Topology } from '#schema/topology/topology.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import { deploymentOf } from './registry.ts'

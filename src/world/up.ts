@@ -2,14 +2,16 @@
 import { randomUUID } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { remoteHostsOf } from '#schema/hosts.ts'
+import type Dockerode from 'dockerode'
+import { remoteHostsOf } from '#schema/topology/hosts.ts'
 import { worldName } from '#schema/names.ts'
-import type { Topology } from '#schema/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import type { HostConfig } from '#util/config.ts'
 import { EditNeeded, EnvironmentError, messageOf } from '#util/errors.ts'
-import { type Target, targetName } from '#schema/service.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
 import { type Redact, redactor } from '#util/secrets.ts'
-import { topologyDifferences } from '#schema/topology-difference.ts'
+import { topologyDifferences } from '#schema/topology/topology-difference.ts'
+import { diskKeeper } from '#schema/topology/disks.ts'
 import {
   checkAddressRange,
   freeRangeHint,
@@ -48,8 +50,6 @@ import type { StartContext } from './deployment.ts'
 import { worldComposeFile } from './docker/testbed.ts'
 import { precheck, prepareInputs, type WorldInputs } from './prepare.ts'
 import { waitForWorld } from './ready.ts'
-import type Dockerode from 'dockerode'
-import { diskKeeper } from '#schema/disks.ts'
 
 const readyTitle = 'Wait until the world is ready'
 

@@ -1,6 +1,6 @@
 // Client for the WAN's API: clock, links and ledger.
 import { z } from 'zod'
-import { hostsReply } from '#schema/hosts.ts'
+import { hostsReply } from '#schema/topology/hosts.ts'
 import {
   clockReply,
   counters,
@@ -16,10 +16,10 @@ import {
   linksReply,
   type LinksReply,
   renewReply,
-} from '#schema/wan.ts'
-import { wanSnapshot, type WanSnapshot } from '#schema/wan-snapshot.ts'
-import { sharedNetwork, type SharedNetwork } from '#schema/shared-network.ts'
-import { healedReply } from '#schema/locks.ts'
+} from '#schema/world/wan.ts'
+import { wanSnapshot, type WanSnapshot } from '#schema/world/wan-snapshot.ts'
+import { sharedNetwork, type SharedNetwork } from '#schema/world/shared-network.ts'
+import { healedReply } from '#schema/world/locks.ts'
 import type { Gateway, GatewayCall } from './gateway.ts'
 
 const timeoutMs = 3000

@@ -2,7 +2,7 @@
 import type Dockerode from 'dockerode'
 import { retryUntilSuccess } from '#util/wait.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { wanTarget } from '#schema/service.ts'
+import { wanTarget } from '#schema/topology/service.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import { currentRecreateCommand, findContainer } from './docker/world-containers.ts'
 

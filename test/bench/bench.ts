@@ -1,6 +1,6 @@
 // Options and results common to all benchmarks.
-import type { Progress } from '#harness/drill/progress.ts'
-import type { Verdict } from '#schema/journal.ts'
+import type { Progress } from '#plugins/progress.ts'
+import type { Verdict } from '#schema/journal/journal.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 
 export interface BenchOptions<World extends ContainerWorld = ContainerWorld> {

@@ -1,7 +1,7 @@
 // Times each checker on a simulated history with a partition, clock skew, caches and timeouts.
 import { renderTable } from '#util/text-table.ts'
 import { formatMs } from '#schema/values.ts'
-import { checkConsistency } from '#harness/workloads/check.ts'
+import { checkConsistency } from '#judge/measure/workloads/check.ts'
 import { sharedWorkloads } from '#test/consistency/audit.ts'
 import { Simulation } from '#test/consistency/store.ts'
 

@@ -1,8 +1,8 @@
 // Measures the gate's overhead by sending the same requests to the app directly and through its gate.
 import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
-import { ports } from '#schema/sites.ts'
-import { percentile } from '#harness/measure/incidents/windows.ts'
+import { ports } from '#schema/topology/sites.ts'
+import { percentile } from '#judge/measure/incidents/windows.ts'
 import { renderTable } from '#util/text-table.ts'
 import type { DeveloperBenchOptions } from './options.ts'
 import type { BenchResult } from './bench.ts'

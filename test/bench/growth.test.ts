@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { standardLayout } from '#schema/layout.ts'
+import { standardLayout } from '#schema/topology/layout.ts'
 import { bytesPerOrder, sampleDuring } from './growth.ts'
 
 void test('sampling stops as soon as the work succeeds or fails', async () => {

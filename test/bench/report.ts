@@ -1,5 +1,5 @@
 // Measures the report of a generated 10-minute drill: 300 requests/s with scattered errors, and 30 full logs.
-import { areasOf } from '#schema/layout.ts'
+import { areasOf } from '#schema/topology/layout.ts'
 import { formatBytes, formatMs } from '#schema/values.ts'
 import { renderHtml } from '#test/fixtures/html.ts'
 import { inputWith, journal, logAt, nsAt, record, requestAt } from '#test/fixtures/logged-report.ts'

@@ -1,6 +1,6 @@
 // Runs a benchmark's Node.js script inside a container.
 import type { ContainerWorld } from '#world/running-world.ts'
-import type { Target } from '#schema/service.ts'
+import type { Target } from '#schema/topology/service.ts'
 
 /**
  * @param script may use `require`, and `await` at top level; `process.argv` has the arguments from 1 on

@@ -1,9 +1,9 @@
 // Counts false failovers under steady load over degraded links.
-import { areasOf } from '#schema/layout.ts'
+import { areasOf } from '#schema/topology/layout.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { formatMs } from '#schema/values.ts'
-import { formatMetric, formatRequestCounts, groupUnknownMetrics } from '#harness/report/format-metrics.ts'
-import { runDrill } from '#harness/drill/run-drill.ts'
+import { formatMetric, formatRequestCounts, groupUnknownMetrics } from '#report/format/format-metrics.ts'
+import { runDrill } from '#run/run-drill.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
 
 export async function benchSteady(options: BenchOptions & { readonly durationMs: number }): Promise<BenchResult> {

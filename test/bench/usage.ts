@@ -1,7 +1,7 @@
 // Cumulative CPU time and anonymous memory of a world's containers and of the host processes that serve it.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import { type Target, targetName } from '#schema/service.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 
 /** One reading of a container or a host process. */

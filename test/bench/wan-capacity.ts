@@ -1,11 +1,11 @@
 // Finds the highest packet rate at which one WAN link keeps its delay.
 import { z } from 'zod'
-import { discardPort } from '#schema/wan.ts'
-import { percentile } from '#harness/measure/incidents/windows.ts'
-import { areasOf } from '#schema/layout.ts'
-import { ports } from '#schema/sites.ts'
+import { discardPort } from '#schema/world/wan.ts'
+import { percentile } from '#judge/measure/incidents/windows.ts'
+import { areasOf } from '#schema/topology/layout.ts'
+import { ports } from '#schema/topology/sites.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { type Target, targetName } from '#schema/service.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
 
 const accuracy = { roundTripMs: 80, errorP95Ms: 2, loss: 0.001 }
 const packetRates = [2500, 5000, 10_000, 15_000, 20_000, 30_000, 45_000, 60_000, 90_000, 120_000]

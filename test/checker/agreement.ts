@@ -1,6 +1,6 @@
 // Runs the product and the independent checker on generated histories, and compares their results and detected anomalies.
 import { measure } from '#test/fixtures/measure.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
 import { toDrillFiles } from './as-files.ts'
 import { type CheckerMetrics, computeCheckerMetrics } from './metrics.ts'
 import { isDetected, type ReportedMetrics } from './detection.ts'

@@ -1,6 +1,6 @@
 // Converts an in-memory record to the file format that the checker reads.
-import { finalReadsText, recordText } from '#harness/record/record-files.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
+import { finalReadsText, recordText } from '#record/record-files.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
 import type { DrillFiles, FinalReadsFile, RecordFile } from './files.ts'
 
 export function toDrillFiles(record: DrillRecord): DrillFiles {

@@ -1,6 +1,6 @@
 // Generates the client operations for a plan, with their response times, outcomes and epochs.
-import { firstProbeSeq, type Operation } from '#schema/operation.ts'
-import type { Area } from '#schema/sites.ts'
+import { firstProbeSeq, type Operation } from '#schema/load/operation.ts'
+import type { Area } from '#schema/topology/sites.ts'
 import type { Span } from './collected.ts'
 import { SeededRandom, nsPerSecond, type PlannedEpoch, type HistoryPlan, type Outage } from './history-plan.ts'
 

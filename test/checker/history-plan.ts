@@ -1,7 +1,7 @@
 // Generates the plan of a drill from a seed: load, faults, operator commands, true outage periods and epochs. Times in ns.
 import { createRandom } from '#util/random.ts'
-import { areasOf, standardLayout } from '#schema/layout.ts'
-import type { Area, Region } from '#schema/sites.ts'
+import { areasOf, standardLayout } from '#schema/topology/layout.ts'
+import type { Area, Region } from '#schema/topology/sites.ts'
 import type { Span } from './collected.ts'
 
 const standardSites = { regions: standardLayout.regions, areas: areasOf(standardLayout) }

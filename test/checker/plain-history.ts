@@ -1,5 +1,5 @@
 // Generates drill records of a stack without epochs, together with what really happened in them.
-import type { TimelineEvent } from '#schema/timeline.ts'
+import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { plainTopology } from '../fixtures/plain-stack.ts'
 import { draftOf, recordOf, type History } from './generate-history.ts'
 import { generateOperations, isInSpan, type GeneratedOperation } from './history-operations.ts'

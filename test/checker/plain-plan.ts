@@ -1,5 +1,5 @@
 // Plans drills of a stack without epochs. The plan's epochs are the true terms of its primaries; the record omits them.
-import { areaName, type Area, type Region } from '#schema/sites.ts'
+import { areaName, type Area, type Region } from '#schema/topology/sites.ts'
 import { plainTopology } from '../fixtures/plain-stack.ts'
 import type { Span } from './collected.ts'
 import {

@@ -1,5 +1,5 @@
 // Plants anomalies in a generated history by changing its operations or final reads, and records the expected result.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { StoreName } from '#services/shared/reference/stores.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { isProbe, type ClientOverload, type GeneratedOperation } from './history-operations.ts'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ackedWrites } from '#harness/measure/history/operations.ts'
-import { checkConsistency } from '#harness/workloads/check.ts'
-import type { AnomalyKind } from '#schema/consistency.ts'
+import { ackedWrites } from '#judge/measure/history/operations.ts'
+import { checkConsistency } from '#judge/measure/workloads/check.ts'
+import type { AnomalyKind } from '#schema/journal/consistency.ts'
 import { audit, largestLayout, sharedWorkloads } from './audit.ts'
 import { type Scenario, Simulation } from './store.ts'
 

@@ -1,10 +1,10 @@
 // A simulated replicated store, driven by the real generators. It shares no code with the checkers, and records which
 // writes each read really had. A replica is a list of changes per key.
-import type { ClientOperation } from '#harness/measure/history/operations.ts'
-import type { ConsistencyInput } from '#harness/workloads/check.ts'
-import { areasOf, standardLayout } from '#schema/layout.ts'
-import type { Area } from '#schema/sites.ts'
-import type { ReadValue, SharedInvocation, SharedWorkloadName, Transfer } from '#schema/workload.ts'
+import type { ClientOperation } from '#judge/measure/history/operations.ts'
+import type { ConsistencyInput } from '#judge/measure/workloads/check.ts'
+import { areasOf, standardLayout } from '#schema/topology/layout.ts'
+import type { Area } from '#schema/topology/sites.ts'
+import type { ReadValue, SharedInvocation, SharedWorkloadName, Transfer } from '#schema/load/workload.ts'
 import { type Arrival, arrivals } from '#util/arrivals.ts'
 import { createRandom } from '#util/random.ts'
 import type { Workload } from '#containers/client/workloads/workload.ts'

@@ -1,7 +1,7 @@
 // The corpus: how to record each entry, and its true outcome. See "The corpus" in HACKING.md.
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { Journal } from '#schema/journal.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 import { catalog, pitfalls } from '../rigs/pitfalls.ts'
 
 /** It follows from the construction of the system or the state of its servers, never from firedrill's answer. */
@@ -48,7 +48,7 @@ function pitfallEntries(name: string): Entry[] {
 
 function failover(name: string, topology: string, mode: string, truth: Truth): Entry {
   const command = ['run', '--topology', topology, '--case', mode]
-  return { name, runbook: 'runbooks/database-failover.yaml', command, truth }
+  return { name, runbook: 'runbooks/app/database-failover.yaml', command, truth }
 }
 
 function defectInRun(name: string, defect: string, truth: Truth): Entry {
@@ -85,7 +85,7 @@ function kill(name: string, service: string, truth: Truth): Entry {
 /** The rates are those of docs/applications.md. */
 function realAppEntries(app: string, rate: number): Entry[] {
   const command = ['run', '--topology', `examples/apps/${app}/topology.yaml`, '--rate', String(rate)]
-  const runbook = 'runbooks/database-failover.yaml'
+  const runbook = 'runbooks/app/database-failover.yaml'
   return [
     {
       name: `${app}-no-fault`,

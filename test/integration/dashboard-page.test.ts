@@ -5,14 +5,14 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import fastify from 'fastify'
 import type { Browser, Page } from 'playwright-core'
-import { bundle } from '#harness/report/bundle.ts'
+import { bundle } from '#report/html/bundle.ts'
 import { regionLost } from '#test/fixtures/dashboard-states.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
 import { auditDashboard, button, desktop, enter, headline, offer } from '#test/rigs/dashboard-page.ts'
-import { StateBroadcaster } from '#tools/dashboard/live.ts'
+import { StateBroadcaster } from '#dashboard/live.ts'
 import { checkout } from '#world/host/checkout.ts'
 
-const client = 'src/tools/dashboard/client'
+const client = 'src/dashboard/client'
 const live = new StateBroadcaster()
 const server = fastify({ forceCloseConnections: true })
 let browser: Browser

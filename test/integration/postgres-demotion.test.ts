@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test'
 import { loadUrl } from '#containers/client/create-driver.ts'
 import { Attempt } from '#containers/client/drivers/attempt.ts'
 import { openSession } from '#containers/client/failover-routes.ts'
-import { type AdminAction, failoverPorts } from '#schema/database-failover.ts'
+import { type AdminAction, failoverPorts } from '#schema/faults/database-failover.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { startSecuredServer, timeoutMs } from '#test/rigs/secured-server.ts'
 

@@ -1,5 +1,5 @@
 // Measures generated outages of known length at several load rates, to verify the reported uncertainty.
-import { areasOf, standardLayout } from '#schema/layout.ts'
+import { areasOf, standardLayout } from '#schema/topology/layout.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { historyOf } from '../checker/generate-history.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Impact } from '#schema/rules.ts'
+import type { Impact } from '#schema/journal/rules.ts'
 import { type Comparison, relationOf } from './agreement.ts'
 import type { Outcome } from './outcome.ts'
 

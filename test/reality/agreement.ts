@@ -1,8 +1,8 @@
 // Compares the outcomes of real failovers with the published verdicts, for the long suite and for docs/clients.md.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Impact } from '#schema/rules.ts'
-import type { CaseOutcome, Result } from '#tools/experiment/result.ts'
+import type { Impact } from '#schema/journal/rules.ts'
+import type { CaseOutcome, Result } from '#experiments/result.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { events } from './events.ts'
 import type { Finding } from './outcome.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type Journal, journal } from '#schema/journal.ts'
+import { type Journal, journal } from '#schema/journal/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 

@@ -1,9 +1,9 @@
 // Checks the reference stack's recovery windows after a drill: each store covers the run, and a random point restores correctly.
-import type { Journal, Verdict } from '#schema/journal.ts'
-import type { Operation } from '#schema/operation.ts'
+import type { Journal, Verdict } from '#schema/journal/journal.ts'
+import type { Operation } from '#schema/load/operation.ts'
 import { lsnFromBigInt } from '#services/shared/reference/epoch.ts'
 import type { RecoveryRange, RecoveryTarget } from '#services/shared/reference/recovery.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { SeededRandom } from '#util/random.ts'
 import { waitUntil } from '#util/wait.ts'
 import { isAmbiguousTime } from '#services/shared/reference/refusal.ts'

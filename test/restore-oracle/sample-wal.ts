@@ -1,6 +1,6 @@
 // Samples the WAL position of every node that acts as a primary, directly from Postgres.
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { repeat } from '#util/repeat.ts'
 import type { DataSetView } from '#shipped-stacks/reference/control/data-set-view.ts'
 import { RegionPostgres } from '#shipped-stacks/reference/final-reads/region-postgres.ts'

@@ -17,9 +17,9 @@ import {
   type TimelineReply,
 } from '#services/shared/reference/agent.ts'
 import type { History, Position } from '#services/shared/reference/epoch.ts'
-import { standardLayout } from '#schema/layout.ts'
+import { standardLayout } from '#schema/topology/layout.ts'
 import { lastOctet } from '#services/shared/site-addresses.ts'
-import { ports, type Region } from '#schema/sites.ts'
+import { ports, type Region } from '#schema/topology/sites.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { paths } from '#orchestrator/agent/paths.ts'

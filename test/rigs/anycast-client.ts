@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, request } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { buffer, json } from 'node:stream/consumers'
-import { ports } from '#schema/sites.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { anycastAddress, regionHeader } from '#schema/steering/agent.ts'
 
 export type ProbeRequest = Readonly<{ method?: string; path?: string; bytes?: number }>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { problemsOf } from '#harness/report/rules.ts'
-import type { Journal } from '#schema/journal.ts'
+import { problemsOf } from '#report/content/rules.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 
 /**
  * Asserts that the drill passed. If its only problem is that clients fell behind schedule, which a slow machine

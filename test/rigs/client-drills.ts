@@ -1,9 +1,9 @@
 // Repeats one case of docs/clients.md. `firedrill compare clients` repeats all of them, which takes about 90 minutes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Journal } from '#schema/journal.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 import { emulate } from '#test/reality/emulate.ts'
-import { loadDefinition } from '#tools/experiment/definition.ts'
+import { loadDefinition } from '#experiments/definition.ts'
 
 async function drill(client: string, failingCase: string, settings: 'defaults' | 'advised'): Promise<Journal> {
   const experiment = await loadDefinition('clients')

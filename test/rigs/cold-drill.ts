@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type Journal, journal } from '#schema/journal.ts'
+import { type Journal, journal } from '#schema/journal/journal.ts'
 import { firedrill } from './firedrill.ts'
 
 /** How long the provisioner stays down after the region is lost. */

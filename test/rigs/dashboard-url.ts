@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { dashboardAddress, urlOf } from '#tools/dashboard/address.ts'
+import { dashboardAddress, urlOf } from '#dashboard/address.ts'
 import { dashboardFile } from '#world/host/checkout.ts'
 
 /** Returns the URL, including the token. @throws Error if the dashboard has not been started */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Journal, journal as journalShape } from '#schema/journal.ts'
+import { type Journal, journal as journalShape } from '#schema/journal/journal.ts'
 import { runProcess } from '#util/child-process.ts'
 import { database } from '#test/fixtures/memcached/database.ts'
 import { checkout } from '#world/host/checkout.ts'

@@ -45,5 +45,5 @@ export async function firedrillWith(
 }
 
 export function lintRoles(...argv: readonly string[]): Promise<ProcessResult> {
-  return runProcess([process.execPath, 'test/lint-roles.ts', ...argv], { cwd: checkout })
+  return runProcess([process.execPath, 'test/project/lint-roles.ts', ...argv], { cwd: checkout })
 }

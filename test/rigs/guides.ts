@@ -4,7 +4,7 @@ import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSyn
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, afterEach, before, type TestContext } from 'node:test'
-import { applyDiff, exitCodeOf, type GuideStep, missingLines } from '#test/guide.ts'
+import { applyDiff, exitCodeOf, type GuideStep, missingLines } from '#test/docs/guide.ts'
 import { installTarball, prepare } from '#test/rigs/tarball.ts'
 import { startWatch } from '#test/rigs/watch-process.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'

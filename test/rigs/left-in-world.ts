@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { loadedAreas } from '#harness/drill/collect/load.ts'
+import { loadedAreas } from '#observe/requests/load.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { targetsOf } from '#world/docker/world-containers.ts'
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type Journal, journal as journalShape } from '#schema/journal.ts'
+import { type Journal, journal as journalShape } from '#schema/journal/journal.ts'
 import { assertPassed } from './assert-passed.ts'
 import { acquireSharedWorld, sharedWorldName as world } from './take-world.ts'
 import { firedrill } from './firedrill.ts'

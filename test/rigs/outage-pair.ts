@@ -1,17 +1,17 @@
 // Runs an outage runbook without and with its cure. All pairs together would exceed the time limit of one test file.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { readLines } from '#harness/report/read-lines.ts'
-import { type Journal, journal } from '#schema/journal.ts'
-import { type TimelineEvent, timelineEvent } from '#schema/timeline.ts'
+import { readLines } from '#report/stored/read-lines.ts'
+import { type Journal, journal } from '#schema/journal/journal.ts'
+import { type TimelineEvent, timelineEvent } from '#schema/record/timeline.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { removeWorld } from '#world/down.ts'
 import { checkout } from '#world/host/checkout.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 import { assertPassed } from './assert-passed.ts'
 import { firedrill } from './firedrill.ts'
 import { testWorldName } from './world-name.ts'
-import { statusOf } from '#test/fixtures/results.ts'
 
 export type Drill = Journal & { readonly timeline: readonly TimelineEvent[] }
 

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { request } from 'undici'
-import { ports, type Region } from '#schema/sites.ts'
+import { ports, type Region } from '#schema/topology/sites.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 
 /** Sends one request to a region's gate, with a new idempotency key. */

@@ -1,6 +1,6 @@
 // Settings and checks for short drills of a lost or partitioned region.
 import assert from 'node:assert/strict'
-import type { Journal } from '#schema/journal.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 
 /** Arguments for `--set`. */
 export const shortDrill: readonly string[] = [

@@ -2,7 +2,7 @@
 // request is counted. Runs inside a container of the Node services' image, and uses its readiness feed.
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
-import { ports } from '#schema/sites.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { ReadinessFeed } from '#services/gate/readiness-feed.ts'
 
 /**

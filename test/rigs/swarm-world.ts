@@ -1,9 +1,9 @@
 // Runs the CLI against one world in a Swarm that lasts for the test file.
 import assert from 'node:assert/strict'
 import { after } from 'node:test'
-import { problemsOf } from '#harness/report/rules.ts'
-import { type Journal, journal } from '#schema/journal.ts'
-import { serviceLabel } from '#schema/labels.ts'
+import { problemsOf } from '#report/content/rules.ts'
+import { type Journal, journal } from '#schema/journal/journal.ts'
+import { serviceLabel } from '#schema/world/labels.ts'
 import { runProcess } from '#util/child-process.ts'
 import { firedrillWith } from './firedrill.ts'
 import { startSwarm } from './swarm.ts'

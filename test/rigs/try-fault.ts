@@ -5,7 +5,7 @@ import { asReference, ordersView } from '#shipped-stacks/reference/control/data-
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { unmetHealthConditions } from '#shipped-stacks/reference/control/conditions.ts'
 import { readWorldView } from '#shipped-stacks/reference/control/view-world.ts'
-import { manualDrill } from '#schema/wan.ts'
+import { manualDrill } from '#schema/world/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import type { FaultExample } from '#test/fixtures/fault-examples.ts'
 import { parseFault } from '#chaos/fault-schema.ts'

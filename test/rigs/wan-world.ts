@@ -1,11 +1,11 @@
 // A small world for the WAN's tests: the WAN on six internal networks and an out-of-band one, and a few bare hosts.
 import '#cli/stacks.ts'
 import { fileURLToPath } from 'node:url'
-import { isSite, sitesOf, standardLayout } from '#schema/layout.ts'
+import { isSite, sitesOf, standardLayout } from '#schema/topology/layout.ts'
 import { hostsOf } from '#services/shared/reference/hosts.ts'
 import { lastOctet, siteHosts } from '#services/shared/site-addresses.ts'
-import { ports, type Site } from '#schema/sites.ts'
-import { wanSysctls } from '#schema/wan.ts'
+import { ports, type Site } from '#schema/topology/sites.ts'
+import { wanSysctls } from '#schema/world/wan.ts'
 import { standardPlan, topologyVariable } from '../fixtures/reference-layouts.ts'
 import { eventually, type ImageName, Rig, type RigContainer, type RigNetwork, type StartedRigContainer } from './rig.ts'
 

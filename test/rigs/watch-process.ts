@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { spawn, type SpawnOptionsWithoutStdio } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { operation, type Operation } from '#schema/operation.ts'
+import { operation, type Operation } from '#schema/load/operation.ts'
 import { tryReadFile } from '#util/files.ts'
 import { pollFor } from '#util/wait.ts'
 

@@ -13,9 +13,9 @@ import {
   visit,
   type YAMLMap,
 } from 'yaml'
-import type { Topology } from '#schema/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { roleLabel, serviceLabel, siteLabel } from '#schema/labels.ts'
+import { roleLabel, serviceLabel, siteLabel } from '#schema/world/labels.ts'
 import { readTopology } from '#world/topology-environment.ts'
 import type { LocatedResource } from './failover-roles.ts'
 

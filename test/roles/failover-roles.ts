@@ -1,7 +1,7 @@
 // Validates the `failover_role` label, which states the designed role of each container, network and volume. Pure.
 // See contributing/world.md#the-failover_role-label for the values.
-import type { Topology } from '#schema/topology.ts'
-import { roleLabel } from '#schema/labels.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { roleLabel } from '#schema/world/labels.ts'
 import {
   configuredRole,
   type FailoverRole,
@@ -13,9 +13,9 @@ import { latestAgents, type RoleLayout, siteRole } from '#shipped-stacks/referen
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { listServices } from '#world/registry.ts'
 import { isReference } from '#services/shared/reference/topology.ts'
-import { isRegion, isSite } from '#schema/layout.ts'
+import { isRegion, isSite } from '#schema/topology/layout.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
 
 export interface Resource {

@@ -1,9 +1,9 @@
 // Lists a world's Docker resources with their `failover_role` labels.
 import type Dockerode from 'dockerode'
-import { roleLabel, serviceLabel, siteLabel } from '#schema/labels.ts'
+import { roleLabel, serviceLabel, siteLabel } from '#schema/world/labels.ts'
 import { worldLabel } from '#world/docker/world-containers.ts'
-import type { LocatedResource, Resource } from './failover-roles.ts'
 import { dockerAt } from '#world/swarm/host-client.ts'
+import type { LocatedResource, Resource } from './failover-roles.ts'
 
 /** @param host a remote host, whose list omits the overlay networks because the hub has them all */
 export async function liveResources(hub: Dockerode, world: string, host?: string): Promise<readonly LocatedResource[]> {

@@ -1,5 +1,5 @@
 // Examples of the rules of the kind `finding`.
-import { registerStack } from '#harness/registry.ts'
+import { registerStack } from '#plugins/registry.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
 import { plainStack } from '#test/fixtures/plain-stack.ts'

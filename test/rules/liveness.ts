@@ -1,7 +1,7 @@
 // Examples of the rules of the kind `liveness`.
-import type { DrillRecord } from '#harness/measure/record.ts'
-import type { Evidence, Failure, WorldDifferences } from '#schema/evidence.ts'
-import { areaName } from '#schema/sites.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import type { Evidence, Failure, WorldDifferences } from '#schema/record/evidence.ts'
+import { areaName } from '#schema/topology/sites.ts'
 import { populationNames } from '#schema/steering/settings.ts'
 import { cleanEvidence, ns } from '#test/fixtures/histories.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'

@@ -1,5 +1,5 @@
-import type { DrillRecord } from '#harness/measure/record.ts'
-import type { SavedMap } from '#schema/map.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import type { SavedMap } from '#schema/journal/map.ts'
 import { type App, beforeFault, healthy, type MapModel, modelledCase, product } from '#test/fixtures/modelled-map.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
 import { at, drill, interrupted, withEvidence } from './records.ts'

@@ -1,6 +1,6 @@
 // Examples of the rules of the kind `objective`.
-import type { EffectLookup } from '#schema/effect.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
+import type { EffectLookup } from '#schema/load/effect.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'

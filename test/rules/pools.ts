@@ -1,6 +1,6 @@
-// Examples for src/harness/rules/pools.ts.
-import type { DrillRecord } from '#harness/measure/record.ts'
-import type { HeldState } from '#schema/connections.ts'
+// Examples for src/judge/rules/pools.ts.
+import type { DrillRecord } from '#judge/measure/record.ts'
+import type { HeldState } from '#schema/record/connections.ts'
 import { type PoolModel, withPool } from '#test/fixtures/connection-counts.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes, warns } from './examples.ts'
 import { at, drill, emulatedFailover, good, withFault, withObjectives, withRunbook } from './records.ts'

@@ -1,7 +1,7 @@
 // Examples of the rules about each service. The fault lasts from 10 s to 30 s, and the recovery limit ends at 40 s.
-import type { DrillRecord } from '#harness/measure/record.ts'
-import type { ObservedService } from '#schema/service-recovery.ts'
-import { loadClients } from '#schema/traffic.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import type { ObservedService } from '#schema/record/service-recovery.ts'
+import { loadClients } from '#schema/record/traffic.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes, warns } from './examples.ts'
 import { drill, good, withEvidence, withFault, withObjectives, withTopology } from './records.ts'
 

@@ -1,6 +1,6 @@
 // Examples of the rules of the kind `validity`.
-import type { Environment } from '#schema/journal.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
+import type { Environment } from '#schema/journal/journal.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
 import { europe } from '#test/fixtures/plain-histories.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
 import {

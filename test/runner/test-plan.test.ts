@@ -10,7 +10,7 @@ const longIntegration = 'test/long/integration/two-drivers.test.ts'
 const cold = 'test/e2e/cold/z.test.ts'
 const longCold = 'test/long/e2e/cold/a.test.ts'
 const warm = 'test/e2e/warm/m.test.ts'
-const final = ['test/every-drill.test.ts']
+const final = ['test/checker/every-drill.test.ts']
 const files = [unit, integration, longIntegration, cold, longCold, warm, ...final]
 
 for (const [selectors, expected] of [
@@ -71,7 +71,7 @@ void test('no shared world is started by both levels', () => {
 
 void test('the quick suite has the recorded drills and real ones, and names what it lacks', () => {
   const drills = ['active-passive/region-loss', 'compose/worker', 'compose/database-plugin']
-  for (const file of ['test/golden.test.ts', ...drills.map((drill) => `test/e2e/${drill}.test.ts`)])
+  for (const file of ['test/judge/golden.test.ts', ...drills.map((drill) => `test/e2e/${drill}.test.ts`)])
     assert.ok(filesOf('quick').includes(file), file)
   assert.match(describeLeftOut(realFiles), /\d+ integration test files\n.*patroni.*\n.*\.\/firedrill test rest/)
 })

@@ -12,7 +12,7 @@ export interface TestPlan {
   readonly final: readonly string[]
 }
 
-const drillCheck = 'test/every-drill.test.ts'
+const drillCheck = 'test/checker/every-drill.test.ts'
 /** The slowest tests of a concurrent group start first, so that the concurrent files finish at about the same time. */
 const slowest =
   /\/(agent|harmless-advice|agent-rebuild|two-drivers|watchdog|relay|bridge|worker|redis-faults|optional-cache)\.test\.ts$/

@@ -225,7 +225,7 @@ void test('a batch that exits before its last file fails', async () => {
 })
 
 void test('the areas of a large folder run in separate processes', async () => {
-  const areas = ['src/harness/one', 'src/harness/two', 'shipped-stacks/reference/one', 'shipped-stacks/reference/two']
+  const areas = ['src/judge/one', 'src/judge/two', 'shipped-stacks/reference/one', 'shipped-stacks/reference/two']
   const files = areas.map(async (area) => {
     await mkdir(join(folder, area), { recursive: true })
     await writeFile(join(folder, area, 'pid.test.mjs'), 'console.log(`pid ${process.pid}`)')

@@ -76,7 +76,7 @@ async function* eventsOf(
     FIREDRILL_TESTS_RUN: run,
     FIREDRILL_TESTS_SHARDED: String(isShard),
   }
-  const execArgv = ['--import', new URL('../file-limit.ts', import.meta.url).href]
+  const execArgv = ['--import', new URL('./file-limit.ts', import.meta.url).href]
   await using scratch = await mkdtempDisposable(join(tmpdir(), 'firedrill-tests-'))
   const start = async (group: TestGroup): Promise<AsyncIterable<TestEvent>> => {
     const { concurrency, coverage = false } = group
@@ -105,10 +105,10 @@ async function* eventsOf(
   yield* tally.finish()
 }
 
-/** Batches by the folders of the root and of src/, except that the harness and the stacks are split by area, and the simulator runs apart. */
+/** Batches by the folders of the root and of src/, except that the judge and the stacks are split by area, and the simulator runs apart. */
 function batchOf(file: string): string {
   const [folder = ''] =
-    /^test\/simulate|^(?:src\/(?:harness\/|stacks\/)?|shipped-stacks\/(?:reference\/)?)?[^/]+/.exec(dirname(file)) ?? []
+    /^test\/simulate|^(?:src\/(?:judge\/|stacks\/)?|shipped-stacks\/(?:reference\/)?)?[^/]+/.exec(dirname(file)) ?? []
   return folder.replaceAll('/', '-')
 }
 
@@ -116,7 +116,7 @@ function batchOf(file: string): string {
 async function writeBatches({ files, inBackground }: TestGroup, scratch: string): Promise<readonly string[]> {
   const target = await mkdtemp(join(scratch, 'group-'))
   const prelude = inBackground === true ? "process.getBuiltinModule('os').setPriority(19)\n" : ''
-  const loader = JSON.stringify(new URL('../run-batch.ts', import.meta.url))
+  const loader = JSON.stringify(new URL('./run-batch.ts', import.meta.url))
   const batches = [...Map.groupBy(files, batchOf)].map(async ([name, batch]) => {
     const entry = join(target, `${name}.mjs`)
     await writeFile(entry, `import { runBatch } from ${loader}\n${prelude}await runBatch(${JSON.stringify(batch)})\n`)

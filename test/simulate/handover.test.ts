@@ -1,7 +1,7 @@
 // Failovers to a region whose app does not work.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { site, StoryWorld } from '#test/fixtures/story-world.ts'
 import { loseRegion } from './faults/inject.ts'

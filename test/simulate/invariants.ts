@@ -2,7 +2,7 @@
 import type { Effect } from '#orchestrator/controller/core/effects.ts'
 import type { MoveGoal } from '#orchestrator/controller/core/state.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { WalRecord } from './models/wal.ts'
 import { type Invariant, Violation } from './violation.ts'

@@ -1,6 +1,6 @@
 // A schedule: the world options and the faults of one run.
 import type { PatternName } from '#services/shared/reference/patterns/patterns.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { Fault } from './faults/kinds.ts'
 
 export type Disaster = 'lost-disks' | 'dead-apps'

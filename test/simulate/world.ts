@@ -1,8 +1,8 @@
 // A simulated world: its sites, links, clocks and etcd, and the containers in which the processes of all its data sets run.
 import { type DataSet, dataSetsOf } from '#services/shared/reference/data-set.ts'
-import { regionAt, standardLayout } from '#schema/layout.ts'
+import { regionAt, standardLayout } from '#schema/topology/layout.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
-import { type Region, regionName } from '#schema/sites.ts'
+import { type Region, regionName } from '#schema/topology/sites.ts'
 import { SeededRandom } from '#util/random.ts'
 import { Clocks } from './clocks.ts'
 import type { Coverage } from './coverage.ts'

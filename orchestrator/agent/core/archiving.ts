@@ -4,7 +4,7 @@ import { maxArchiveLagMs, segmentSwitchMs } from '#services/shared/reference/bac
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { RecoveryWindows } from '#services/shared/reference/recovery.ts'
 import { historyFileName, segmentBytes, segmentName, segmentNumber } from '#services/shared/reference/wal.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 
 const backupIntervalMs = 300_000
 /** Also the minimum length of history that retention keeps. */

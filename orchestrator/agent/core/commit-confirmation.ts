@@ -1,5 +1,5 @@
 // Controls whether the primary of a two-node cluster commits alone or waits for its standby (contributing/safety.md#two-regions).
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { type CommitMode, isPair } from '#services/shared/reference/topology.ts'
 import { createCommandCaller } from '#services/shared/procedure.ts'
 import { type ConfirmCommand, decideConfirm, type NodeView } from './decisions.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { History } from '#services/shared/reference/epoch.ts'
-import { standardLayout } from '#schema/layout.ts'
+import { standardLayout } from '#schema/topology/layout.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import {
   decideConfirm,

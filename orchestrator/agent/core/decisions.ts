@@ -1,7 +1,7 @@
 // Pure rules for handling promise, promote and follow commands (steps 3 to 6 of contributing/safety.md).
 // The caller makes one decision at a time under a lock, and persists the result before responding.
 import { compareLsns, lsnFromBigInt, lsnToBigInt, type History } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { PromiseReply } from '#services/shared/reference/agent.ts'
 import { isPair } from '#services/shared/reference/topology.ts'
 import { effectiveHistory, extendHistory, validateHistory, positionAt, compareWal } from './history.ts'

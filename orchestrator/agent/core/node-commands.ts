@@ -1,7 +1,7 @@
 // The I/O that `NodeSteps` requires. The agent implements it on a real Postgres, the simulator on a model.
 import type { History } from '#services/shared/reference/epoch.ts'
 import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { Procedure } from '#services/shared/procedure.ts'
 import type { FollowCommand, Fork, PersistedState, StreamRejection } from './decisions.ts'

@@ -1,7 +1,7 @@
 // How often an agent sends heartbeats and probes its Postgres. Changes of state are sent at once, whatever the period.
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#services/shared/reference/heartbeat.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { type CommitMode, isPair } from '#services/shared/reference/topology.ts'
 
 export interface AgentIntervals {

@@ -1,5 +1,5 @@
 // Detects a follower that cannot resume streaming and must be rebuilt.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { createCommandCaller } from '#services/shared/procedure.ts'
 import { isLeftBehind, needsCopy, stalledSince } from './decisions.ts'
 import type { NodeCommands, NodePorts, Steps, StopSignal } from './node-commands.ts'

@@ -1,6 +1,6 @@
 // Tracks the app of each region, and distinguishes a working app from one that is alive between two crashes.
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { type Settings, timings } from './settings.ts'
 import type { AppHealth, State, Transition } from './state.ts'
 

@@ -1,7 +1,7 @@
 // Starts and abandons attempts to establish a new epoch, and replies to the operator who requested them.
 import type { MoveReply } from '#services/shared/reference/controller.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { timings } from './settings.ts'
 import type { ReplacedRecordState } from './evidence.ts'
 import { announce, claimOf, type MoveGoal, type Move, type State, type Transition } from './state.ts'

@@ -1,7 +1,7 @@
 // The etcd leader belongs with the next failover candidate, away from the homes of other data sets.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { agentStatus, controllerHeartbeat, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { preferredEtcdLeaders } from './candidate.ts'

@@ -1,5 +1,5 @@
 // Decides which controller acts on a suspicion, and when: votes, candidate ranking and hold-down periods.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { isPair } from '#services/shared/reference/topology.ts'
 import { hasIntactData } from './disks.ts'
 import { agentSilenceMs, controllerSilenceMs } from './health.ts'

@@ -1,5 +1,5 @@
 // Tracks disk identity, so that a replacement disk is not mistaken for the original (contributing/safety.md#lost-disks).
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { timings } from './settings.ts'
 import type { State, Transition } from './state.ts'
 

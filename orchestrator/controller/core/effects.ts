@@ -3,7 +3,7 @@ import type { EpochRecord, History } from '#services/shared/reference/epoch.ts'
 import type { MoveReply } from '#services/shared/reference/controller.ts'
 import type { PermitRequest } from '#services/shared/reference/permit.ts'
 import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitAloneGrant, Claim, Fence, Promotion } from './evidence.ts'
 
 /** A probe for a switchover: of either gate, of the target's free space, or that a standby replays up to `lsn`. */

@@ -1,5 +1,5 @@
 // Keeps the etcd leader out of the primary's region, so that a failover does not wait for an election.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { preferredEtcdLeaders } from './candidate.ts'
 import { timings } from './settings.ts'
 import { announce, type Leadership, type State, type Transition } from './state.ts'

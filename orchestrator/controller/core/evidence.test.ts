@@ -1,7 +1,7 @@
 // The conditions under which a fence is established.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { standardLayout } from '#schema/layout.ts'
+import { standardLayout } from '#schema/topology/layout.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import {
   claimFromSwap,

@@ -2,7 +2,7 @@
 // so the compiler rejects effects in the wrong order. Only this file can construct these values.
 import type { History, Position } from '#services/shared/reference/epoch.ts'
 import type { PromiseReply } from '#services/shared/reference/agent.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { isPair } from '#services/shared/reference/topology.ts'
 import { majorityOf } from './settings.ts'
 

@@ -9,7 +9,7 @@ import type {
 } from '#services/shared/reference/agent.ts'
 import type { EpochRecord, History } from '#services/shared/reference/epoch.ts'
 import type { Permit, PermitRequest } from '#services/shared/reference/permit.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { createCommandCaller, type Procedure } from '#services/shared/procedure.ts'
 import { timings } from './settings.ts'
 import type { Check, Effect } from './effects.ts'

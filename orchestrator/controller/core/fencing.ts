@@ -1,8 +1,8 @@
 // The fencing phase: collect promises from the nodes, choose the one with the most WAL, and promote it.
 import type { PromiseReply } from '#services/shared/reference/agent.ts'
 import { comparePositions, compareLsns, type History } from '#services/shared/reference/epoch.ts'
-import { mapSites, valueForSite } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { mapSites, valueForSite } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { yieldToHigherEpoch } from './attempt.ts'
 import {

@@ -1,5 +1,5 @@
 // Derives the replication topology from the agents' status reports.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { timings } from './settings.ts'
 import type { State } from './state.ts'
 

@@ -1,6 +1,6 @@
 // The leader gives up on a primary whose app does not become ready. It hands over only to a region whose app is known to
 // work, so the primary stays where it is if the app fails everywhere.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { isAppStable, standbysRunApp } from './app-health.ts'
 import { beginAttempt } from './attempt.ts'
 import { hasIntactData } from './disks.ts'

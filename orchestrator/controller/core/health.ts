@@ -1,6 +1,6 @@
 // The failure detector. It is fast and may be wrong; safety never depends on it.
-import { siteEntries } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { siteEntries } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { isPair } from '#services/shared/reference/topology.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import { standbysRunApp } from './app-health.ts'

@@ -1,6 +1,6 @@
 // Discards reordered heartbeats. Incarnations have no order, so the one that keeps sending is considered current.
 import type { Heartbeat } from '#services/shared/reference/heartbeat.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 
 /** Incarnations remembered per sender. Far more than can start while a datagram is in flight. */
 const maxIncarnations = 100

@@ -4,7 +4,7 @@ import type { ControllerHeartbeat } from '#services/shared/reference/heartbeat.t
 import type { EpochRecord, History } from '#services/shared/reference/epoch.ts'
 import type { PermitRequest } from '#services/shared/reference/permit.ts'
 import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { Check } from './effects.ts'
 
 /** A failed call. `promised` is the node's promised epoch if it refused, and null if the outcome is unknown. */

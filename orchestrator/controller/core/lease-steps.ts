@@ -1,6 +1,6 @@
 // Procedures for a controller's etcd lease and the transactions that use it. See leader.ts for the effect on permits.
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { createCommandCaller, type Procedure } from '#services/shared/procedure.ts'
 import type { SwapOutcome } from './inputs.ts'
 

@@ -1,6 +1,6 @@
 // Distinguishes a slow region from a lost one, after Lifeguard (Dadgar, Phillips and Currey, 2018, arXiv:1707.00788): evidence of slow
 // processing lengthens the failure detector's limits for a while. Without such evidence the limits are unchanged.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { ReceivedControllerHeartbeat } from './inputs.ts'
 import { timings } from './settings.ts'
 import type { ControllerView, State, Transition } from './state.ts'

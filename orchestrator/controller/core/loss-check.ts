@@ -1,6 +1,6 @@
 // Limits data loss in a failover with commit: async. With commit: quorum, the fence already rules out loss.
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { comparePositions } from '#services/shared/reference/epoch.ts'
 import { lastPrimary } from './attempt.ts'
 import type { State } from './state.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { agentStatus, leaderState, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, w } from '#test/fixtures/layouts.ts'
 import type { Effect } from './effects.ts'

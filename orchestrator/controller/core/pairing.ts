@@ -2,7 +2,7 @@
 // The record is set before the primary starts committing alone, and cleared after it has stopped (contributing/safety.md#two-regions).
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { compareLsns, type EpochRecord } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { isPair } from '#services/shared/reference/topology.ts'
 import { endAttempt } from './attempt.ts'
 import { hasIntactData } from './disks.ts'

@@ -1,7 +1,7 @@
 // The checks before a planned switchover. They change nothing, so a refusal is invisible to clients
 // (contributing/protocol.md#switchover-and-failback).
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { answerRequest, beginAttempt } from './attempt.ts'
 import { hasIntactData } from './disks.ts'
 import type { Check } from './effects.ts'

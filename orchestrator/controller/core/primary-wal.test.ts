@@ -1,10 +1,10 @@
 // Tests the downsampling of recorded WAL positions.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { settingsOf } from '#test/fixtures/core-states.ts'
-import { recordRelayedWal } from './primary-wal.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
+import { recordRelayedWal } from './primary-wal.ts'
 import { initialState, type ReceivedWal } from './state.ts'
 
 const receivedWal = (region: Region, receivedMs: number): ReceivedWal => ({

@@ -1,7 +1,7 @@
 // Tracks the last primary's WAL position over time (commit: async). Controllers relay positions to each other, so that
 // a broken link does not cause data loss to be underestimated.
 import type { ControllerHeartbeat } from '#services/shared/reference/heartbeat.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { comparePositions } from '#services/shared/reference/epoch.ts'
 import type { ReceivedWal, State } from './state.ts'
 

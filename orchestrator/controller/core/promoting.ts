@@ -1,7 +1,7 @@
 // The promotion phase: sends follow commands to the other nodes while waiting for the promotion to complete.
 import type { History } from '#services/shared/reference/epoch.ts'
-import { valueForSite } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { valueForSite } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { endAttempt, yieldToHigherEpoch } from './attempt.ts'
 import { diskForCommand } from './disks.ts'
 import { promotionFromCommit } from './evidence.ts'

@@ -1,7 +1,7 @@
 // In patterns with reduced standbys, the leader scales the new primary's region to full size. Promotion does not wait for
 // this, and controllers never scale down (contributing/protocol.md#patterns-and-the-provisioner). Cold standby provisions earlier: see restoring.ts.
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { ProvisionOutcome } from './inputs.ts'
 import { timings } from './settings.ts'
 import { announce, type ProvisionStage, type Transition } from './state.ts'

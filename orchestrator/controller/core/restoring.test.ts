@@ -1,7 +1,7 @@
 // Cold standby: when a region is started and restored, and which one.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { failoverFrom } from '#test/fixtures/core-states.ts'
 import { FailoverFixture } from '#test/fixtures/failing-over.ts'
 import { a, b, c, w } from '#test/fixtures/layouts.ts'

@@ -3,7 +3,7 @@
 // Other patterns restore a node only on an operator's command (accepted-loss.ts).
 import type { RestoreReply } from '#services/shared/reference/agent.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { isLossAccepted, refusePromotion, restoreTarget } from './accepted-loss.ts'
 import { yieldToHigherEpoch } from './attempt.ts'
 import { diskForCommand, hasIntactData } from './disks.ts'

@@ -4,7 +4,7 @@ import type { Successors } from '#services/shared/reference/failover-policy.ts'
 import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#services/shared/reference/heartbeat.ts'
 import type { PatternName } from '#services/shared/reference/patterns/patterns.ts'
 import { permitRenewMs, permitValidMs } from '#services/shared/reference/permit.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { type CommitMode, isPair } from '#services/shared/reference/topology.ts'
 
 export const timings = Object.freeze({

@@ -4,8 +4,8 @@ import type { ControllerHeartbeat } from '#services/shared/reference/heartbeat.t
 import type { EpochRecord, History, Position } from '#services/shared/reference/epoch.ts'
 import type { PermitRequest } from '#services/shared/reference/permit.ts'
 import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
-import { mapSites } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { mapSites } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { mapStores, storeNames } from '#services/shared/reference/stores.ts'
 import type { Effect } from './effects.ts'
 import type {

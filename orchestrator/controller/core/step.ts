@@ -2,7 +2,7 @@
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import { lastClaimedEpoch } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { isPair } from '#services/shared/reference/topology.ts'
 import { isPrimaryWithoutLeader, mayAct, mayStartFirst, standbyReadyCount } from './candidate.ts'
 import type { Effect } from './effects.ts'

@@ -1,5 +1,5 @@
 // Ranks failover targets by the topology's `failover-region` policy. It only breaks ties between nodes with the most WAL.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { isAppDead } from './app-health.ts'
 import { regionsByPriority } from './candidate.ts'
 import { hasIntactData } from './disks.ts'

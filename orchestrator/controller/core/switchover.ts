@@ -2,7 +2,7 @@
 // Until fencing begins, a failure aborts the move and restores the previous epoch (contributing/protocol.md#switchover-and-failback).
 import type { FollowReply, PromiseReply } from '#services/shared/reference/agent.ts'
 import type { History } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { type Attachment, type Claim, toCountedPromise, type CountedPromise } from './evidence.ts'
 import { endAttempt, replyToOperator, yieldToHigherEpoch } from './attempt.ts'
 import { diskForCommand } from './disks.ts'

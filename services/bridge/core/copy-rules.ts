@@ -5,7 +5,7 @@
 // log contains when the backfill starts; these are copied regardless of origin and epoch.
 import { bridgeHeaders, type BridgeCheckpoint, copiesPartition, eventHeaders } from '#services/shared/bridge.ts'
 import { maxEpoch } from '#services/shared/reference/epoch-limits.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 
 /** `held`: already in the local Kafka. `foreign`: not produced by the source region. `refused`: stale or invalid epoch. */
 export type CopyDecision = 'copy' | 'held' | 'foreign' | 'refused'

@@ -7,7 +7,7 @@ import {
   copiesPartition,
   eventHeaders,
 } from '#services/shared/bridge.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { createCommandCaller, type Procedure } from '#services/shared/procedure.ts'
 import {
   resumePosition,

@@ -1,7 +1,7 @@
 // The reference stack has one load client per data set, all in one process.
 import { portsOf } from '#services/shared/reference/data-set.ts'
 import { forwardedHeader } from '#services/shared/reference/order.ts'
-import type { Area, Region } from '#schema/sites.ts'
+import type { Area, Region } from '#schema/topology/sites.ts'
 import { dnsNamesOf } from '#schema/steering/dns.ts'
 import { attemptRequest, createConnectionPool } from '#util/attempt.ts'
 import type { ClientSetup } from '#containers/client/client-setup.ts'

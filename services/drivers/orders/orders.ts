@@ -1,7 +1,7 @@
 // The reference stack's driver. Every write of the `set` workload places an order.
 import type { OrderRequest } from '#services/shared/reference/order.ts'
 import { loadCustomer } from '#services/shared/reference/own-customers.ts'
-import type { Area } from '#schema/sites.ts'
+import type { Area } from '#schema/topology/sites.ts'
 import type { AttemptOutcome } from '#util/attempt.ts'
 import { monotonicMs } from '#util/clock.ts'
 import {

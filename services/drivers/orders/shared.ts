@@ -1,7 +1,7 @@
 // Runs an operation of a shared workload as one request to the order service.
 import { randomUUID } from 'node:crypto'
 import { itemsReply } from '#services/shared/reference/items.ts'
-import type { SharedInvocation } from '#schema/workload.ts'
+import type { SharedInvocation } from '#schema/load/workload.ts'
 import type { AttemptOutcome } from '#util/attempt.ts'
 import { parseJson } from '#util/parse-json.ts'
 import type { Result } from '#containers/client/drivers/driver.ts'

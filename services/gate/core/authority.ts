@@ -1,6 +1,6 @@
 // Pure state of the gate's right to write: its permit, the write region and the epoch that fences both.
 import type { Permit, WriteRegion } from '#services/shared/reference/permit.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 
 export type Authority = Readonly<{
   region: Region

@@ -1,6 +1,6 @@
 // Tracks which of the events sent by the relay have reached every region's Kafka. Performs no I/O.
 import type { PositionsReply } from '#services/shared/bridge.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 
 interface Batch {
   readonly atMs: number

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { acceptWriteRegion, noAuthority } from './authority.ts'
 import { acceptDrain, routeWrite } from './drain.ts'

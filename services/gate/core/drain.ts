@@ -1,7 +1,7 @@
 // Pure rules that route writes during and after a drain: serve locally, delay, forward or reject.
 import type { z } from 'zod'
 import type { drainRequest } from '#services/shared/reference/permit.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { Authority } from './authority.ts'
 
 export type DrainRequest = z.infer<typeof drainRequest>

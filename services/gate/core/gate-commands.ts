@@ -1,6 +1,6 @@
 // The I/O commands and callbacks that the gate's procedures need from the process that runs them.
 import type { ErrorReply, OrderReply } from '#services/shared/reference/order.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { Procedure } from '#services/shared/procedure.ts'
 

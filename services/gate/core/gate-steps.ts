@@ -1,7 +1,7 @@
 // The gate's failover logic: tracks the right to write, polls Postgres, drains and routes writes.
 // The gate and the simulator both run these procedures.
 import { type Permit, type PermitRequest, permitValidMs, type WriteRegion } from '#services/shared/reference/permit.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { createCommandCaller } from '#services/shared/procedure.ts'
 import { decideAcknowledgement } from './acknowledge.ts'
 import type { WriteResponse, GateCommands, GatePorts, Steps } from './gate-commands.ts'

@@ -4,7 +4,7 @@
 // With `commit: quorum`, an event is published only after a quorum has its row. Visibility does not prove that: a row
 // also becomes visible when a commit's wait is cancelled, when the postmaster dies, and after crash recovery.
 // The gate and the simulator both run this procedure.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { createCommandCaller, type Procedure } from '#services/shared/procedure.ts'
 import { Confirmations } from './confirmations.ts'

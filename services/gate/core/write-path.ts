@@ -1,6 +1,6 @@
 // Routes each write to the local app or to another region's gate, or rejects it, and delays it while the route is
 // undecided. A local write is retried only if it was definitely not applied.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { createCommandCaller } from '#services/shared/procedure.ts'
 import type { ForwardResult, WriteResponse, GateCommands, Steps } from './gate-commands.ts'
 import type { Authority } from './authority.ts'

@@ -1,7 +1,7 @@
 // Entry point of the built-in bridge in the multi-writer stack.
 import { copiesPartition } from '#services/shared/bridge.ts'
-import { otherRegions } from '#schema/layout.ts'
-import { ports } from '#schema/sites.ts'
+import { otherRegions } from '#schema/topology/layout.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { loadSecrets } from '#util/config.ts'
 import { createControlListener } from '#util/control-listener.ts'
 import { openKafka } from '#services/shared/clients/kafka-session.ts'

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
 import { eventId, groupName, groupNames, offsets, sinkHost, syncReply } from '#services/shared/multi-writer/delivery.ts'
-import { ports } from '#schema/sites.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { loadSecrets } from '#util/config.ts'
 import { createControlListener } from '#util/control-listener.ts'
 import { call } from '#util/http.ts'
@@ -10,8 +10,8 @@ import { createLog } from '#util/log.ts'
 import { messageOf } from '#util/errors.ts'
 import { repeat } from '#util/repeat.ts'
 import { type ChangeLog, openChangeLog } from '../change-log.ts'
-import { Consumer, decodeRecord } from './consumer.ts'
 import { loadMultiWriterConfig } from '../config.ts'
+import { Consumer, decodeRecord } from './consumer.ts'
 
 const pollEveryMs = 200
 const config = loadMultiWriterConfig()

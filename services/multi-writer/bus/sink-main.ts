@@ -1,6 +1,6 @@
 // Entry point of the sink, which runs outside the regions.
 import { groupNames, syncRequest } from '#services/shared/multi-writer/delivery.ts'
-import { ports } from '#schema/sites.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { loadSecrets, loadTestbedConfig } from '#util/config.ts'
 import { createControlListener } from '#util/control-listener.ts'
 import { expectShape } from '#util/malformed.ts'

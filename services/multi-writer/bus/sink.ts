@@ -8,7 +8,7 @@ import {
   type SyncReply,
   type SyncRequest,
 } from '#services/shared/multi-writer/delivery.ts'
-import type { Topology } from '#schema/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 
 export const leaseMs = 2000
 

@@ -1,7 +1,7 @@
 // The meaning of each operation on a single replica.
 import { z } from 'zod'
 import type { Write } from '#services/shared/multi-writer/api.ts'
-import { accountCount, type ReadType, type ReadValue } from '#schema/workload.ts'
+import { accountCount, type ReadType, type ReadValue } from '#schema/load/workload.ts'
 
 /** A register's value, a set's elements, or one balance per account. A counter is account 0. */
 export const valueSchema = z.array(z.int())

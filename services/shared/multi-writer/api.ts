@@ -1,7 +1,7 @@
 // The messages and routes of the multi-writer service.
 import { z } from 'zod'
-import { hybridStamp } from '#schema/hybrid-stamp.ts'
-import { readTypes, readValue, accountCount, transfer } from '#schema/workload.ts'
+import { hybridStamp } from '#schema/load/hybrid-stamp.ts'
+import { readTypes, readValue, accountCount, transfer } from '#schema/load/workload.ts'
 
 export const maxKeyLength = 256
 const key = z

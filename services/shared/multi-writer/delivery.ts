@@ -1,6 +1,6 @@
 // The messages between consumer groups and their sink. See shipped-stacks/multi-writer/README.md#event-delivery.
 import { z } from 'zod'
-import { type Layout, remoteAreasOf } from '#schema/layout.ts'
+import { type Layout, remoteAreasOf } from '#schema/topology/layout.ts'
 
 export const groupNames = ['at-most-once', 'at-least-once', 'deduplicating'] as const
 export const groupName = z.enum(groupNames)

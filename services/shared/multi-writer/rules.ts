@@ -1,5 +1,5 @@
 // The writes and workloads that each merge rule supports.
-import { type WorkloadName, databaseWorkloads, writeTypes } from '#schema/workload.ts'
+import { type WorkloadName, databaseWorkloads, writeTypes } from '#schema/load/workload.ts'
 import type { MultiWriterTopology, RuleSetting } from './topology.ts'
 
 const ruleWrites = {

@@ -1,6 +1,6 @@
 // The settings of the multi-writer stack. docs/learn/multi-writer.md describes them.
 import type { StatedSteering } from '#schema/steering/settings.ts'
-import type { Topology } from '#schema/topology.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 
 export const clockNames = ['wall', 'lamport', 'hlc', 'vector', 'truetime'] as const
 export const ruleNames = ['lww', 'counter', 'set', 'max', 'siblings'] as const

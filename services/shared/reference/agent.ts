@@ -1,9 +1,9 @@
 // The HTTP API of the Postgres agent (on ports.control, with the bearer token `control`).
 import { z } from 'zod'
+import { regionName } from '#schema/topology/sites.ts'
 import { history, lsn, position } from './epoch.ts'
 import { recoveryTarget } from './recovery.ts'
 import { commitModes } from './topology.ts'
-import { regionName } from '#schema/sites.ts'
 import { epochNumber } from './epoch-limits.ts'
 
 /** States of a Postgres node. `rewinding` covers pg_rewind and base backups, when the node counts towards no quorum. */

@@ -1,7 +1,7 @@
 // The backup APIs of the object stores and the Postgres agents (contributing/protocol.md#backups).
 import { z } from 'zod'
+import { regionName } from '#schema/topology/sites.ts'
 import { lsn } from './epoch.ts'
-import { regionName } from '#schema/sites.ts'
 
 /** Versioned, and locked: no version can be removed for a day. */
 export const backupBucket = 'backups'

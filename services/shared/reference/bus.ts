@@ -1,8 +1,8 @@
 // The event bus: partitioning of orders, and the status of relays and consumers.
 import { z } from 'zod'
-import { redisMemoryUsage } from './capacity.ts'
+import { regionName } from '#schema/topology/sites.ts'
 import { copiesPartition } from '../bridge.ts'
-import { regionName } from '#schema/sites.ts'
+import { redisMemoryUsage } from './capacity.ts'
 
 /** The partition to which the relay writes an order's events: the first 32 bits of the order's id, modulo. */
 export function partitionOf(orderId: string): number {

@@ -1,7 +1,7 @@
 // The configuration and the secrets of the reference stack's processes.
 import { z } from 'zod'
-import type { Region, Site } from '#schema/sites.ts'
-import type { Topology } from '#schema/topology.ts'
+import type { Region, Site } from '#schema/topology/sites.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import {
   loadTestbedConfig,
   ownSite,
@@ -10,12 +10,12 @@ import {
   type TestbedConfig,
   type Variables,
 } from '#util/config.ts'
-import type { AddressPlan } from '#schema/site-networks.ts'
-import { electorateOf } from '#schema/layout.ts'
+import type { AddressPlan } from '#schema/world/site-networks.ts'
+import { electorateOf } from '#schema/topology/layout.ts'
+import { cacheLifetimeMs } from '../topology-settings.ts'
 import { type DataSet, dataSetsOf } from './data-set.ts'
 import type { ReferenceLayout } from './hosts.ts'
 import { isReference, type ReferenceTopology } from './topology.ts'
-import { cacheLifetimeMs } from '../topology-settings.ts'
 
 const environment = z.object({
   /** How long a failover waits for a standby to read a pushed timeline history file. Postgres otherwise fetches it itself. */

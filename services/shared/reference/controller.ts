@@ -1,9 +1,9 @@
 // The controller's HTTP API for operators and the harness (on ports.control, with the bearer token `control`).
 import { z } from 'zod'
+import { regionName } from '#schema/topology/sites.ts'
 import { agentStatus } from './agent.ts'
 import { epochRecord } from './epoch.ts'
 import { recoveryTarget } from './recovery.ts'
-import { regionName } from '#schema/sites.ts'
 
 /** GET /status. `epoch` is null until the first epoch has been claimed. */
 export const controllerStatus = z.object({

@@ -1,9 +1,9 @@
 // A data set is the unit of failover: it has one primary at a time. All data sets of a world share the same hosts and
 // use different ports (contributing/protocol.md#data-sets).
 import { z } from 'zod'
-import { ports, type Region } from '#schema/sites.ts'
-import type { Placement } from './placement.ts'
+import { ports, type Region } from '#schema/topology/sites.ts'
 import { servicePorts } from '../ports.ts'
+import type { Placement } from './placement.ts'
 
 export type DataSet = Readonly<{
   name: string

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { endedFault } from '#schema/wan.ts'
+import { endedFault } from '#schema/world/wan.ts'
 
 /** The injected-failure status of the fence device or the provisioner. */
 export const deviceFaultState = z.object({

@@ -1,6 +1,6 @@
 // Epochs, WAL positions and epoch histories: the inputs to fencing and promotion decisions.
 import { z } from 'zod'
-import { regionName } from '#schema/sites.ts'
+import { regionName } from '#schema/topology/sites.ts'
 
 /** Postgres log sequence number as text, `16/B374D848`. */
 export const lsn = z.string().regex(/^[0-9A-F]{1,8}\/[0-9A-F]{1,8}$/)

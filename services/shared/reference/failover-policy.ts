@@ -1,9 +1,9 @@
 // The `failover-region` setting, which chooses the new primary among the regions that have the most WAL.
 import { z } from 'zod'
+import { baseDelayMs, type Layout } from '#schema/topology/layout.ts'
+import { type Region, regionName } from '#schema/topology/sites.ts'
 import type { DataSet } from './data-set.ts'
-import { baseDelayMs, type Layout } from '#schema/layout.ts'
 import type { PatternName } from './patterns/patterns.ts'
-import { type Region, regionName } from '#schema/sites.ts'
 import { areasUsing } from './users.ts'
 
 const policyNames = ['most-wal', 'nearest', 'capacity'] as const

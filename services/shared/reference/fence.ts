@@ -1,6 +1,6 @@
 // The API of the fence device (services/wan/fence-device.ts).
 import { z } from 'zod'
-import { regionName } from '#schema/sites.ts'
+import { regionName } from '#schema/topology/sites.ts'
 import { deviceFaultState } from './device-fault.ts'
 import { epochNumber } from './epoch-limits.ts'
 

@@ -1,10 +1,10 @@
 // Heartbeats: sent by UDP to every controller's servicePorts.heartbeat, periodically and at once on a change. Wire format: services/shared/clients/heartbeat.ts.
 // Controllers and agents both send them, so that one stalled process is not mistaken for a lost region.
 import { z } from 'zod'
+import { hybridStamp } from '#schema/load/hybrid-stamp.ts'
+import { regionName } from '#schema/topology/sites.ts'
 import { agentStatus } from './agent.ts'
 import { position } from './epoch.ts'
-import { hybridStamp } from '#schema/hybrid-stamp.ts'
-import { regionName } from '#schema/sites.ts'
 import { mapStores, storeNames } from './stores.ts'
 import { maxEpoch } from './epoch-limits.ts'
 

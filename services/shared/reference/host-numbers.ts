@@ -1,4 +1,4 @@
-// The host numbers of the reference stack (src/schema/site-networks.ts).
+// The host numbers of the reference stack (src/schema/world/site-networks.ts).
 
 /** Host numbers inside a region. */
 export const regionHosts = {

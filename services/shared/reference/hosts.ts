@@ -1,6 +1,6 @@
 // The hosts of the reference stack in each site.
-import { isRemoteArea, type Layout } from '#schema/layout.ts'
-import type { LinkClass, Region, Site } from '#schema/sites.ts'
+import { isRemoteArea, type Layout } from '#schema/topology/layout.ts'
+import type { LinkClass, Region, Site } from '#schema/topology/sites.ts'
 import type { Placement } from './placement.ts'
 import { type StoreName, storeNames, stores } from './stores.ts'
 import { areaHosts, regionHosts, witnessHosts } from './host-numbers.ts'

@@ -1,7 +1,7 @@
 // An intent records the scaling around a planned move before its first step, so that the watchdog can complete it or
 // roll it back if the command fails (contributing/protocol.md#patterns-and-the-provisioner). The WAN stores the intents.
 import { z } from 'zod'
-import { regionName } from '#schema/sites.ts'
+import { regionName } from '#schema/topology/sites.ts'
 
 /** PUT /intents/:id at the gateway records an intent, and DELETE removes it. POST /intents/:id/renew extends its lease. */
 export const scaling = z.strictObject({

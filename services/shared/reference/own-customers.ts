@@ -1,5 +1,5 @@
 // Customer names for the synthetic orders that firedrill places.
-import type { Area } from '#schema/sites.ts'
+import type { Area } from '#schema/topology/sites.ts'
 
 /** The customer of the test orders with which `up` verifies that a world accepts writes. */
 export const readinessCustomer = 'readiness'

@@ -1,7 +1,7 @@
 // Commands from an epoch's leader to gates and bridges (on ports.control, with the bearer token `control`).
 import { z } from 'zod'
+import { regionName } from '#schema/topology/sites.ts'
 import { lsn } from './epoch.ts'
-import { regionName } from '#schema/sites.ts'
 import { epochNumber } from './epoch-limits.ts'
 
 /**

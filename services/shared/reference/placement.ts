@@ -1,7 +1,7 @@
 // The topology settings `replicas` and `stores`, which restrict a data set or a store to certain regions
 // (contributing/protocol.md#data-sets). The default is all regions.
 import { z } from 'zod'
-import { type Region, regionName } from '#schema/sites.ts'
+import { type Region, regionName } from '#schema/topology/sites.ts'
 import { storeNames } from './stores.ts'
 
 /** Regions, by the name of a data set or of a store. */

@@ -1,7 +1,7 @@
 // The agent's API for point-in-time restores (docs/learn/restore.md). Each request starts a temporary Postgres instance
 // and removes it before the response. It is cancelled if the caller disconnects, and returns 409 on any failure.
 import { z } from 'zod'
-import { regionName } from '#schema/sites.ts'
+import { regionName } from '#schema/topology/sites.ts'
 import { recoveryPoint, recoveryTarget } from './recovery.ts'
 
 /** The store and backup that were used, and the position that was reached. */

@@ -1,6 +1,6 @@
 // The API of the provisioner, which simulates a cloud control plane that scales regions (contributing/protocol.md#patterns-and-the-provisioner).
 import { z } from 'zod'
-import { type Region, regionName } from '#schema/sites.ts'
+import { type Region, regionName } from '#schema/topology/sites.ts'
 import { epochNumber } from './epoch-limits.ts'
 import { deviceFaultState } from './device-fault.ts'
 

@@ -1,6 +1,6 @@
 // Recovery windows, targets and plans, which each object store computes from its contents (contributing/protocol.md#backups).
 import { z } from 'zod'
-import { regionName } from '#schema/sites.ts'
+import { regionName } from '#schema/topology/sites.ts'
 import { backup } from './backups.ts'
 import { history, lsn, position } from './epoch.ts'
 

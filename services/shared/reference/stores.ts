@@ -1,9 +1,9 @@
 // The stores that contain client data. Postgres is the source of truth, and the others are derived stores.
 // Probes, health checks, measurements and reports iterate over this table. To add a store, add an entry here and
 // implement its final reads in shipped-stacks/reference/final-reads/.
-import { ports } from '#schema/sites.ts'
-import type { RegionHost } from './host-numbers.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { servicePorts } from '../ports.ts'
+import type { RegionHost } from './host-numbers.ts'
 
 interface Store {
   /** Display name. */

@@ -1,7 +1,7 @@
 // Assigns client areas to data sets.
-import { areasOf, baseDelayMs, type Layout } from '#schema/layout.ts'
+import { areasOf, baseDelayMs, type Layout } from '#schema/topology/layout.ts'
+import type { Area, Region } from '#schema/topology/sites.ts'
 import { type PatternName, patterns } from './patterns/patterns.ts'
-import type { Area, Region } from '#schema/sites.ts'
 
 /**
  * The client areas that use the data set with this home.

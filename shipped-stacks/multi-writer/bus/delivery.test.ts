@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { summarizeTables } from '#harness/report/consistency.ts'
+import { summarizeTables } from '#report/content/consistency.ts'
 import { multiWriterRules } from '../rules.ts'
 import { compareDelivery, deliveryTable } from './delivery.ts'
 

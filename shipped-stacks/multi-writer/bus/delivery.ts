@@ -1,6 +1,6 @@
 // Compares the effects of each consumer group with the changes of a drill. Pure.
-import type { ResultTable } from '#schema/consistency.ts'
-import { countDeliveries, type Message } from '#schema/delivery.ts'
+import type { ResultTable } from '#schema/journal/consistency.ts'
+import { countDeliveries, type Message } from '#schema/journal/delivery.ts'
 import {
   covers,
   type EventId,

@@ -1,12 +1,12 @@
 // Data loss that an operator explicitly accepted, as opposed to loss that violates quorum commit.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Journal } from '#schema/journal.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 import { failbackMs, ns, regularOperations, t0Ms } from '#test/fixtures/histories.ts'
 import { goodRecord, recordOf } from '#test/fixtures/reference-histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
-import { resultOf } from '#schema/rules.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import { resultOf } from '#schema/journal/rules.ts'
 
 const lostId = 'eu-30'
 

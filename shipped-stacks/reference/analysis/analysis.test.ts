@@ -1,16 +1,16 @@
 // A healthy record passes this stack's own checks, and each planted anomaly fails the corresponding one.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ClientOperation } from '#harness/measure/history/operations.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
-import { type Journal, journal as journalShape } from '#schema/journal.ts'
+import type { ClientOperation } from '#judge/measure/history/operations.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import { type Journal, journal as journalShape } from '#schema/journal/journal.ts'
 import { withSecondDataSet } from '#test/fixtures/data-sets.ts'
 import { goodOperations, ns, t0Ms, write } from '#test/fixtures/histories.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { measure, phaseLengths } from '#test/fixtures/measure.ts'
 import { goodRecord, withSettings } from '#test/fixtures/reference-histories.ts'
-import { agreementIn } from './evidence.ts'
 import { reasonOf, statusOf } from '#test/fixtures/results.ts'
+import { agreementIn } from './evidence.ts'
 
 void test('a healthy record passes, with the phases and the cause of each epoch', () => {
   const journal = measure(goodRecord())

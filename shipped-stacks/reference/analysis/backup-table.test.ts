@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { TimelineEvent } from '#schema/timeline.ts'
+import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { backupTable } from './backup-table.ts'
 
 const event = (second: number, kind: string, reason: string, detail = {}): TimelineEvent =>

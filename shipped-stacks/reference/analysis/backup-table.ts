@@ -1,7 +1,7 @@
 // Lists a drill's backup and WAL archive events. They do not affect any metric.
-import type { TimelineEvent } from '#schema/timeline.ts'
+import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { formatMs } from '#schema/values.ts'
-import type { ResultTable } from '#schema/consistency.ts'
+import type { ResultTable } from '#schema/journal/consistency.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 
 const reportedKinds: ReadonlySet<string> = new Set([

@@ -1,11 +1,11 @@
 // Lists the regions' sizes with the offered and served throughput, for patterns with scaled-down standby regions.
-import type { AnalysisInput } from '#harness/plugin.ts'
-import type { ResultTable } from '#schema/consistency.ts'
-import type { ObservedEpoch } from '#schema/journal.ts'
+import type { AnalysisInput } from '#stacks/plugin.ts'
+import type { ResultTable } from '#schema/journal/consistency.ts'
+import type { ObservedEpoch } from '#schema/journal/journal.ts'
 import { sinceMs, sortByTime } from '#schema/nanoseconds.ts'
+import { formatMs } from '#schema/values.ts'
 import { describeTimeToFullSize, regionSizesOf } from './region-sizes.ts'
 import { describeScaleUps } from './scaling-notices.ts'
-import { formatMs } from '#schema/values.ts'
 
 /** The operations per second that were scheduled in a period, and those of them that succeeded in time. */
 function throughput({ record, operations, missing }: AnalysisInput, fromNs: bigint, toNs: bigint): (string | number)[] {

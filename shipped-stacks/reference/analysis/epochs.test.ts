@@ -1,8 +1,8 @@
 // An epoch that no fault or operator command explains is a false failover.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { FaultRecord } from '#schema/journal.ts'
-import type { TimelineEvent } from '#schema/timeline.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { ns, regularOperations, t0Ms } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { goodRecord, recordOf } from '#test/fixtures/reference-histories.ts'

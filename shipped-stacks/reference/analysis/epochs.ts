@@ -1,10 +1,10 @@
 // Determines the cause of each epoch. An epoch without an operator command or a fault is a false failover.
-import type { ObservedEpoch } from '#schema/journal.ts'
+import type { ObservedEpoch } from '#schema/journal/journal.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import type { TimelineEvent } from '#schema/timeline.ts'
+import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
-import type { AckedWrite, DrillRecord } from '#harness/plugin.ts'
-import type { MeasuredCount } from '#schema/counts.ts'
+import type { AckedWrite, DrillRecord } from '#stacks/plugin.ts'
+import type { MeasuredCount } from '#schema/journal/counts.ts'
 import { canCauseFailover, explainingFaults } from './explanations.ts'
 
 /**

@@ -1,11 +1,11 @@
 // Decides whether faults justify a failover: they must affect the primary's region or a majority of regions.
-import { servicesInTarget } from '#schema/fault-target.ts'
-import { type FaultRecord, isHostLoss, isUnproven, ownRestartNs } from '#schema/journal.ts'
-import { isRegion, majorityOf } from '#schema/layout.ts'
+import { servicesInTarget } from '#schema/faults/fault-target.ts'
+import { type FaultRecord, isHostLoss, isUnproven, ownRestartNs } from '#schema/journal/journal.ts'
+import { isRegion, majorityOf } from '#schema/topology/layout.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import type { DrillRecord } from '#harness/plugin.ts'
+import type { DrillRecord } from '#stacks/plugin.ts'
 
 /**
  * Maximum age of the information that a controller acts on: a probe in flight, a heartbeat, the link delay, and up to

@@ -1,10 +1,10 @@
 // Summarizes the divergent and discarded orders and the duplicated events. The journal's details list their IDs.
-import type { ResultTable } from '#schema/consistency.ts'
-import type { Journal } from '#schema/journal.ts'
+import type { ResultTable } from '#schema/journal/consistency.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
 import { type DerivedStore, eventFedStores, eventStores } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import type { FinalReads, StoreContents } from '#schema/final-reads.ts'
+import type { FinalReads, StoreContents } from '#schema/record/final-reads.ts'
 import type { DiscardedTail, DivergentOrder, DuplicatedEvent } from './items.ts'
 
 export function divergentTable(divergent: readonly DivergentOrder[]): ResultTable {

@@ -1,11 +1,11 @@
 // Reconstructs each region's size during a drill, and the time at which a new primary reached full size.
-import type { Region } from '#schema/sites.ts'
-import type { TimelineEvent } from '#schema/timeline.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { sinceMs, sortByTime } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
-import type { Topology } from '#schema/topology.ts'
-import type { ObservedEpoch, StepRecord } from '#schema/journal.ts'
-import type { AnalyzedIncident } from '#harness/plugin.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { ObservedEpoch, StepRecord } from '#schema/journal/journal.ts'
+import type { AnalyzedIncident } from '#stacks/plugin.ts'
 
 /** `refused`: scale-up was rejected, so the region is at standby size. `scaling`: scale-up is in progress. */
 type RegionSize = 'standby' | 'refused' | 'scaling' | 'full' | 'unknown'

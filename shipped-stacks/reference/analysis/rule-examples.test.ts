@@ -1,4 +1,4 @@
-import type { DrillRecord } from '#harness/measure/record.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
 import { goodOperations, ns } from '#test/fixtures/histories.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { agreeingStores, goodRecord, withSettings } from '#test/fixtures/reference-histories.ts'

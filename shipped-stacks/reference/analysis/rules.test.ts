@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { worstStatus } from '#schema/rules.ts'
+import { worstStatus } from '#schema/journal/rules.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { agreementIn, type StoreAgreement } from './evidence.ts'
 import { referenceRules } from './rules.ts'

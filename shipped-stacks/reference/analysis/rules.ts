@@ -9,8 +9,8 @@ import {
   pass,
   type Rule,
   unknown,
-} from '#harness/plugin.ts'
-import { countAmongAcks, countOrLowerBound, type MeasuredCount } from '#schema/counts.ts'
+} from '#stacks/plugin.ts'
+import { countAmongAcks, countOrLowerBound, type MeasuredCount } from '#schema/journal/counts.ts'
 import { regionsWith, storesIn } from '#services/shared/reference/hosts.ts'
 import { storeNames, stores } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'

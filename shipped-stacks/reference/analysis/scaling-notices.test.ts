@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { TimelineEvent } from '#schema/timeline.ts'
+import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { describeScaleUps } from './scaling-notices.ts'
 
 function event(atS: number, epoch: number, kind: string, reason = ''): TimelineEvent {

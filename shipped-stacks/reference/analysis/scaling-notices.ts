@@ -1,5 +1,5 @@
 // Describes how long regions took to scale up, based on controller events. These notices do not affect any metric.
-import type { TimelineEvent } from '#schema/timeline.ts'
+import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { formatMs } from '#schema/values.ts'
 
 /** A sentence for each epoch whose primary had to be scaled up. @param events in chronological order */

@@ -1,9 +1,9 @@
 // The output and the exit code of `backup list` and `backup verify`.
 import { renderTable } from '#util/text-table.ts'
-import { exitCodes } from '#schema/journal.ts'
+import { exitCodes } from '#schema/journal/journal.ts'
 import type { BackupsReply } from '#services/shared/reference/backups.ts'
 import type { RecoveryWindow } from '#services/shared/reference/recovery.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { type DamageSummary, describeDamage, type StoreDamage, summarizeDamage } from '../control/object-stores.ts'
 import { describeGap, describePoint, describeWindow } from '../control/recovery-windows.ts'
 

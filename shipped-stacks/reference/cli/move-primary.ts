@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander'
-import type { CommandContext, OperatorCommand } from '#harness/plugin.ts'
-import { isRegion } from '#schema/layout.ts'
+import type { CommandContext, OperatorCommand } from '#stacks/plugin.ts'
+import { isRegion } from '#schema/topology/layout.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { movePrimaries, selectDataSetsToMove } from '../control/moves.ts'
 import { selectDataSetViews } from './data-set-option.ts'

@@ -6,17 +6,17 @@ import {
   type OperatorCommand,
   steeringProblems,
   waitForSteering,
-} from '#harness/plugin.ts'
-import type { DataSet, DataSets, EpochState, Member, Roles } from '#schema/data-set.ts'
+} from '#stacks/plugin.ts'
+import type { DataSet, DataSets, EpochState, Member, Roles } from '#schema/topology/data-set.ts'
 import { type AgentStatus, type ExportedTail, exportedTail } from '#services/shared/reference/agent.ts'
 import { dataSetsOf, homesOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import { type ReferenceTopology, topologyForDataSet } from '#services/shared/reference/topology.ts'
-import type { Sample } from '#schema/sample.ts'
-import type { Region } from '#schema/sites.ts'
-import { includesTarget, type Target } from '#schema/service.ts'
+import type { Sample } from '#schema/record/sample.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import { includesTarget, type Target } from '#schema/topology/service.ts'
 import { areasUsing } from '#services/shared/reference/users.ts'
-import type { Operation } from '#schema/operation.ts'
+import type { Operation } from '#schema/load/operation.ts'
 import { describeNearlyFullStores, readWorldCapacity } from './capacity.ts'
 import { currentEpoch, unmetFreshWorldConditions, unmetHealthConditions } from './conditions.ts'
 import { type DataSetView, dataSetViews, type ReferenceWorld } from './data-set-view.ts'

@@ -1,10 +1,10 @@
 // Checks a user-supplied app against the contract in docs/learn/app-contract.md when a world is created.
 import { randomUUID } from 'node:crypto'
 import { order, orderReply, type OrderReply } from '#services/shared/reference/order.ts'
-import { otherRegions } from '#schema/layout.ts'
+import { otherRegions } from '#schema/topology/layout.ts'
 import { busReply } from '#services/shared/reference/bus.ts'
 import { readinessCustomer } from '#services/shared/reference/own-customers.ts'
-import { ports, type Region } from '#schema/sites.ts'
+import { ports, type Region } from '#schema/topology/sites.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { waitUntil } from '#util/wait.ts'
 import { currentPrimary } from './conditions.ts'

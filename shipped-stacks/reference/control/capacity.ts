@@ -1,8 +1,8 @@
 // Reads the memory and disk capacity of each region's stores. A store that does not respond in time is null.
 import { busReply } from '#services/shared/reference/bus.ts'
 import { type DiskCapacity, diskCapacity, type RedisMemoryUsage } from '#services/shared/reference/capacity.ts'
-import type { Region } from '#schema/sites.ts'
-import type { ContainerWorld } from '#harness/plugin.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import type { ContainerWorld } from '#stacks/plugin.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { formatMegabytes } from '#schema/values.ts'
 

@@ -2,10 +2,10 @@
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
 import { type EpochRecord, lsnToBigInt } from '#services/shared/reference/epoch.ts'
-import { siteEntries, siteKeys, valueForSite } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { siteEntries, siteKeys, valueForSite } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { type DerivedStore, storeLabels } from '#services/shared/reference/stores.ts'
-import { includesTarget, type Target } from '#schema/service.ts'
+import { includesTarget, type Target } from '#schema/topology/service.ts'
 
 /** A snapshot of one data set. A status is null if its process did not respond. */
 export interface WorldView {

@@ -1,10 +1,10 @@
 // Access to one data set of a running reference world. Data sets share hosts and use different ports.
 import { builtInDataSet, type DataSet, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { isReference, type ReferenceTopology, topologyForDataSet } from '#services/shared/reference/topology.ts'
-import type { Site } from '#schema/sites.ts'
+import type { Site } from '#schema/topology/sites.ts'
 import { UserError } from '#util/errors.ts'
 import { labelledConditions } from '#util/wait.ts'
-import type { Gateway, ContainerWorld } from '#harness/plugin.ts'
+import type { Gateway, ContainerWorld } from '#stacks/plugin.ts'
 
 export type ReferenceWorld = ContainerWorld<ReferenceTopology>
 

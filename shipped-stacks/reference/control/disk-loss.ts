@@ -1,9 +1,9 @@
 // Assesses a data set that has no primary because disks are lost: what remains, and how the operator can recover.
 import { comparePositions } from '#services/shared/reference/epoch.ts'
-import { electorateOf } from '#schema/layout.ts'
+import { electorateOf } from '#schema/topology/layout.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import type { RecoveryPoint, RecoveryTarget } from '#services/shared/reference/recovery.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { assessDisks, type DiskAssessment } from '../deployment/lost-disks.ts'
 import type { DataSetView } from './data-set-view.ts'

@@ -1,7 +1,7 @@
 // Reads and compares one data set's stores after a drill.
-import type { FinalStateReader } from '#harness/plugin.ts'
+import type { FinalStateReader } from '#stacks/plugin.ts'
 import { storeNames } from '#services/shared/reference/stores.ts'
-import { includesTarget } from '#schema/service.ts'
+import { includesTarget } from '#schema/topology/service.ts'
 import { lastAcceptedLossEpoch } from '../analysis/accepted-loss.ts'
 import { FinalStores, readBaseline } from '../final-reads/final-reads.ts'
 import { currentPrimary } from './conditions.ts'

@@ -1,9 +1,9 @@
 // Client for the intents that the WAN stores (services/shared/reference/intents.ts). Calls throw if the WAN does not respond.
 import { randomUUID } from 'node:crypto'
-import { leaseRenewalMs } from '#schema/locks.ts'
+import { leaseRenewalMs } from '#schema/world/locks.ts'
 import { type Intent, intentsReply, type Scaling } from '#services/shared/reference/intents.ts'
 import { messageOf } from '#util/errors.ts'
-import type { Gateway } from '#harness/plugin.ts'
+import type { Gateway } from '#stacks/plugin.ts'
 import { repeat } from '#util/repeat.ts'
 
 export type IntentStore = Pick<Gateway, 'wan'>

@@ -1,9 +1,9 @@
 // Sends operator commands (switchover, failover, failback) through the gateway to any responsive controller.
-import type { CommandListener, OperatorCommand } from '#harness/plugin.ts'
+import type { CommandListener, OperatorCommand } from '#stacks/plugin.ts'
 import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { type MoveReply, moveReply, restoreTimeoutMs } from '#services/shared/reference/controller.ts'
-import { otherElectors } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { otherElectors } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { CallRefused, CommandFailed, EnvironmentError, GatewayFailed, messageOf } from '#util/errors.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { describeDiskLoss, requiredRestore } from './disk-loss.ts'

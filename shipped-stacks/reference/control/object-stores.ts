@@ -2,8 +2,8 @@
 import { z } from 'zod'
 import { attachmentBucket } from '#services/shared/reference/attachments.ts'
 import { backupBucket, storeStatus, type StoreStatus } from '#services/shared/reference/backups.ts'
-import { ports, type Region } from '#schema/sites.ts'
-import type { GatewayCall } from '#harness/plugin.ts'
+import { ports, type Region } from '#schema/topology/sites.ts'
+import type { GatewayCall } from '#stacks/plugin.ts'
 import {
   damageReply,
   type DamageReport,

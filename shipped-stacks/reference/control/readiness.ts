@@ -1,15 +1,16 @@
 // A world is ready when it is healthy and accepts a write. Docker health checks are not used.
 import { randomUUID } from 'node:crypto'
 import { orderReply } from '#services/shared/reference/order.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { portsOf } from '#services/shared/reference/data-set.ts'
 import { readinessCustomer } from '#services/shared/reference/own-customers.ts'
 import { steeringOf } from '#schema/steering/settings.ts'
 import { messageOf } from '#util/errors.ts'
 import { waitUntil } from '#util/wait.ts'
-import { includesTarget, type RecreatedContainer } from '#schema/service.ts'
-import { DecisionNeeded, type ReadyOptions } from '#harness/plugin.ts'
+import { includesTarget, type RecreatedContainer } from '#schema/topology/service.ts'
+import { DecisionNeeded, type ReadyOptions } from '#stacks/plugin.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
+import { describePermanentLosses } from '../deployment/lost-disks.ts'
 import {
   type DataSetView,
   dataSetViews,
@@ -24,7 +25,6 @@ import { tryFailback } from './step-home.ts'
 import { readControllersView, readWorldView } from './view-world.ts'
 import { describeDiskLoss, readDisks } from './disk-loss.ts'
 import { waitForWatchdogOperations } from './pending-operations.ts'
-import { describePermanentLosses } from '../deployment/lost-disks.ts'
 import { reapplyStandbySize } from './scaling.ts'
 
 const writeTimeoutMs = 2500

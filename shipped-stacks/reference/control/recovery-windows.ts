@@ -10,7 +10,7 @@ import {
   type RecoveryWindow,
 } from '#services/shared/reference/recovery.ts'
 import { segmentBytes, segmentNumber } from '#services/shared/reference/wal.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { type DamageSummary, describeDamage, queryObjectStore, readDamage, summarizeDamage } from './object-stores.ts'
 

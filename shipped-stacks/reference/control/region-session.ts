@@ -1,6 +1,6 @@
 // A session with one region's Postgres, through the gateway.
 import { portsOf } from '#services/shared/reference/data-set.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
 import { referenceSecrets } from '#services/shared/reference/config.ts'
 import type { DataSetView } from './data-set-view.ts'

@@ -9,7 +9,7 @@ import {
   type RowRestoreReply,
   type RowRestoreRequest,
 } from '#services/shared/reference/point-in-time.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { CallRefused, EnvironmentError, messageOf } from '#util/errors.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import { comparePositions } from '#services/shared/reference/epoch.ts'

@@ -1,9 +1,9 @@
 // Provisioning requests for a planned move: scale the destination up first, and the other regions down afterwards.
-import { otherRegions, valueForSite } from '#schema/layout.ts'
+import { otherRegions, valueForSite } from '#schema/topology/layout.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import { latestJobPerRegion, provisionJob, type ProvisionRequest } from '#services/shared/reference/provisioner.ts'
 import type { Scaling } from '#services/shared/reference/intents.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { steeringOf } from '#schema/steering/settings.ts'
 import { waitUntil } from '#util/wait.ts'
 import { EnvironmentError } from '#util/errors.ts'

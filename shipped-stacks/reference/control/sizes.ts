@@ -1,10 +1,10 @@
 // Determines which regions are at standby size and how that affects their containers (contributing/protocol.md#patterns-and-the-provisioner).
-import { includesTarget, type Target } from '#schema/service.ts'
+import { includesTarget, type Target } from '#schema/topology/service.ts'
 import { hostsOf, regionsWith } from '#services/shared/reference/hosts.ts'
 import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { regionsAtStandbySize } from '#services/shared/reference/provisioner.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { mapStores, storeNames } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { fullMemoryMiB } from '../deployment/services.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { healthyView } from '#test/fixtures/fake-view.ts'
 import { a, b } from '#test/fixtures/layouts.ts'

@@ -1,5 +1,5 @@
 // Failback is never automatic, so code that waits for the home region to be primary must request it.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { messageOf } from '#util/errors.ts'
 import { waitUntil } from '#util/wait.ts'
 import { type DataSetView, ordersView, type ReferenceWorld, unmetConditionsAcrossDataSets } from './data-set-view.ts'

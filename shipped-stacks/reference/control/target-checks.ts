@@ -2,10 +2,10 @@
 import { attachmentBucket } from '#services/shared/reference/attachments.ts'
 import { portsOf } from '#services/shared/reference/data-set.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { steeringOf } from '#schema/steering/settings.ts'
 import { waitUntil } from '#util/wait.ts'
-import { readAgents } from '#harness/plugin.ts'
+import { readAgents } from '#stacks/plugin.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { readObjectStoreStatus } from './object-stores.ts'
 

@@ -1,9 +1,9 @@
 // The services, networks and volumes of the reference stack. docker-compose.yml is the result for the default topology.
-import { areasOf, mapSites } from '#schema/layout.ts'
+import { areasOf, mapSites } from '#schema/topology/layout.ts'
 import { dataSetsInRegion, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { hasClockLibrary, type ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { withClock } from '#schema/clock-skew.ts'
-import { ports, type Region } from '#schema/sites.ts'
+import { withClock } from '#schema/faults/clock-skew.ts'
+import { ports, type Region } from '#schema/topology/sites.ts'
 import type { Origins } from '#schema/steering/agent.ts'
 import { steeringOf } from '#schema/steering/settings.ts'
 import {
@@ -16,8 +16,8 @@ import {
   withSteering,
 } from '#services/shared/site-containers.ts'
 import { servicePorts } from '#services/shared/ports.ts'
-import type { StackComposeFile, WorldAllocation } from '#schema/compose-file.ts'
-import type { Service } from '#schema/service.ts'
+import type { StackComposeFile, WorldAllocation } from '#schema/world/compose-file.ts'
+import type { Service } from '#schema/topology/service.ts'
 import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { fullMemoryMiB, type Host, type ReferenceService, referenceServices } from './services.ts'

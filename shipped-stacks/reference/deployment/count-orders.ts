@@ -1,7 +1,7 @@
 // Counts the orders that deleting a world would discard.
 import { type DataSet, dataSetsInRegion, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { readinessCustomer } from '#services/shared/reference/own-customers.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { dataSetViews, type ReferenceWorld } from '../control/data-set-view.ts'
 import { queryController } from '../control/view-world.ts'
 import { usesOriginalDisks } from './lost-disks.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { standardLayout } from '#schema/layout.ts'
+import { standardLayout } from '#schema/topology/layout.ts'
 import { referenceTopology, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
 import { assessDisks, lostDisks, usesOriginalDisks } from './lost-disks.ts'

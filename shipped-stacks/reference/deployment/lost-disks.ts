@@ -2,12 +2,12 @@
 import type { Position } from '#services/shared/reference/epoch.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
-import { electorateOf, type Layout, majorityOf } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { electorateOf, type Layout, majorityOf } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { type ReferenceTopology, writeQuorumSize } from '#services/shared/reference/topology.ts'
-import type { Topology } from '#schema/topology.ts'
-import { recreateCommand } from '#harness/plugin.ts'
-import type { RecreatedContainer } from '#schema/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { recreateCommand } from '#stacks/plugin.ts'
+import type { RecreatedContainer } from '#schema/topology/service.ts'
 import { latestAgents } from './roles.ts'
 
 const receivedWithinMs = 2000

@@ -1,7 +1,7 @@
 // The designed and the actual roles of the reference stack's resources. Pure.
-import { isRemoteArea, type Layout } from '#schema/layout.ts'
+import { isRemoteArea, type Layout } from '#schema/topology/layout.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { configuredRole } from './services.ts'
 
 export type RoleLayout = Layout & { readonly home: Region }

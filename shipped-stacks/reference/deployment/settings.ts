@@ -1,10 +1,10 @@
 // Converts a topology back to the settings that a user would write.
 import { stringify } from 'yaml'
-import { type Layout, regionAt } from '#schema/layout.ts'
-import { encodeLinks } from '#schema/links.ts'
+import { type Layout, regionAt } from '#schema/topology/layout.ts'
+import { encodeLinks } from '#schema/topology/links.ts'
 import { encodePlacement, type Placement } from '#services/shared/reference/placement.ts'
 import { referenceTopology, type ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { topologyDifferences } from '#schema/topology-difference.ts'
+import { topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { linksText } from '#services/shared/topology-settings.ts'
 
 /** Returns the `links` setting in topology syntax, or `{}` if all links have their defaults. */

@@ -1,13 +1,13 @@
 import { pollFor } from '#util/wait.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { electorateOf, majorityOf } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
-import { type Fault, FaultUnproven, runningContainerNames, servicesOf } from '#harness/plugin.ts'
-import { servicesTarget } from '#schema/faults.ts'
-import { regionsDependingOn } from '#schema/fault-target.ts'
+import { electorateOf, majorityOf } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import { type Fault, FaultUnproven, runningContainerNames, servicesOf } from '#stacks/plugin.ts'
+import { servicesTarget } from '#schema/faults/faults.ts'
+import { regionsDependingOn } from '#schema/faults/fault-target.ts'
 import { servicePorts } from '#services/shared/ports.ts'
-import { reachableRegions, storeLoss } from './stores.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
+import { reachableRegions, storeLoss } from './stores.ts'
 
 const requestTimeoutMs = 2000
 /** Electing a new leader takes 1 to 2 s, and longer on a busy machine. */

@@ -1,7 +1,7 @@
 // The fault kinds that the reference stack adds or adapts.
-import { clockSkew, type Fault, processCrashWith } from '#harness/plugin.ts'
+import { clockSkew, type Fault, processCrashWith } from '#stacks/plugin.ts'
 import { hasClockLibrary, type ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { regionOf } from '#schema/fault-target.ts'
+import { regionOf } from '#schema/faults/fault-target.ts'
 import { backupsDeleted, badBackup } from './backup-faults.ts'
 import { badDelete, badDeploy } from './operator-errors.ts'
 import { referenceDiskLoss } from './disk-loss.ts'

@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { ports } from '#schema/sites.ts'
-import { type Fault, FaultUnproven } from '#harness/plugin.ts'
-import { faultDurationMs } from '#schema/fault-lease.ts'
-import { deviceFault, probeDevice } from './wan-device.ts'
+import { ports } from '#schema/topology/sites.ts'
+import { type Fault, FaultUnproven } from '#stacks/plugin.ts'
+import { faultDurationMs } from '#schema/faults/fault-lease.ts'
 import { readFence, repairFenceDevice } from '../control/device-calls.ts'
+import { deviceFault, probeDevice } from './wan-device.ts'
 
 const device = {
   name: 'fence device',

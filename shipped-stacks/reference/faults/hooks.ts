@@ -1,13 +1,13 @@
 // The reference stack's background work: scaling regions, and finishing interrupted operations.
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { provisionerState } from '#services/shared/reference/provisioner.ts'
-import type { Stack } from '#harness/plugin.ts'
+import type { Stack } from '#stacks/plugin.ts'
 import type { Intent } from '#services/shared/reference/intents.ts'
 import { pause } from '#util/wait.ts'
-import { serveProvisioner } from './provision.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 import { describeIntent, readIntents, settleIntent } from '../control/intents.ts'
 import { recoverScaling } from '../control/scaling.ts'
+import { serveProvisioner } from './provision.ts'
 
 export const referenceFaultHooks = {
   plannedActivities: (wan) => {

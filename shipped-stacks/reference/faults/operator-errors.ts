@@ -3,12 +3,12 @@
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { lsn } from '#services/shared/reference/epoch.ts'
-import { type Fault, FaultUnproven, NothingToBreak } from '#harness/plugin.ts'
+import { type Fault, FaultUnproven, NothingToBreak } from '#stacks/plugin.ts'
 import { primaryOf, runSql } from '../control/backups.ts'
 import { readRecoveryWindows } from '../control/recovery-windows.ts'
 import { restoreRows } from '../control/restore.ts'
-import { needsBackups } from './backup-faults.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
+import { needsBackups } from './backup-faults.ts'
 import { namedTarget } from './named-target.ts'
 
 const comment = z.union([

@@ -2,13 +2,13 @@
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { pollFor } from '#util/wait.ts'
-import { regionName } from '#schema/sites.ts'
-import { type Fault, FaultUnproven, NothingToBreak, readClockOffset } from '#harness/plugin.ts'
-import { regionTarget } from '#schema/faults.ts'
-import { regionOf } from '#schema/fault-target.ts'
-import { checkPostgresRecovered } from './stores.ts'
+import { regionName } from '#schema/topology/sites.ts'
+import { type Fault, FaultUnproven, NothingToBreak, readClockOffset } from '#stacks/plugin.ts'
+import { regionTarget } from '#schema/faults/faults.ts'
+import { regionOf } from '#schema/faults/fault-target.ts'
 import { queryAgent } from '../control/view-world.ts'
 import { dataSetViewsAt } from '../control/data-set-view.ts'
+import { checkPostgresRecovered } from './stores.ts'
 
 /** How long to wait for a postmaster. None runs during a rewind or base backup, or while an incomplete node has no primary. */
 const postmasterWithinMs = { required: 15_000, optional: 3000 }

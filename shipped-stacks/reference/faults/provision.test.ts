@@ -8,7 +8,7 @@ import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { healAll } from '#chaos/heal.ts'
 import { healFault, injectFault } from '#chaos/inject.ts'
-import { targetName } from '#schema/service.ts'
+import { targetName } from '#schema/topology/service.ts'
 import { executeProvisionRequest } from './provision.ts'
 
 const wanted = (): Promise<boolean> => Promise.resolve(true)

@@ -2,14 +2,14 @@
 // scale up a region during a failover.
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { faultTimeText, formatExactMs } from '#schema/values.ts'
-import { type Fault, FaultUnproven } from '#harness/plugin.ts'
-import { faultDurationMs } from '#schema/fault-lease.ts'
+import { type Fault, FaultUnproven } from '#stacks/plugin.ts'
+import { faultDurationMs } from '#schema/faults/fault-lease.ts'
 import { provisionerFailure } from '#services/shared/reference/provisioner.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { refusalReason } from '#services/shared/reference/refusal.ts'
-import { deviceFault, probeDevice } from './wan-device.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 import { readProvisioner, repairProvisioner } from '../control/device-calls.ts'
+import { deviceFault, probeDevice } from './wan-device.ts'
 
 const device = {
   name: 'provisioner',

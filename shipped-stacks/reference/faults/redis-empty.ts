@@ -2,7 +2,7 @@
 // Kafka topic. The cache refills as orders are read.
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { redisKeys } from '#services/shared/reference/order.ts'
-import { type Target, targetName } from '#schema/service.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
 import {
   ContainerProcesses,
   type Fault,
@@ -11,9 +11,9 @@ import {
   runningContainerNames,
   runningServicesOf,
   servicesOf,
-} from '#harness/plugin.ts'
-import { servicesTarget } from '#schema/faults.ts'
-import { regionOf } from '#schema/fault-target.ts'
+} from '#stacks/plugin.ts'
+import { servicesTarget } from '#schema/faults/faults.ts'
+import { regionOf } from '#schema/faults/fault-target.ts'
 import { type DataSetView, ordersView, proveInEachDataSet } from '../control/data-set-view.ts'
 import { readOrdersEndOffsets, runningTargets } from './stores.ts'
 

@@ -3,7 +3,7 @@
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
-import { type ContainerFacts, type Target, targetName } from '#schema/service.ts'
+import { type ContainerFacts, type Target, targetName } from '#schema/topology/service.ts'
 import {
   ContainerProcesses,
   type Fault,
@@ -11,13 +11,13 @@ import {
   inspectContainers,
   runInside,
   servicesOf,
-} from '#harness/plugin.ts'
-import { claimOn, noClaims, unclaimedTargets } from '#schema/claims.ts'
-import type { LedgerEntry } from '#schema/wan.ts'
-import { servicesTarget } from '#schema/faults.ts'
+} from '#stacks/plugin.ts'
+import { claimOn, noClaims, unclaimedTargets } from '#schema/faults/claims.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
+import { servicesTarget } from '#schema/faults/faults.ts'
 import { servicePorts } from '#services/shared/ports.ts'
-import { describeRecovery } from './stores.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
+import { describeRecovery } from './stores.ts'
 
 const serverProcess = z.object({ pid: z.number(), startedTicks: z.number() })
 const hangDetail = z.object({

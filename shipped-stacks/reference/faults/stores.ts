@@ -6,14 +6,14 @@ import {
   runningContainerNames,
   runningServicesOf,
   servicesOf,
-} from '#harness/plugin.ts'
+} from '#stacks/plugin.ts'
 import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
-import { otherElectors } from '#schema/layout.ts'
+import { otherElectors } from '#schema/topology/layout.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
-import type { LinkClass, Region } from '#schema/sites.ts'
+import type { LinkClass, Region } from '#schema/topology/sites.ts'
 import { type KafkaSession, withTopicPrefix } from '#services/shared/clients/kafka.ts'
-import { type Target, targetName } from '#schema/service.ts'
-import { regionsDependingOn } from '#schema/fault-target.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
+import { regionsDependingOn } from '#schema/faults/fault-target.ts'
 import {
   claimOn,
   type ClaimOwners,
@@ -21,8 +21,8 @@ import {
   noClaims,
   type SharedClaimType,
   unclaimedTargets,
-} from '#schema/claims.ts'
-import { containerFaultStatus } from '#schema/fault-status.ts'
+} from '#schema/faults/claims.ts'
+import { containerFaultStatus } from '#schema/faults/fault-status.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'

@@ -1,6 +1,6 @@
 // Compares Postgres across regions: all rows and columns, including rows from earlier drills.
 import { agentCommandBody, awaitLsnReply } from '#services/shared/reference/agent.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { messageOf } from '#util/errors.ts'
 import type { StoreAgreement } from '../analysis/evidence.ts'
 import {

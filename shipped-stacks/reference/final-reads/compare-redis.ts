@@ -1,6 +1,6 @@
 // Verifies that each region's Redis projection has exactly the orders in the primary's Postgres, with the same values.
 import { z } from 'zod'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { type Order, order } from '#services/shared/reference/order.ts'
 import {

@@ -1,14 +1,14 @@
 // Options, retries and error handling shared by the cross-region store comparisons.
 import type { StoreName } from '#services/shared/reference/stores.ts'
-import type { Layout } from '#schema/layout.ts'
+import type { Layout } from '#schema/topology/layout.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { messageOf } from '#util/errors.ts'
 import { Interrupted, retryUntilSuccess, throwIfInterrupted } from '#util/wait.ts'
 import type { StoreAgreement } from '../analysis/evidence.ts'
+import type { DataSetView } from '../control/data-set-view.ts'
 import { Differences } from './differences.ts'
 import type { RegionPostgres, Row } from './region-postgres.ts'
-import type { DataSetView } from '../control/data-set-view.ts'
 
 export interface ComparisonOptions {
   readonly view: DataSetView

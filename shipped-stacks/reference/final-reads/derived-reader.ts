@@ -1,11 +1,11 @@
 // Interface for reading a derived store (Kafka, Redis, object store) in every live region after a drill.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { messageOf } from '#util/errors.ts'
 import { Interrupted } from '#util/wait.ts'
-import type { StoreContents } from '#schema/final-reads.ts'
+import type { StoreContents } from '#schema/record/final-reads.ts'
 import type { StoreAgreement } from '../analysis/evidence.ts'
-import type { ComparisonOptions } from './comparison.ts'
 import type { DataSetView } from '../control/data-set-view.ts'
+import type { ComparisonOptions } from './comparison.ts'
 
 export interface StoreReadRequest {
   readonly view: DataSetView

@@ -1,6 +1,6 @@
 // Tracks which Kafka events each region has. To save memory, stores each ID once and only a checksum of the contents.
 import { hash } from 'node:crypto'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 
 export interface ObservedEvent {
   readonly eventId: string

@@ -1,13 +1,13 @@
 // Waiting and error handling in the final reads.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { standardLayout } from '#schema/layout.ts'
+import { standardLayout } from '#schema/topology/layout.ts'
 import { messageOf } from '#util/errors.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { ordersDataSet } from '#test/fixtures/reference-layouts.ts'
-import { awaitedWriteIds, type FinalReadOptions, FinalStores } from './final-reads.ts'
-import type { DataSetView } from '../control/data-set-view.ts'
 import { fakeSecrets } from '#test/fixtures/fake-world.ts'
+import type { DataSetView } from '../control/data-set-view.ts'
+import { awaitedWriteIds, type FinalReadOptions, FinalStores } from './final-reads.ts'
 
 void test('events of orders lost in Postgres are not awaited, unless Postgres was not read', () => {
   assert.deepEqual(awaitedWriteIds(['one', 'lost', 'two'], new Set(['two', 'one', 'unacked'])), ['one', 'two'])

@@ -1,5 +1,5 @@
 // Reads the Kafka events that each region received during a drill, and compares them by ID and value.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { retryUntilSuccess, waitUntil } from '#util/wait.ts'
 import type { StoreAgreement } from '../analysis/evidence.ts'
 import { type ComparisonOptions, readWithRetry, runComparison } from './comparison.ts'

@@ -1,12 +1,12 @@
 // Reads the orders topic in one region's Kafka, starting at given offsets.
-import { openRegionKafka, type OpenSession } from '../faults/stores.ts'
 import { eventHeaders } from '#services/shared/bridge.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { FetchedRecord, KafkaSession } from '#services/shared/clients/kafka.ts'
+import { ordersTopic } from '#services/shared/reference/order.ts'
+import { openRegionKafka, type OpenSession } from '../faults/stores.ts'
+import type { DataSetView } from '../control/data-set-view.ts'
 import type { EventTable } from './event-table.ts'
 import { LazySession } from './lazy-session.ts'
-import type { DataSetView } from '../control/data-set-view.ts'
-import { ordersTopic } from '#services/shared/reference/order.ts'
 
 /** End offsets by partition. Valid only for this topic ID, which changes if Kafka loses its data. */
 export interface TopicEnd {

@@ -6,7 +6,7 @@ import {
   findAttachmentsReply,
   type FindAttachmentsReply,
 } from '#services/shared/reference/attachments.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { retryUntilSuccess, waitUntil } from '#util/wait.ts'
 import type { DataSetView } from '../control/data-set-view.ts'
 import { queryObjectStore, readObjectStoreStatus } from '../control/object-stores.ts'

@@ -1,6 +1,6 @@
 // SQL implementation of `TableCopy`. Each statement reads one primary-key range, so that it finishes before a standby
 // would cancel it for a recovery conflict.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { Row } from './region-postgres.ts'
 import type { KeyRange, Rows, TableCopy } from './table-comparison.ts'
 

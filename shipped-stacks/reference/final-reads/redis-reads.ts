@@ -1,5 +1,5 @@
 // Reads each region's Redis projection after a drill and compares it with Postgres.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { waitUntil } from '#util/wait.ts'
 import type { StoreAgreement } from '../analysis/evidence.ts'
 import { describeFullRedisStores, readWorldCapacity } from '../control/capacity.ts'

@@ -1,7 +1,7 @@
 // Reads a region's Redis projection and its applied-event counters through the gateway.
 import { Redis } from 'ioredis'
 import { redisKeys } from '#services/shared/reference/order.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import type { DataSetView } from '../control/data-set-view.ts'
 

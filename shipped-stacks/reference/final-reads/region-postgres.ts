@@ -1,5 +1,5 @@
 // Queries one region's Postgres through the gateway.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { DataSetView } from '../control/data-set-view.ts'
 import { openRegionSession, type RegionSession } from '../control/region-session.ts'
 import { LazySession } from './lazy-session.ts'

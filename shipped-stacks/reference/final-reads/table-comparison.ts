@@ -1,6 +1,6 @@
 // Compares the replicas of a table by a checksum per key range, and row by row only where checksums differ. Only one
 // range is in memory at a time.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { truncateValue, type Differences } from './differences.ts'
 import type { Recheck } from './settling.ts'
 

@@ -1,12 +1,12 @@
 // Generated runbooks are valid for every pattern, and eight runs (16 with disks) cover every scenario and fault kind.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { planFuzz } from '#tools/fuzz/plan.ts'
-import { casesOf } from '#harness/runbook/cases.ts'
-import { checkTopology } from '#harness/runbook/topology-file.ts'
+import { planFuzz } from '#experiments/fuzz/plan.ts'
+import { casesOf } from '#plan/runbook/cases.ts'
+import { checkTopology } from '#plan/topology/topology-file.ts'
 import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { SeededRandom } from '#util/random.ts'
-import { generateFault } from '#tools/fuzz/profile.ts'
+import { generateFault } from '#experiments/fuzz/profile.ts'
 import { linkDegrade } from '#chaos/faults/link-degrade.ts'
 import '#cli/stacks.ts'
 

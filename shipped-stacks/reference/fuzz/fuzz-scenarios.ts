@@ -3,10 +3,10 @@ import { type DataSet, dataSetsOf, portsOf } from '#services/shared/reference/da
 import { hasObjectStores } from '#services/shared/reference/hosts.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { hasClockLibrary, type ReferenceTopology } from '#services/shared/reference/topology.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { SeededRandom } from '#util/random.ts'
-import type { FaultOpening, FuzzScript, StepInput } from '#schema/fuzz.ts'
-import type { FuzzScenario } from '#harness/plugin.ts'
+import type { FaultOpening, FuzzScript, StepInput } from '#schema/runbook/fuzz.ts'
+import type { FuzzScenario } from '#stacks/plugin.ts'
 import { hasStandbySize } from '../control/sizes.ts'
 
 const waitFor = (event: 'steady' | 'resynced' | 'failover-complete'): StepInput => ({

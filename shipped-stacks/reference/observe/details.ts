@@ -1,7 +1,7 @@
 // The reference stack's part of `firedrill status`: epochs, replication, backups and capacity.
-import { electorateOf, mapSites } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
-import type { DetailRow, StackDetails } from '#schema/stack-state.ts'
+import { electorateOf, mapSites } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import type { DetailRow, StackDetails } from '#schema/world/stack-state.ts'
 import { formatMegabytes } from '#schema/values.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'

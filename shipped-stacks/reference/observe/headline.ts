@@ -1,6 +1,6 @@
 // Builds the dashboard's one-line status summary.
-import type { Region } from '#schema/sites.ts'
-import type { StackState } from '#schema/stack-state.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import type { StackState } from '#schema/world/stack-state.ts'
 import {
   isDormant,
   isFenced,

@@ -1,13 +1,15 @@
 // Formats the status of the reference stack for the dashboard.
-import type { StatusContext } from '#harness/plugin.ts'
+import type { StatusContext } from '#stacks/plugin.ts'
 import { formatBytes } from '#schema/values.ts'
-import type { ContainerState, Fact, RegionState, StackState } from '#schema/stack-state.ts'
+import type { ContainerState, Fact, RegionState, StackState } from '#schema/world/stack-state.ts'
 import { modeOf } from '#schema/steering/settings.ts'
-import { mapSites } from '#schema/layout.ts'
+import { mapSites } from '#schema/topology/layout.ts'
 import { describeRecoveryLevel } from '#services/shared/reference/patterns/patterns.ts'
 import type { RecoveryPoint, RecoveryWindow } from '#services/shared/reference/recovery.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { isOpenGap } from '../control/recovery-windows.ts'
+import type { ReferenceWorld } from '../control/data-set-view.ts'
+import { currentEpoch } from '../control/conditions.ts'
 import { headlineOf } from './headline.ts'
 import {
   isDormant,
@@ -19,10 +21,8 @@ import {
   upstreamOf,
   type WorldStatus,
 } from './status.ts'
-import type { ReferenceWorld } from '../control/data-set-view.ts'
 import { type AppObservation, probeWorld } from './probes.ts'
 import { readDetails } from './details.ts'
-import { currentEpoch } from '../control/conditions.ts'
 
 export async function readReferenceState(world: ReferenceWorld, context: StatusContext): Promise<StackState> {
   const [probed, details] = await Promise.all([probeWorld(world, context), context.withDetails && readDetails(world)])

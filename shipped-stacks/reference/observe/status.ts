@@ -1,6 +1,6 @@
 // Values that the dashboard's headline and its regions both derive from the probes.
-import type { Region } from '#schema/sites.ts'
-import type { ContainerState } from '#schema/stack-state.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import type { ContainerState } from '#schema/world/stack-state.ts'
 import { type EpochRecord, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { ProbeResults } from './probes.ts'

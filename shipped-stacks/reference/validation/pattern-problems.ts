@@ -3,8 +3,8 @@ import { homesOf, maxAdditionalDataSets } from '#services/shared/reference/data-
 import { defaultPattern, patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { areasUsing } from '#services/shared/reference/users.ts'
-import { formatSettingValue } from '#schema/topology-difference.ts'
-import type { Problem } from '#harness/plugin.ts'
+import { formatSettingValue } from '#schema/topology/topology-difference.ts'
+import type { Problem } from '#stacks/plugin.ts'
 
 type PatternTopology = Pick<
   ReferenceTopology,

@@ -1,10 +1,10 @@
 // Checks `replicas` and `stores` against the rest of the topology (contributing/protocol.md#data-sets).
 import { firstDataSet } from '#services/shared/reference/data-set.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { storeNames, stores } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import type { Problem } from '#harness/plugin.ts'
-import type { Path } from '#schema/runbook-steps.ts'
+import type { Problem } from '#stacks/plugin.ts'
+import type { Path } from '#schema/runbook/runbook-steps.ts'
 
 type PlacementTopology = Pick<
   ReferenceTopology,

@@ -1,10 +1,10 @@
 // Checks the settings of a reference topology against each other, and derives the ones that a runbook omits.
 import { z } from 'zod'
-import type { Problem, TopologyDraft } from '#harness/plugin.ts'
-import { isRegion, isRemoteArea, regionAt, siteEntries, standardLayout } from '#schema/layout.ts'
+import type { Problem, TopologyDraft } from '#stacks/plugin.ts'
+import { isRegion, isRemoteArea, regionAt, siteEntries, standardLayout } from '#schema/topology/layout.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
-import type { TopologySettings } from '#schema/topology.ts'
+import type { TopologySettings } from '#schema/topology/topology.ts'
 import { explicitLinks, explicitPlacement } from '../deployment/settings.ts'
 import { patternProblems, settingsImpliedByPattern } from './pattern-problems.ts'
 import { placementProblems, unknownRegion } from './placement-problems.ts'

@@ -1,11 +1,11 @@
 import type { Command } from 'commander'
-import { type Leftovers, leftovers, runName } from '#schema/external-data.ts'
-import { localClient } from '#schema/external.ts'
+import { type Leftovers, leftovers, runName } from '#schema/load/external-data.ts'
+import { localClient } from '#schema/topology/external.ts'
 import { EnvironmentError, reasonOf } from '#util/errors.ts'
 import { wrapWords } from '#util/text-table.ts'
 import { defineExternal } from '#stacks/external/definition.ts'
-import { confirm, ExternalRun, newRunName } from '../external-run.ts'
-import { finishCommand, isRunning, readRunEntry, removeRunEntry, writeRunEntry } from '../run-ledger.ts'
+import { confirm, ExternalRun, newRunName } from '../external/external-run.ts'
+import { finishCommand, isRunning, readRunEntry, removeRunEntry, writeRunEntry } from '../external/run-ledger.ts'
 import { createInterruptSignal, print, readInput } from '../shared.ts'
 
 interface Options {

@@ -1,12 +1,12 @@
 import type { Command } from 'commander'
-import { type Definition, loadDefinition, locate } from '#tools/experiment/definition.ts'
-import { isStoredResult } from '#tools/experiment/result.ts'
+import { type Definition, loadDefinition, locate } from '#experiments/definition.ts'
+import { isStoredResult } from '#experiments/result.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { addExperimentOptions, type ExperimentOptions, planWithOptions } from '../experiment-options.ts'
+import { addExperimentOptions, type ExperimentOptions, planWithOptions } from '../options/experiment-options.ts'
 import { runExperiment } from '../experiment.ts'
-import { outOption } from '../out-option.ts'
+import { outOption } from '../options/out-option.ts'
 import { parseSeed, quoteLogsOption, rateParser, worldOption } from '../shared.ts'
-import { runbookSettingOption } from '../topology-options.ts'
+import { runbookSettingOption } from '../options/topology-options.ts'
 
 interface Options extends ExperimentOptions {
   readonly only?: string

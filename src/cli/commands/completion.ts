@@ -1,7 +1,7 @@
 // Generates static completion scripts from the command definitions, so that pressing Tab does not start Node.
 import { Argument, type Command } from 'commander'
-import { shippedTopologies } from '#harness/runbook/topology-file.ts'
-import { shippedRunbooks } from '#harness/runbook/validate.ts'
+import { shippedTopologies } from '#plan/topology/topology-file.ts'
+import { builtInRunbooks } from '#plan/runbook/built-in.ts'
 import { faultKinds } from '#chaos/library.ts'
 import { print } from '../shared.ts'
 
@@ -30,7 +30,7 @@ To enable completion, add one of these lines to your shell's startup file:
   firedrill completion fish | source`,
     )
     .action(async (shell: keyof typeof generators) => {
-      const runbooks = await shippedRunbooks()
+      const runbooks = [...builtInRunbooks().keys()]
       const knownValues = {
         'firedrill run': runbooks,
         'firedrill validate': runbooks,

@@ -10,7 +10,7 @@ export function registerDashboardServer(program: Command): void {
     .action(async ({ world }: { readonly world: string }) => {
       const engine = await requireEngine(hostConfig())
       // Loaded late, because --help imports every command.
-      const { runDashboard } = await import('#tools/dashboard/run-dashboard.ts')
+      const { runDashboard } = await import('#dashboard/run-dashboard.ts')
       await runDashboard({
         world,
         source: engine,

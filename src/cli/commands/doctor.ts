@@ -8,7 +8,7 @@ import { checkPrerequisites, type Finding, finding } from '#world/prerequisites.
 import { checkHosts } from '#world/swarm/placement.ts'
 import { createInterruptSignal, hostConfig, print } from '../shared.ts'
 import { runSmokeTest } from '../smoke-test.ts'
-import { addTopologyOptions, topologyFromOptions, type TopologyOptions } from '../topology-options.ts'
+import { addTopologyOptions, topologyFromOptions, type TopologyOptions } from '../options/topology-options.ts'
 
 export function registerDoctor(program: Command): void {
   addTopologyOptions(program.command('doctor'))

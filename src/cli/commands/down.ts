@@ -6,7 +6,7 @@ import { EnvironmentError } from '#util/errors.ts'
 import { removeWatchdogLog, stopWatchdog } from '#world/stop-watchdog.ts'
 import { createLockOwner } from '#world/locks/lock-owner.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
-import { reportHealedFaults } from '../watchdog.ts'
+import { reportHealedFaults } from '../watchdog/watchdog.ts'
 import { hostConfig, print, printNotice, worldOption } from '../shared.ts'
 
 export function registerDown(program: Command): void {

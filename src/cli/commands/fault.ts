@@ -4,7 +4,7 @@ import {
   faultOfArguments,
   injectManualFault,
   parseFaultArguments,
-} from '#harness/runbook/manual-fault.ts'
+} from '#plan/runbook/manual-fault.ts'
 import { pause } from '#util/wait.ts'
 import { worldLockedError } from '#world/locks/world-lock.ts'
 import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
@@ -14,12 +14,12 @@ import { inspectWorldLock, watchdogActivity } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { faultOf } from '#chaos/library.ts'
 import { checkFaultKind } from '../fault-kind.ts'
-import { formatRoundedDuration } from '../fault-screen.ts'
+import { formatRoundedDuration } from '../output/fault-screen.ts'
 import { sendIfGameDay, stepJsonOption, type StepOptions } from '../game-day-step.ts'
-import { worldTopology } from '../target.ts'
-import { ensureWatchdog } from '../watchdog.ts'
+import { worldTopology } from '../target/target.ts'
+import { ensureWatchdog } from '../watchdog/watchdog.ts'
 import { formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
-import { collectRepeatedOption } from '../topology-options.ts'
+import { collectRepeatedOption } from '../options/topology-options.ts'
 import { registerHeal } from './fault-heal.ts'
 import { registerDrain, registerShiftTraffic } from './fault-traffic.ts'
 

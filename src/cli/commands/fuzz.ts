@@ -1,19 +1,19 @@
 import { type Command, Option } from 'commander'
-import type { DrillResult } from '#harness/drill/run-drill.ts'
-import { describeUnapplied } from '#harness/report/objective-sources.ts'
-import { coverageOf, renderCoverage } from '#tools/fuzz/coverage.ts'
-import { formatLongestOutages, longestOutages } from '#tools/fuzz/longest-outages.ts'
-import { type GeneratedRunbook, type GeneratorSettings, planFuzz } from '#tools/fuzz/plan.ts'
-import { fuzzProfileOf } from '#tools/fuzz/profile.ts'
-import { renderSoak } from '#tools/soak/format.ts'
-import { generateSoak } from '#tools/soak/generate.ts'
-import { defaultSlo, saveSoak } from '#tools/soak/soak-folder.ts'
+import type { DrillResult } from '#run/run-drill.ts'
+import { describeUnapplied } from '#report/content/objective-sources.ts'
+import { coverageOf, renderCoverage } from '#experiments/fuzz/coverage.ts'
+import { formatLongestOutages, longestOutages } from '#experiments/fuzz/longest-outages.ts'
+import { type GeneratedRunbook, type GeneratorSettings, planFuzz } from '#experiments/fuzz/plan.ts'
+import { fuzzProfileOf } from '#experiments/fuzz/profile.ts'
+import { renderSoak } from '#experiments/soak/format.ts'
+import { generateSoak } from '#experiments/soak/generate.ts'
+import { defaultSlo, saveSoak } from '#experiments/soak/soak-folder.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import { listSteps } from '#world/host/progress.ts'
 import { deploymentOf } from '#world/registry.ts'
-import { addCaseOptions, applyCaseOptions, type CaseOptions } from '../case-options.ts'
-import { addOutputOptions, type OutputOptions, prepareOutput } from '../output-options.ts'
+import { addCaseOptions, applyCaseOptions, type CaseOptions } from '../options/case-options.ts'
+import { addOutputOptions, type OutputOptions, prepareOutput } from '../options/output-options.ts'
 import {
   createInterruptSignal,
   integerParser,
@@ -23,14 +23,14 @@ import {
   rateParser,
   worldOption,
 } from '../shared.ts'
-import { addSoakOptions, soakOnlyOptions, type SoakOptions } from '../soak-options.ts'
+import { addSoakOptions, soakOnlyOptions, type SoakOptions } from '../options/soak-options.ts'
 import {
   addTopologyOptions,
   mergeTopologyOptions,
   topologyFromOptions,
   type TopologyOptions,
-} from '../topology-options.ts'
-import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
+} from '../options/topology-options.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../target/world-manager.ts'
 import { printResult } from './run.ts'
 
 interface FuzzOptions extends SoakOptions, CaseOptions, OutputOptions, RecreateOptions, TopologyOptions {

@@ -1,19 +1,19 @@
 import { randomInt } from 'node:crypto'
 import { type Command, Option } from 'commander'
-import type { DrillResult } from '#harness/drill/run-drill.ts'
-import { type GameDaySettings, loadGameDay } from '#harness/runbook/game-day-runbook.ts'
-import { inheritSettings, loadTopology } from '#harness/runbook/topology-file.ts'
-import type { LoadedRunbook } from '#harness/runbook/validate.ts'
-import type { LiveGameDay } from '#schema/game-day.ts'
-import type { Runbook } from '#schema/runbook.ts'
+import type { DrillResult } from '#run/run-drill.ts'
+import { type GameDaySettings, loadGameDay } from '#plan/game-day/game-day-runbook.ts'
+import { inheritSettings, loadTopology } from '#plan/topology/topology-file.ts'
+import type { LoadedRunbook } from '#plan/runbook/validate.ts'
+import type { LiveGameDay } from '#schema/runbook/game-day.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
 import { maxSeed } from '#schema/values.ts'
 import { EnvironmentError, refuseExternal } from '#util/errors.ts'
 import { worldLabel } from '#world/docker/world-containers.ts'
 import { listSteps } from '#world/host/progress.ts'
-import { drillProgress } from '../drill-progress.ts'
-import { checkIntendedStack } from '../intended-stack.ts'
-import { addOutputOptions, type OutputOptions, prepareOutput } from '../output-options.ts'
-import { commandOf, rateOption, type RunSettings, settingsOf } from '../run-settings.ts'
+import { drillProgress } from '../output/drill-progress.ts'
+import { checkIntendedStack } from '../target/intended-stack.ts'
+import { addOutputOptions, type OutputOptions, prepareOutput } from '../options/output-options.ts'
+import { commandOf, rateOption, type RunSettings, settingsOf } from '../options/run-settings.ts'
 import {
   createInterruptSignal,
   durationParser,
@@ -22,8 +22,8 @@ import {
   printNotice,
   worldOption,
 } from '../shared.ts'
-import { addTopologyFile, runbookSettingOption } from '../topology-options.ts'
-import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
+import { addTopologyFile, runbookSettingOption } from '../options/topology-options.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../target/world-manager.ts'
 import { describeGameDay, printGameDayResult, registerControls } from './gameday-controls.ts'
 import { findInheritedTopology } from './run.ts'
 
@@ -90,9 +90,9 @@ async function conduct(
   options: GameDayOptions,
 ): Promise<DrillResult> {
   // The subcommands need neither the drill nor a server.
-  const { GameDay } = await import('#harness/drill/game-day/session.ts')
-  const { BlindExercise } = await import('#harness/drill/game-day/blind.ts')
-  const { listenForSteps } = await import('#harness/drill/game-day/listener.ts')
+  const { GameDay } = await import('#run/game-day/session.ts')
+  const { BlindExercise } = await import('#run/game-day/blind.ts')
+  const { listenForSteps } = await import('#run/game-day/listener.ts')
   const seed = options.seed ?? randomInt(maxSeed)
   const blind = options.blind && new BlindExercise(drillProgress, { seed, durationMs: options.for })
   const gameDay = new GameDay({

@@ -1,6 +1,6 @@
 // Reads logs directly from Docker, so that the command works while the WAN is down.
 import { type Command, Argument } from 'commander'
-import { findShellSecrets } from '#harness/drill/redaction.ts'
+import { findShellSecrets } from '#record/redaction.ts'
 import { redactor } from '#util/secrets.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { readContainerOutput } from '#world/docker/docker-output.ts'
@@ -8,9 +8,9 @@ import { followLogs } from '#world/docker/terminal.ts'
 import { findContainer } from '#world/docker/world-containers.ts'
 import { readRedactor } from '#world/redact.ts'
 import { dockerAt } from '#world/swarm/host-client.ts'
-import { ensureWatchdog } from '../watchdog.ts'
+import { ensureWatchdog } from '../watchdog/watchdog.ts'
 import { hostConfig, createInterruptSignal, print, worldOption } from '../shared.ts'
-import { resolveContainerTarget, worldTopology } from '../target.ts'
+import { resolveContainerTarget, worldTopology } from '../target/target.ts'
 
 export function registerLogs(program: Command): void {
   program

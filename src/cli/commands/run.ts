@@ -8,31 +8,31 @@ import {
   namedResultOf,
   runSuite,
   worstExitCode,
-} from '#harness/drill/suite.ts'
-import type { ConfirmPrompt } from '#harness/drill/live-drill.ts'
-import { renderPlan } from '#harness/drill/plan.ts'
-import { redactCommand, redactRunbook, runbookRedactor } from '#harness/drill/redaction.ts'
-import { renderJunit } from '#harness/report/junit.ts'
-import { reportDrill } from '#harness/report/past-drill.ts'
-import { renderSuiteSummary, renderResultLine } from '#harness/report/summary.ts'
+} from '#run/suite.ts'
+import type { ConfirmPrompt } from '#run/live-drill.ts'
+import { renderPlan } from '#run/dry-run.ts'
+import { redactCommand, redactRunbook, runbookRedactor } from '#record/redaction.ts'
+import { renderJunit } from '#report/ci/junit.ts'
+import { reportDrill } from '#report/stored/past-drill.ts'
+import { renderSuiteSummary, renderResultLine } from '#report/terminal/summary.ts'
 import { enterScope, listSteps, printProgress } from '#world/host/progress.ts'
 import { screenOf } from '#world/host/terminal.ts'
-import { printDrill, reportCommand, withoutCaseSelection } from '../print-drill.ts'
-import type { DrillResult } from '#harness/drill/run-drill.ts'
-import { type LoadedRunbook, loadRunbooks } from '#harness/runbook/validate.ts'
-import { fileOfTopology, loadTopology, reloadTopology, withCurrentDefaults } from '#harness/runbook/topology-file.ts'
-import { dataSetJournals, type Journal } from '#schema/journal.ts'
-import { objectives } from '#schema/runbook.ts'
-import type { Topology } from '#schema/topology.ts'
+import type { DrillResult } from '#run/run-drill.ts'
+import { type LoadedRunbook, loadRunbooks } from '#plan/runbook/validate.ts'
+import { fileOfTopology, loadTopology, reloadTopology, withCurrentDefaults } from '#plan/topology/topology-file.ts'
+import { dataSetJournals, type Journal } from '#schema/journal/journal.ts'
+import { objectives } from '#schema/runbook/runbook.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { RunbookInvalid } from '#harness/runbook/problems.ts'
-import { defaultRunbooks, topologyName } from '#harness/runbook/project.ts'
-import { addCaseOptions, applyCaseOptions, type CaseOptions } from '../case-options.ts'
-import { checkIntendedStack } from '../intended-stack.ts'
-import { canPrompt, promptYesNo } from '../prompt.ts'
-import { readExistingTopology } from '../existing-topology.ts'
-import { drillExternal, type ExternalOptions } from '../external-run.ts'
-import { addOutputOptions, prepareOutput } from '../output-options.ts'
+import { RunbookInvalid } from '#plan/files/problems.ts'
+import { defaultRunbooks, topologyName } from '#plan/runbook/project.ts'
+import { printDrill, reportCommand, withoutCaseSelection } from '../output/print-drill.ts'
+import { addCaseOptions, applyCaseOptions, type CaseOptions } from '../options/case-options.ts'
+import { checkIntendedStack } from '../target/intended-stack.ts'
+import { canPrompt, promptYesNo } from '../output/prompt.ts'
+import { readExistingTopology } from '../target/existing-topology.ts'
+import { drillExternal, type ExternalOptions } from '../external/external-run.ts'
+import { addOutputOptions, prepareOutput } from '../options/output-options.ts'
 import {
   createInterruptSignal,
   formatWorldFlag,
@@ -43,17 +43,17 @@ import {
   stillRunningHint,
   worldOption,
 } from '../shared.ts'
-import { addTopologyFile, runbookSettingOption } from '../topology-options.ts'
-import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
+import { addTopologyFile, runbookSettingOption } from '../options/topology-options.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../target/world-manager.ts'
 import {
   addExperimentOptions,
   addGateOptions,
   type ExperimentOptions,
   isExperiment,
   planFromRunOptions,
-} from '../experiment-options.ts'
-import { commandOf, rateOption, type RunSettings, setsSites, settingsOf } from '../run-settings.ts'
-import { matchRunbooks, type TopologySelection } from '../match-runbooks.ts'
+} from '../options/experiment-options.ts'
+import { commandOf, rateOption, type RunSettings, setsSites, settingsOf } from '../options/run-settings.ts'
+import { matchRunbooks, type TopologySelection } from '../target/match-runbooks.ts'
 
 interface RunOptions extends ExperimentOptions, RecreateOptions, CaseOptions {
   readonly all?: true

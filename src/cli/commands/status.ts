@@ -1,14 +1,14 @@
 import { type Command, Option } from 'commander'
-import { isFaultHidden } from '#harness/drill/game-day/client.ts'
+import { isFaultHidden } from '#run/game-day/client.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
-import { ensureDashboard } from '#tools/dashboard/address.ts'
+import { ensureDashboard } from '#dashboard/address.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
-import { readStatus } from '../read-status.ts'
-import { ensureWatchdog } from '../watchdog.ts'
+import { readStatus } from '../target/read-status.ts'
+import { ensureWatchdog } from '../watchdog/watchdog.ts'
 import { formatWorldFlag, hostConfig, print, worldOption } from '../shared.ts'
-import { formatStatus, hasProblem } from '../status-screen.ts'
-import { outOption, type OutOptions } from '../out-option.ts'
+import { formatStatus, hasProblem } from '../output/status-screen.ts'
+import { outOption, type OutOptions } from '../options/out-option.ts'
 
 interface StatusOptions extends OutOptions {
   readonly world: string
@@ -45,7 +45,7 @@ async function showStatus(options: StatusOptions): Promise<void> {
   if (options.metrics === true) {
     await using world = await openWorldOn(engine.docker, options.world)
     // Loaded late, because --help imports every command.
-    const { renderWorldMetrics } = await import('#tools/metrics/world-metrics.ts')
+    const { renderWorldMetrics } = await import('#dashboard/metrics/world-metrics.ts')
     return print(await renderWorldMetrics(world, options.out))
   }
   if (await isFaultHidden(options.world))

@@ -1,26 +1,26 @@
 import { type Command, Option } from 'commander'
-import { keepWorld } from '#harness/drill/reset/leftover-state.ts'
-import { reloadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
-import { describeTopology } from '#harness/runbook/describe-topology.ts'
+import { keepWorld } from '#run/reset/leftover-state.ts'
+import { reloadTopology, topologyNotes } from '#plan/topology/topology-file.ts'
+import { describeTopology } from '#plan/topology/describe-topology.ts'
 import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { planUp } from '#world/up.ts'
-import { runbookDefaultsShape } from '#schema/runbook.ts'
-import type { Topology } from '#schema/topology.ts'
+import { runbookDefaultsShape } from '#schema/runbook/runbook.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import { removeOldImages } from '#world/images/old-images.ts'
-import { describeStack, stackOf } from '#harness/registry.ts'
+import { describeStack, stackOf } from '#plugins/registry.ts'
 import { imagesOf } from '#world/registry.ts'
 import { createInterruptSignal, formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
-import { readExistingTopology } from '../existing-topology.ts'
+import { readExistingTopology } from '../target/existing-topology.ts'
 import {
   addTopologyOptions,
   mergeTopologyOptions,
   topologyFromOptions,
   type TopologyOptions,
-} from '../topology-options.ts'
-import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
-import { composeText } from '../compose-text.ts'
+} from '../options/topology-options.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../target/world-manager.ts'
+import { composeText } from '../target/compose-text.ts'
 import { plugins } from '../plugins.ts'
 
 interface UpOptions extends TopologyOptions, RecreateOptions {

@@ -3,27 +3,27 @@ import { realpath } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
 import { type Command, Option } from 'commander'
-import type { DrillResult } from '#harness/drill/run-drill.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
-import { byDefault, sourceOf, statementsIn } from '#harness/runbook/limits.ts'
+import type { DrillResult } from '#run/run-drill.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import { byDefault, sourceOf, statementsIn } from '#plan/runbook/limits.ts'
 import { requireExternal } from '#databases/registry.ts'
 import { parseDatabaseUrl } from '#databases/url.ts'
-import { registerStack } from '#harness/registry.ts'
-import { defaultMaxRate, localArea } from '#schema/external.ts'
-import { runName } from '#schema/external-data.ts'
-import type { Journal } from '#schema/journal.ts'
-import { resultOf } from '#schema/rules.ts'
-import { type Runbook, runbook as runbookSchema } from '#schema/runbook.ts'
+import { registerStack } from '#plugins/registry.ts'
+import { defaultMaxRate, localArea } from '#schema/topology/external.ts'
+import { runName } from '#schema/load/external-data.ts'
+import type { Journal } from '#schema/journal/journal.ts'
+import { resultOf } from '#schema/journal/rules.ts'
+import { type Runbook, runbook as runbookSchema } from '#schema/runbook/runbook.ts'
 import { maxDrillMs } from '#schema/values.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { defineExternal, type ExternalDefinition } from '#stacks/external/definition.ts'
 import { watchPlan } from '#stacks/external/watch-plan.ts'
 import { type ProcessLock, tryLock } from '#world/host/process-lock.ts'
-import { drillProgress } from '../drill-progress.ts'
-import { ExternalRun } from '../external-run.ts'
-import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
-import { writeJunitError } from '../output-file.ts'
-import { finishCommand, readRunEntry } from '../run-ledger.ts'
+import { drillProgress } from '../output/drill-progress.ts'
+import { ExternalRun } from '../external/external-run.ts'
+import { outOption, type OutOptions, requireWritableOut } from '../options/out-option.ts'
+import { writeJunitError } from '../output/output-file.ts'
+import { finishCommand, readRunEntry } from '../external/run-ledger.ts'
 import '../database-plugins.ts'
 import {
   createInterruptSignal,
@@ -184,8 +184,8 @@ async function watch(url: string, options: Options): Promise<void> {
   requireWritableOut(options)
   await using run = await ExternalRun.start(...opening)
   await loadStack()
-  const { runCases } = await import('#harness/drill/run-cases.ts')
-  const { WatchScreen } = await import('../watch-screen.ts')
+  const { runCases } = await import('#run/run-cases.ts')
+  const { WatchScreen } = await import('../output/watch-screen.ts')
   await using resources = new AsyncDisposableStack()
   let resumable: string | undefined
   const screen = new WatchScreen(async (folder) => {
@@ -227,7 +227,7 @@ function isVerified(journal: Journal): boolean {
 
 /** @throws EnvironmentError unless the folder is that of a watch */
 async function readWatch(folder: string): Promise<DrillRecord> {
-  const { readCheckpoint } = await import('#harness/drill/checkpoints.ts')
+  const { readCheckpoint } = await import('#run/checkpoints.ts')
   try {
     const record = await readCheckpoint(folder)
     if (!runName.safeParse(record.world).success) throw new Error('it belongs to another kind of drill')
@@ -253,12 +253,12 @@ async function resume(url: string, stated: string, options: Options): Promise<vo
   const settings = { 'max-rate': options.maxRate ?? maxRate, 'read-only': isReadOnly, environment }
   const definition = readInput('', () => defineExternal(url, settings))
   await using run = await ExternalRun.connect(definition, world)
-  const { readJournal } = await import('#harness/report/past-drill.ts')
+  const { readJournal } = await import('#report/stored/past-drill.ts')
   const earlier = existsSync(join(folder, 'manifest.json')) ? await readJournal(folder) : null
   // The keys may have been removed since.
   if (earlier !== null && isVerified(earlier)) return await conclude(run, { journal: earlier, folder }, options)
 
-  const { reportRecord, resumeRecord } = await import('#harness/drill/checkpoints.ts')
+  const { reportRecord, resumeRecord } = await import('#run/checkpoints.ts')
   const record = await resumeRecord(run.world, folder, drillProgress)
   if (targetOf(definition) !== runbook.parameters['target'] && record.finalReads.primary?.keys.size === 0)
     throw new EnvironmentError(

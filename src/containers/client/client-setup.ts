@@ -1,4 +1,4 @@
-// Connects a load client to the driver in its settings, and serves the routes of src/schema/driver.ts.
+// Connects a load client to the driver in its settings, and serves the routes of src/schema/load/driver.ts.
 import { appendFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import type { FastifyInstance, FastifyReply } from 'fastify'
@@ -11,9 +11,9 @@ import {
   type WorkloadSettings,
   workloadSettings,
   type WrittenKey,
-} from '#schema/driver.ts'
-import { keySearchRequest, visitRequest } from '#schema/search.ts'
-import { type Area, ports } from '#schema/sites.ts'
+} from '#schema/load/driver.ts'
+import { keySearchRequest, visitRequest } from '#schema/load/search.ts'
+import { type Area, ports } from '#schema/topology/sites.ts'
 import { addEventsRoute, EventLog } from '#util/event-log.ts'
 import { issuedSecretsFile, marksOf } from '#util/issued-secrets.ts'
 import type { Log } from '#util/log.ts'

@@ -2,8 +2,8 @@
 import type { OpenDatabase } from '#databases/database.ts'
 import { databaseOf, requireExternal } from '#databases/registry.ts'
 import { parseDatabaseUrl } from '#databases/url.ts'
-import type { DatabaseUrl } from '#schema/database-url.ts'
-import { type ClientSettings, driverCommandPort, type DriverSettings } from '#schema/driver.ts'
+import type { DatabaseUrl } from '#schema/topology/database-url.ts'
+import { type ClientSettings, driverCommandPort, type DriverSettings } from '#schema/load/driver.ts'
 import { Attempt, invokeWith } from './drivers/attempt.ts'
 import {
   type Connector,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { DropRequest } from '#schema/database-failover.ts'
+import type { DropRequest } from '#schema/faults/database-failover.ts'
 import { dropReplies } from './drop-replies.ts'
 
 /**

@@ -3,7 +3,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientSession, CommitGate } from '#databases/database.ts'
-import { type DroppedReplies, type DropRequest, failoverPorts } from '#schema/database-failover.ts'
+import { type DroppedReplies, type DropRequest, failoverPorts } from '#schema/faults/database-failover.ts'
 
 /** The time from the first commit in which further ones are chosen, and in which a pool may grow. */
 const windowMs = 400

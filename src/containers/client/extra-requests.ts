@@ -1,8 +1,8 @@
 // Sends the workload's requests from concurrent clients, each of which waits for its response. They enter no record.
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ExtraReplies, ExtraRequests } from '#schema/operation.ts'
-import type { Area } from '#schema/sites.ts'
+import type { ExtraReplies, ExtraRequests } from '#schema/load/operation.ts'
+import type { Area } from '#schema/topology/sites.ts'
 import { monotonicNs } from '#util/clock.ts'
 import type { Driver, Invocation } from './drivers/driver.ts'
 import { createMix, workloadFor } from './workloads/mix.ts'

@@ -1,4 +1,4 @@
-// The routes of src/schema/database-failover.ts. The load client serves them because it has the database's password.
+// The routes of src/schema/faults/database-failover.ts. The load client serves them because it has the database's password.
 import { lookup } from 'node:dns/promises'
 import type { FastifyInstance } from 'fastify'
 import type { FailoverSession } from '#databases/database.ts'
@@ -10,8 +10,8 @@ import {
   type ProbedConnection,
   type ProbeReply,
   probeRequest,
-} from '#schema/database-failover.ts'
-import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
+} from '#schema/faults/database-failover.ts'
+import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts'
 import { messageOf } from '#util/errors.ts'
 import { expectShape } from '#util/malformed.ts'
 import { Attempt, connectTimeoutMs } from './drivers/attempt.ts'

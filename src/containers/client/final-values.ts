@@ -1,7 +1,7 @@
 // Serves POST /final-values for every driver.
 import type { z } from 'zod'
-import type { Area } from '#schema/sites.ts'
-import { type finalValuesReply, type finalValuesRequest, readValue } from '#schema/workload.ts'
+import type { Area } from '#schema/topology/sites.ts'
+import { type finalValuesReply, type finalValuesRequest, readValue } from '#schema/load/workload.ts'
 import { messageOf } from '#util/errors.ts'
 import { type Driver, finalReadTimeoutMs, inBatches } from './drivers/driver.ts'
 

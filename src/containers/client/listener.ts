@@ -1,7 +1,7 @@
 // The control API of a load client, which runs a load plan and logs the outcome of every operation.
 import { randomUUID } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
-import type { Layout } from '#schema/layout.ts'
+import type { Layout } from '#schema/topology/layout.ts'
 import {
   extraRequests,
   loadEnd,
@@ -11,9 +11,9 @@ import {
   type LoadPlan,
   type LoadStatus,
   type Operation,
-} from '#schema/operation.ts'
-import type { Area } from '#schema/sites.ts'
-import { finalValuesRequest } from '#schema/workload.ts'
+} from '#schema/load/operation.ts'
+import type { Area } from '#schema/topology/sites.ts'
+import { finalValuesRequest } from '#schema/load/workload.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { createControlListener } from '#util/control-listener.ts'
 import type { Log } from '#util/log.ts'

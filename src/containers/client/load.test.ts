@@ -1,8 +1,8 @@
 // Scheduling and termination of the load generator, on the real clock.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { standardLayout } from '#schema/layout.ts'
-import type { LoadPlan, Operation } from '#schema/operation.ts'
+import { standardLayout } from '#schema/topology/layout.ts'
+import type { LoadPlan, Operation } from '#schema/load/operation.ts'
 import { arrivals, countArrivalsBefore } from '#util/arrivals.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { na } from '#test/fixtures/layouts.ts'

@@ -1,7 +1,7 @@
 // Open-loop load generator: sends each operation on schedule, without waiting for earlier ones, and records the outcome.
-import type { Layout } from '#schema/layout.ts'
-import { firstProbeSeq, isTimeout, type LoadPlan, type LoadStatus, type Operation } from '#schema/operation.ts'
-import type { Area } from '#schema/sites.ts'
+import type { Layout } from '#schema/topology/layout.ts'
+import { firstProbeSeq, isTimeout, type LoadPlan, type LoadStatus, type Operation } from '#schema/load/operation.ts'
+import type { Area } from '#schema/topology/sites.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { arrivals, type Arrival } from '#util/arrivals.ts'
 import { Backoff } from './backoff.ts'

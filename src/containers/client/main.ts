@@ -1,7 +1,7 @@
 // Entry point of an area's load clients, one per data set.
 import type { Database } from '#databases/database.ts'
-import { workloadFile, workloadSettings } from '#schema/driver.ts'
-import { areasOf } from '#schema/layout.ts'
+import { workloadFile, workloadSettings } from '#schema/load/driver.ts'
+import { areasOf } from '#schema/topology/layout.ts'
 import { loadClientConfig, loadSecrets, loadSteeringConfig } from '#util/config.ts'
 import { readJsonFile } from '#util/files.ts'
 import { createLog } from '#util/log.ts'

@@ -1,6 +1,6 @@
 // Prometheus metrics of a load client, accumulated over all plans since the process started.
 import { Counter, Histogram, Registry } from 'prom-client'
-import type { LoadStatus } from '#schema/operation.ts'
+import type { LoadStatus } from '#schema/load/operation.ts'
 import { registerGauge } from '#util/metrics.ts'
 import type { OperationLog } from './operation-log.ts'
 

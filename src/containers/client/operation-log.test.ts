@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { promisify } from 'node:util'
-import { operation, type Operation } from '#schema/operation.ts'
+import { operation, type Operation } from '#schema/load/operation.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { createOperationLog } from './operation-log.ts'
 

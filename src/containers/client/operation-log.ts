@@ -1,5 +1,5 @@
 // Bounded log of one plan's operations, as NDJSON lines in completion order. The oldest lines are dropped first.
-import type { Operation } from '#schema/operation.ts'
+import type { Operation } from '#schema/load/operation.ts'
 
 /** Holds over 30 minutes at 300 operations/s (about 350 bytes each), in case the harness cannot fetch them. */
 export const maxOperations = 600_000

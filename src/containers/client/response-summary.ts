@@ -1,5 +1,5 @@
 // Prepares the response to a failed test request for an error message.
-import type { ResponseSummary } from '#schema/http-template.ts'
+import type { ResponseSummary } from '#schema/load/http-template.ts'
 import { tryReadFile } from '#util/files.ts'
 import { issuedSecretsFile, redactMarked } from '#util/issued-secrets.ts'
 import { startOfBody } from '#util/page-text.ts'

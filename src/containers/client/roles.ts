@@ -1,5 +1,5 @@
 // Polls the roles of the database servers in the client's own region, which a partition between regions cannot hide.
-import type { ClientSettings, MemberRole, Peers } from '#schema/driver.ts'
+import type { ClientSettings, MemberRole, Peers } from '#schema/load/driver.ts'
 import { repeat, type Repetition } from '#util/repeat.ts'
 import { loadRoleProbe } from './create-driver.ts'
 import { Endpoint, type ServerStatus } from './drivers/endpoint.ts'

@@ -1,7 +1,7 @@
 // Probes a store that has no driver. Without its protocol, an accepted connection counts as writable.
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import type { DatabaseHost } from '#schema/database-url.ts'
+import type { DatabaseHost } from '#schema/topology/database-url.ts'
 import type { Attempt } from './drivers/attempt.ts'
 
 /** @throws if the connection is not established before the deadline */

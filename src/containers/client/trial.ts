@@ -1,5 +1,5 @@
 // Runs the readiness test with a temporary driver, and returns its requests and responses without secrets.
-import type { TrialReply, TrialRequest } from '#schema/driver.ts'
+import type { TrialReply, TrialRequest } from '#schema/load/driver.ts'
 import { findSecrets, redactor } from '#util/secrets.ts'
 import type { Observer } from './drivers/driver.ts'
 import { createDriver } from './create-driver.ts'

@@ -1,10 +1,10 @@
 // Tests a driver before its results are trusted: a written key must be found, and an unwritten key must not.
 import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
-import type { VerifyProblem, VerifyRequest, WrittenKey } from '#schema/driver.ts'
-import { effectHint } from '#schema/effect.ts'
-import { isNamedRequest } from '#schema/http-template.ts'
-import { isSharedWorkload, readTypes, type SharedWorkloadName } from '#schema/workload.ts'
+import type { VerifyProblem, VerifyRequest, WrittenKey } from '#schema/load/driver.ts'
+import { effectHint } from '#schema/load/effect.ts'
+import { isNamedRequest } from '#schema/load/http-template.ts'
+import { isSharedWorkload, readTypes, type SharedWorkloadName } from '#schema/load/workload.ts'
 import { pollFor } from '#util/wait.ts'
 import { Attempt } from './drivers/attempt.ts'
 import {

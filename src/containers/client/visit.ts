@@ -1,5 +1,5 @@
 // Sends the GET requests of the search for a workload. Like a check, it keeps no cookie and follows no redirect.
-import type { VisitReply, VisitRequest } from '#schema/search.ts'
+import type { VisitReply, VisitRequest } from '#schema/load/search.ts'
 import { messageOf } from '#util/errors.ts'
 import { Attempt } from './drivers/attempt.ts'
 import type { Observer } from './drivers/driver.ts'

@@ -1,5 +1,5 @@
 // Turns the kernel's cumulative counters into readings for consecutive intervals.
-import type { CpuReading } from '#schema/cpu-wait.ts'
+import type { CpuReading } from '#schema/record/cpu-wait.ts'
 import type { ContainerCounters, Kernel } from './kernel.ts'
 
 interface ContainerSnapshot extends ContainerCounters {

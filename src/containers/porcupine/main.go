@@ -1,4 +1,4 @@
-// Checks register histories with Porcupine. src/harness/drill/final-state/linearizability.ts writes the input file and parses the output.
+// Checks register histories with Porcupine. src/run/final-state/linearizability.ts writes the input file and parses the output.
 package main
 
 import (

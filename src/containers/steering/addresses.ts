@@ -1,8 +1,8 @@
-// Maps IPv4 addresses to sites and regions, for per-site networks (src/schema/site-networks.ts) and for shared ones.
+// Maps IPv4 addresses to sites and regions, for per-site networks (src/schema/world/site-networks.ts) and for shared ones.
 import { lookup } from 'node:dns/promises'
-import { isRemoteArea, remoteAreasOf, siteIndex, siteKeys, sitesOf } from '#schema/layout.ts'
-import { hostBits, siteOfOctet } from '#schema/site-networks.ts'
-import type { Region, Site } from '#schema/sites.ts'
+import { isRemoteArea, remoteAreasOf, siteIndex, siteKeys, sitesOf } from '#schema/topology/layout.ts'
+import { hostBits, siteOfOctet } from '#schema/world/site-networks.ts'
+import type { Region, Site } from '#schema/topology/sites.ts'
 import type { SteeringConfig } from '#util/config.ts'
 
 type Config = Pick<SteeringConfig, 'topology' | 'origins' | 'addressPlan'>

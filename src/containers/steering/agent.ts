@@ -5,7 +5,7 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { ports } from '#schema/sites.ts'
+import { ports } from '#schema/topology/sites.ts'
 import * as api from '#schema/steering/agent.ts'
 import { loadSecrets, loadSteeringConfig, type SteeringConfig } from '#util/config.ts'
 import { createControlListener } from '#util/control-listener.ts'
@@ -56,7 +56,7 @@ export class SteeringAgent extends EventEmitter<{ change: [] }> {
     return this.#failures.has(mode)
   }
 
-  /** Adds an event to the timeline; see src/schema/timeline.ts. */
+  /** Adds an event to the timeline; see src/schema/record/timeline.ts. */
   record(kind: string, reason: string, detail: Readonly<Record<string, unknown>>): void {
     this.#events.add(kind, undefined, reason, detail)
   }

@@ -1,8 +1,8 @@
 // An agent's own view of the regions' health. It needs no control plane, so steering continues when that is down.
 import { EventEmitter } from 'node:events'
 import { connect } from 'node:net'
-import { nearestRegion, valueForSite } from '#schema/layout.ts'
-import { ports, type Region } from '#schema/sites.ts'
+import { nearestRegion, valueForSite } from '#schema/topology/layout.ts'
+import { ports, type Region } from '#schema/topology/sites.ts'
 import type { AgentStatus, HealthLevel, Origins } from '#schema/steering/agent.ts'
 import { parseReadiness, type RegionReadiness } from '#schema/steering/readiness.ts'
 import { attemptRequest, createConnectionPool } from '#util/attempt.ts'

@@ -2,7 +2,7 @@
 // CONFIG_INET_DIAG_DESTROY, which some kernels lack. Any data on the port `relayControl` closes them.
 // Usage: node main.ts STORE_PORT STORE_HOST
 import { connect, createServer, type Socket } from 'node:net'
-import { failoverPorts } from '#schema/database-failover.ts'
+import { failoverPorts } from '#schema/faults/database-failover.ts'
 
 const store = { port: Number(process.argv[2]), host: process.argv[3], noDelay: true, allowHalfOpen: true }
 const pollMs = 100

@@ -1,7 +1,7 @@
 // Maps addresses to sites: by a table of shared addresses, or by the module that a stack names in FIREDRILL_ADDRESSING.
-import type { SharedNetwork } from '#schema/shared-network.ts'
-import { linkClasses, packetClass, type Site } from '#schema/sites.ts'
-import type { RemoteHost, TransitNetwork } from '#schema/hosts.ts'
+import type { SharedNetwork } from '#schema/world/shared-network.ts'
+import { linkClasses, packetClass, type Site } from '#schema/topology/sites.ts'
+import type { RemoteHost, TransitNetwork } from '#schema/topology/hosts.ts'
 import type { TestbedConfig } from '#util/config.ts'
 import { parseAddress } from '#util/ipv4-address.ts'
 import { importStackModule } from '#containers/stack-module.ts'

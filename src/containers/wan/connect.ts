@@ -2,7 +2,7 @@
 import { type IncomingMessage, STATUS_CODES } from 'node:http'
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { SharedNetwork } from '#schema/shared-network.ts'
+import type { SharedNetwork } from '#schema/world/shared-network.ts'
 import type { Log } from '#util/log.ts'
 import { MalformedRequest } from '#util/malformed.ts'
 

@@ -1,6 +1,6 @@
 // Reads the Docker host's CPU times. /proc/stat in a container covers the whole host, even if the harness runs elsewhere.
 import { readFileSync } from 'node:fs'
-import type { CpuTimes } from '#schema/wan.ts'
+import type { CpuTimes } from '#schema/world/wan.ts'
 
 /**
  * @param stat content of /proc/stat (proc_stat(5)). Its first line lists user, nice, system, idle, iowait, irq, softirq

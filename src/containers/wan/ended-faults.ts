@@ -1,5 +1,5 @@
 // Remembers when and why recent faults ended, so that a poller can learn the exact time afterwards.
-import type { EndedFault } from '#schema/wan.ts'
+import type { EndedFault } from '#schema/world/wan.ts'
 
 /** Far more than the number of faults that can end between two polls. */
 const maxEntries = 500

@@ -1,6 +1,6 @@
 // Selects packets by address and port, for faults between services. Each filter has a link of its own, which a packet
 // crosses before the link between its sites. The main thread writes the filters, and the data plane reads them.
-import { discardPort, filterProbePort, maxFilterAddresses, type PacketFilter } from '#schema/wan.ts'
+import { discardPort, filterProbePort, maxFilterAddresses, type PacketFilter } from '#schema/world/wan.ts'
 import { parseAddress } from '#util/ipv4-address.ts'
 import { ipv4 } from './ipv4.ts'
 

@@ -1,21 +1,21 @@
 // Tests the link model with synthetic packets: class, delay, ordering, loss, bandwidth, cuts and counters.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { sitesOf } from '#schema/layout.ts'
+import * as fc from 'fast-check'
+import { sitesOf } from '#schema/topology/layout.ts'
 import { addressOf } from '#services/shared/site-addresses.ts'
-import { type LinkClass, linkClasses, type Site } from '#schema/sites.ts'
+import { type LinkClass, linkClasses, type Site } from '#schema/topology/sites.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
-import type { LinkChange } from '#schema/wan.ts'
+import type { LinkChange } from '#schema/world/wan.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { standardPlan } from '#test/fixtures/reference-layouts.ts'
 import { createRandom } from '#util/random.ts'
 import { siteAddressing } from '#services/wan/site-addressing.ts'
-import { slotBytes } from './delay-queue.ts'
 import { parseAddress } from '#util/ipv4-address.ts'
+import { slotBytes } from './delay-queue.ts'
 import { Forwarder, queueLimitBytes } from './forwarder.ts'
 import { addLayers, effectiveSetting, type Layer } from './layers.ts'
 import { createSharedMemory, SharedTable } from './shared-table.ts'
-import * as fc from 'fast-check'
 
 const sites = sitesOf(standardPlan)
 const nobody = new Set<never>()

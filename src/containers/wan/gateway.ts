@@ -1,9 +1,9 @@
 // The gateway is the harness's out-of-band API: links, counters, ledger, locks and tunnels.
 import type { FastifyInstance } from 'fastify'
-import { type Layout, sitesOf } from '#schema/layout.ts'
-import type { SharedNetwork } from '#schema/shared-network.ts'
-import { type LinkChange, linkRequest } from '#schema/wan.ts'
-import type { WanSnapshot } from '#schema/wan-snapshot.ts'
+import { type Layout, sitesOf } from '#schema/topology/layout.ts'
+import type { SharedNetwork } from '#schema/world/shared-network.ts'
+import { type LinkChange, linkRequest } from '#schema/world/wan.ts'
+import type { WanSnapshot } from '#schema/world/wan-snapshot.ts'
 import { createControlListener, sameText } from '#util/control-listener.ts'
 import type { Log } from '#util/log.ts'
 import { expectShape, expectSite, MalformedRequest } from '#util/malformed.ts'

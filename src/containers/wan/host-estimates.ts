@@ -2,9 +2,9 @@
 // and 10). The exchanges take the same path as the world's packets.
 import { createSocket } from 'node:dgram'
 import { z } from 'zod'
-import { clockRequestIntervalMs, type HostEstimate, type TransitNetwork } from '#schema/hosts.ts'
-import { ports } from '#schema/sites.ts'
-import { cpuTimes } from '#schema/wan.ts'
+import { clockRequestIntervalMs, type HostEstimate, type TransitNetwork } from '#schema/topology/hosts.ts'
+import { ports } from '#schema/topology/sites.ts'
+import { cpuTimes } from '#schema/world/wan.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { repeat } from '#util/repeat.ts'
 import { parseJson } from '#util/parse-json.ts'

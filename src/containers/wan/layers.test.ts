@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { baseDelayMs, siteEntries, sitesOf, standardLayout } from '#schema/layout.ts'
-import { linkClasses, type Region } from '#schema/sites.ts'
-import type { LinkChange } from '#schema/wan.ts'
+import { baseDelayMs, siteEntries, sitesOf, standardLayout } from '#schema/topology/layout.ts'
+import { linkClasses, type Region } from '#schema/topology/sites.ts'
+import type { LinkChange } from '#schema/world/wan.ts'
 import { a, b, c, eu, na } from '#test/fixtures/layouts.ts'
 import {
   addLayers,

@@ -1,7 +1,7 @@
 // Link settings as layers: base, then changes in order of arrival. Pure; time is passed in.
-import { baseDelayMs, electorateOf, type Layout } from '#schema/layout.ts'
-import type { LinkClass, Site } from '#schema/sites.ts'
-import type { LinkChange, LinkSetting } from '#schema/wan.ts'
+import { baseDelayMs, electorateOf, type Layout } from '#schema/topology/layout.ts'
+import type { LinkClass, Site } from '#schema/topology/sites.ts'
+import type { LinkChange, LinkSetting } from '#schema/world/wan.ts'
 
 /** The combined settings for one traffic class on one directed link. */
 export interface EffectiveSetting extends Required<{

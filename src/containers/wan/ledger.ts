@@ -2,7 +2,13 @@
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { monotonicNs } from '#util/clock.ts'
-import { healFailureRequest, ledgerEntry, type LedgerEntry, type LedgerHistory, renewRequest } from '#schema/wan.ts'
+import {
+  healFailureRequest,
+  ledgerEntry,
+  type LedgerEntry,
+  type LedgerHistory,
+  renewRequest,
+} from '#schema/world/wan.ts'
 import { expectShape, MalformedRequest } from '#util/malformed.ts'
 import { readJson, writeDurably } from './durable.ts'
 

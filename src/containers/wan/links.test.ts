@@ -1,7 +1,7 @@
 // Flapping and expiry of link changes, on the real clock.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { sitesOf, standardLayout } from '#schema/layout.ts'
+import { sitesOf, standardLayout } from '#schema/topology/layout.ts'
 import { createLog } from '#util/log.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { addLayers, renewLayers } from './layers.ts'

@@ -1,8 +1,8 @@
 // Current link state: stores the layers, handles flapping and expiry, and publishes the result to the shared table.
-import type { Layout } from '#schema/layout.ts'
-import { linkClasses, type Site } from '#schema/sites.ts'
-import type { Counters, FilterCounters, LinkChange, LinksReply } from '#schema/wan.ts'
-import type { WanSnapshot } from '#schema/wan-snapshot.ts'
+import type { Layout } from '#schema/topology/layout.ts'
+import { linkClasses, type Site } from '#schema/topology/sites.ts'
+import type { Counters, FilterCounters, LinkChange, LinksReply } from '#schema/world/wan.ts'
+import type { WanSnapshot } from '#schema/world/wan-snapshot.ts'
 import { monotonicMs, monotonicNs } from '#util/clock.ts'
 import type { Log } from '#util/log.ts'
 import { MalformedRequest } from '#util/malformed.ts'

@@ -1,4 +1,4 @@
-// The leases on a world's locks (src/schema/locks.ts). A change of owner is persisted before it is acknowledged.
+// The leases on a world's locks (src/schema/world/locks.ts). A change of owner is persisted before it is acknowledged.
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import {
@@ -11,10 +11,10 @@ import {
   renewLeaseRequest,
   type StoredLocks,
   storedLocks,
-} from '#schema/locks.ts'
+} from '#schema/world/locks.ts'
 import { expectShape } from '#util/malformed.ts'
-import { readJson, writeDurably } from './durable.ts'
 import { repeat } from '#util/repeat.ts'
+import { readJson, writeDurably } from './durable.ts'
 
 const maxHealedNotes = 100
 const byName = z.object({ name: z.enum(lockNames) })

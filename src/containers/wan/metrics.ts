@@ -1,6 +1,6 @@
 // Prometheus metrics of the WAN, served at the gateway. Packet counters come from the data plane's shared memory.
 import { Registry } from 'prom-client'
-import type { Counters, LedgerEntry, LinksReply } from '#schema/wan.ts'
+import type { Counters, LedgerEntry, LinksReply } from '#schema/world/wan.ts'
 import { registerCounters, registerGauges } from '#util/metrics.ts'
 
 export interface WanMetricSources {

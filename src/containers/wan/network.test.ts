@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { sitesOf } from '#schema/layout.ts'
+import { sitesOf } from '#schema/topology/layout.ts'
 import { standardPlan } from '#test/fixtures/reference-layouts.ts'
 import { siteAddressing, wanAddress } from '#services/wan/site-addressing.ts'
 import { connectTarget } from './connect.ts'

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
-import { wanSysctls } from '#schema/wan.ts'
+import { wanSysctls } from '#schema/world/wan.ts'
 import { retryUntilSuccess } from '#util/wait.ts'
 import type { Addressing, Attachment } from './addressing.ts'
 import { announceAddresses } from './arp.ts'

@@ -1,8 +1,8 @@
 // Memory shared by the main thread and the data plane: effective settings and counters for each link and class.
 // New settings are written to a spare table and activated by one atomic store, so they all take effect together.
-import type { TransitNetwork } from '#schema/hosts.ts'
-import { linkClasses, type LinkClass, type Site } from '#schema/sites.ts'
-import type { LinkSetting } from '#schema/wan.ts'
+import type { TransitNetwork } from '#schema/topology/hosts.ts'
+import { linkClasses, type LinkClass, type Site } from '#schema/topology/sites.ts'
+import type { LinkSetting } from '#schema/world/wan.ts'
 import { Filter, filterBytes, filterCount } from './filters.ts'
 import { type EffectiveSetting, unshaped } from './layers.ts'
 

@@ -1,7 +1,7 @@
 // Entry point of an uplink, a remote host's end of the WAN. Argument: HOST. The kernel forwards the packets; this process
 // only installs the routes and answers clock requests.
 import { createSocket } from 'node:dgram'
-import { ports } from '#schema/sites.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { loadTestbedConfig } from '#util/config.ts'
 import { readCpuTimes } from './cpu-times.ts'

@@ -1,6 +1,6 @@
 // Connections for `etcd:` URLs, through the JSON gateway. Keys have the prefix `firedrill/`. An item is `KEY/ID`.
-import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/database-url.ts'
-import { requiresTls } from '#schema/tls-settings.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
+import { requiresTls } from '#schema/topology/tls-settings.ts'
 import { createConnectionPool } from '#util/attempt.ts'
 import { missingGrant, rejectedLogin } from '#containers/client/drivers/access-errors.ts'
 import { Attempt, connectTimeoutMs } from '#containers/client/drivers/attempt.ts'

@@ -1,6 +1,6 @@
 // An external etcd cluster. Every write adds a revision, and a member that reaches its quota makes the whole cluster
 // read-only, so writes pause well before that.
-import type { DatabaseUrl } from '#schema/database-url.ts'
+import type { DatabaseUrl } from '#schema/topology/database-url.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { Result } from '#containers/client/drivers/driver.ts'

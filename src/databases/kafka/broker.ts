@@ -1,6 +1,6 @@
 // Connects to a broker of a `kafka:` URL, and classifies its errors.
-import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
-import { requiresTls } from '#schema/tls-settings.ts'
+import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts'
+import { requiresTls } from '#schema/topology/tls-settings.ts'
 import { messageOf } from '#util/errors.ts'
 import { missingGrant, rejectedLogin } from '#containers/client/drivers/access-errors.ts'
 import { type Attempt, connectTimeoutMs } from '#containers/client/drivers/attempt.ts'

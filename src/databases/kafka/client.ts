@@ -8,7 +8,7 @@ import ConnectionPool from 'kafkajs/src/network/connectionPool.js'
 import Decoder from 'kafkajs/src/protocol/decoder.js'
 import Encoder from 'kafkajs/src/protocol/encoder.js'
 import { createErrorFromCode } from 'kafkajs/src/protocol/error.js'
-import type { DatabaseHost } from '#schema/database-url.ts'
+import type { DatabaseHost } from '#schema/topology/database-url.ts'
 
 export interface Batch {
   partition: number

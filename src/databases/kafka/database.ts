@@ -1,4 +1,4 @@
-import { tlsSettingOf } from '#schema/tls-settings.ts'
+import { tlsSettingOf } from '#schema/topology/tls-settings.ts'
 import type { Database } from '../database.ts'
 
 const validParameter =

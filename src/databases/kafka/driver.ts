@@ -1,5 +1,5 @@
 // The driver for `kafka:` URLs. Like a real client, one that is cut off together with the old leader keeps writing to it.
-import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/database-url.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
 import { retryUntilSuccess } from '#util/wait.ts'
 import { Attempt, invokeWith } from '#containers/client/drivers/attempt.ts'
 import {

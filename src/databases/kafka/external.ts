@@ -1,6 +1,6 @@
 // An external Kafka cluster. A run creates a topic of its own, unless the URL names one that only firedrill writes to.
-import { type DatabaseUrl, formatHost } from '#schema/database-url.ts'
-import type { WritePlan } from '#schema/external-data.ts'
+import { type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
+import type { WritePlan } from '#schema/load/external-data.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'

@@ -1,8 +1,8 @@
 // Connections for `mongodb:` URLs. A key is a document of the collection firedrill_set, and its items are fields.
 import dns from 'node:dns/promises'
 import { type Document, MongoClient, type MongoClientOptions, MongoServerError, MongoWriteConcernError } from 'mongodb'
-import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/database-url.ts'
-import { requiresTls } from '#schema/tls-settings.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
+import { requiresTls } from '#schema/topology/tls-settings.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { missingGrant, rejectedLogin } from '#containers/client/drivers/access-errors.ts'
 import { type Attempt, connectTimeoutMs } from '#containers/client/drivers/attempt.ts'

@@ -1,7 +1,7 @@
 // An external MongoDB deployment. One document of firedrill's collection has its ownership mark, and lists its runs.
 import type { Document } from 'mongodb'
-import { type DatabaseUrl, formatHost } from '#schema/database-url.ts'
-import { ownershipMarks } from '#schema/tables.ts'
+import { type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
+import { ownershipMarks } from '#schema/load/tables.ts'
 import { messageOf } from '#util/errors.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import {

@@ -1,6 +1,6 @@
 // Searches the tables of a MySQL server for a text.
 import mysql from 'mysql2/promise'
-import type { Column } from '#schema/search.ts'
+import type { Column } from '#schema/load/search.ts'
 import type { Select } from '../database.ts'
 
 /** The schema is empty if it is that of the URL. */

@@ -1,4 +1,4 @@
-import { databaseWorkloads } from '#schema/workload.ts'
+import { databaseWorkloads } from '#schema/load/workload.ts'
 import type { Database } from '../database.ts'
 
 /** Includes MariaDB. */

@@ -1,6 +1,6 @@
 // The mode `read-only` (contributing/fault-injection.md#demotion). During the downtime, `read_only` is really set. After it,
 // triggers refuse the writes of the sessions that were open then, because MySQL cannot make another session read-only.
-import type { DemotionDoubts } from '#schema/database-failover.ts'
+import type { DemotionDoubts } from '#schema/faults/database-failover.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { MysqlConnection } from './driver.ts'
 

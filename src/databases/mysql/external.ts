@@ -1,8 +1,8 @@
 // An external MySQL or MariaDB database. Replicas are writable by default, and a transaction on one can stop its
 // replication, so a server's role follows from its replication sources and not from read_only alone.
-import type { DatabaseUrl } from '#schema/database-url.ts'
-import type { WritePlan } from '#schema/external-data.ts'
-import { ownershipMarks, type TableName, tableNames } from '#schema/tables.ts'
+import type { DatabaseUrl } from '#schema/topology/database-url.ts'
+import type { WritePlan } from '#schema/load/external-data.ts'
+import { ownershipMarks, type TableName, tableNames } from '#schema/load/tables.ts'
 import { messageOf } from '#util/errors.ts'
 import { missingGrant } from '#containers/client/drivers/access-errors.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'

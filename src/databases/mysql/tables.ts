@@ -1,6 +1,6 @@
 // The statements that create firedrill's own tables.
-import type { DatabaseUrl } from '#schema/database-url.ts'
-import { type OwnershipMark, ownershipMarks, rowPrivileges, type TableName, tableNames } from '#schema/tables.ts'
+import type { DatabaseUrl } from '#schema/topology/database-url.ts'
+import { type OwnershipMark, ownershipMarks, rowPrivileges, type TableName, tableNames } from '#schema/load/tables.ts'
 
 export const mysqlColumns: Readonly<Record<TableName, string>> = {
   firedrill_set: '`key` varbinary(255) PRIMARY KEY, value integer',

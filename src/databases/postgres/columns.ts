@@ -1,5 +1,5 @@
 // Searches the tables of a Postgres database for a text.
-import type { Column } from '#schema/search.ts'
+import type { Column } from '#schema/load/search.ts'
 import type { Select } from '../database.ts'
 
 /** Each row has a table, and an expression for one of its columns as text. A partition is read through its parent. */

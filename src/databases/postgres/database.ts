@@ -1,4 +1,4 @@
-import { databaseWorkloads } from '#schema/workload.ts'
+import { databaseWorkloads } from '#schema/load/workload.ts'
 import type { Database } from '../database.ts'
 
 /** In the images of Bitnami and Red Hat, the stated user is no superuser, and `postgres` has its own password. */

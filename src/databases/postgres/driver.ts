@@ -1,8 +1,8 @@
 // Connections for `postgres:` URLs. Keys are rows of the table firedrill_set, and items are rows of firedrill_items.
 import { Client, DatabaseError, escapeLiteral } from 'pg'
-import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
-import type { Peers } from '#schema/driver.ts'
-import { rowPrivileges, type TableName, tableNames } from '#schema/tables.ts'
+import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts'
+import type { Peers } from '#schema/load/driver.ts'
+import { rowPrivileges, type TableName, tableNames } from '#schema/load/tables.ts'
 import { missingGrant, rejectedLogin } from '#containers/client/drivers/access-errors.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { QueryConnection } from '#containers/client/drivers/database.ts'

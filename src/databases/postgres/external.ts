@@ -1,9 +1,9 @@
 // An external Postgres database. A subscriber stops at the first row of a table that it lacks, so no published table
 // is ever written. A standby cancels the queries that conflict with a drop, so tables are kept if there may be one.
 import { DatabaseError, escapeLiteral } from 'pg'
-import type { DatabaseUrl } from '#schema/database-url.ts'
-import type { WritePlan } from '#schema/external-data.ts'
-import { ownershipMarks, rowPrivileges, type TableName, tableNames } from '#schema/tables.ts'
+import type { DatabaseUrl } from '#schema/topology/database-url.ts'
+import type { WritePlan } from '#schema/load/external-data.ts'
+import { ownershipMarks, rowPrivileges, type TableName, tableNames } from '#schema/load/tables.ts'
 import { messageOf } from '#util/errors.ts'
 import { missingGrant } from '#containers/client/drivers/access-errors.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'

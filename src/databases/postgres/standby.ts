@@ -1,7 +1,7 @@
 // A real hot standby beside the server, for the mode `read-only`. libpq reads a server's role from the handshake, so no
 // setting of a primary can imitate one. The server runs the scripts itself, which gives them its user and its programs.
-import { failoverPorts } from '#schema/database-failover.ts'
-import type { DatabaseUrl } from '#schema/database-url.ts'
+import { failoverPorts } from '#schema/faults/database-failover.ts'
+import type { DatabaseUrl } from '#schema/topology/database-url.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import type { Run } from './driver.ts'

@@ -1,5 +1,5 @@
 // Searches the names of Redis's keys, and the members of its collections, for a text.
-import type { Column } from '#schema/search.ts'
+import type { Column } from '#schema/load/search.ts'
 import type { Select } from '../database.ts'
 
 function commandsFor(name: string): Readonly<Record<string, readonly string[]>> {

@@ -1,7 +1,7 @@
 // Connections for `redis:` and `redis+sentinel:` URLs. Keys have the prefix `firedrill:`. Items are fields of a hash.
 import { Redis } from 'ioredis'
-import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/database-url.ts'
-import { requiresTls } from '#schema/tls-settings.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
+import { requiresTls } from '#schema/topology/tls-settings.ts'
 import { missingGrant, rejectedLogin } from '#containers/client/drivers/access-errors.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { DatabaseConnection } from '#containers/client/drivers/database.ts'

@@ -1,7 +1,7 @@
 // An external Redis server. Keys are written only while memory is free, so that they never cause an eviction. Each run
 // keeps an index of its keys on the server, so that no cleanup has to scan the keyspace.
-import { type DatabaseUrl, formatHost } from '#schema/database-url.ts'
-import type { WritePlan } from '#schema/external-data.ts'
+import { type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
+import type { WritePlan } from '#schema/load/external-data.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import { Attempt, connectTimeoutMs } from '#containers/client/drivers/attempt.ts'
 import {

@@ -1,5 +1,5 @@
 // The statements that emulate a failover (contributing/fault-injection.md#emulated-database-failover).
-import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
+import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { ClientSession, FailoverSession } from '../database.ts'
 import { connectRedis } from './connection.ts'

@@ -1,6 +1,6 @@
 // Finds the Redis primary through the Sentinels. Like a real client, a load client that is cut off together with the
 // old primary does not learn of the failover and keeps writing to it.
-import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/database-url.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
 import { createServer, type Connector, type Discovery, type Server } from '#containers/client/drivers/database.ts'
 import { byPreference, type Connection, Endpoint } from '#containers/client/drivers/endpoint.ts'
 import { connectRedis } from './connection.ts'

@@ -2,7 +2,7 @@
 // (on ports.steering, with the bearer token `control`). They also serve GET /events.
 import { z } from 'zod'
 import { nanoseconds } from '../nanoseconds.ts'
-import { regionName } from '../sites.ts'
+import { regionName } from '../topology/sites.ts'
 import { percent } from './settings.ts'
 
 /** The service address that every region announces, from TEST-NET-1 (RFC 5737). */

@@ -1,7 +1,7 @@
 // The operator commands that move traffic, and their effect on the overrides.
 import { z } from 'zod'
-import { anyOf, rolePatterns } from '../fault-target.ts'
-import { type Region, regionNameRule, siteNamePattern } from '../sites.ts'
+import { anyOf, rolePatterns } from '../faults/fault-target.ts'
+import { type Region, regionNameRule, siteNamePattern } from '../topology/sites.ts'
 import type { TrafficOverrides } from './agent.ts'
 import { percent } from './settings.ts'
 

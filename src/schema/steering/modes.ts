@@ -1,10 +1,10 @@
 // The steering modes, and the containers that each adds to a world of any stack.
-import { isRegion, isRemoteArea, sitesOf } from '#schema/layout.ts'
-import { ports, type Site } from '#schema/sites.ts'
-import type { Topology } from '#schema/topology.ts'
-import type { Service } from '#schema/service.ts'
-import type { ComposeEntry } from '#schema/compose-file.ts'
-import { cpuShares } from '#schema/capacity.ts'
+import { isRegion, isRemoteArea, sitesOf } from '#schema/topology/layout.ts'
+import { ports, type Site } from '#schema/topology/sites.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { Service } from '#schema/topology/service.ts'
+import type { ComposeEntry } from '#schema/world/compose-file.ts'
+import { cpuShares } from '#schema/topology/capacity.ts'
 import { modeOf, type SteeringMode } from './settings.ts'
 
 export interface SteeringContainer extends Service {

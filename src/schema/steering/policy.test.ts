@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { a, b, c, eu } from '#test/fixtures/layouts.ts'
-import { standardLayout } from '../layout.ts'
+import { standardLayout } from '../topology/layout.ts'
 import type { HealthLevel } from './agent.ts'
 import { preferredRegions, splitTraffic } from './policy.ts'
 import { steeringSettings } from './settings.ts'

@@ -1,7 +1,7 @@
 // Pure rules that divide a site's traffic among the regions, for DNS and the load balancer alike.
-import { isRemoteArea, nearestFirst } from '../layout.ts'
-import type { Region, Site } from '../sites.ts'
-import type { Topology } from '../topology.ts'
+import { isRemoteArea, nearestFirst } from '../topology/layout.ts'
+import type { Region, Site } from '../topology/sites.ts'
+import type { Topology } from '../topology/topology.ts'
 import type { HealthLevel, TrafficOverrides, TrafficSplit } from './agent.ts'
 import type { SteeringSettings } from './settings.ts'
 

@@ -1,6 +1,6 @@
 // The `steering` setting of a topology. docs/reference/steering.md describes it.
 import { z } from 'zod'
-import { areaName, regionName } from '../sites.ts'
+import { areaName, regionName } from '../topology/sites.ts'
 import { durationWithin } from '../values.ts'
 
 export const steeringModes = ['glb', 'dns', 'anycast', 'anycast-glb'] as const

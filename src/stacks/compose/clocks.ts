@@ -1,6 +1,6 @@
 // Clock skew for the services that a topology lists under `clocks`.
-import { clockSkew, type Fault, type SourceFile } from '#harness/plugin.ts'
-import { targetName } from '#schema/service.ts'
+import { clockSkew, type Fault, type SourceFile } from '#stacks/plugin.ts'
+import { targetName } from '#schema/topology/service.ts'
 import { reject } from './source-file.ts'
 import type { ComposeTopology, Instance } from './topology.ts'
 

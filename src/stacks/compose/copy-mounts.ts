@@ -4,13 +4,13 @@ import { basename, dirname, join, relative } from 'node:path'
 import { addAbortSignal, type Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { type Headers, pack } from 'tar-fs'
-import { isReservedLabel, serviceLabel } from '#schema/labels.ts'
+import type Dockerode from 'dockerode'
+import { isReservedLabel, serviceLabel } from '#schema/world/labels.ts'
 import { formatBytes } from '#schema/values.ts'
 import { lastLines } from '#util/child-process.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { type CopiedMount, copiesFolder } from './bind-mounts.ts'
 import { isWithin, measureFiles } from './host-files.ts'
-import type Dockerode from 'dockerode'
 
 export interface CopyRequest {
   readonly docker: Dockerode

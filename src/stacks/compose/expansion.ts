@@ -1,6 +1,6 @@
 // Bounds the text that variables expand to, before firedrill or Docker Compose expands them.
 import { readFileSync, statSync } from 'node:fs'
-import { RunbookInvalid } from '#harness/plugin.ts'
+import { RunbookInvalid } from '#stacks/plugin.ts'
 import { expansionLimit, maxExpandedLength } from '#schema/values.ts'
 import { displayPath, type Variables } from './source-file.ts'
 

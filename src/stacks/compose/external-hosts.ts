@@ -1,5 +1,5 @@
 // Finds the real servers that a service with internet access could reach with the credentials in its environment.
-import type { SourceFile } from '#harness/plugin.ts'
+import type { SourceFile } from '#stacks/plugin.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
 import { otherNames } from './compose-model.ts'
 import type { Outline } from './outline.ts'

@@ -1,9 +1,9 @@
 // Determines the roles of a compose stack's members, and whether the stack is healthy.
-import type { Member } from '#schema/data-set.ts'
-import { type Peers, rolesReply } from '#schema/driver.ts'
+import type { Member } from '#schema/topology/data-set.ts'
+import { type Peers, rolesReply } from '#schema/load/driver.ts'
 import { messageOf } from '#util/errors.ts'
-import { type ContainerFacts, includesTarget, type Target, targetName, wanTarget } from '#schema/service.ts'
-import type { ContainerWorld } from '#harness/plugin.ts'
+import { type ContainerFacts, includesTarget, type Target, targetName, wanTarget } from '#schema/topology/service.ts'
+import type { ContainerWorld } from '#stacks/plugin.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
 

@@ -1,8 +1,8 @@
 // Refuses compose settings that cannot work when a stack's regions are on different Docker hosts.
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { type DockerAt, RunbookInvalid } from '#harness/plugin.ts'
-import { hostOfSite } from '#schema/hosts.ts'
+import { type DockerAt, RunbookInvalid } from '#stacks/plugin.ts'
+import { hostOfSite } from '#schema/topology/hosts.ts'
 import { messageOf } from '#util/errors.ts'
 import type { Mounts } from './bind-mounts.ts'
 import type { Mount } from './compose-model.ts'

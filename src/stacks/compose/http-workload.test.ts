@@ -2,7 +2,7 @@ import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { readSourceFile } from '#harness/plugin.ts'
+import { readSourceFile } from '#stacks/plugin.ts'
 import { writeProject } from '#test/fixtures/compose-project.ts'
 import { httpDriverOf, httpWorkloadSchema } from './http-workload.ts'
 

@@ -1,8 +1,8 @@
 // The schema of a topology's HTTP workload, and its translation into driver settings.
 import { z } from 'zod'
-import type { SourceFile } from '#harness/plugin.ts'
-import { type DriverSettings, verifySettings } from '#schema/driver.ts'
-import type { EffectSettings } from '#schema/effect.ts'
+import type { SourceFile } from '#stacks/plugin.ts'
+import { type DriverSettings, verifySettings } from '#schema/load/driver.ts'
+import type { EffectSettings } from '#schema/load/effect.ts'
 import {
   type HttpTemplate,
   placeholder,
@@ -11,7 +11,7 @@ import {
   splitUrl,
   texts,
   writeShape,
-} from '#schema/http-template.ts'
+} from '#schema/load/http-template.ts'
 import { drillMs, durationWithin } from '#schema/values.ts'
 import { type Path, reject } from './source-file.ts'
 import { readPem } from './tls-files.ts'

@@ -1,8 +1,8 @@
 // Reads the user's own files of advice for client libraries.
 import { dirname, parse, resolve } from 'node:path'
 import { listWithFailover, nameOf } from '#databases/registry.ts'
-import { readSourceFile, RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
-import { type ClientLibraries, type ClientLibrary, clientLibrary } from '#schema/client-library.ts'
+import { readSourceFile, RunbookInvalid, type SourceFile } from '#stacks/plugin.ts'
+import { type ClientLibraries, type ClientLibrary, clientLibrary } from '#schema/journal/client-library.ts'
 import { displayPath, reject } from './source-file.ts'
 
 async function readLibrary(path: string): Promise<ClientLibrary> {

@@ -1,5 +1,5 @@
 // Determines from the compose file how each container returns after it has stopped.
-import type { Service } from '#schema/service.ts'
+import type { Service } from '#schema/topology/service.ts'
 import type { ComposeService } from './compose-model.ts'
 import type { Outline } from './outline.ts'
 import { recognize } from './recognize.ts'

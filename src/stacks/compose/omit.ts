@@ -1,5 +1,5 @@
 // Removes the services and bind mounts that a topology lists under `omit`.
-import type { SourceFile } from '#harness/plugin.ts'
+import type { SourceFile } from '#stacks/plugin.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
 import { type ComposeService, type Mount, networkOwner } from './compose-model.ts'
 import type { Outline } from './outline.ts'

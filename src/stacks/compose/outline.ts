@@ -1,7 +1,7 @@
 // Has Docker Compose resolve the user's files: overrides, `include`, `extends`, `env_file` and variables.
 import { basename, dirname } from 'node:path'
 import { parseDocument, visit } from 'yaml'
-import { composeCli } from '#harness/plugin.ts'
+import { composeCli } from '#stacks/plugin.ts'
 import { lastLines, type ProcessResult } from '#util/child-process.ts'
 import { mapStrings, stringsIn } from '#util/json-strings.ts'
 import { redactor } from '#util/secrets.ts'

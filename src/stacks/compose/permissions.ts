@@ -1,5 +1,5 @@
 // Refuses the compose settings that reach this machine or the internet, unless the topology's `allow` permits them.
-import { isReservedLabel } from '#schema/labels.ts'
+import { isReservedLabel } from '#schema/world/labels.ts'
 import { stringsIn } from '#util/json-strings.ts'
 import { type ComposeService, isDockerSocket, networkOwner } from './compose-model.ts'
 import type { Outline } from './outline.ts'

@@ -1,6 +1,6 @@
 // Assigns each container of a compose file to a region.
-import { RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
-import { implicitRegion, siteEntries } from '#schema/layout.ts'
+import { RunbookInvalid, type SourceFile } from '#stacks/plugin.ts'
+import { implicitRegion, siteEntries } from '#schema/topology/layout.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
 import { networkOwner, otherNames, replicaCount } from './compose-model.ts'
 import type { Outline } from './outline.ts'

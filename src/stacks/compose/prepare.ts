@@ -1,8 +1,8 @@
 // Turns a compose stack's definition into the compose file and the startup procedure of a world.
 import { realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { remoteHostsOf } from '#schema/hosts.ts'
-import type { PrepareContext, PreparedStack } from '#harness/plugin.ts'
+import { remoteHostsOf } from '#schema/topology/hosts.ts'
+import type { PrepareContext, PreparedStack } from '#stacks/plugin.ts'
 import { stringsIn } from '#util/json-strings.ts'
 import { copiesOn, foldersOnDisks, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
 import type { Definition } from './definition.ts'

@@ -1,5 +1,5 @@
 // Gives the load clients the current workload, completes it if necessary, and waits until it works from every client.
-import { proveWanPath, type ReadyOptions } from '#harness/plugin.ts'
+import { proveWanPath, type ReadyOptions } from '#stacks/plugin.ts'
 import {
   finalReadReply,
   requestsOf,
@@ -9,12 +9,12 @@ import {
   workloadReply,
   type WorkloadSettings,
   type WrittenKey,
-} from '#schema/driver.ts'
-import { type ResponseSummary, splitUrl } from '#schema/http-template.ts'
-import { areasOf, valueForSite } from '#schema/layout.ts'
-import type { Target } from '#schema/service.ts'
-import type { Area, Region } from '#schema/sites.ts'
-import { topologyDifferences } from '#schema/topology-difference.ts'
+} from '#schema/load/driver.ts'
+import { type ResponseSummary, splitUrl } from '#schema/load/http-template.ts'
+import { areasOf, valueForSite } from '#schema/topology/layout.ts'
+import type { Target } from '#schema/topology/service.ts'
+import type { Area, Region } from '#schema/topology/sites.ts'
+import { topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { EditNeeded, EnvironmentError, messageOf } from '#util/errors.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { retryUntilSuccess, waitUntil } from '#util/wait.ts'

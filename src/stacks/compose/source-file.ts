@@ -1,5 +1,5 @@
 // Paths, errors and variables in the user's YAML files.
-import { type Problem, RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
+import { type Problem, RunbookInvalid, type SourceFile } from '#stacks/plugin.ts'
 
 export { displayPath } from '#util/files.ts'
 

@@ -2,7 +2,7 @@
 import { dirname, join, resolve } from 'node:path'
 import { parseEnv } from 'node:util'
 import { z } from 'zod'
-import { readSourceFile, type SourceFile } from '#harness/plugin.ts'
+import { readSourceFile, type SourceFile } from '#stacks/plugin.ts'
 import { mapStrings } from '#util/json-strings.ts'
 import { composeProject, texts } from './compose-model.ts'
 import { ExpansionBudget } from './expansion.ts'

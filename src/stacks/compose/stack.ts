@@ -1,8 +1,8 @@
 // The compose stack: whatever a user's compose file runs, spread over regions by a topology file.
-import { type Stack, steeringProblems } from '#harness/plugin.ts'
+import { type Stack, steeringProblems } from '#stacks/plugin.ts'
 import { modeOf } from '#schema/steering/settings.ts'
-import { singleDataSet } from '#schema/data-set.ts'
-import { formatSettingValue, topologyDifferences } from '#schema/topology-difference.ts'
+import { singleDataSet } from '#schema/topology/data-set.ts'
+import { formatSettingValue, topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { describeMounts } from './bind-mounts.ts'
 import { composeClockSkew } from './clocks.ts'
 import { observeConnections } from './database/connection-observer.ts'

@@ -1,10 +1,10 @@
 // Puts the testbed's traffic steering in front of a compose stack that has an HTTP workload.
-import type { Problem } from '#harness/plugin.ts'
-import { remoteAreasOf, siteKeys } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Problem } from '#stacks/plugin.ts'
+import { remoteAreasOf, siteKeys } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { Origins } from '#schema/steering/agent.ts'
 import { steeringOf } from '#schema/steering/settings.ts'
-import { includesTarget } from '#schema/service.ts'
+import { includesTarget } from '#schema/topology/service.ts'
 import { steeringContainers } from '#schema/steering/modes.ts'
 import type { ComposeTopology } from './topology.ts'
 

@@ -1,8 +1,8 @@
 // Load clients cannot read this machine's files, so their settings contain the certificates and keys themselves.
 import { dirname, resolve } from 'node:path'
 import { unescape } from 'node:querystring'
-import type { SourceFile } from '#harness/plugin.ts'
-import { tlsSettingOf } from '#schema/tls-settings.ts'
+import type { SourceFile } from '#stacks/plugin.ts'
+import { tlsSettingOf } from '#schema/topology/tls-settings.ts'
 import { readOptionalFile } from './expansion.ts'
 import { type Path, reject } from './source-file.ts'
 

@@ -1,19 +1,19 @@
 // The schema of a compose stack's topology file. The descriptions are shown in editors.
 import { z } from 'zod'
 import { providers } from '#databases/providers.ts'
-import { verifySettings } from '#schema/driver.ts'
-import { hostSettings } from '#schema/hosts.ts'
-import { scalar, texts } from '#schema/http-template.ts'
-import { diagnosisSettings, regularExpression } from '#schema/log-patterns.ts'
+import { verifySettings } from '#schema/load/driver.ts'
+import { hostSettings } from '#schema/topology/hosts.ts'
+import { scalar, texts } from '#schema/load/http-template.ts'
+import { diagnosisSettings, regularExpression } from '#schema/journal/log-patterns.ts'
 import { lineOfText } from '#schema/names.ts'
-import { runbookDefaultsShape } from '#schema/runbook.ts'
-import { ignoreSettings } from '#schema/service-recovery.ts'
-import { areaName, regionName } from '#schema/sites.ts'
+import { runbookDefaultsShape } from '#schema/runbook/runbook.ts'
+import { ignoreSettings } from '#schema/record/service-recovery.ts'
+import { areaName, regionName } from '#schema/topology/sites.ts'
 import { statedSteering } from '#schema/steering/settings.ts'
 import { positiveDurationText } from '#schema/values.ts'
-import { workloadNames } from '#schema/workload.ts'
+import { workloadNames } from '#schema/load/workload.ts'
+import { diskSettings } from '#schema/topology/disks.ts'
 import { anyHttpWorkload, captureName, exactlyOne, httpWorkloadSchema } from './http-workload.ts'
-import { diskSettings } from '#schema/disks.ts'
 
 const permissions = [
   'internet',

@@ -2,19 +2,19 @@
 // pod, which takes over its network settings and routes traffic for other sites through the WAN (contributing/decisions.md#pods).
 import { dirname } from 'node:path'
 import { pluginFolders } from '#databases/registry.ts'
-import { clockFolder, clockLibrary } from '#schema/clock-skew.ts'
-import { driverCommandPort } from '#schema/driver.ts'
-import { areasOf, nearestRegion, valueForSite } from '#schema/layout.ts'
-import type { SharedNetwork } from '#schema/shared-network.ts'
-import type { Area } from '#schema/sites.ts'
+import { clockFolder, clockLibrary } from '#schema/faults/clock-skew.ts'
+import { driverCommandPort } from '#schema/load/driver.ts'
+import { areasOf, nearestRegion, valueForSite } from '#schema/topology/layout.ts'
+import type { SharedNetwork } from '#schema/world/shared-network.ts'
+import type { Area } from '#schema/topology/sites.ts'
 import {
   type ComposeEntry,
   composeKey,
   secretsMount,
   type StackComposeFile,
   type WorldAllocation,
-} from '#schema/compose-file.ts'
-import { hostOfService, type Service, targetName } from '#schema/service.ts'
+} from '#schema/world/compose-file.ts'
+import { hostOfService, type Service, targetName } from '#schema/topology/service.ts'
 import { escapeDollars } from '#util/json-strings.ts'
 import { lowPorts } from '#schema/steering/modes.ts'
 import { attachmentsOf, type Network, planNetworks } from './addresses.ts'

@@ -1,6 +1,6 @@
 // Lists the changes of the address and of the answering server, together with the operator's notes.
-import type { Analysis, AnalysisInput } from '#harness/plugin.ts'
-import { secondPrimary } from '#schema/external-data.ts'
+import type { Analysis, AnalysisInput } from '#stacks/plugin.ts'
+import { secondPrimary } from '#schema/load/external-data.ts'
 import { sinceMs, sortByTime } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
 

@@ -4,9 +4,9 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { topologyFromOptions } from '#cli/topology-options.ts'
-import { loadTopology } from '#harness/runbook/topology-file.ts'
-import { loadRunbooks } from '#harness/runbook/validate.ts'
+import { topologyFromOptions } from '#cli/options/topology-options.ts'
+import { loadTopology } from '#plan/topology/topology-file.ts'
+import { loadRunbooks } from '#plan/runbook/validate.ts'
 import { loadExternal } from './topology-file.ts'
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-external-'))

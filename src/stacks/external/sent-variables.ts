@@ -1,5 +1,5 @@
 // Finds the hosts to which a topology file sends each environment variable.
-import type { SourceFile } from '#harness/plugin.ts'
+import type { SourceFile } from '#stacks/plugin.ts'
 import { stringsIn } from '#util/json-strings.ts'
 import { isSensitiveName } from '#util/secrets.ts'
 import { interpolate, type Path, reject, type Variables } from '../compose/source-file.ts'

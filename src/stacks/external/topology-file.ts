@@ -1,7 +1,7 @@
 // Reads the topology file of an external system.
 import { resolve } from 'node:path'
 import { z } from 'zod'
-import { readSourceFile, type SourceFile } from '#harness/plugin.ts'
+import { readSourceFile, type SourceFile } from '#stacks/plugin.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { findVariableSecrets, redactor } from '#util/secrets.ts'
 import { checkOverrides, expandVariables, parseSettings } from '../compose/definition.ts'

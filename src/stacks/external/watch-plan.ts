@@ -1,5 +1,5 @@
 // The members of a watch's plan that do not depend on its options.
-import type { Runbook } from '#schema/runbook.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
 
 export const watchPlan = {
   hasUnannouncedFaults: true,

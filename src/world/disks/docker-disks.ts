@@ -1,15 +1,15 @@
 // Implements Disks with src/containers/disks/firedrill-disks. Commands on a device run in the keeper. Commands on a file system
 // run in a temporary tool container, because a lasting mount would keep unsynced data in memory.
-import { diskKeeper, type Disks, type DiskState, isSpared } from '#schema/disks.ts'
-import { roleLabel, serviceLabel } from '#schema/labels.ts'
-import { includesTarget, type Target } from '#schema/service.ts'
+import type Dockerode from 'dockerode'
+import { diskKeeper, type Disks, type DiskState, isSpared } from '#schema/topology/disks.ts'
+import { roleLabel, serviceLabel } from '#schema/world/labels.ts'
+import { includesTarget, type Target } from '#schema/topology/service.ts'
 import { lastLines } from '#util/child-process.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { ignoreStatus } from '../docker/docker-client.ts'
 import { readContainerOutput, runInContainer } from '../docker/docker-output.ts'
 import { containersOf, creationIdLabel, findContainer, findImageOf, worldLabel } from '../docker/world-containers.ts'
 import { planLabel, type PlannedDisk, selfTestDisk, volumeName, volumeOptions } from './plan.ts'
-import type Dockerode from 'dockerode'
 
 const toolLabel = 'firedrill.disk-tool'
 const commandTimeoutMs = 180_000

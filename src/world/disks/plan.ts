@@ -1,9 +1,14 @@
 // Moves the volumes of a compose file to real disks, and adds the container that keeps their devices.
-import { clockFolder } from '#schema/clock-skew.ts'
-import { type ComposeEntry, composeKey, type StackComposeFile, type WorldAllocation } from '#schema/compose-file.ts'
-import { type Disk, diskKeeper } from '#schema/disks.ts'
-import type { Service, Target } from '#schema/service.ts'
-import type { Topology } from '#schema/topology.ts'
+import { clockFolder } from '#schema/faults/clock-skew.ts'
+import {
+  type ComposeEntry,
+  composeKey,
+  type StackComposeFile,
+  type WorldAllocation,
+} from '#schema/world/compose-file.ts'
+import { type Disk, diskKeeper } from '#schema/topology/disks.ts'
+import type { Service, Target } from '#schema/topology/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { escapeDollars } from '#util/json-strings.ts'
 import { listServices } from '../registry.ts'
 

@@ -1,26 +1,26 @@
-// Checks docker-compose.yml against the address plan in src/schema/layout.ts.
+// Checks docker-compose.yml against the address plan in src/schema/topology/layout.ts.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LineCounter, parse, parseDocument } from 'yaml'
-import { layoutSchema, sitesOf, standardLayout } from '#schema/layout.ts'
+import { layoutSchema, sitesOf, standardLayout } from '#schema/topology/layout.ts'
 import { hostsOf } from '#services/shared/reference/hosts.ts'
 import { addressOf, siteHosts } from '#services/shared/site-addresses.ts'
-import { ports, type Site } from '#schema/sites.ts'
+import { ports, type Site } from '#schema/topology/sites.ts'
 import { cloudLayout, smallLayout, wideLayout, witnessedLayout } from '#test/fixtures/layouts.ts'
 import { loadSiteConfig, topologyWith } from '#test/fixtures/reference-layouts.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
-import { composeText } from '#cli/compose-text.ts'
+import { composeText } from '#cli/target/compose-text.ts'
 import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'
 import { loadWorldConfig } from '#services/shared/reference/config.ts'
 import { readComposeRoles } from '#test/roles/compose-roles.ts'
 import { checkRoleLabel } from '#test/roles/failover-roles.ts'
 import { checkout } from '../host/checkout.ts'
 import { readTopology } from '../topology-environment.ts'
+import { imagesOf } from '../registry.ts'
 import { targetsOf } from './world-containers.ts'
 import { composeYaml } from './compose-yaml.ts'
-import { imagesOf } from '../registry.ts'
 
 interface Service {
   readonly image: string

@@ -1,7 +1,7 @@
 // Serializes a compose file for docker-compose 1.29, which reads YAML 1.1, and for Compose v2.
 import { isDeepStrictEqual } from 'node:util'
 import { Alias, Document, isCollection, Pair, Scalar, YAMLMap, YAMLSeq } from 'yaml'
-import type { ComposeFile } from '#schema/compose-file.ts'
+import type { ComposeFile } from '#schema/world/compose-file.ts'
 
 type Fragments = readonly (readonly [name: string, value: object])[]
 type Value = Scalar | YAMLMap | YAMLSeq

@@ -1,20 +1,20 @@
 // Runs the installed Docker Compose (v2 or 1.29) on a world's compose file.
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import type Dockerode from 'dockerode'
 import { type HostConfig, loadHostConfig } from '#util/config.ts'
 import { lastLines, type ProcessResult, runProcess } from '#util/child-process.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import type { ComposeFile } from '#schema/compose-file.ts'
+import type { ComposeFile } from '#schema/world/compose-file.ts'
 import { worldFolder } from '../host/checkout.ts'
 import { dockerPackages, installHint } from '../host/platform.ts'
+import { printNotice } from '../host/progress.ts'
 import { cgroupParentFor } from './cpu-shares.ts'
 import { canInstallPackages, installPackages } from './docker-set-up.ts'
 import { type Endpoint, publishAddress } from './docker-endpoint.ts'
 import type { Engine } from './docker-engine.ts'
 import { composeYaml } from './compose-yaml.ts'
 import { forwardOverSsh } from './ssh-forward.ts'
-import type Dockerode from 'dockerode'
-import { printNotice } from '../host/progress.ts'
 
 export interface Compose {
   readonly command: readonly [string, ...string[]]

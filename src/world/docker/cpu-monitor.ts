@@ -1,13 +1,13 @@
 // Runs the CPU monitor (src/containers/cpu-monitor/) in a temporary container.
 import { type Duplex, PassThrough } from 'node:stream'
-import { cpuShares } from '#schema/capacity.ts'
-import { type CpuReading, cpuReading } from '#schema/cpu-wait.ts'
-import { roleLabel } from '#schema/labels.ts'
+import type Dockerode from 'dockerode'
+import { cpuShares } from '#schema/topology/capacity.ts'
+import { type CpuReading, cpuReading } from '#schema/record/cpu-wait.ts'
+import { roleLabel } from '#schema/world/labels.ts'
 import { jsonText } from '#util/config.ts'
 import { onLines } from '#util/lines.ts'
 import { withTimeout } from '#util/wait.ts'
 import { creationIdLabel, worldLabel } from './world-containers.ts'
-import type Dockerode from 'dockerode'
 
 const cgroupFolder = '/run/cgroup'
 /** An ID that Debian and systemd leave unassigned, so that the monitor can signal or trace none of the host's processes. */

@@ -4,12 +4,12 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
-import { standardLayout } from '#schema/layout.ts'
-import { serviceLabel, siteLabel } from '#schema/labels.ts'
-import { followEvents } from './docker-events.ts'
-import type { DockerEvent } from '../running-world.ts'
-import { worldLabel } from './world-containers.ts'
 import Dockerode from 'dockerode'
+import { standardLayout } from '#schema/topology/layout.ts'
+import { serviceLabel, siteLabel } from '#schema/world/labels.ts'
+import type { DockerEvent } from '../running-world.ts'
+import { followEvents } from './docker-events.ts'
+import { worldLabel } from './world-containers.ts'
 
 void test('delivers complete events and closes if Docker disconnects in the middle of a line', async (context) => {
   const event = {

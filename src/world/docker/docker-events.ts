@@ -1,13 +1,13 @@
 // Follows Docker's events for a world's containers. Unlike polling, this also catches short-lived changes.
 import type { Readable } from 'node:stream'
 import { z } from 'zod'
-import { isSite, type Layout } from '#schema/layout.ts'
+import type Dockerode from 'dockerode'
+import { isSite, type Layout } from '#schema/topology/layout.ts'
 import { onLines } from '#util/lines.ts'
-import type { Target } from '#schema/service.ts'
-import { serviceLabel, siteLabel } from '#schema/labels.ts'
+import type { Target } from '#schema/topology/service.ts'
+import { serviceLabel, siteLabel } from '#schema/world/labels.ts'
 import type { DockerEvent, EventStream } from '../running-world.ts'
 import { worldLabel } from './world-containers.ts'
-import type Dockerode from 'dockerode'
 
 const watchedActions = ['start', 'kill', 'die', 'pause', 'unpause', 'update', 'destroy', 'connect', 'disconnect']
 

@@ -1,11 +1,11 @@
 // Implements ContainerWorld on Docker. Addresses, topology and secrets are all read from Docker, so it does not matter
 // which process started the world, or whether it was started with `up` or with compose.
 import type Dockerode from 'dockerode'
-import type { CpuReading } from '#schema/cpu-wait.ts'
-import { remoteHostsOf } from '#schema/hosts.ts'
-import { ports } from '#schema/sites.ts'
-import { storedTopology, type Topology } from '#schema/topology.ts'
-import { withWorkloadOf } from '#schema/topology-difference.ts'
+import type { CpuReading } from '#schema/record/cpu-wait.ts'
+import { remoteHostsOf } from '#schema/topology/hosts.ts'
+import { ports } from '#schema/topology/sites.ts'
+import { storedTopology, type Topology } from '#schema/topology/topology.ts'
+import { withWorkloadOf } from '#schema/topology/topology-difference.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
 import { loadHostConfig, type Secrets, secretsShape } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
@@ -16,10 +16,29 @@ import {
   type Target,
   targetName,
   wanTarget,
-} from '#schema/service.ts'
+} from '#schema/topology/service.ts'
 import { parseJson } from '#util/parse-json.ts'
 import type { Redact } from '#util/secrets.ts'
 import { pause, pollFor } from '#util/wait.ts'
+import type {
+  ContainerLimits,
+  ContainerStatistics,
+  DockerEvent,
+  EngineFacts,
+  EventStream,
+  Job,
+  LogRequest,
+  ContainerWorld,
+  StartPriority,
+} from '../running-world.ts'
+import { readTopology } from '../topology-environment.ts'
+import { findService, hostOfTarget, listServices } from '../registry.ts'
+import { dockerAt, readHost } from '../swarm/host-client.ts'
+import { followHostEvents } from '../swarm/host-events.ts'
+import { redactorOf, storeSecrets, withIssuedSecrets } from '../redact.ts'
+import { buildImages } from '../images/build-images.ts'
+import { WanClient } from '../wan-client.ts'
+import { DockerDisks } from '../disks/docker-disks.ts'
 import { readAddresses, replaceAddresses } from './addresses.ts'
 import { waitUntilListed } from './container-state.ts'
 import { startCpuMonitor } from './cpu-monitor.ts'
@@ -35,18 +54,6 @@ import { forwardOverSsh } from './ssh-forward.ts'
 import { setInternetAccess } from './internet.ts'
 import { streamLog } from './log-stream.ts'
 import { freeze, thaw } from './freeze.ts'
-import type {
-  ContainerLimits,
-  ContainerStatistics,
-  DockerEvent,
-  EngineFacts,
-  EventStream,
-  Job,
-  LogRequest,
-  ContainerWorld,
-  StartPriority,
-} from '../running-world.ts'
-import { readTopology } from '../topology-environment.ts'
 import {
   creationIdLabel,
   findContainer,
@@ -56,15 +63,8 @@ import {
   worldLabel,
 } from './world-containers.ts'
 import { type EngineInfo, type UnsupportedFault, unsupportedFaults } from './fault-support.ts'
-import { findService, hostOfTarget, listServices } from '../registry.ts'
-import { dockerAt, readHost } from '../swarm/host-client.ts'
-import { followHostEvents } from '../swarm/host-events.ts'
-import { redactorOf, storeSecrets, withIssuedSecrets } from '../redact.ts'
-import { buildImages } from '../images/build-images.ts'
 import { createJob, runInCopy, runInToolbox } from './toolbox.ts'
-import { WanClient } from '../wan-client.ts'
 import { hasStatus, ignoreStatus } from './docker-client.ts'
-import { DockerDisks } from '../disks/docker-disks.ts'
 
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'

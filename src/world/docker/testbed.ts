@@ -1,25 +1,25 @@
 // The parts of a compose file that every world has: the WAN, the load clients, container defaults and labels.
-import { ports } from '#schema/sites.ts'
-import type { Topology } from '#schema/topology.ts'
-import { wanSysctls } from '#schema/wan.ts'
+import { ports } from '#schema/topology/sites.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { wanSysctls } from '#schema/world/wan.ts'
 import { escapeDollars } from '#util/json-strings.ts'
-import { type Service, targetName } from '#schema/service.ts'
+import { type Service, targetName } from '#schema/topology/service.ts'
 import {
   type ComposeEntry,
   type ComposeFile,
   composeKey,
   secretsMount,
   type WorldAllocation,
-} from '#schema/compose-file.ts'
-import { cpuShares, defaultMemoryMiB } from '#schema/capacity.ts'
-import { roleLabel, serviceLabel, siteLabel } from '#schema/labels.ts'
+} from '#schema/world/compose-file.ts'
+import { cpuShares, defaultMemoryMiB } from '#schema/topology/capacity.ts'
+import { roleLabel, serviceLabel, siteLabel } from '#schema/world/labels.ts'
 import { steeringContainers } from '#schema/steering/modes.ts'
-import { isRemoteArea } from '#schema/layout.ts'
+import { isRemoteArea } from '#schema/topology/layout.ts'
 import type { PreparedWorld } from '../deployment.ts'
 import { secretsVariable } from '../redact.ts'
-import { creationIdLabel, worldLabel } from './world-containers.ts'
 import { listServices } from '../registry.ts'
 import { withDisks } from '../disks/plan.ts'
+import { creationIdLabel, worldLabel } from './world-containers.ts'
 
 type Variables = Readonly<Record<string, string>>
 

@@ -1,13 +1,13 @@
 // Temporary containers: jobs, and commands next to a container whose own image may have no shell.
 import { addAbortListener } from 'node:events'
+import type Dockerode from 'dockerode'
 import { throwIfInterrupted } from '#util/wait.ts'
-import { roleLabel } from '#schema/labels.ts'
+import { roleLabel } from '#schema/world/labels.ts'
 import type { Job, ContainerWorld } from '../running-world.ts'
 import { setStreamTimeout } from './docker-client.ts'
 import { writeContainerFile } from './docker-files.ts'
 import { demultiplex } from './docker-output.ts'
 import { creationIdLabel, findImageOf, worldLabel } from './world-containers.ts'
-import type Dockerode from 'dockerode'
 
 interface ToolboxRun {
   readonly labels: Readonly<Record<string, string>>

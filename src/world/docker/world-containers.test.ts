@@ -1,11 +1,11 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { targetName } from '#schema/service.ts'
-import { referenceTopology } from '#services/shared/reference/topology.ts'
-import { serviceLabel, siteLabel } from '#schema/labels.ts'
-import { listContainers, listWorlds, readInventory, worldLabel } from './world-containers.ts'
 import type Dockerode from 'dockerode'
+import { targetName } from '#schema/topology/service.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
+import { serviceLabel, siteLabel } from '#schema/world/labels.ts'
+import { listContainers, listWorlds, readInventory, worldLabel } from './world-containers.ts'
 
 const container = (service: string, site: string | null, Image = 'firedrill-node:0123456789ab') => ({
   Id: service,

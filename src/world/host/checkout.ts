@@ -3,7 +3,7 @@ import { existsSync, lstatSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { basename, isAbsolute, join, resolve } from 'node:path'
 import { createHash } from 'node:crypto'
-import { runName } from '#schema/external-data.ts'
+import { runName } from '#schema/load/external-data.ts'
 import { worldName } from '#schema/names.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { makeFolder } from '#util/files.ts'
@@ -147,7 +147,7 @@ export const dashboardLockFile = (world: string): string => fileOf(world, 'dashb
 export const dashboardFile = (world: string): string => fileOf(world, 'dashboard.json')
 export const dashboardLogFile = (world: string): string => fileOf(world, 'dashboard.log')
 
-/** Contains the running drill's state (`src/schema/live-drill.ts`) and the answers to its approval steps. */
+/** Contains the running drill's state (`src/schema/world/live-drill.ts`) and the answers to its approval steps. */
 export const liveFolder = (world: string): string => join(worldsHere(world), world)
 export const liveDrillFile = (world: string): string => join(liveFolder(world), 'drill.json')
 export const approvalFile = (world: string): string => join(liveFolder(world), 'approval.json')

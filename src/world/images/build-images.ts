@@ -1,7 +1,7 @@
 // Builds a world's images through the Docker API. Builds independent images in parallel and skips unchanged ones.
 import { globSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { withClock } from '#schema/clock-skew.ts'
+import { withClock } from '#schema/faults/clock-skew.ts'
 import type { HostConfig } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { lastLines } from '#util/child-process.ts'

@@ -2,13 +2,13 @@
 // never started. Docker's unique container names provide the mutual exclusion.
 import type Dockerode from 'dockerode'
 import { once } from 'node:events'
-import { type LockOwner, lockOwner as holderShape } from '#schema/locks.ts'
+import { type LockOwner, lockOwner as holderShape } from '#schema/world/locks.ts'
 import { pause } from '#util/wait.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { parseJson } from '#util/parse-json.ts'
-import { ownerProcessState } from './lock-owner.ts'
 import { ignoreStatus } from '../docker/docker-client.ts'
 import { imageId } from '../images/base.ts'
+import { ownerProcessState } from './lock-owner.ts'
 
 const makerLabel = 'firedrill.maker'
 const ownerLabel = 'firedrill.maker.holder'

@@ -2,7 +2,7 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
-import type { LockOwner } from '#schema/locks.ts'
+import type { LockOwner } from '#schema/world/locks.ts'
 import { tryReadFile } from '#util/files.ts'
 import { checkout, userName } from '../host/checkout.ts'
 import { isAlive } from '../host/process-lock.ts'

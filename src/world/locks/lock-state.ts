@@ -12,16 +12,16 @@ import {
   type LockStatus,
   storedLocks,
   type StoredLocks,
-} from '#schema/locks.ts'
+} from '#schema/world/locks.ts'
 import { messageOf } from '#util/errors.ts'
 import { readContainerFile } from '../docker/docker-files.ts'
 import { openWorldOn } from '../docker/docker-world.ts'
 import type { GatewayAddress } from '../docker/docker-gateway.ts'
-import { ownerProcessState } from './lock-owner.ts'
-import { findCreationLockOwner } from './creation-lock.ts'
 import type { Gateway } from '../gateway.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { listContainers } from '../docker/world-containers.ts'
+import { ownerProcessState } from './lock-owner.ts'
+import { findCreationLockOwner } from './creation-lock.ts'
 
 /** The `doing` text with which the watchdog locks a world. */
 export const watchdogActivity = 'watchdog: heal leftover faults'

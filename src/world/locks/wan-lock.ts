@@ -1,6 +1,6 @@
 // Client side of a WAN lock: acquires a lease and renews it, also across WAN outages.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Lease, leaseRenewalMs, type LockName, type LockOwner } from '#schema/locks.ts'
+import { type Lease, leaseRenewalMs, type LockName, type LockOwner } from '#schema/world/locks.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { DockerGateway } from '../docker/docker-gateway.ts'
 import { describeLockOwner } from './lock-owner.ts'

@@ -2,9 +2,10 @@
 // WAN or, while there is no WAN, the creation lock. The watchdog takes the lock while it heals; commands wait for it.
 import type Dockerode from 'dockerode'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { LockOwner, LockStatus } from '#schema/locks.ts'
+import type { LockOwner, LockStatus } from '#schema/world/locks.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { pollUntil, retryUntilSuccess } from '#util/wait.ts'
+import { listContainers } from '../docker/world-containers.ts'
 import { acquireWanLock, type WanLock, type WanLockAttempt } from './wan-lock.ts'
 import { createLockOwner, describeLockOwner, ownerProcessState } from './lock-owner.ts'
 import { locateWan, readSavedWorldLock, watchdogActivity } from './lock-state.ts'
@@ -16,7 +17,6 @@ import {
   isCreationLockValid,
   releaseCreationLock,
 } from './creation-lock.ts'
-import { listContainers } from '../docker/world-containers.ts'
 
 /** Time that the watchdog may need to heal a whole world on a slow machine. */
 const watchdogHealTimeoutMs = 120_000

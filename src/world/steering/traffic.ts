@@ -3,7 +3,7 @@ import type { AgentStatus, TrafficOverrides, TrafficSplit } from '#schema/steeri
 import { describeOverrides, noOverrides, type Overrides } from '#schema/steering/commands.ts'
 import { messageOf } from '#util/errors.ts'
 import { waitUntil } from '#util/wait.ts'
-import { includesTarget, type Target, targetName } from '#schema/service.ts'
+import { includesTarget, type Target, targetName } from '#schema/topology/service.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { callAgent, readAgent, steeringAgents } from './agents.ts'
 

@@ -1,6 +1,6 @@
 // Assigns sites to Docker hosts and checks that the hosts are suitable. Pure.
-import { electorateOf } from '#schema/layout.ts'
-import type { Topology } from '#schema/topology.ts'
+import { electorateOf } from '#schema/topology/layout.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { isLoopback } from '../docker/docker-endpoint.ts'
 import type { Engine } from '../docker/docker-engine.ts'
 import { checkMemory, faultFindings, type Finding, finding } from '../prerequisites.ts'

@@ -1,12 +1,13 @@
 // Runs a world's saved compose file on all of its hosts.
 import { readFile } from 'node:fs/promises'
 import { parse } from 'yaml'
-import type { Topology } from '#schema/topology.ts'
+import type Dockerode from 'dockerode'
+import type { Topology } from '#schema/topology/topology.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
 import { pause } from '#util/wait.ts'
-import { uplinkOf } from '#schema/service.ts'
+import { uplinkOf } from '#schema/topology/service.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { composeKey, secretsMount } from '#schema/compose-file.ts'
+import { composeKey, secretsMount } from '#schema/world/compose-file.ts'
 import { type ComposeOptions, composeUp, saveComposeFile, savedComposePath } from '../docker/compose.ts'
 import { requireEngine } from '../docker/docker-engine.ts'
 import { readContainerFile, writeContainerFile } from '../docker/docker-files.ts'
@@ -17,7 +18,6 @@ import { createOverlay } from './overlay.ts'
 import { sendImages } from './send-images.ts'
 import { mapValues, splitByHost, type WorldFile } from './split-file.ts'
 import { startableServices } from './start-order.ts'
-import type Dockerode from 'dockerode'
 
 type Request = Partial<Pick<ComposeOptions, 'services' | 'start' | 'onLine' | 'signal'>>
 

@@ -1,11 +1,11 @@
 // Docker clients for a world's remote hosts.
 import type Dockerode from 'dockerode'
-import { type RemoteHost, remoteHostsOf } from '#schema/hosts.ts'
-import type { Topology } from '#schema/topology.ts'
+import { type RemoteHost, remoteHostsOf } from '#schema/topology/hosts.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { type HostConfig, loadHostConfig } from '#util/config.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { withTimeout } from '#util/wait.ts'
-import type { ContainerFacts } from '#schema/service.ts'
+import type { ContainerFacts } from '#schema/topology/service.ts'
 import { abortRequests } from '../docker/docker-client.ts'
 import { dockerOf } from '../docker/docker-engine.ts'
 

@@ -1,9 +1,9 @@
 // Merges the Docker events of a world's hosts, on the hub's wall clock.
-import { type HostEstimate, maxSilenceMs, remoteHostsOf } from '#schema/hosts.ts'
+import { type HostEstimate, maxSilenceMs, remoteHostsOf } from '#schema/topology/hosts.ts'
+import { repeat } from '#util/repeat.ts'
 import { type EventSource, followEvents } from '../docker/docker-events.ts'
 import type { DockerEvent, EventStream, RunningWorld } from '../running-world.ts'
 import { readHost } from './host-client.ts'
-import { repeat } from '#util/repeat.ts'
 
 /** A stream that lacks a host or has an outdated offset closes within this time, so that its reader reopens it. */
 const recheckMs = 5000

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { HostEstimate } from '#schema/hosts.ts'
+import type { HostEstimate } from '#schema/topology/hosts.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
-import type { ContainerFacts } from '#schema/service.ts'
+import type { ContainerFacts } from '#schema/topology/service.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { describeHost, hostStatuses, requireHosts } from './host-status.ts'
 

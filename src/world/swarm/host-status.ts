@@ -1,9 +1,15 @@
 // The state of a world's remote hosts.
-import { findShortLinks, type HostEstimate, maxSilenceMs, type RemoteHost, remoteHostsOf } from '#schema/hosts.ts'
-import type { Topology } from '#schema/topology.ts'
+import {
+  findShortLinks,
+  type HostEstimate,
+  maxSilenceMs,
+  type RemoteHost,
+  remoteHostsOf,
+} from '#schema/topology/hosts.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { waitUntil } from '#util/wait.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import type { ContainerFacts } from '#schema/service.ts'
+import type { ContainerFacts } from '#schema/topology/service.ts'
 import type { RunningWorld } from '../running-world.ts'
 
 /** `problem` includes a fix, and is null if the host works. */

@@ -1,6 +1,6 @@
 // Resolves the `hosts` setting for `up` and `doctor`, and checks the hosts before anything starts on them.
-import { findShortLinks } from '#schema/hosts.ts'
-import type { Topology } from '#schema/topology.ts'
+import { findShortLinks } from '#schema/topology/hosts.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import type { HostConfig } from '#util/config.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { createDocker, dockerTimeouts } from '../docker/docker-client.ts'
@@ -9,12 +9,12 @@ import { type Engine, probeEngine, requireEngine } from '../docker/docker-engine
 import { imageId } from '../images/base.ts'
 import { buildImages } from '../images/build-images.ts'
 import { type Finding, finding } from '../prerequisites.ts'
+import { precheck } from '../prepare.ts'
+import { printNotice } from '../host/progress.ts'
 import { assignHosts, type Host, openPorts, type SwarmNode } from './assign-hosts.ts'
 import { withContext } from './host-client.ts'
 import { probeOverlay, readUnderlayMtu, toolsImage } from './probe.ts'
 import { probeImage, sendImages } from './send-images.ts'
-import { precheck } from '../prepare.ts'
-import { printNotice } from '../host/progress.ts'
 
 type Request = Readonly<{ engine: Engine; config: HostConfig; topology: Topology; signal: AbortSignal }>
 

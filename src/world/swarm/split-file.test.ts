@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { transitNetwork } from '#schema/hosts.ts'
+import { transitNetwork } from '#schema/topology/hosts.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { referenceComposeFile } from '#test/fixtures/compose-files.ts'
 import { b, c } from '#test/fixtures/layouts.ts'

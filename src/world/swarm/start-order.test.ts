@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ContainerFacts } from '#schema/service.ts'
+import type { ContainerFacts } from '#schema/topology/service.ts'
 import { startableServices } from './start-order.ts'
 
 const db = { site: null, service: 'db', id: '', name: '', image: '', failoverRole: null, networks: [] }

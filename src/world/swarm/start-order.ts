@@ -1,7 +1,7 @@
 // Implements `depends_on` across hosts, since each Compose process sees only its own.
 import { EnvironmentError } from '#util/errors.ts'
-import { type ContainerFacts, targetName } from '#schema/service.ts'
-import { composeKey } from '#schema/compose-file.ts'
+import { type ContainerFacts, targetName } from '#schema/topology/service.ts'
+import { composeKey } from '#schema/world/compose-file.ts'
 import type { ServiceEntry } from './split-file.ts'
 
 /**

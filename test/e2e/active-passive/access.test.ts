@@ -11,7 +11,7 @@ import { targetsOf } from '#world/docker/world-containers.ts'
 import { parseVariables } from '#world/topology-environment.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { acquireSharedWorld, docker, releaseSharedWorld, sharedWorldName } from '#test/rigs/take-world.ts'
-import type { Status } from '#cli/read-status.ts'
+import type { Status } from '#cli/target/read-status.ts'
 
 describe('a world', () => {
   let world: DockerWorld

@@ -1,8 +1,8 @@
 // Tests anycast with real BIRD and HAProxy, through the real WAN.
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, test, type TestContext } from 'node:test'
-import { roundTripMs, standardLayout } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { roundTripMs, standardLayout } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { a, b, eu } from '#test/fixtures/layouts.ts'
 import { AnycastRig } from '#test/rigs/anycast-rig.ts'
 import { eventually } from '#test/rigs/rig.ts'

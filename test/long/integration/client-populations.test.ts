@@ -1,10 +1,10 @@
 // Runs every client population against real unbound instances and the real DNS servers.
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
-import { standardLayout } from '#schema/layout.ts'
-import { loadStatus, operation, type Operation } from '#schema/operation.ts'
+import { standardLayout } from '#schema/topology/layout.ts'
+import { loadStatus, operation, type Operation } from '#schema/load/operation.ts'
 import { lastOctet, siteHosts } from '#services/shared/site-addresses.ts'
-import { ports, type Site } from '#schema/sites.ts'
+import { ports, type Site } from '#schema/topology/sites.ts'
 import { type Population, populationNames } from '#schema/steering/settings.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { createKeepAlivePool, sendHttpRequest } from '#util/http.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, suite, test, type TestContext } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import type { ReadType } from '#schema/workload.ts'
+import type { ReadType } from '#schema/load/workload.ts'
 import { until } from '#test/fixtures/drivers.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { Rig, type StartedRigContainer } from '#test/rigs/rig.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { after, before, describe, test } from 'node:test'
-import { leaseDurationS, type LocksReply } from '#schema/locks.ts'
+import { leaseDurationS, type LocksReply } from '#schema/world/locks.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { readJournal } from '#harness/report/past-drill.ts'
+import { readJournal } from '#report/stored/past-drill.ts'
 import { checkFolder } from '#test/checker/check-record.ts'
 import { addresses, startNamedPair } from '#test/rigs/named-pair.ts'
 

@@ -2,20 +2,20 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import type { Browser } from 'playwright-core'
-import type { Journal } from '#schema/journal.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
 import { renderHtml } from '#test/fixtures/html.ts'
 import { journalWithMissingOperations, threeIncidents, unrecoveredJournal } from '#test/fixtures/planted-journals.ts'
-import { reportInput } from '#harness/report/report-input.ts'
-import { importJsx } from '#harness/report/bundle.ts'
-import { readResult } from '#tools/experiment/result.ts'
+import { reportInput } from '#report/report-input.ts'
+import { importJsx } from '#report/html/bundle.ts'
+import { readResult } from '#experiments/result.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
 import { auditPage } from '#test/rigs/audit-page.ts'
 
-const { renderPage } = await importJsx(() => import('#tools/experiment/page.tsx'))
+const { renderPage } = await importJsx(() => import('#experiments/page.tsx'))
 const good = goodRecord()
 const ids = new Set([...(good.finalReads.primary?.ids ?? [])].slice(40))
 const keys = good.finalReads.primary?.keys ?? new Set<string>()

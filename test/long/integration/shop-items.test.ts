@@ -1,7 +1,7 @@
 // The requests of the shared workloads, from the driver's mapping to the order service and Postgres.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { SharedInvocation } from '#schema/workload.ts'
+import type { SharedInvocation } from '#schema/load/workload.ts'
 import { openPools } from '#services/shop/pools.ts'
 import { createShop, warmUpSql } from '#services/shop/shop.ts'
 import { PostgresContainer } from '#test/rigs/bus-rig.ts'

@@ -1,7 +1,7 @@
 // How often the verdict is right in 100 modelled drills of a service whose behavior is known.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Journal } from '#schema/journal.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 import { failover, faultMs, modelledDrill, type Service } from '#test/fixtures/modelled-drill.ts'
 import { statusOf } from '#test/fixtures/results.ts'
 

@@ -25,7 +25,7 @@ import type {
   RestoreRequest,
 } from '#services/shared/reference/agent.ts'
 import type { History } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { SeededRandom } from '#util/random.ts'
 import { type CommandCallback, simulate, type SimulatedCommands, timedCommand } from '../run-procedure.ts'

@@ -1,6 +1,6 @@
 // Model of a client area: a load balancer that health-checks the gates, and clients that write through it.
 import type { WriteResponse } from '#services/gate/core/gate-commands.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { SeededRandom } from '#util/random.ts'
 import { call } from '../calls.ts'
 import type { InvariantChecker } from '../invariants.ts'

@@ -1,7 +1,7 @@
 // Model of a region's Kafka and bridge. Runs the production procedures (services/bridge/core/copy-steps.ts), which copy
 // events from other regions and refill a Kafka that lost its data.
 import { type BridgeCheckpoint, longPollMs, type PositionsReply } from '#services/shared/bridge.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { SeededRandom } from '#util/random.ts'
 import {
   type CopyCommands,

@@ -1,7 +1,7 @@
 // Model of etcd from a client's view: a linearizable key-value store that is available only while its leader has a quorum.
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
-import { regionAt } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { regionAt } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { SwapOutcome } from '#orchestrator/controller/core/inputs.ts'
 import type { RecordChange } from '#orchestrator/controller/core/lease-steps.ts'
 import { majorityOf, timings } from '#orchestrator/controller/core/settings.ts'

@@ -1,6 +1,6 @@
 // Model of the fence device. It isolates a region, rejects lower epochs, and is unreachable without control links.
-import { regionAt } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { regionAt } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { Network } from '../network.ts'
 import type { Process } from '../process.ts'
 

@@ -11,7 +11,7 @@ import type {
 import { checkIntervalMs, GateSteps } from '#services/gate/core/gate-steps.ts'
 import type { DrainRequest } from '#services/gate/core/drain.ts'
 import type { Permit, PermitRequest, WriteRegion } from '#services/shared/reference/permit.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { SeededRandom } from '#util/random.ts'
 import { call } from '../calls.ts'

@@ -8,7 +8,7 @@ import {
 } from '#services/gate/core/relay-steps.ts'
 import type { PositionsReply } from '#services/shared/bridge.ts'
 import { eventHeaders } from '#services/shared/bridge.ts'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { call } from '../calls.ts'
 import { type CommandCallback, simulate, type SimulatedCommands } from '../run-procedure.ts'

@@ -1,6 +1,6 @@
 // Model of an app that follows the contract in docs/learn/app-contract.md, like services/shop/shop.ts: it uses one
 // transaction per write and responds after COMMIT.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { SeededRandom } from '#util/random.ts'
 import type { AppWriteResult } from '#services/gate/core/gate-commands.ts'

@@ -1,5 +1,5 @@
 // Model of the SQL that the app and the gate run (services/postgres/schema.sql, services/gate/postgres-watch.ts).
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { PostgresSnapshot } from '#services/gate/core/gate-commands.ts'
 import type { CommitOutcome, Postgres } from './postgres.ts'

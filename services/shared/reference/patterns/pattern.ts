@@ -1,5 +1,5 @@
 // The interface of a disaster recovery pattern (shipped-stacks/reference/README.md#adding-a-pattern).
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { RegionHost } from '../host-numbers.ts'
 
 /** How a region at its standby size differs from one at full size. Controller and etcd always run: every region votes. */

@@ -1,7 +1,7 @@
 // Tracks the deadline of an operation and whether it was sent, which decides between `failed` and `unknown`.
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Dispatcher } from 'undici'
-import type { SharedInvocation } from '#schema/workload.ts'
+import type { SharedInvocation } from '#schema/load/workload.ts'
 import { type AttemptRequest, attemptRequest } from '#util/attempt.ts'
 import { monotonicMs, monotonicNs } from '#util/clock.ts'
 import { messageOf } from '#util/errors.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createServer, type Socket } from 'node:net'
 import { test, type TestContext } from 'node:test'
-import type { WorkloadName } from '#schema/workload.ts'
+import type { WorkloadName } from '#schema/load/workload.ts'
 import { onLines } from '#util/lines.ts'
 import { add, listen, until } from '#test/fixtures/drivers.ts'
 import { na } from '#test/fixtures/layouts.ts'

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { z } from 'zod'
-import { accountCount, type ReadValue, type WorkloadName } from '#schema/workload.ts'
+import { accountCount, type ReadValue, type WorkloadName } from '#schema/load/workload.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { firstIssue } from '#util/errors.ts'
 import { onLines } from '#util/lines.ts'

@@ -1,7 +1,8 @@
 // The driver for database URLs. It polls all servers in the background, so no operation waits for an unreachable host.
-import type { Peers } from '#schema/driver.ts'
-import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/database-url.ts'
+import type { Peers } from '#schema/load/driver.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
 import { monotonicMs } from '#util/clock.ts'
+import { repeat } from '#util/repeat.ts'
 import { Attempt, type Handlers, invokeWith } from './attempt.ts'
 import {
   type ConfiguredDriver,
@@ -15,7 +16,6 @@ import {
 import { byPreference, bySilence, type Connection, Endpoint, type ServerStatus } from './endpoint.ts'
 import { invokeOnItems, type Items } from './items.ts'
 import { requestLimit } from './request-limit.ts'
-import { repeat } from '#util/repeat.ts'
 
 export interface DatabaseConnection extends Connection<ServerStatus> {
   /** Only role probes call this, so that it does not delay a client's search for the primary. */

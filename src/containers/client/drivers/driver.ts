@@ -1,12 +1,12 @@
 // A driver makes one attempt at one operation on the system under test. It never retries.
 import type { IncomingHttpHeaders } from 'node:http'
-import type { Deliveries } from '#schema/delivery.ts'
-import type { VerifyProblem, WrittenKey } from '#schema/driver.ts'
-import type { EffectFacts } from '#schema/effect.ts'
-import type { Inspection, Leftovers, NewConnection, TeardownRequest } from '#schema/external-data.ts'
-import type { ResponseSummary } from '#schema/http-template.ts'
-import type { Operation } from '#schema/operation.ts'
-import type { SharedInvocation, WorkloadName } from '#schema/workload.ts'
+import type { Deliveries } from '#schema/journal/delivery.ts'
+import type { VerifyProblem, WrittenKey } from '#schema/load/driver.ts'
+import type { EffectFacts } from '#schema/load/effect.ts'
+import type { Inspection, Leftovers, NewConnection, TeardownRequest } from '#schema/load/external-data.ts'
+import type { ResponseSummary } from '#schema/load/http-template.ts'
+import type { Operation } from '#schema/load/operation.ts'
+import type { SharedInvocation, WorkloadName } from '#schema/load/workload.ts'
 import type { AttemptOutcome, AttemptRequest } from '#util/attempt.ts'
 import { messageOf } from '#util/errors.ts'
 
@@ -120,7 +120,7 @@ export interface EffectReader extends Pick<EffectFacts, 'withinMs' | 'isRead'> {
   readonly backlog: () => Promise<number | null>
 }
 
-/** Serves the routes of src/schema/external-data.ts. None of them needs an earlier setup. */
+/** Serves the routes of src/schema/load/external-data.ts. None of them needs an earlier setup. */
 export interface TestData {
   /** Only reads, and never rejects. */
   inspect(): Promise<Inspection>

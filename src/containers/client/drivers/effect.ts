@@ -1,6 +1,6 @@
 // Looks up the effects of writes, and counts the unfinished jobs, through requests or queries.
-import type { DriverSettings, WrittenKey } from '#schema/driver.ts'
-import type { EffectSettings } from '#schema/effect.ts'
+import type { DriverSettings, WrittenKey } from '#schema/load/driver.ts'
+import type { EffectSettings } from '#schema/load/effect.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { Attempt } from './attempt.ts'
 import { type ConfiguredDriver, DriverError, type EffectReader, inBatches } from './driver.ts'

@@ -1,7 +1,7 @@
 // One server address with its latest status and its connection pool. Status checks have their own connection, so that
 // blocked writes cannot delay them.
-import type { DatabaseHost } from '#schema/database-url.ts'
-import type { Peers } from '#schema/driver.ts'
+import type { DatabaseHost } from '#schema/topology/database-url.ts'
+import type { Peers } from '#schema/load/driver.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { ConditionVariable } from '#util/condition-variable.ts'
 import { Attempt, connectTimeoutMs } from './attempt.ts'

@@ -7,7 +7,7 @@ import {
   type ResponsePattern,
   splitUrl,
   type ValueSource,
-} from '#schema/http-template.ts'
+} from '#schema/load/http-template.ts'
 import { mapStrings } from '#util/json-strings.ts'
 import { parseJson } from '#util/parse-json.ts'
 import type { HttpRequest, HttpResponse } from './attempt.ts'

@@ -1,6 +1,6 @@
 // Sends sequences of HTTP requests on behalf of one login. Errors never quote a response, which may contain credentials.
 import type { Agent } from 'undici'
-import { type HttpAccess, type HttpTemplate, splitUrl } from '#schema/http-template.ts'
+import { type HttpAccess, type HttpTemplate, splitUrl } from '#schema/load/http-template.ts'
 import { createConnectionPool } from '#util/attempt.ts'
 import { messageOf } from '#util/errors.ts'
 import { parseJson } from '#util/parse-json.ts'

@@ -1,6 +1,6 @@
 // The driver for HTTP templates, and the HTTP role probe.
-import { type DriverSettings, requestsOf } from '#schema/driver.ts'
-import type { HttpTemplate } from '#schema/http-template.ts'
+import { type DriverSettings, requestsOf } from '#schema/load/driver.ts'
+import type { HttpTemplate } from '#schema/load/http-template.ts'
 import { createConnectionPool } from '#util/attempt.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { type Attempt, type Handlers, invokeWith } from './attempt.ts'

@@ -1,6 +1,6 @@
 // Maps the shared workloads to four atomic database operations. A key consists of numbered items: a register or a
 // counter is item 0, a set has one item per element, and a bank has one per account.
-import { accountCount, type ReadType, type ReadValue, type SharedInvocation } from '#schema/workload.ts'
+import { accountCount, type ReadType, type ReadValue, type SharedInvocation } from '#schema/load/workload.ts'
 import type { Attempt } from './attempt.ts'
 import type { Result } from './driver.ts'
 

@@ -1,6 +1,6 @@
 // Final reads through a user's app or command, which may report a key as absent or present because it is broken.
 import { randomUUID } from 'node:crypto'
-import type { WrittenKey } from '#schema/driver.ts'
+import type { WrittenKey } from '#schema/load/driver.ts'
 import { pollFor } from '#util/wait.ts'
 import { type ConfiguredDriver, type Driver, DriverError, inBatches, type Row } from './driver.ts'
 

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { checkServerIdentity, type ConnectionOptions, createSecureContext } from 'node:tls'
-import type { TlsSettings } from '#schema/tls-settings.ts'
+import type { TlsSettings } from '#schema/topology/tls-settings.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { DriverError } from './driver.ts'
 

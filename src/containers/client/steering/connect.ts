@@ -1,6 +1,6 @@
 // How a client uses the addresses in a DNS answer.
 import type { Agent } from 'undici'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { attemptRequest } from '#util/attempt.ts'
 import { messageOf } from '#util/errors.ts'
 import { withTimeout } from '#util/wait.ts'

@@ -1,8 +1,8 @@
 // The locator for DNS steering: an area's client populations (docs/reference/steering.md).
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
-import { remoteAreasOf, roundTripMs } from '#schema/layout.ts'
-import { type Area, ports } from '#schema/sites.ts'
+import { remoteAreasOf, roundTripMs } from '#schema/topology/layout.ts'
+import { type Area, ports } from '#schema/topology/sites.ts'
 import type { Origins } from '#schema/steering/agent.ts'
 import { dnsNamesOf } from '#schema/steering/dns.ts'
 import type { Population } from '#schema/steering/settings.ts'

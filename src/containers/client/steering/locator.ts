@@ -1,6 +1,6 @@
 // A locator decides where the requests of one load plan go. Each steering mode has one.
-import type { Operation } from '#schema/operation.ts'
-import { type Region, regionName } from '#schema/sites.ts'
+import type { Operation } from '#schema/load/operation.ts'
+import { type Region, regionName } from '#schema/topology/sites.ts'
 import { regionHeader } from '#schema/steering/agent.ts'
 import { type AttemptOutcome, attemptRequest, createConnectionPool } from '#util/attempt.ts'
 import { connectTimeoutMs } from '../drivers/attempt.ts'

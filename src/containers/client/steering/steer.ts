@@ -1,5 +1,5 @@
 // Puts the topology's traffic steering in front of any HTTP driver.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { anycastAddress, type Origins } from '#schema/steering/agent.ts'
 import type { SteeringMode } from '#schema/steering/settings.ts'
 import type { SteeringConfig } from '#util/config.ts'

@@ -1,9 +1,9 @@
 // Chooses the keys of the shared workloads. All areas derive them from the time since the start of the load, so they
 // use the same keys without communicating. contributing/workloads.md explains the rotation.
-import { areasOf, type Layout } from '#schema/layout.ts'
-import type { LoadPlan } from '#schema/operation.ts'
-import type { Area } from '#schema/sites.ts'
-import { slotsPerKey } from '#schema/workload.ts'
+import { areasOf, type Layout } from '#schema/topology/layout.ts'
+import type { LoadPlan } from '#schema/load/operation.ts'
+import type { Area } from '#schema/topology/sites.ts'
+import { slotsPerKey } from '#schema/load/workload.ts'
 import type { Random } from '#util/random.ts'
 
 const periodMs = 5000

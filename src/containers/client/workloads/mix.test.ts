@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { areaName } from '#schema/sites.ts'
+import { areaName } from '#schema/topology/sites.ts'
 import { workloadFor } from './mix.ts'
 import { createSetWorkload } from './set.ts'
 

@@ -1,8 +1,8 @@
 // Adds the named requests of an HTTP workload to its writes and reads.
 import { hash } from 'node:crypto'
-import { isNamedRequest } from '#schema/http-template.ts'
-import type { LoadPlan } from '#schema/operation.ts'
-import type { Area } from '#schema/sites.ts'
+import { isNamedRequest } from '#schema/load/http-template.ts'
+import type { LoadPlan } from '#schema/load/operation.ts'
+import type { Area } from '#schema/topology/sites.ts'
 import { availabilityCheck, type Driver, namedRequest } from '../drivers/driver.ts'
 import type { Workload } from './workload.ts'
 

@@ -1,7 +1,7 @@
 // The `set` workload: a write adds a unique key and a read looks up an earlier one.
 // Every key that was acknowledged or found must still exist at the end.
-import type { LoadPlan } from '#schema/operation.ts'
-import type { Area } from '#schema/sites.ts'
+import type { LoadPlan } from '#schema/load/operation.ts'
+import type { Area } from '#schema/topology/sites.ts'
 import { progressRead, valueLimit } from '../drivers/driver.ts'
 import type { Workload } from './workload.ts'
 

@@ -1,7 +1,7 @@
 // The workloads in which all areas update the same keys. Every write is recognizable in the result of a read.
-import type { Layout } from '#schema/layout.ts'
-import type { Area } from '#schema/sites.ts'
-import { accountCount, amountBase, type ReadType, type SharedInvocation } from '#schema/workload.ts'
+import type { Layout } from '#schema/topology/layout.ts'
+import type { Area } from '#schema/topology/sites.ts'
+import { accountCount, amountBase, type ReadType, type SharedInvocation } from '#schema/load/workload.ts'
 import { createRandom, type Random } from '#util/random.ts'
 import { createKeyRotation, type KeyPlan, type WriteSlot } from './key-rotation.ts'
 import type { Workload } from './workload.ts'

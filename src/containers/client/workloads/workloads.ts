@@ -1,7 +1,7 @@
 // All workloads, by their names in runbooks.
-import type { Layout } from '#schema/layout.ts'
-import type { Area } from '#schema/sites.ts'
-import type { WorkloadName } from '#schema/workload.ts'
+import type { Layout } from '#schema/topology/layout.ts'
+import type { Area } from '#schema/topology/sites.ts'
+import type { WorkloadName } from '#schema/load/workload.ts'
 import type { KeyPlan } from './key-rotation.ts'
 import { createQueueWorkload, createSetWorkload } from './set.ts'
 import { createBankWorkload, createCounterWorkload, createOrSetWorkload, createRegisterWorkload } from './shared.ts'

@@ -1,4 +1,4 @@
-// Shifts the wall clock of a dynamically linked program (contributing/fault-injection.md#clock-skew). src/schema/clock-skew.ts describes its files.
+// Shifts the wall clock of a dynamically linked program (contributing/fault-injection.md#clock-skew). src/schema/faults/clock-skew.ts describes its files.
 // Use only functions that musl and every glibc have. Reading the clock must not allocate, because allocators read it.
 #define _GNU_SOURCE
 #include <dlfcn.h>

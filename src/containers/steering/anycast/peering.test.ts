@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { isIPv4 } from 'node:net'
 import { test } from 'node:test'
-import { areasOf, layoutSchema } from '#schema/layout.ts'
+import { areasOf, layoutSchema } from '#schema/topology/layout.ts'
 import { peeringOf, tunnelAddress, tunnelCommands, tunnelName } from './peering.ts'
 
 test('the largest layout has distinct, valid tunnels on which both ends agree', () => {

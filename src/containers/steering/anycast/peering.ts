@@ -1,7 +1,7 @@
 // The addresses of the overlay network: one point-to-point VXLAN tunnel (RFC 7348) between each edge and each router.
 // Both ends derive them from the topology. Only the outer addresses are looked up, because the WAN may rewrite them.
-import { isRegion, type Layout, nearestFirst, remoteAreasOf, siteIndex } from '#schema/layout.ts'
-import type { Region, Site } from '#schema/sites.ts'
+import { isRegion, type Layout, nearestFirst, remoteAreasOf, siteIndex } from '#schema/topology/layout.ts'
+import type { Region, Site } from '#schema/topology/sites.ts'
 import { anycastAddress } from '#schema/steering/agent.ts'
 
 export const tunnelPrefix = 'vx'

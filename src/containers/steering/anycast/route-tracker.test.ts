@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { standardLayout } from '#schema/layout.ts'
+import { standardLayout } from '#schema/topology/layout.ts'
 import { a, b, c, na } from '#test/fixtures/layouts.ts'
 import { peeringOf } from './peering.ts'
 import { RouteTracker } from './route-tracker.ts'

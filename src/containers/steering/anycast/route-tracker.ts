@@ -1,5 +1,5 @@
 // Follows the kernel's route to the service address, and counts the TCP connections that each move breaks.
-import type { Site } from '#schema/sites.ts'
+import type { Site } from '#schema/topology/sites.ts'
 import { anycastAddress } from '#schema/steering/agent.ts'
 import { type Speaker, tunnelName } from './peering.ts'
 

@@ -1,5 +1,5 @@
 // The anycast router of a region. It announces the service address while HAProxy can serve requests on it.
-import { type Region, regionName } from '#schema/sites.ts'
+import { type Region, regionName } from '#schema/topology/sites.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { createAgent } from '../agent.ts'
 import { LoadBalancer } from '../glb/balancer.ts'

@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import * as dnsPacket from 'dns-packet'
 import type { Answer, OptAnswer, Packet, Question } from 'dns-packet'
-import { sitesOf } from '#schema/layout.ts'
-import type { Site } from '#schema/sites.ts'
+import { sitesOf } from '#schema/topology/layout.ts'
+import type { Site } from '#schema/topology/sites.ts'
 import { dnsZone } from '#schema/steering/dns.ts'
 import { recordsOf, startOfAuthority, type ZoneView } from './zone.ts'
 

@@ -1,7 +1,7 @@
 // Entry point of a region's authoritative DNS server (contributing/world.md#steering).
 import { createSocket } from 'node:dgram'
-import { remoteAreasOf, siteKeys } from '#schema/layout.ts'
-import { ports } from '#schema/sites.ts'
+import { remoteAreasOf, siteKeys } from '#schema/topology/layout.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { repeat } from '#util/repeat.ts'
 import { signDatagram, verifyDatagram } from '#util/signed-datagram.ts'

@@ -1,7 +1,7 @@
 // Combines a DNS server's own health checks with its peers' reports. The caller supplies the network and the timers.
 import { z } from 'zod'
-import { mapSites, nearestRegion, siteKeys } from '#schema/layout.ts'
-import { type Region, regionName } from '#schema/sites.ts'
+import { mapSites, nearestRegion, siteKeys } from '#schema/topology/layout.ts'
+import { type Region, regionName } from '#schema/topology/sites.ts'
 import { trafficOverrides } from '#schema/steering/agent.ts'
 import type { ModeStatus, SteeringAgent } from '../agent.ts'
 import type { HealthMonitor } from '../health.ts'

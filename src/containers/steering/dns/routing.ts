@@ -1,7 +1,7 @@
 // Pure rules that turn the DNS servers' votes into the regions to which a name resolves.
 import { z } from 'zod'
-import { isRemoteArea, mapSites, roundTripMs } from '#schema/layout.ts'
-import { type Region, regionName, type Site } from '#schema/sites.ts'
+import { isRemoteArea, mapSites, roundTripMs } from '#schema/topology/layout.ts'
+import { type Region, regionName, type Site } from '#schema/topology/sites.ts'
 import * as api from '#schema/steering/agent.ts'
 import { preferredRegions, splitTraffic } from '#schema/steering/policy.ts'
 import type { SteeringConfig } from '#util/config.ts'

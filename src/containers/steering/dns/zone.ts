@@ -1,7 +1,7 @@
 // The records of the zone, as seen from one site.
 import type { Answer } from 'dns-packet'
-import { remoteAreasOf } from '#schema/layout.ts'
-import type { Site } from '#schema/sites.ts'
+import { remoteAreasOf } from '#schema/topology/layout.ts'
+import type { Site } from '#schema/topology/sites.ts'
 import type { FailureMode } from '#schema/steering/agent.ts'
 import { dnsNamesOf, dnsZone, splitGroup } from '#schema/steering/dns.ts'
 import type { AddressBook } from '../addresses.ts'

@@ -1,7 +1,7 @@
 // Turns health, the policy and the operator's overrides into HAProxy's routes. No JavaScript runs per request.
 import { EventEmitter } from 'node:events'
-import { siteKeys } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { siteKeys } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { AgentStatus, HealthLevel } from '#schema/steering/agent.ts'
 import { preferredRegions } from '#schema/steering/policy.ts'
 import { monotonicMs } from '#util/clock.ts'

@@ -1,8 +1,8 @@
 // Generates HAProxy's configuration (https://docs.haproxy.org/3.0/configuration.html). Each data set has a backend with
 // one server per region. A route change only sets weights and variables, so it closes no connection: a write that is held
 // during a switchover must still be answered.
-import { roundTripMs } from '#schema/layout.ts'
-import type { Region } from '#schema/sites.ts'
+import { roundTripMs } from '#schema/topology/layout.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { type Origins, regionHeader } from '#schema/steering/agent.ts'
 import type { SteeringConfig } from '#util/config.ts'
 import { checkUrl } from '../health.ts'

@@ -1,5 +1,5 @@
 // Pure rules that add slow start, spill-over and the panic threshold to the steering policy.
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { TrafficSplit } from '#schema/steering/agent.ts'
 import { type SplitInput, splitTraffic } from '#schema/steering/policy.ts'
 

@@ -1,6 +1,6 @@
 // How load clients and the resolver agent query an area's unbound instances.
 import { Resolver } from 'node:dns/promises'
-import { type Area, ports } from '#schema/sites.ts'
+import { type Area, ports } from '#schema/topology/sites.ts'
 import { type Population, populationNames } from '#schema/steering/settings.ts'
 import type { SteeringConfig } from '#util/config.ts'
 

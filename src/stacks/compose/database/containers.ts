@@ -1,7 +1,7 @@
 // The container settings that prepare a world for the failover of its managed stores.
 import { databaseOf } from '#databases/registry.ts'
-import type { ComposeEntry } from '#schema/compose-file.ts'
-import { failoverPorts } from '#schema/database-failover.ts'
+import type { ComposeEntry } from '#schema/world/compose-file.ts'
+import { failoverPorts } from '#schema/faults/database-failover.ts'
 import { hasRelay, type ManagedStore } from '../topology.ts'
 
 export interface StoreInterface {

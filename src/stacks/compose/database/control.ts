@@ -1,6 +1,6 @@
 // Acts on a managed store through the pods (src/containers/pod/firedrill-database) and the load client of its region.
 import { z } from 'zod'
-import { FaultUnproven, runningContainerNames } from '#harness/plugin.ts'
+import { FaultUnproven, runningContainerNames } from '#stacks/plugin.ts'
 import {
   type AdminAction,
   adminProblem,
@@ -12,10 +12,10 @@ import {
   type ProbeReply,
   probeReply,
   volatileState,
-} from '#schema/database-failover.ts'
-import { type Service, type Target, targetName } from '#schema/service.ts'
+} from '#schema/faults/database-failover.ts'
+import { type Service, type Target, targetName } from '#schema/topology/service.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { storeSessions } from '#schema/subscriptions.ts'
+import { storeSessions } from '#schema/record/subscriptions.ts'
 import type { ComposeWorld } from '../health.ts'
 import { composeServices, type ComposeTopology, failoverOf, type ManagedStore, podOf } from '../topology.ts'
 import { type AppSocket, type OwnedSocket, parseSockets } from './sockets.ts'

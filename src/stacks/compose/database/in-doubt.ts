@@ -1,5 +1,5 @@
 // The first stage of an emulated failover (contributing/fault-injection.md#commits-in-doubt).
-import type { FailoverMode } from '#schema/database-failover.ts'
+import type { FailoverMode } from '#schema/faults/database-failover.ts'
 import type { ComposeWorld } from '../health.ts'
 import { failoverOf, type ManagedStore } from '../topology.ts'
 import { requestDroppedReplies, runInPods, storePod } from './control.ts'

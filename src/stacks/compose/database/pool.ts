@@ -1,7 +1,7 @@
 // Brings an app's connections into a known state, whatever the load's rate (contributing/fault-injection.md#the-state-of-the-pool).
-import { areasOf } from '#schema/layout.ts'
-import { type ExtraRequests, extraRequestsCall, loadStatus } from '#schema/operation.ts'
-import type { Area } from '#schema/sites.ts'
+import { areasOf } from '#schema/topology/layout.ts'
+import { type ExtraRequests, extraRequestsCall, loadStatus } from '#schema/load/operation.ts'
+import type { Area } from '#schema/topology/sites.ts'
 import type { ComposeWorld } from '../health.ts'
 import type { ManagedStore } from '../topology.ts'
 import { otherPods, runInPods } from './control.ts'

@@ -1,7 +1,7 @@
 // Checks that each provider in a topology file offers the database of its store.
 import { providers, providersOf } from '#databases/providers.ts'
 import { databaseOf, nameOf } from '#databases/registry.ts'
-import type { SourceFile } from '#harness/plugin.ts'
+import type { SourceFile } from '#stacks/plugin.ts'
 import { reject } from '../source-file.ts'
 import type { TopologySettings } from '../topology-schema.ts'
 import type { ManagedStore } from '../topology.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { FailoverMode } from '#schema/database-failover.ts'
+import type { FailoverMode } from '#schema/faults/database-failover.ts'
 import {
   countSpare,
   findDiscarding,

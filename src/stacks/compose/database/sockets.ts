@@ -1,6 +1,6 @@
 // Determines the fate of an app's database connections from the kernel's view of its sockets.
-import type { ConnectionCount, HeldState } from '#schema/connections.ts'
-import type { FailoverMode } from '#schema/database-failover.ts'
+import type { ConnectionCount, HeldState } from '#schema/record/connections.ts'
+import type { FailoverMode } from '#schema/faults/database-failover.ts'
 
 /** No more than the load that precedes a fault, so that the queries of an app's startup do not count. */
 const recentUseMs = 2000

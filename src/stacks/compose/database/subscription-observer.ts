@@ -1,8 +1,8 @@
 // Lists the services that subscribe to each managed store (contributing/measuring.md#subscriptions).
-import type { DrillRecord, Observation } from '#harness/plugin.ts'
+import type { DrillRecord, Observation } from '#stacks/plugin.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { targetName } from '#schema/service.ts'
-import type { StoreSession, SubscriberList } from '#schema/subscriptions.ts'
+import { targetName } from '#schema/topology/service.ts'
+import type { StoreSession, SubscriberList } from '#schema/record/subscriptions.ts'
 import type { ComposeWorld } from '../health.ts'
 import { failoverOf, type ManagedStore } from '../topology.ts'
 import { readSessions } from './control.ts'

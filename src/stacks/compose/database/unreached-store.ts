@@ -1,5 +1,5 @@
 // Tests a user's own requests as the search tests a page. A write that is read back needs no such test.
-import type { Target } from '#schema/service.ts'
+import type { Target } from '#schema/topology/service.ts'
 import type { ComposeWorld } from '../health.ts'
 import { counterReaderOf, nodeOf } from '../search/counters.ts'
 import { RequestSender } from '../search/discover.ts'

@@ -1,5 +1,5 @@
 // Reads the totals of src/containers/pod/firedrill-traffic on demand.
-import type { TrafficCounter } from '#schema/traffic.ts'
+import type { TrafficCounter } from '#schema/record/traffic.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import type { ComposeWorld } from '../health.ts'
 import { type ComposeTopology, type Instance, podOf } from '../topology.ts'

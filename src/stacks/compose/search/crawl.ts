@@ -1,7 +1,7 @@
 // Visits the pages of one port of an app. Every request goes to that port, whichever host a link or a redirect names.
 import { unescape } from 'node:querystring'
 import { z } from 'zod'
-import type { VisitReply } from '#schema/search.ts'
+import type { VisitReply } from '#schema/load/search.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { isInstaller } from '../setup/symptoms.ts'
 

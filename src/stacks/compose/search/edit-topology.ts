@@ -2,7 +2,7 @@
 import { access, chmod, constants, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { isMap, isScalar, parse, type ParsedNode, parseDocument, stringify } from 'yaml'
-import type { SourceFile } from '#harness/plugin.ts'
+import type { SourceFile } from '#stacks/plugin.ts'
 import { EditNeeded, messageOf } from '#util/errors.ts'
 import { displayPath } from '../source-file.ts'
 

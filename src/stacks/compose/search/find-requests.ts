@@ -1,7 +1,7 @@
 // Gives a topology without a workload a few GET requests that differ in their dependencies, and reach each store.
-import type { ReadyOptions } from '#harness/plugin.ts'
-import type { Use } from '#schema/map.ts'
-import { type VisitReply, visitReply } from '#schema/search.ts'
+import type { ReadyOptions } from '#stacks/plugin.ts'
+import type { Use } from '#schema/journal/map.ts'
+import { type VisitReply, visitReply } from '#schema/load/search.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { redactMarked } from '#util/issued-secrets.ts'
 import { startOfBody } from '#util/page-text.ts'

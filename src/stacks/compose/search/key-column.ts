@@ -1,7 +1,7 @@
 // Gives a workload that only writes its `verify`.
 import { withDatabase } from '#databases/url.ts'
-import type { ReadyOptions } from '#harness/plugin.ts'
-import { type KeyColumn, keySearchReply } from '#schema/search.ts'
+import type { ReadyOptions } from '#stacks/plugin.ts'
+import { type KeyColumn, keySearchReply } from '#schema/load/search.ts'
 import { EditNeeded, reasonOf } from '#util/errors.ts'
 import { escapeDollars } from '#util/json-strings.ts'
 import type { Definition } from '../definition.ts'

@@ -1,6 +1,6 @@
 // Measures which dependencies a request uses, by comparing the traffic of its repetitions with that of the idle stack.
-import type { Dependency, Use } from '#schema/map.ts'
-import type { TrafficCounter } from '#schema/traffic.ts'
+import type { Dependency, Use } from '#schema/journal/map.ts'
+import type { TrafficCounter } from '#schema/record/traffic.ts'
 import type { EdgeTotals, ReadCounters } from './counters.ts'
 
 type Quantity = 'messages' | 'roundTrips'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ResponseSummary } from '#schema/http-template.ts'
+import type { ResponseSummary } from '#schema/load/http-template.ts'
 import { isInstaller, lacksSchema } from '../setup/symptoms.ts'
 import { crawl, type PageRequest } from './crawl.ts'
 import { withAddition } from './edit-topology.ts'

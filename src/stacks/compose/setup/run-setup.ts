@@ -1,9 +1,9 @@
 // Runs the topology's `setup` commands, each once in a world.
 import { hash } from 'node:crypto'
 import { addAbortListener } from 'node:events'
-import type { ReadyOptions } from '#harness/plugin.ts'
-import { placeholder } from '#schema/http-template.ts'
-import { type ContainerFacts, wanTarget } from '#schema/service.ts'
+import type { ReadyOptions } from '#stacks/plugin.ts'
+import { placeholder } from '#schema/load/http-template.ts'
+import { type ContainerFacts, wanTarget } from '#schema/topology/service.ts'
 import { EditNeeded, messageOf } from '#util/errors.ts'
 import { redactMarked } from '#util/issued-secrets.ts'
 import { quoteOutput } from '#util/quoted-output.ts'

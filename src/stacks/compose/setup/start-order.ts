@@ -1,5 +1,5 @@
 // Starts the services for which Compose would wait forever, because a dependency becomes healthy only after `setup`.
-import type { ContainerFacts } from '#schema/service.ts'
+import type { ContainerFacts } from '#schema/topology/service.ts'
 import type { Definition } from '../definition.ts'
 import { type ComposeWorld, findContainer } from '../health.ts'
 import type { Instance } from '../topology.ts'

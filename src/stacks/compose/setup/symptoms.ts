@@ -1,5 +1,5 @@
 // Recognizes an app that is not set up, and describes a failed request.
-import type { ResponseSummary } from '#schema/http-template.ts'
+import type { ResponseSummary } from '#schema/load/http-template.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { ComposeWorld } from '../health.ts'
 

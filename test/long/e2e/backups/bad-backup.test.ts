@@ -10,7 +10,7 @@ import { findStoredOrders } from '#test/rigs/find-stored-orders.ts'
 import { releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 import { assertRto } from '#test/rigs/short-drill.ts'
 import { downMs, runColdDrill } from '#test/rigs/cold-drill.ts'
-import { resultOf } from '#schema/rules.ts'
+import { resultOf } from '#schema/journal/rules.ts'
 
 after(releaseSharedWorld)
 

@@ -1,7 +1,7 @@
 // An archived WAL segment disappears from one store, and then another from every store.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import type { Region } from '#schema/sites.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import { runSql } from '#shipped-stacks/reference/control/backups.ts'
 import { asReference, ordersView } from '#shipped-stacks/reference/control/data-set-view.ts'
 import { readDamage } from '#shipped-stacks/reference/control/object-stores.ts'

@@ -12,7 +12,7 @@ import { killCommandWhen, untilNothingIsPending } from '#test/rigs/pending.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { acquireSharedWorld, docker, releaseSharedWorld } from '#test/rigs/take-world.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
-import { targetName } from '#schema/service.ts'
+import { targetName } from '#schema/topology/service.ts'
 
 let world: DockerWorld
 before(async () => void (world = await acquireSharedWorld('--set', 'topology.pattern=pilot-light')))

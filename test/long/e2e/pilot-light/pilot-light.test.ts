@@ -1,12 +1,12 @@
 // Pilot light: the home region is lost while the provisioner is down.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { journal as journalShape } from '#schema/journal.ts'
+import { journal as journalShape } from '#schema/journal/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { docker, sharedWorldName as world } from '#test/rigs/take-world.ts'
 import { assertRto, partitionAt } from '#test/rigs/short-drill.ts'
 import { removeWorld } from '#world/down.ts'
-import { resultOf } from '#schema/rules.ts'
+import { resultOf } from '#schema/journal/rules.ts'
 
 const downMs = 5000
 const holds = Object.entries({ 0: 4000, 4: downMs, 7: 5000, 11: 3000 }).map(([at, ms]) => `method[${at}].hold=${ms}ms`)

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
-import { journal } from '#schema/journal.ts'
+import { journal } from '#schema/journal/journal.ts'
 import { compareLsns } from '#services/shared/reference/epoch.ts'
-import { manualDrill } from '#schema/wan.ts'
+import { manualDrill } from '#schema/world/wan.ts'
 import { pollFor } from '#util/wait.ts'
 import { primaryOf, runSql } from '#shipped-stacks/reference/control/backups.ts'
 import { asReference, type DataSetView, ordersView } from '#shipped-stacks/reference/control/data-set-view.ts'
@@ -13,7 +13,7 @@ import { readDisks, windowEnds } from '#shipped-stacks/reference/control/disk-lo
 import { readRecoveryWindows } from '#shipped-stacks/reference/control/recovery-windows.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { acquireSharedWorld, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
-import { resultOf } from '#schema/rules.ts'
+import { resultOf } from '#schema/journal/rules.ts'
 
 const topology = ['--set', 'backups=true', '--set', 'disks=1GiB']
 let view: DataSetView

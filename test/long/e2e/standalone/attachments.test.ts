@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { attachmentPath } from '#services/shared/reference/attachments.ts'
-import { journal as journalShape } from '#schema/journal.ts'
+import { journal as journalShape } from '#schema/journal/journal.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
@@ -11,7 +11,7 @@ import { removeWorld } from '#world/down.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 import { requestGate } from '#test/rigs/request-gate.ts'
-import { resultOf } from '#schema/rules.ts'
+import { resultOf } from '#schema/journal/rules.ts'
 
 const name = testWorldName('files')
 const docker = dockerOf(loadHostConfig())

@@ -1,7 +1,7 @@
 // Clock skew in a compose stack, for each kind of program.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { regionAt } from '#schema/layout.ts'
+import { regionAt } from '#schema/topology/layout.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { openWorld } from '#test/rigs/open-world.ts'
 import { eventually } from '#test/rigs/rig.ts'

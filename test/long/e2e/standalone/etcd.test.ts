@@ -1,7 +1,7 @@
 // Drills a stack that firedrill knows nothing about: three etcd members in an image without a shell.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { journal as journalShape } from '#schema/journal.ts'
+import { journal as journalShape } from '#schema/journal/journal.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorld } from '#test/rigs/open-world.ts'
@@ -10,7 +10,7 @@ import { firedrill, lintRoles } from '#test/rigs/firedrill.ts'
 import { countLeftoverResources, countStuckNetworks } from '#test/rigs/left-on-machine.ts'
 import { assertRto } from '#test/rigs/short-drill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
-import { findingsOf } from '#harness/report/rules.ts'
+import { findingsOf } from '#report/content/rules.ts'
 
 const name = testWorldName('etcd')
 const options = ['--world', name, '--topology', 'examples/etcd/topology.yaml', '--no-dashboard']

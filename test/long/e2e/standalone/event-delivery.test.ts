@@ -1,7 +1,7 @@
 // Consumer groups over a region loss with each bridge, and the bridge benchmark. Timing is not asserted.
 import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
-import { journal as journalShape } from '#schema/journal.ts'
+import { journal as journalShape } from '#schema/journal/journal.ts'
 import { groupNames } from '#services/shared/multi-writer/delivery.ts'
 import { bridgeNames } from '#services/shared/multi-writer/topology.ts'
 import { loadHostConfig } from '#util/config.ts'
@@ -12,7 +12,7 @@ import { dockerOf } from '#world/docker/docker-engine.ts'
 import { removeWorld } from '#world/down.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { runProcess } from '#util/child-process.ts'
-import { resultOf } from '#schema/rules.ts'
+import { resultOf } from '#schema/journal/rules.ts'
 
 const world = testWorldName('bus')
 afterEach(() => removeWorld(dockerOf(loadHostConfig()), world))

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { codeBlocks, type GuideStep, stepsOf } from '#test/guide.ts'
+import { codeBlocks, type GuideStep, stepsOf } from '#test/docs/guide.ts'
 import { follow, home, read, setUpGuides } from '#test/rigs/guides.ts'
 import { startPostgresPair } from '#test/rigs/postgres-pair.ts'
 

@@ -1,5 +1,5 @@
 import { test } from 'node:test'
-import { stepsOf } from '#test/guide.ts'
+import { stepsOf } from '#test/docs/guide.ts'
 import { follow, read, setUpGuides } from '#test/rigs/guides.ts'
 
 setUpGuides()

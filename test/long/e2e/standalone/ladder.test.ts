@@ -1,7 +1,7 @@
 // Two rows of `compare patterns`, against what their stated delay and capacity imply.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Result } from '#tools/experiment/result.ts'
+import type { Result } from '#experiments/result.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 

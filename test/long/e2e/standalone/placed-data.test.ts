@@ -1,7 +1,7 @@
 // A data set replicated to only some regions, and a region without Redis. Data must exist exactly where it is placed.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { journal as journalShape } from '#schema/journal.ts'
+import { journal as journalShape } from '#schema/journal/journal.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { waitUntil } from '#util/wait.ts'
 import { b } from '#test/fixtures/layouts.ts'

@@ -1,7 +1,7 @@
 // Drills unmodified applications with writes, applies the printed advice, and repeats the drill.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Symptom } from '#schema/client-library.ts'
+import type { Symptom } from '#schema/journal/client-library.ts'
 import { RealApp } from '#test/rigs/real-app.ts'
 
 const unpassedCases = (app: RealApp) => app.latestCases().flatMap((own) => (own.verdict === 'pass' ? [] : own.case))

@@ -8,7 +8,7 @@ import { compare, type RealCell, type RealResult } from '#test/reality/agreement
 import { buildClientApp, clientRate, nameOf } from '#test/reality/client-apps.ts'
 import { events } from '#test/reality/events.ts'
 import { type App, perform } from '#test/reality/perform.ts'
-import { readResult } from '#tools/experiment/result.ts'
+import { readResult } from '#experiments/result.ts'
 import { checkout } from '#world/host/checkout.ts'
 
 const clients = [

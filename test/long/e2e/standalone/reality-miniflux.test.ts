@@ -1,7 +1,7 @@
 // Miniflux keeps one idle connection, and replaces a read-only one only when requests happen to overlap.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { findingsOf } from '#harness/report/rules.ts'
+import { findingsOf } from '#report/content/rules.ts'
 import { describeVerdict, emulate } from '#test/reality/emulate.ts'
 import { events } from '#test/reality/events.ts'
 import { buildImage } from '#test/reality/images.ts'

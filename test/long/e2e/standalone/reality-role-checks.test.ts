@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { Journal } from '#schema/journal.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 import { buildClientApp, clientRate, type ClientVariant, nameOf } from '#test/reality/client-apps.ts'
 import { describeVerdict, emulate } from '#test/reality/emulate.ts'
 import { events } from '#test/reality/events.ts'

@@ -1,0 +1,218 @@
+// Connects a command to an external system: asks for confirmation, starts the agent, and removes the test data.
+import type { ChildProcess } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { describeConsent } from '#run/consent.ts'
+import type { DrillOptions, DrillResult } from '#run/run-drill.ts'
+import { type VerifyProblem, verifyReply } from '#schema/load/driver.ts'
+import {
+  inspection,
+  runPrefix,
+  teardownReply,
+  type TeardownRequest,
+  teardownTimeoutMs,
+} from '#schema/load/external-data.ts'
+import { localClient } from '#schema/topology/external.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { quoteOutput } from '#util/quoted-output.ts'
+import { redactor } from '#util/secrets.ts'
+import { openHostWorld } from '#world/host-world.ts'
+import { liveFolder } from '#world/host/checkout.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { takeAgent } from '../agent-process.ts'
+import { drillProgress } from '../output/drill-progress.ts'
+import type { AgentReply, AgentSettings } from '../host-agent.ts'
+import { printPlan, printServers, printTraffic } from '../output/inspection-screen.ts'
+import { canPrompt, promptYesNo } from '../output/prompt.ts'
+import { printNotice } from '../shared.ts'
+import { registerRun, removeRunEntry, type RunEntry, writeRunEntry } from './run-ledger.ts'
+
+export interface ExternalOptions {
+  readonly yes?: true
+  readonly dashboard?: boolean
+  /** Absent for a watch. */
+  readonly runbook?: Runbook
+  readonly interrupted: AbortSignal
+}
+
+type Definition = Pick<AgentSettings, 'topology' | 'driver' | 'secrets'>
+
+/** Exceeds the sum of the load client's own time limits. */
+const inspectionTimeoutMs = 180_000
+
+export function newRunName(): string {
+  return runPrefix + randomBytes(4).toString('hex')
+}
+
+/** @throws EnvironmentError unless the user agrees */
+export async function confirm(question: string, options: ExternalOptions, refusal: string): Promise<void> {
+  if (options.yes === true || (canPrompt() && (await promptYesNo(question, options.interrupted)))) return
+  throw new EnvironmentError(`${refusal}; confirm on a terminal, or pass --yes`)
+}
+
+function describeProblem({ cause, message }: VerifyProblem): string {
+  return cause === 'unavailable'
+    ? `${message}. Check that the URL leads to the primary, or use the read-only mode`
+    : message
+}
+
+export class ExternalRun implements AsyncDisposable {
+  readonly world: RunningWorld
+  /** Aborted if the load client exits. */
+  readonly agentExited: AbortSignal
+  readonly #agent: ChildProcess
+  /** Whether the driver writes to a database, from which it can remove its data. */
+  readonly #hasTestData: boolean
+  readonly #closing = new AbortController()
+  #dashboard: Promise<void> | undefined
+  #lock: AsyncDisposable | null = null
+  #removesData = false
+
+  private constructor(world: RunningWorld, agent: ChildProcess, hasTestData: boolean) {
+    this.world = world
+    this.#agent = agent
+    const exiting = new AbortController()
+    agent.once('exit', () => exiting.abort(new EnvironmentError('the load client has exited')))
+    this.agentExited = exiting.signal
+    this.#hasTestData = hasTestData
+  }
+
+  /**
+   * Starts the agent without writing anything, for example to read the keys of an earlier run.
+   * @param name the run's `world.name`
+   * @throws EnvironmentError if the agent cannot start
+   */
+  static async connect({ topology, driver, secrets }: Definition, name: string) {
+    const folder = liveFolder(name)
+    const child = takeAgent()
+    child.stderr!.on('data', (text) => printNotice(`load client: ${redactor(secrets)(String(text))}`))
+    const own = driver.kind === 'url' ? { ...driver, run: name } : driver
+    const token = randomBytes(32).toString('hex')
+    const settings: AgentSettings = { name, topology, secrets, driver: own, token, folder }
+    child.send(settings)
+    const crashed = once(child, 'exit').then(() => [{ problem: 'the load client exited while starting' }])
+    const [reply] = (await Promise.race([once(child, 'message'), crashed])) as [AgentReply]
+    if ('problem' in reply) throw new EnvironmentError(reply.problem)
+    const hasTestData = driver.kind === 'url' && !topology.external!.isReadOnly
+    return new ExternalRun(openHostWorld(settings, reply.port), child, hasTestData)
+  }
+
+  /**
+   * Prints what leaves this machine, inspects a database, and prints what the run would write. Writes nothing.
+   * @param rate planned operations per second
+   * @throws EnvironmentError if the user declines, or if the run could do harm or cannot work
+   */
+  static async inspect(definition: Definition, rate: number, options: ExternalOptions): Promise<ExternalRun> {
+    const { topology, secrets } = definition
+    printTraffic(topology.external!, rate, describeConsent(topology, secrets, options.runbook))
+    // Even the inspection sends credentials, and a file may come from a pull request.
+    if (topology.file !== undefined) await confirm('Send all this?', options, 'nothing was sent')
+    await using resources = new AsyncDisposableStack()
+    const run = resources.use(await ExternalRun.connect(definition, newRunName()))
+    const call = { method: 'POST', path: '/inspect', reply: inspection, timeoutMs: inspectionTimeoutMs } as const
+    const found = definition.driver.kind === 'url' ? await run.world.gateway.control(localClient, call) : null
+    if (found !== null) printServers(found.servers)
+    if (found?.problem) throw new EnvironmentError(`cannot start, and wrote nothing: ${describeProblem(found.problem)}`)
+    if (found?.plan) printPlan(found.plan)
+    resources.move()
+    return run
+  }
+
+  /**
+   * Inspects the system, asks for confirmation, creates the tables and tests one write.
+   * @param rate planned operations per second
+   * @throws EnvironmentError if the inspection refuses, the user declines or the test fails
+   */
+  static async start(definition: Definition, rate: number, options: ExternalOptions) {
+    await using resources = new AsyncDisposableStack()
+    const run = resources.use(await ExternalRun.inspect(definition, rate, options))
+    if (run.#hasTestData) await confirm('Write to this database?', options, 'nothing was written')
+    options.interrupted.throwIfAborted()
+    if (run.#hasTestData) run.#lock = await registerRun(run.world.name)
+    run.removeDataAtEnd()
+    const call = { method: 'POST', path: '/verify', body: { withSetup: true }, reply: verifyReply } as const
+    const { problem } = await run.world.gateway.control(localClient, { ...call, timeoutMs: inspectionTimeoutMs })
+    if (problem !== null)
+      throw new EnvironmentError(
+        `cannot start: ${describeProblem({ ...problem, message: quoteOutput(problem.message) })}`,
+      )
+    if (options.dashboard === true) await run.#startDashboard()
+    resources.move()
+    return run
+  }
+
+  /** The dashboard runs in this process, because the world ends with it. */
+  async #startDashboard(): Promise<void> {
+    await import('../stacks.ts')
+    const { runDashboard } = await import('#dashboard/run-dashboard.ts')
+    const { announceDashboard } = await import('../target/world-manager.ts')
+    const { promise: listening, resolve: onListening } = Promise.withResolvers<void>()
+    const options = { source: this.world, world: this.world.name, say() {}, onListening, signal: this.#closing.signal }
+    this.#dashboard = runDashboard(options).catch((error: unknown) =>
+      printNotice(`the dashboard failed: ${messageOf(error)}`),
+    )
+    await Promise.race([this.#dashboard, listening.then(() => announceDashboard(this.world.name, true))])
+  }
+
+  /** Applies to disposal and to the death of this process. It is in effect after `start`, but not after `connect`. */
+  removeDataAtEnd(): void {
+    this.#setRemoval({})
+  }
+
+  /** Keeps the data, also from `firedrill cleanup`, until the watch in `folder` is finished. */
+  keepDataFor(folder: string): void {
+    this.#setRemoval({ unfinishedIn: folder })
+  }
+
+  get keepsData(): boolean {
+    return this.#hasTestData && !this.#removesData
+  }
+
+  #setRemoval(entry: RunEntry): void {
+    if (!this.#hasTestData) return
+    this.#removesData = entry.unfinishedIn === undefined
+    this.#agent.send(this.#removesData)
+    writeRunEntry(this.world.name, entry)
+  }
+
+  /** Removes the data of runs, and prints what remains by design. Returns the reason why their data may remain, or null. */
+  async tearDown(request: TeardownRequest): Promise<string | null> {
+    const call = { method: 'POST', path: '/teardown', reply: teardownReply, timeoutMs: 2 * teardownTimeoutMs } as const
+    const { problem, kept } = await this.world.gateway
+      .control(localClient, { ...call, body: request })
+      .catch((error: unknown) => ({ problem: messageOf(error), kept: [] }))
+    for (const sentence of kept) printNotice(sentence)
+    return problem
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await using _lock = this.#lock
+    await using world = this.world
+    if (this.#removesData) {
+      const problem = await this.tearDown({ runs: [world.name], forcesDrop: false })
+      if (problem === null) removeRunEntry(world.name)
+      else
+        printNotice(`the test data of ${world.name} may remain (${problem}); to remove it, run ./firedrill cleanup URL`)
+    }
+    await new Promise((resolve) => this.#agent.send(false, resolve))
+    if (this.#agent.connected) this.#agent.disconnect()
+    this.#closing.abort()
+    await this.#dashboard
+  }
+}
+
+export async function drillExternal(
+  drill: Omit<DrillOptions, 'world' | 'progress' | 'signal'>,
+  options: ExternalOptions,
+): Promise<DrillResult> {
+  const { runbook } = drill.loaded
+  const { reloadTopology } = await import('#plan/topology/topology-file.ts')
+  const { topology, driver, secrets } = (await reloadTopology(runbook.topology))!
+  await using run = await ExternalRun.start({ topology, driver: driver!, secrets }, runbook.load.rate, {
+    ...options,
+    runbook,
+  })
+  const { runCases } = await import('#run/run-cases.ts')
+  return await runCases({ ...drill, secrets, world: run.world, progress: drillProgress, signal: options.interrupted })
+}

@@ -1,0 +1,103 @@
+// The options that choose among the cases of runbooks.
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { type Command, Option } from 'commander'
+import { listDrillFolders } from '#record/drill-folder.ts'
+import { readJournal } from '#report/stored/past-drill.ts'
+import { caseNamesOf, requireKnownCases, selectCases } from '#plan/runbook/cases.ts'
+import type { LoadedRunbook } from '#plan/runbook/validate.ts'
+import { suspectOf } from '#report/content/cases.ts'
+import type { CaseResult, Journal } from '#schema/journal/journal.ts'
+import { EnvironmentError } from '#util/errors.ts'
+
+export interface CaseOptions {
+  readonly case?: readonly string[] | undefined
+  readonly failed?: true | undefined
+  readonly out: string
+}
+
+/** Takes names that are separated by commas, and can be repeated. */
+export function listOption(flags: string, description: string): Option {
+  const append = (text: string, names: readonly string[] = []) => [...names, ...text.split(',')]
+  return new Option(flags, description).argParser(append)
+}
+
+export function caseOption(): Option {
+  return listOption('-c, --case <names>', 'run only these cases, separated by commas; can be repeated')
+}
+
+export function addCaseOptions(command: Command): Command {
+  return command
+    .addOption(caseOption())
+    .addOption(new Option('--failed', 'run only the cases that did not pass when they last ran').conflicts('case'))
+}
+
+const withCases = (loaded: LoadedRunbook, names: readonly string[]): LoadedRunbook => ({
+  ...loaded,
+  runbook: selectCases(loaded.runbook, names, loaded.name),
+})
+
+/**
+ * Omits the runbooks of which nothing is selected.
+ * @throws RunbookInvalid, EnvironmentError if that leaves nothing to run
+ */
+export async function applyCaseOptions(
+  runbooks: readonly LoadedRunbook[],
+  options: CaseOptions,
+): Promise<readonly LoadedRunbook[]> {
+  if (options.failed === true) return selectFailed(runbooks, options.out)
+  const wanted = options.case
+  if (wanted === undefined) return runbooks
+  const known = new Set(runbooks.flatMap(({ runbook }) => caseNamesOf(runbook)))
+  requireKnownCases(wanted, [...known], runbooks.map(({ name }) => name).join(', '))
+  return runbooks.flatMap((loaded) => {
+    const own = caseNamesOf(loaded.runbook).filter((name) => wanted.includes(name))
+    return own.length === 0 ? [] : withCases(loaded, own)
+  })
+}
+
+/** A runbook without cases counts as one case. */
+async function selectFailed(runbooks: readonly LoadedRunbook[], drillsFolder: string) {
+  const selected: LoadedRunbook[] = []
+  const reasons: string[] = []
+  for (const loaded of runbooks) {
+    const journals = await readLatestJournals(drillsFolder, loaded)
+    const names = findFailedCases(journals, caseNamesOf(loaded.runbook))
+    const [last] = journals
+    if (last === undefined) reasons.push(`${drillsFolder} has no drill of ${loaded.name}`)
+    else if (names.length > 0) selected.push(withCases(loaded, names))
+    else if (last.verdict === 'pass') reasons.push(`nothing is failing in ${loaded.name}`)
+    else selected.push(loaded)
+  }
+  if (selected.length > 0) return selected
+  throw new EnvironmentError(`--failed found nothing to repeat: ${reasons.join('; ')}. Run without it`)
+}
+
+const resultIn = ({ cases }: Journal, name: string): CaseResult | undefined =>
+  cases?.find((result) => result.name === name && result.status !== 'not-selected')
+
+/**
+ * The cases whose latest result is not a pass, and those that may have caused it.
+ * @param journals the latest first
+ */
+export function findFailedCases(journals: readonly Journal[], names: readonly string[]): readonly string[] {
+  const failed = names.flatMap((name) => {
+    const journal = journals.find((candidate) => resultIn(candidate, name) !== undefined)
+    const result = journal && resultIn(journal, name)
+    return result?.status === 'fail' || result?.status === 'unknown' ? [name, suspectOf(result, journal!.cases!)] : []
+  })
+  return names.filter((name) => failed.includes(name))
+}
+
+/** The latest finished drills of the runbook on the same topology file, back to when each case last ran. */
+async function readLatestJournals(drillsFolder: string, { name, runbook }: LoadedRunbook): Promise<readonly Journal[]> {
+  const journals: Journal[] = []
+  for (const folder of await listDrillFolders(drillsFolder, name)) {
+    if (!existsSync(join(folder, 'journal.json'))) continue
+    const journal = await readJournal(folder)
+    if (journal.runbook !== name || journal.topology.file !== runbook.topology.file) continue
+    journals.push(journal)
+    if (caseNamesOf(runbook).every((own) => journals.some((found) => resultIn(found, own)))) break
+  }
+  return journals
+}

@@ -1,0 +1,43 @@
+// Prints a drill's result, with the commands to type next.
+import { realpathSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
+import type { PastDrill } from '#report/stored/past-drill.ts'
+import { renderTerminalReport } from '#report/terminal/screen.ts'
+import { renderTerminalSummary } from '#report/terminal/summary.ts'
+import { shellQuote } from '#util/shell-quote.ts'
+import { displayPath } from '#util/files.ts'
+import { screenOf } from '#world/host/terminal.ts'
+import { printRendered } from '../shared.ts'
+
+function isLatestIn(drills: string, folder: string): boolean {
+  try {
+    return realpathSync(join(drills, 'latest')) === realpathSync(folder)
+  } catch {
+    return false
+  }
+}
+
+export function reportCommand(folder: string): string {
+  const drills = resolve('drills')
+  if (isLatestIn(drills, folder)) return './firedrill report --open'
+  const name = dirname(folder) === drills ? basename(folder) : displayPath(folder)
+  return `./firedrill report --open ${shellQuote(name)}`
+}
+
+/** Removes `--case` and `--failed` from the words of a command line. */
+export function withoutCaseSelection(argv: readonly string[]): readonly string[] {
+  const isOption = (word = ''): boolean => word === '--case' || word === '-c'
+  return argv.filter((word, index) => !/^(--case(=|$)|--failed$|-c)/.test(word) && !isOption(argv[index - 1]))
+}
+
+/** @param rerun the command that repeats the drill */
+export function printDrill(
+  { journal, folder, integrity }: PastDrill,
+  { verbose }: { readonly verbose?: true },
+  rerun?: string,
+): void {
+  const screen = screenOf(process.stdout)
+  const { changed } = integrity
+  if (verbose) return printRendered(renderTerminalReport(journal, folder, changed, screen))
+  printRendered(renderTerminalSummary(journal, { report: reportCommand(folder), rerun, changed, screen }))
+}

@@ -1,0 +1,37 @@
+import type { Topology } from '#schema/topology/topology.ts'
+import { composeYaml } from '#world/docker/compose-yaml.ts'
+import { ensureCompose } from '#world/docker/compose.ts'
+import { requireEngine } from '#world/docker/docker-engine.ts'
+import { defaultAllocation, worldComposeFile } from '#world/docker/testbed.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { redactor } from '#util/secrets.ts'
+import type { ComposeFile } from '#schema/world/compose-file.ts'
+import { escapeDollars } from '#util/json-strings.ts'
+import { imagesOf } from '#world/registry.ts'
+import { type DockerTools, prepareDeployment } from '#world/prepare.ts'
+import { buildImages } from '#world/images/build-images.ts'
+import { hostConfig, printNotice } from '../shared.ts'
+
+/** The compose file of a topology, without passwords. It needs Docker only if the stack has its own images. */
+export async function composeText(topology: Topology): Promise<string> {
+  if (topology.hosts !== undefined)
+    throw new EnvironmentError('one compose file cannot span several hosts; remove "hosts", or use ./firedrill up')
+  if (topology.disks !== undefined)
+    throw new EnvironmentError('a Compose file cannot create real disks; remove "disks", or use ./firedrill up')
+  const stack = await prepareDeployment(topology, () => connect(topology))
+  const file = worldComposeFile(topology, { ...stack, secrets: [] }, defaultAllocation(stack.networkCount))
+  const redact = redactor(stack.secrets.flatMap((secret) => [secret, escapeDollars(secret)]))
+  // A password such as `replica` must not damage firedrill's own labels, which never contain one.
+  const json = JSON.stringify(file, (key, value: unknown) =>
+    typeof value === 'string' && !/^(firedrill\.|failover_role$|FIREDRILL_TOPOLOGY$)/.test(key) ? redact(value) : value,
+  )
+  return composeYaml(JSON.parse(json) as ComposeFile)
+}
+
+async function connect(topology: Topology): Promise<DockerTools> {
+  const config = hostConfig()
+  const [engine, compose] = [await requireEngine(config), await ensureCompose(config, printNotice)]
+  // The stack's images may be based on firedrill's.
+  await buildImages(engine, config, imagesOf(topology))
+  return { engine, config, compose, signal: AbortSignal.any([]) }
+}

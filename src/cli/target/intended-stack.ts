@@ -1,0 +1,30 @@
+// Keeps a user who has not run `init` from mistaking a drill of a shipped stack for one of their own.
+import { relative } from 'node:path'
+import { isShippedRunbook, type LoadedRunbook } from '#plan/runbook/validate.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { type RunSettings, setsSites } from '../options/run-settings.ts'
+import { printNotice } from '../shared.ts'
+import { findComposeFile } from './compose-files.ts'
+
+/**
+ * @param world the topology of the running world, if the runbooks inherit it. A user who has one only gets a notice.
+ * @throws EnvironmentError
+ */
+export function checkIntendedStack(
+  runbooks: readonly LoadedRunbook[],
+  options: RunSettings,
+  world: Topology | null,
+): void {
+  if (options.topology !== undefined || setsSites(options)) return
+  const builtIn = runbooks.find(
+    ({ file, runbook }) => (runbook.hasOpenMethod ?? isShippedRunbook(file)) && runbook.topology.file === undefined,
+  )
+  const composeFile = findComposeFile('.')
+  if (builtIn === undefined || composeFile === undefined) return
+  const { stack } = builtIn.runbook.topology
+  const message = `${builtIn.name} drills firedrill's own ${stack} stack, not ${relative('.', composeFile)}. To drill your stack, run ./firedrill init first`
+  if (world === null)
+    throw new EnvironmentError(`${message}. To drill the ${stack} stack, add --set topology.stack=${stack}`)
+  printNotice(message)
+}

@@ -1,0 +1,266 @@
+// Starts a command's world on demand. The world is recreated only if this command created it, the user agreed, or an
+// earlier drill announced it.
+import type { Command } from 'commander'
+import { isDueForRecreation, leftoverReason } from '#run/reset/leftover-state.ts'
+import { prepareWorld } from '#run/reset/ready-world.ts'
+import { describeStack } from '#plugins/registry.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
+import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
+import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import { fingerprintLabel } from '#world/docker/testbed.ts'
+import { EditNeeded, EnvironmentError } from '#util/errors.ts'
+import { topologyDifferences, withWorkloadOf } from '#schema/topology/topology-difference.ts'
+import { recreateCommand } from '#world/topology-environment.ts'
+import { listWorlds } from '#world/docker/world-containers.ts'
+import { removeWorld } from '#world/down.ts'
+import { maxWorldNameLength } from '#schema/names.ts'
+import { bringUp } from '#world/up.ts'
+import type { LockOwner } from '#schema/world/locks.ts'
+import type { CasesOptions } from '#run/run-cases.ts'
+import type { DrillResult } from '#run/run-drill.ts'
+import { ensureDashboard } from '#dashboard/address.ts'
+import { canPrompt, promptYesNo } from '../output/prompt.ts'
+import { drillProgress } from '../output/drill-progress.ts'
+import { ensureWatchdog } from '../watchdog/watchdog.ts'
+import { formatWorldFlag, hostConfig, printNotice } from '../shared.ts'
+
+export interface RecreateOptions {
+  readonly recreate?: true
+  readonly yes?: true
+}
+
+export function addRecreateOption(command: Command): Command {
+  if (command.options.every((each) => each.long !== '--yes'))
+    command.option('--yes', 'confirm --recreate without prompting')
+  return command.option(
+    '--recreate',
+    'delete an existing world and its data, then create it again; needs confirmation or --yes',
+  )
+}
+
+export interface WorldManagerOptions extends RecreateOptions {
+  readonly world: string
+  /** The activity that the lock reports to other commands. */
+  readonly doing: string
+  readonly purpose?: LockOwner['purpose']
+  readonly interrupted: AbortSignal
+  /** Start the world's dashboard too. */
+  readonly dashboard?: boolean
+  /** The caller removes the world, even if its start fails. */
+  readonly isTemporary?: true
+}
+
+/** The world may have found its requests since the runbook was loaded. @throws EnvironmentError after another change */
+function withCompletedWorkload(runbook: Runbook, actual: Topology): Runbook {
+  const { topology } = runbook
+  const { isAvailabilityOnly } = describeStack(topology)
+  // With a write, `load.reads` follows from the number of requests.
+  const isOfSameKind =
+    isAvailabilityOnly === describeStack(actual).isAvailabilityOnly &&
+    (isAvailabilityOnly || topology.requests?.length === actual.requests?.length)
+  if (isOfSameKind) return { ...runbook, topology: withWorkloadOf(topology, actual) }
+  throw new EnvironmentError(`the workload in ${topology.file} was edited after this command began; run it again`)
+}
+
+export class WorldManager implements AsyncDisposable {
+  readonly engine: Engine
+  readonly lock: WorldLock
+  /** Aborted when the command is interrupted or loses the lock. */
+  readonly signal: AbortSignal
+  readonly #options: WorldManagerOptions
+  #world: DockerWorld | null = null
+  #mayDelete = false
+
+  private constructor(options: WorldManagerOptions, engine: Engine, lock: WorldLock) {
+    this.engine = engine
+    this.#options = options
+    this.lock = lock
+    this.signal = AbortSignal.any([options.interrupted, lock.lost])
+  }
+
+  /** Connects to Docker, and locks the world until the manager is disposed. */
+  static async open(options: WorldManagerOptions): Promise<WorldManager> {
+    const { world, doing, purpose } = options
+    const engine = await connectEngine(hostConfig(), printNotice)
+    const lock = await lockWorld({ docker: engine.docker, world, doing, purpose, say: printNotice })
+    return new WorldManager(options, engine, lock)
+  }
+
+  /** Starts or reuses the world. @throws EnvironmentError, in which case an existing world is left unchanged */
+  async start(topology: Topology): Promise<DockerWorld> {
+    if (this.#world !== null && topologyDifferences(topology, this.#world.topology).length === 0) return this.#world
+    const { world: name, interrupted: signal } = this.#options
+    await this.disconnect()
+    const startWatchdog = (): Promise<void> => ensureWatchdog(this.engine, name, { injects: this.lock })
+    const wantsDashboard = this.#options.dashboard === true
+    let earlyDashboard: Promise<unknown> = Promise.resolve()
+    const onContainersStarted = (): void => {
+      // After a failure, announceDashboard tries again and reports the error.
+      if (wantsDashboard) earlyDashboard = ensureDashboard(name, hostConfig().environment).catch(() => {})
+    }
+    const up = await bringUp({
+      engine: this.engine,
+      config: hostConfig(),
+      world: name,
+      topology,
+      say: printNotice,
+      signal,
+      lock: this.lock,
+      confirmDelete: this.#removalConfirmation(),
+      startWatchdog,
+      onContainersStarted,
+    }).catch((error: unknown) => {
+      if (error instanceof EditNeeded && !this.#options.isTemporary)
+        printNotice(
+          `world ${name} is kept for your next attempt; to remove it: ./firedrill down${formatWorldFlag(name)}`,
+        )
+      throw error
+    })
+    this.#mayDelete ||= up.created
+    this.#world = up.world
+    await Promise.all([startWatchdog(), earlyDashboard.then(() => announceDashboard(name, wantsDashboard))])
+    return up.world
+  }
+
+  /** Prepares the world for a drill: healthy, no faults, primary in the home region, enough free space for the load. */
+  async ready(topology: Topology, runbook?: Runbook): Promise<DockerWorld> {
+    // Check first, because a world that the last drill broke would not start.
+    const isDue = runbook !== undefined && (await this.isDueForRecreation())
+    const world = await (isDue ? this.recreate(leftoverReason, topology) : this.start(topology))
+    const recreate = (why: string): Promise<DockerWorld> => this.recreate(why, topology)
+    return prepareWorld(world, { recreate, progress: drillProgress, signal: this.signal, ...(runbook && { runbook }) })
+  }
+
+  /** Prepares the world and runs one drill in it. */
+  async drill(
+    options: Omit<CasesOptions, 'world' | 'progress' | 'signal' | 'lost'>,
+    progress = drillProgress,
+  ): Promise<DrillResult> {
+    const { runbook } = options.loaded
+    const world = await this.ready(runbook.topology, runbook)
+    // Dry runs and invalid runbooks do not need the database clients.
+    const { runCases } = await import('#run/run-cases.ts')
+    const resetWorld = (): Promise<DockerWorld> => this.ready(runbook.topology)
+    return runCases({
+      ...options,
+      loaded: { ...options.loaded, runbook: withCompletedWorkload(runbook, world.topology) },
+      world,
+      resetWorld,
+      recreateWorld: (why) => this.recreate(why, runbook.topology),
+      withFreshWorld: (use) => this.#withFreshWorld(runbook.topology, use),
+      progress,
+      signal: this.signal,
+      lost: this.lock.lost,
+    })
+  }
+
+  /** A world has its own volumes and its own copies of the bind mounts, so a second one shares no data with it. */
+  #withFreshWorld(topology: Topology, use: (world: DockerWorld) => Promise<void>): Promise<void> {
+    const suffix = '-fresh'
+    const name = this.#options.world.slice(0, maxWorldNameLength - suffix.length) + suffix
+    const temporary = { name, doing: `a healthy period for world ${this.#options.world}`, interrupted: this.signal }
+    return withTemporaryWorld(temporary, async (manager) => use(await manager.ready(topology)))
+  }
+
+  /** The hash of the files, variables and images from which the started world was created. */
+  async readFingerprint(): Promise<string | undefined> {
+    const wan = (await this.#world!.containers()).find(({ service }) => service === 'wan')!
+    return (await this.engine.docker.getContainer(wan.id).inspect()).Config.Labels[fingerprintLabel]
+  }
+
+  /** False if the world does not exist or is unreachable. */
+  async isDueForRecreation(): Promise<boolean> {
+    try {
+      await using world = await openWorldOn(this.engine.docker, this.#options.world)
+      return await isDueForRecreation(world)
+    } catch {
+      return false
+    }
+  }
+
+  /** @throws EnvironmentError if the world may contain a user's data */
+  async recreate(why: string, topology: Topology): Promise<DockerWorld> {
+    const { world: name } = this.#options
+    this.#mayDelete ||= await this.isDueForRecreation()
+    if (!this.#mayDelete)
+      throw new EnvironmentError(
+        `the existing world ${name} cannot be used (${why}); try ./firedrill fault heal --world ${name}, or recreate it: ${recreateCommand(name, topology)}`,
+      )
+    printNotice(`recreating world ${name}: ${why}`)
+    await this.disconnect()
+    return this.start(topology)
+  }
+
+  /** Returns a callback that confirms removing the world, or null if removal is not allowed. */
+  #removalConfirmation(): ((consequence: string) => Promise<boolean>) | null {
+    const { recreate, yes, world: name, interrupted: signal } = this.#options
+    if (this.#mayDelete) return () => Promise.resolve(true)
+    if (recreate !== true) return null
+    if (yes === true) return () => Promise.resolve(true)
+    if (!canPrompt())
+      return (consequence) =>
+        Promise.reject(
+          new EnvironmentError(
+            `world ${name} was not recreated, because this ${consequence}; confirm on a terminal or pass --yes`,
+          ),
+        )
+    return (consequence) => promptYesNo(`Recreate world ${name}? This ${consequence}.`, signal)
+  }
+
+  async disconnect(): Promise<void> {
+    const world = this.#world
+    this.#world = null
+    await world?.[Symbol.asyncDispose]()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await using _lock = this.lock
+    await this.disconnect()
+  }
+}
+
+interface TemporaryWorld {
+  readonly name: string
+  readonly doing: string
+  readonly interrupted: AbortSignal
+  /** The command generated the name, so an unlocked world that has it was left by a killed attempt. */
+  readonly isOwnName?: true
+}
+
+/** The world is removed however `use` ends. @throws EnvironmentError if the name is taken */
+export async function withTemporaryWorld(
+  { name, doing, interrupted, isOwnName }: TemporaryWorld,
+  use: (manager: WorldManager) => Promise<void>,
+): Promise<void> {
+  await using manager = await WorldManager.open({ world: name, doing, interrupted, isTemporary: true })
+  const { engine, lock } = manager
+  if (isOwnName !== true && (await listWorlds(engine.docker)).includes(name))
+    throw new EnvironmentError(
+      `world ${name} already exists, but this command creates its own; choose another name with --world, or run ./firedrill down --world ${name}`,
+    )
+  try {
+    await use(manager)
+  } finally {
+    await manager.disconnect()
+    await lock.claim()
+    await removeWorld(engine.docker, name)
+  }
+}
+
+/**
+ * Starts the dashboard; a failure is only a warning. The URL contains an access token, so it is printed only on a
+ * terminal and never into a log.
+ */
+export async function announceDashboard(world: string, wanted: boolean): Promise<void> {
+  if (!wanted) return
+  try {
+    const address = await ensureDashboard(world, hostConfig().environment)
+    printNotice(
+      `dashboard: ${process.stderr.isTTY ? address : `to get its URL, run ./firedrill status --dashboard --world ${world}`}`,
+    )
+  } catch (error) {
+    printNotice(`could not start the dashboard: ${(error as Error).message}`)
+  }
+}

@@ -1,0 +1,67 @@
+// The drill's steps and notes, and the stack's events. Times are those of the plots' axis.
+import type { ComponentChild } from 'preact'
+import { useEffect, useRef } from 'preact/hooks'
+import { formatElapsed } from '#report/html/ui/plot.tsx'
+import { formatClock } from '../model/format.ts'
+import type { Series } from '../model/state.ts'
+import { Panel } from './panels.tsx'
+import { TextForm } from './text-form.tsx'
+import type { View } from './view.ts'
+
+const stateLabels = { waiting: '', running: 'running…', done: '', failed: 'failed', skipped: 'skipped' }
+
+function timeView(atMs: number | null, { startMs, ok }: Series): ComponentChild {
+  if (atMs === null) return <time />
+  const isPlotted = ok.length > 0 && atMs >= startMs
+  return <time>{isPlotted ? formatElapsed(atMs - startMs) : formatClock(atMs)}</time>
+}
+
+export function Steps({ state: { drill, series }, canAct, actions }: View): ComponentChild {
+  const list = useRef<HTMLOListElement>(null)
+  const steps = drill?.steps ?? []
+  const current = steps.findLastIndex(({ state }) => state !== 'waiting')
+  useEffect(() => {
+    // scrollIntoView would also scroll the page.
+    const item = list.current!.querySelectorAll('li')[current]
+    list.current!.scrollTop = (item?.offsetTop ?? 0) - list.current!.clientHeight / 2
+  }, [current])
+  return (
+    <Panel id="steps" title={drill === null || drill.gameDay ? 'Steps and notes' : drill.title}>
+      <ol ref={list} class="log scrolls" tabIndex={0} aria-label="Steps" aria-live="polite">
+        {steps.length === 0 && <li class="soft">None</li>}
+        {steps.map(({ title, kind, state, note, startedMs }) => (
+          <li class={state}>
+            {timeView(startedMs, series)}
+            <p>
+              {kind === 'note' ? <i>{title}</i> : title} <span class="soft">{stateLabels[state]}</span>
+              {state !== 'done' && <small>{note}</small>}
+            </p>
+          </li>
+        ))}
+      </ol>
+      {canAct && <TextForm label="Write a note" button="Add" send={(note) => actions.send({ note })} />}
+    </Panel>
+  )
+}
+
+export function Events({ state: { timeline, series } }: View): ComponentChild {
+  if (timeline.length === 0) return null
+  return (
+    <details id="events" class="card">
+      <summary>Events</summary>
+      <ol class="log scrolls" tabIndex={0} aria-label="Events">
+        {timeline.map(({ atMs, source, kind, text }) => (
+          <li>
+            {timeView(atMs, series)}
+            <p>
+              {text}{' '}
+              <small>
+                {source} · {kind}
+              </small>
+            </p>
+          </li>
+        ))}
+      </ol>
+    </details>
+  )
+}

@@ -1,0 +1,120 @@
+// Converts raw observations of a world into the state that the dashboard displays.
+import { targetableServices } from '#chaos/proof/targets.ts'
+import { describeStack } from '#plugins/registry.ts'
+import { areasOf, isRegion } from '#schema/topology/layout.ts'
+import { sortByTime } from '#schema/nanoseconds.ts'
+import { includesTarget, type Service, shortName, targetName } from '#schema/topology/service.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import { hostStatuses } from '#world/swarm/host-status.ts'
+import { faultsOf } from './faults.ts'
+import { linksOf } from './links.ts'
+import type { DashboardState, OutageState, RegionView, ServiceState, TimelineEntry } from './model/state.ts'
+import { stateOfContainer, toWallMs, type WorldObservations } from './observed.ts'
+
+const shownEvents = 40
+
+export function composeState(observed: WorldObservations, wallMs: number): DashboardState {
+  const { topology, stack, clients } = observed
+  const offsetMs = observed.clockOffsetMs ?? 0
+  const nowMs = wallMs - offsetMs
+  const toWall = (atMs: number): number => Math.round(atMs + offsetMs)
+  const headline = clients.stateAt(nowMs)
+  const series = clients.series.view()
+  const links = linksOf(observed)
+  const services = targetableServices(topology).map((service) => serviceOf(observed, service))
+  return {
+    world: observed.world,
+    label: stack?.label ?? describeStack(topology).label,
+    isExternal: topology.external !== undefined,
+    isBlind: false,
+    clients: { ...headline, sinceMs: headline.sinceMs === null ? null : toWall(headline.sinceMs) },
+    stack: stack?.headline ?? null,
+    warnings: warningsOf(observed),
+    series: { ...series, startMs: toWall(series.startMs) },
+    regions: topology.regions.map((region) => regionOf(observed, region, services)),
+    services: [...clientsOf(observed, nowMs), ...services],
+    links,
+    faults: faultsOf(observed, links),
+    outages: outagesOf(observed).map((outage) => ({ ...outage, sinceMs: toWall(outage.sinceMs) })),
+    timeline: timelineOf(observed),
+    drill: observed.drill && { ...observed.drill, outages: undefined },
+    busyWith: observed.busyWith,
+  }
+}
+
+function warningsOf(observed: WorldObservations): readonly string[] {
+  const { unreachable, hostEstimates, problems, ledger } = observed
+  const hosts = hostStatuses(observed, unreachable === null ? hostEstimates : undefined)
+  return [
+    ...(unreachable === null ? [] : [`The WAN is not responding: ${unreachable}`]),
+    ...hosts.flatMap(({ name, problem }) => (problem === null ? [] : `Host ${name} is unreachable: ${problem}`)),
+    ...ledger.entries.flatMap(({ healFailure }) => (healFailure === undefined ? [] : `A heal failed: ${healFailure}`)),
+    ...problems,
+  ]
+}
+
+function clientsOf({ topology, clients }: WorldObservations, nowMs: number): readonly ServiceState[] {
+  const areas = areasOf(topology)
+  return areas.map((area) => ({
+    id: `client.${area}`,
+    label: areas.length === 1 ? 'clients' : `clients ${area}`,
+    region: null,
+    isClient: true,
+    state: clients.stateAt(nowMs, area).condition,
+    role: null,
+  }))
+}
+
+function serviceOf(observed: WorldObservations, service: Service): ServiceState {
+  const { topology, containers, members } = observed
+  const container = containers.find((candidate) => includesTarget([service], candidate))
+  const role = members.find((member) => includesTarget([service], member))?.role
+  let state = container === undefined ? 'unknown' : stateOfContainer(observed, container)
+  if (state === 'running' && role === 'down') state = 'unresponsive'
+  if (state === 'running' && container?.health === 'unhealthy') state = 'unhealthy'
+  const hasRole = container?.state === 'running' && describeStack(topology).hasPrimary
+  const region = service.site !== null && isRegion(topology, service.site) ? service.site : null
+  return {
+    id: targetName(service),
+    label: region === null ? shortName(targetableServices(topology), service) : service.service,
+    region,
+    isClient: false,
+    state,
+    role: hasRole && (role === 'primary' || role === 'standby') ? role : null,
+  }
+}
+
+function regionOf({ stack }: WorldObservations, name: Region, all: readonly ServiceState[]): RegionView {
+  const services = all.filter(({ region, state }) => region === name && state !== 'dormant')
+  const own = stack?.regions[name]
+  const isDown = services.length > 0 && services.every(({ state }) => ['exited', 'paused', 'dead'].includes(state))
+  const best = (['primary', 'standby'] as const).find((role) => services.some((service) => service.role === role))
+  return {
+    id: `region ${name}`,
+    name,
+    role: isDown ? 'down' : (own?.role ?? best ?? 'no data'),
+    caption: own?.fenced === true ? 'fenced' : (own?.caption ?? ''),
+    facts: own?.facts ?? [],
+  }
+}
+
+/** The drill's measurement of an outage replaces the estimate. Times are on the world's clock. */
+function outagesOf({ drill, clients }: WorldObservations): readonly OutageState[] {
+  const published = drill?.drill === clients.drill ? (drill.outages ?? []) : []
+  const measured = published.map(({ t0Ns, ...rest }) => ({ ...rest, sinceMs: Number(t0Ns) / 1e6, isEstimate: false }))
+  const endOf = ({ sinceMs, durationMs }: OutageState): number => sinceMs + durationMs
+  const estimates = clients
+    .endedOutages()
+    .filter((estimate) => measured.every((other) => other.sinceMs > endOf(estimate) || endOf(other) < estimate.sinceMs))
+  return [...measured, ...estimates].sort((left, right) => left.sinceMs - right.sinceMs)
+}
+
+function timelineOf(observed: WorldObservations): readonly TimelineEntry[] {
+  const latest = sortByTime([...observed.events.values()]).slice(-shownEvents)
+  return latest.toReversed().map(({ atNs, source, site, kind, reason }) => ({
+    atMs: toWallMs(observed, atNs),
+    source: source === site ? source : `${source}.${site}`,
+    kind,
+    text: reason,
+  }))
+}

@@ -1,0 +1,134 @@
+// The dashboard's HTTP server: static pages, live state and actions. Every request must pass `checkAccess`.
+import { readFileSync } from 'node:fs'
+import helmet, { type FastifyHelmetOptions } from '@fastify/helmet'
+import fastify, { type FastifyError, type FastifyInstance, type FastifyReply } from 'fastify'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { z } from 'zod'
+import { readLiveDrill } from '#run/live-drill.ts'
+import { bundle } from '#report/html/bundle.ts'
+import { gameDayRequest } from '#schema/runbook/game-day.ts'
+import { expectShape, MalformedRequest } from '#util/malformed.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { checkAccess, type AccessPolicy, reportPath } from './access.ts'
+import { approvalRequest, approve, listOffers, sendStep } from './actions.ts'
+import type { StateBroadcaster } from './live.ts'
+import { Tickets } from './tickets.ts'
+import type { WorldPoller } from './world-poller.ts'
+
+const bodyLimitBytes = 64 * 1024
+const clientFolder = join(checkout, 'src/dashboard/client')
+/** The only files that the server exposes. */
+const assets = [
+  { path: '/', type: 'text/html', load: () => readFileSync(join(clientFolder, 'index.html')) },
+  { path: '/client/icon.svg', type: 'image/svg+xml', load: () => readFileSync(join(clientFolder, 'icon.svg')) },
+  { path: '/client/style.css', type: 'text/css', load: () => bundle('src/dashboard/client/style.css') },
+  { path: '/client/main.js', type: 'text/javascript', load: () => bundle('src/dashboard/client/main.tsx') },
+]
+
+const selfOnly = ["'self'"]
+const nothing = ["'none'"]
+const denyAll = { defaultSrc: nothing, baseUri: nothing, formAction: nothing, frameAncestors: nothing }
+const defaultHeaders: FastifyHelmetOptions = {
+  contentSecurityPolicy: {
+    useDefaults: false,
+    directives: {
+      ...denyAll,
+      scriptSrc: selfOnly,
+      styleSrc: selfOnly,
+      imgSrc: [...selfOnly, 'data:'],
+      connectSrc: selfOnly,
+    },
+  },
+  xFrameOptions: { action: 'deny' },
+  // The server uses plain HTTP on the loopback address.
+  strictTransportSecurity: false,
+}
+const inline = ["'unsafe-inline'"]
+/** Reports need inline styles and scripts. The sandbox gives them an opaque origin, so they cannot call this server. */
+const reportHeaders: FastifyHelmetOptions = {
+  contentSecurityPolicy: {
+    useDefaults: false,
+    directives: { ...denyAll, scriptSrc: inline, styleSrc: inline, imgSrc: ['data:'], sandbox: ['allow-scripts'] },
+  },
+}
+
+export interface ServerDependencies {
+  readonly poller: WorldPoller
+  readonly live: StateBroadcaster
+  /** Renders the world's metrics in the Prometheus text format. */
+  readonly metrics: () => Promise<string>
+  /** A function, because the port is unknown until the server listens. */
+  readonly credentials: () => Pick<AccessPolicy, 'port' | 'token'>
+}
+
+export async function createDashboardServer(parts: ServerDependencies): Promise<FastifyInstance> {
+  const server = fastify({ logger: false, bodyLimit: bodyLimitBytes, forceCloseConnections: true })
+  const tickets = new Tickets(() => performance.now())
+  const pages = new Set(assets.map(({ path }) => path))
+  // Registered before the access check, so that rejected requests also get the security headers.
+  await server.register(helmet, defaultHeaders)
+  addAccessCheck(server, () => ({ ...parts.credentials(), pages, takeTicket: (ticket) => tickets.redeem(ticket) }))
+  addPages(server, parts)
+  addReport(server, tickets, parts.poller)
+  addActions(server, parts.poller)
+  server.setNotFoundHandler((incoming, reply) =>
+    reply.code(404).send({ reason: `no route for ${incoming.method} ${incoming.url}` }),
+  )
+  server.setErrorHandler<FastifyError>((error, _incoming, reply) => sendError(error, reply))
+  return server
+}
+
+function addAccessCheck(server: FastifyInstance, policy: () => AccessPolicy): void {
+  server.addHook('onRequest', async (incoming, reply) => {
+    // Set on the raw response, because the live stream bypasses Fastify's reply object.
+    reply.raw.setHeader('cache-control', 'no-store')
+    const access = checkAccess({ method: incoming.method, url: incoming.url, headers: incoming.headers }, policy())
+    if (access.allowed) return
+    const hint = 'paste the URL that ./firedrill status --dashboard prints into the address bar'
+    await reply.code(403).type('text/plain; charset=utf-8').send(`403: ${access.reason}; ${hint}\n`)
+  })
+}
+
+function addPages(server: FastifyInstance, { poller, live, metrics }: ServerDependencies): void {
+  for (const { path, type, load } of assets)
+    server.get(path, (_incoming, reply) => reply.type(`${type}; charset=utf-8`).send(load()))
+  server.get('/metrics', async (_incoming, reply) => {
+    const { Registry } = await import('prom-client')
+    return reply.type(Registry.PROMETHEUS_CONTENT_TYPE).send(await metrics())
+  })
+  server.get('/api/live', (_incoming, reply) => {
+    reply.hijack()
+    reply.raw.writeHead(200, { 'content-type': 'application/x-ndjson; charset=utf-8' })
+    live.add(reply.raw, () => poller.removeViewer())
+    poller.addViewer()
+  })
+}
+
+function addReport(server: FastifyInstance, tickets: Tickets, poller: WorldPoller): void {
+  server.post('/api/report-ticket', () => ({ done: `${reportPath}?ticket=${tickets.issue()}` }))
+  server.get(reportPath, { helmet: reportHeaders }, async (_incoming, reply) => {
+    const drill = await readLiveDrill(poller.observed.world)
+    const report = drill === null ? null : await readFile(join(drill.folder, 'report.html')).catch(() => null)
+    if (report === null) return reply.code(404).type('text/plain').send('the last drill has no report yet\n')
+    return reply.type('text/html; charset=utf-8').send(report)
+  })
+}
+
+function addActions(server: FastifyInstance, { observed }: WorldPoller): void {
+  server.get('/api/offers', async ({ query }) => ({
+    offers: await listOffers(observed, expectShape(z.object({ subject: z.string() }), query).subject),
+  }))
+  server.post('/api/steps', async ({ body }) => ({
+    done: await sendStep(observed.world, expectShape(gameDayRequest, body)),
+  }))
+  server.post('/api/approval', async ({ body }) => ({
+    done: await approve(observed.world, expectShape(approvalRequest, body)),
+  }))
+}
+
+/** Responds with 409 if the state of the world or the drill prevents the action. */
+function sendError(error: FastifyError, reply: FastifyReply): FastifyReply {
+  const status = error.statusCode ?? (error instanceof MalformedRequest ? 400 : 409)
+  return reply.code(status).send({ reason: error.message })
+}

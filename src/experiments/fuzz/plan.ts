@@ -1,0 +1,70 @@
+// The plan of a fuzzing session: one runbook, with a generated case for each run.
+import { stringify } from 'yaml'
+import { stackOf } from '#plugins/registry.ts'
+import { isWholeTopology, withoutRunbookDefaults } from '#plan/topology/topology-file.ts'
+import { type LoadedRunbook, parseRunbook } from '#plan/runbook/validate.ts'
+import { runbookDefaultsShape } from '#schema/runbook/runbook.ts'
+import type { Topology, TopologySettings } from '#schema/topology/topology.ts'
+import { fuzzCriteria } from './profile.ts'
+import { type FuzzSchedule, generateSchedule } from './schedule.ts'
+
+export interface GeneratorSettings {
+  readonly seed: number
+  /** Operations per second. */
+  readonly rate: number
+  /** The topology as written in a runbook. `topology` is its parsed form. */
+  readonly stated: TopologySettings
+  readonly topology: Topology
+}
+
+export interface GeneratedRunbook extends LoadedRunbook {
+  /** The runbook as YAML. The executed runbook is parsed from this text. */
+  readonly text: string
+}
+
+export interface FuzzPlan extends GeneratedRunbook {
+  readonly schedules: readonly FuzzSchedule[]
+}
+
+/** @param runs their numbers, from 1. A run depends only on its number and the settings. */
+export function planFuzz(runs: readonly number[], settings: GeneratorSettings): FuzzPlan {
+  const { seed, stated, topology } = settings
+  const schedules = runs.map((run) => generateSchedule({ seed, run, topology }))
+  const rollback = schedules.flatMap(
+    ({ name, script }) => script?.rollback.map((step) => ({ ...step, case: name })) ?? [],
+  )
+  const content = {
+    title: `Random faults of seed ${seed}`,
+    ...fuzzCriteria(topology),
+    cases: schedules.map(({ name, method }) => ({ name, method })),
+    rollback: rollback.length === 0 ? undefined : rollback,
+  }
+  const inherited = { ...stackOf(topology).inherit?.(stated, topology), ...stated }
+  const generated = generateRunbook('fuzz', content, { ...settings, stated: inherited })
+  for (const [index, own] of generated.runbook.cases!.entries())
+    if (schedules[index]!.mayLoseData) own.omittedRules = { rpo: 'the run erases the only copy of some data' }
+  return { ...generated, schedules }
+}
+
+/** Adds the topology and the load, converts the result to YAML and parses that. */
+export function generateRunbook(
+  name: string,
+  { title, ...content }: { readonly title: string },
+  { rate, stated, topology }: GeneratorSettings,
+): GeneratedRunbook {
+  // A whole topology cannot be stated in a runbook.
+  const whole = isWholeTopology(topology) ? topology : undefined
+  const block = whole === undefined ? withoutRunbookDefaults(stated) : undefined
+  const input = { title, topology: block, load: { rate: `${rate}/s`, reads: 0.3 }, ...content }
+  const text = stringify(input, { lineWidth: 120, aliasDuplicateObjects: false })
+  const defaults = Object.fromEntries(Object.entries(stated).filter(([key]) => key in runbookDefaultsShape))
+  const options = {
+    set: [],
+    canApprove: false,
+    topology: whole ?? defaults,
+    generatedBy: 'fuzz',
+    exemption: 'random faults can exceed what any system tolerates',
+  }
+  const file = `${name}.yaml`
+  return { name, file, text, runbook: parseRunbook(file, text, options) }
+}

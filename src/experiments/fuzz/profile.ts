@@ -1,0 +1,104 @@
+// The settings for fuzzing and soak tests that follow from a stack's capabilities.
+import { describeStack, stackOf, supportedCommands } from '#plugins/registry.ts'
+import { sitesOf } from '#schema/topology/layout.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { SeededRandom } from '#util/random.ts'
+import type { Fault } from '#chaos/fault.ts'
+import type { GeneratedFault, RunbookInput } from '#schema/runbook/fuzz.ts'
+import { supportedFaults } from '#chaos/library.ts'
+import { servicesOf, targetableServices } from '#chaos/proof/targets.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
+import type { ActionSpec } from '#schema/runbook/runbook.ts'
+import { scalesStandbys, standbyClaims } from '#world/registry.ts'
+import { conflictWithStack } from '#chaos/conflicts.ts'
+
+/** Every fault of a schedule ends by this time, multiplied by the profile's `timeScale`. */
+export const scheduleEndMs = 14_000
+
+export const triesPerFault = 100
+
+export interface CompleteProfile {
+  /** The kinds to generate. Changing their order changes what a seed produces. */
+  readonly generators: readonly Fault[]
+  /** Set if the primary does not return to the home region between runs. */
+  readonly usesRoles: boolean
+  /** Multiplies the times of a schedule, so that some faults outlast the stack's failure detection. */
+  readonly timeScale: number
+  /** Operator commands to send during faults. A repeated kind is more likely. */
+  readonly commands: readonly ActionSpec['kind'][]
+  /** The time in ms within which a run must reach each event. */
+  readonly within: { readonly steady: number; readonly resynced: number }
+}
+
+function commandsOf(topology: Topology): CompleteProfile['commands'] {
+  if (supportedCommands(topology).length === 0) return []
+  // A planned move would wait for a faulty region to scale up, and then stop the targets of later faults.
+  return scalesStandbys(topology) ? ['failover'] : ['switchover', 'switchover', 'failback', 'failover']
+}
+
+export function fuzzProfileOf(topology: Topology): CompleteProfile {
+  const { defaults } = describeStack(topology)
+  const commands = commandsOf(topology)
+  const hasLinks = sitesOf(topology).length > 1
+  const generators = supportedFaults(topology).filter(
+    (fault) => (hasLinks || fault.cuts === undefined) && canGenerate(fault, topology),
+  )
+  const usesRoles = commands.length === 0
+  if (stackOf(topology).fuzzScenarios !== undefined)
+    return { generators, usesRoles, commands, timeScale: 1, within: scenarioLimits(topology) }
+  const { steady, resynced, 'failover-complete': failoverMs } = defaults.within
+  const timeScale = Math.max(1, Math.floor(failoverMs / scheduleEndMs))
+  return { generators, usesRoles, commands, timeScale, within: { steady, resynced } }
+}
+
+function canGenerate(fault: Fault, topology: Topology): boolean {
+  if (fault.generate === undefined || fault.missingSetting?.(topology)) return false
+  const random = new SeededRandom(0, 0)
+  return Array.from({ length: triesPerFault }).some(() => generateFault(fault, random, topology) !== null)
+}
+
+/** No system survives this, so the resulting loss would be no finding. */
+function erasesOnlyCopy(topology: Topology, { kind, target }: GeneratedFault['spec']): boolean {
+  if (kind !== 'disk-loss') return false
+  return servicesOf(topology, target).some((lost) => {
+    const copies = targetableServices(topology).filter(
+      ({ service, role }) => service === lost.service || (role === 'replica' && lost.role === 'replica'),
+    )
+    return copies.filter(({ isDormant }) => !isDormant).length < 2
+  })
+}
+
+/** A stack that has its own scenarios fails over within an unscaled schedule, so its limits can be tight. */
+function scenarioLimits(topology: Topology): CompleteProfile['within'] {
+  return scalesStandbys(topology) ? { steady: 90_000, resynced: 120_000 } : { steady: 40_000, resynced: 60_000 }
+}
+
+/** The objectives and the hypothesis of a generated runbook. */
+export function fuzzCriteria(topology: Topology): Partial<RunbookInput> {
+  const { defaults, stores } = describeStack(topology)
+  const criteria: Partial<RunbookInput> = {}
+  if ((defaults.stated?.objectives?.rpo ?? defaults.objectives.rpo) === 0)
+    criteria.objectives = stores[0]?.isDurable === false ? {} : { rpo: '0s' }
+  // Such a stack must also become steady while faults are still active.
+  if (stackOf(topology).mustSurvive !== undefined)
+    criteria['steady-state-hypothesis'] = { 'success-rate': '>= 95%', p99: '<= 3s' }
+  return criteria
+}
+
+/** Returns null if the result does not suit the topology, such as a cut between the regions of a single-region world. */
+export function generateFault(kind: Fault, random: SeededRandom, topology: Topology): GeneratedFault | null {
+  const generated = kind.generate?.(random, topology)
+  if (generated === undefined) return null
+  const stack = stackOf(topology)
+  const fault = stack.refineFault === undefined ? generated : stack.refineFault(topology, generated, random)
+  if (fault === null || conflictWithStack(topology, standbyClaims(topology), fault.spec) !== null) return null
+  const errors = kind.validate?.(topology, parseFault({ id: 'generated', ...fault.spec })) ?? []
+  return errors.length === 0 && !erasesOnlyCopy(topology, fault.spec) ? fault : null
+}
+
+/** A steady-state hypothesis in runbook syntax that tolerates the noise of a long run. Never stricter than the stack's own. */
+export function longRunHypothesis(topology: Topology): { readonly 'success-rate': string; readonly p99: string } {
+  const own = describeStack(topology).defaults['steady-state-hypothesis']
+  const percent = Math.min(99, Number((100 * own['success-rate']).toFixed(3)))
+  return { 'success-rate': `>= ${percent}%`, p99: `<= ${Math.max(1, own.p99 / 1000)}s` }
+}

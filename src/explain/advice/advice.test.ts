@@ -1,0 +1,168 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import { fixesOf } from '#report/content/fixes.ts'
+import { renderJunit } from '#report/ci/junit.ts'
+import { renderMarkdown } from '#report/ci/markdown.ts'
+import { renderTerminalReport } from '#report/terminal/screen.ts'
+import { renderTerminalSummary } from '#report/terminal/summary.ts'
+import { clientLibrary, placeholder } from '#schema/journal/client-library.ts'
+import type { Journal } from '#schema/journal/journal.ts'
+import { resultOf } from '#schema/journal/rules.ts'
+import { application, every, logs, withFreshWorld } from '#test/rules/services.ts'
+import { measure } from '#test/fixtures/measure.ts'
+import { type AppModel, modelledFailover, recoversAfter } from '#test/fixtures/modelled-failovers.ts'
+import { librariesOf } from './libraries.ts'
+import { findPackages } from './recognize.ts'
+import { timeoutsOf } from './remedies.ts'
+
+const longLine = ' option=1,'.repeat(12)
+const docs = 'https://example.com/pool#timeout'
+const acme = clientLibrary.parse({
+  name: 'Acme',
+  databases: ['postgres'],
+  wraps: ['psycopg2'],
+  recognize: { packages: ['pypi/acme'] },
+  remedies: [
+    {
+      cures: ['hung', 'old-address'],
+      since: { 'pypi/acme': '3.3' },
+      where: 'in pool.py',
+      snippet: `pool = Pool(\n    read_timeout={{client_ms}},${longLine}\n)`,
+      server: 'SET timeout = {{server}}',
+      timeouts: { client: { seconds: 10, min: 5 }, server: { seconds: 8, min: 4 } },
+      costs: ['A query fails after {{server}} s.'],
+      docs,
+      tested: true,
+    },
+    {
+      cures: ['hung'],
+      since: { 'pypi/acme': '2' },
+      where: 'in the URL',
+      snippet: 'legacy=1',
+      costs: ['It is slow.'],
+      docs,
+    },
+  ],
+})
+const hangs: AppModel = { connections: { hung: 1 } }
+
+/** @param packages each with an optional version, after a space */
+async function recordOf(model: AppModel, ...packages: string[]): Promise<DrillRecord> {
+  const record = await modelledFailover(model)
+  const runbook = { ...record.runbook, topology: { ...record.runbook.topology, libraries: { acme } } }
+  const installed = findPackages(librariesOf(runbook.topology), packages.join('\n'))
+  const clients = [{ service: 'app', store: 'db', attributes: [], ...installed }]
+  return { ...record, runbook, evidence: { ...record.evidence, clients } }
+}
+
+const drill = async (model: AppModel, ...packages: string[]) => measure(await recordOf(model, ...packages))
+const snippetsOf = (journal: Journal) => fixesOf(journal).flatMap(({ instructions }) => instructions?.snippet ?? [])
+
+const textOf = (journal: Journal): string =>
+  fixesOf(journal)
+    .map(({ text }) => text)
+    .join('\n')
+
+test('every output has the snippet once and unwrapped, with its costs', async () => {
+  const silent = await drill(hangs, 'pypi/acme 3.3')
+  const moved = await drill({ ...hangs, case: 'new-address', respond: recoversAfter(Infinity) }, 'pypi/acme 3.3')
+  const cases = [silent, moved].map((journal, index) => ({ name: `case-${index}`, status: journal.verdict, journal }))
+  const screen = { columns: 60, hasColor: false }
+  for (const journal of [moved, { ...silent, cases }]) {
+    const terminal = [
+      renderTerminalSummary(journal, { report: '', screen }),
+      renderTerminalReport(journal, '', [], screen),
+    ]
+    for (const output of [...terminal, renderMarkdown(journal), renderJunit(journal)]) {
+      assert.equal(output.split(`\npool = Pool(\n    read_timeout=10000,${longLine}\n)\n`).length, 2, output)
+      assert.match(output, /\nSET timeout = 8\n.*fails after 8 s.*objective.*idempotent.*example\.com\/pool#timeout/s)
+    }
+  }
+})
+
+for (const [versions, snippet, text] of [
+  [['3.10.0'], /^pool/, /^Acme in app: Paste this in pool\.py:$/],
+  [['3.1.0'], /^legacy/, /^Acme in app \(untested\): Paste this in the URL:$/],
+  [['3.3.0', '2.0.0rc1'], /^legacy/, /in the URL/],
+  [['1.9'], /^$/, /general advice.*upgrade to acme 2 or later; 1\.9 is installed/],
+  [[''], /^legacy/, /needs acme 2 or later; check your version/],
+] as const)
+  test(`the snippet fits version ${versions.join(' beside ') || 'unknown'}`, async () => {
+    const journal = await drill(hangs, ...versions.map((version) => `pypi/acme ${version}`))
+    assert.match(snippetsOf(journal).join(), snippet)
+    assert.match(textOf(journal), text)
+  })
+
+test('a timeout follows the objective, down to its floor', async () => {
+  const record = await recordOf(hangs, 'pypi/acme 3.3')
+  const outputFor = (limitMs: number) =>
+    renderMarkdown(measure({ ...record, runbook: { ...record.runbook, objectives: { 'app-recovery': limitMs } } }))
+  assert.match(outputFor(7000), /read_timeout=7000.*timeout = 5.*objective `app-recovery: 7s`/s)
+  assert.match(outputFor(1000), /read_timeout=5000.*nothing shorter/s)
+})
+
+test("a built-in timeout on the server is shorter than the client's for every objective", () => {
+  for (const remedy of Object.values(librariesOf({})).flatMap(({ remedies }) => remedies))
+    for (let limitMs = 0; limitMs <= 60_000; limitMs += 500) {
+      const timeouts = timeoutsOf(remedy, limitMs)
+      const longest = Math.max(...Object.values(timeouts))
+      for (const [, name] of remedy.server?.matchAll(placeholder) ?? [])
+        assert.ok(timeouts[name!]! < longest, `${remedy.snippet} at ${limitMs} ms`)
+    }
+})
+
+test("a wrapper's snippet fits its driver and the database", async () => {
+  const moved: AppModel = { ...hangs, case: 'new-address', respond: recoversAfter(Infinity) }
+  const snippetWith = async (driver: string) =>
+    (await drill(moved, 'pypi/sqlalchemy 2.1', 'pypi/pymysql', driver))
+      .advice!.flatMap(({ library, remedy }) => (library === 'SQLAlchemy' ? (remedy?.snippet ?? []) : []))
+      .join()
+  assert.match(await snippetWith('pypi/psycopg2'), /tcp_user_timeout/)
+  assert.match(await snippetWith('pypi/asyncpg 0.30'), /create_async_engine/)
+  assert.doesNotMatch(await snippetWith('pypi/asyncpg 0.30'), /connect_timeout/)
+  assert.equal(await snippetWith('pypi/pg8000'), '')
+})
+
+test('a wrapper that is only installed is not stated as the client, unless another case shows its use', async () => {
+  const journal = await drill(hangs, 'pypi/sqlalchemy', 'pypi/psycopg2')
+  assert.match(textOf(journal), /^SQLAlchemy in app, if used directly.*\npsycopg2 in app, if used directly/)
+  const other = { ...journal, advice: [{ ...journal.advice![0]!, isAmbiguous: false }] }
+  assert.deepEqual(fixesOf(journal, [journal, other]), fixesOf(other))
+})
+
+test('a connect timeout is not advised to a client that has found the new address', async () => {
+  const isAdvised = async (model: AppModel) =>
+    /connect timeout/.test(textOf(await drill({ ...model, case: 'new-address' })))
+  assert.equal(await isAdvised(hangs), false)
+  assert.ok(await isAdvised({ ...hangs, respond: recoversAfter(Infinity) }))
+  assert.ok(await isAdvised({ connections: { connecting: 1 } }))
+})
+
+test('the client is blamed for an error that it swallows, and that only the database logs', async () => {
+  const record = await modelledFailover({ case: 'read-only', connections: { active: 1, service: 'web' } })
+  const { evidence } = withFreshWorld(application({}, { db: logs(...every(0.25, 10)) }), application({}))
+  const journal = measure({ ...record, evidence: { ...record.evidence, ...evidence } })
+  assert.match(resultOf(journal, 'service-recovery').reason, /^web kept using a read-only connection, and db /)
+  assert.match(textOf(journal), /^Check .* discard a connection after a read-only error.* web .*$/)
+})
+
+test('an unknown library gets the general remedy, and the same result', async () => {
+  const [unknown, known] = [await drill(hangs), await drill(hangs, 'pypi/acme')]
+  assert.match(textOf(unknown), /socket timeout.*library of app was not recognized/)
+  assert.deepEqual({ ...unknown, advice: null }, { ...known, advice: null })
+})
+
+test('an ambiguous library is not stated as a fact', async () => {
+  const journal = await drill(hangs, 'pypi/acme', 'golang/github.com/lib/pq')
+  assert.equal(textOf(journal).match(/if used directly/g)?.length, 2)
+})
+
+test('only the owner of a broken connection gets advice, and a sound app none', async () => {
+  const { advice } = await drill({ connections: { hung: 1, service: 'worker' } }, 'pypi/acme')
+  assert.deepEqual(
+    advice?.map(({ services, library }) => [services, library]),
+    [[['worker'], null]],
+  )
+  assert.equal((await drill({}, 'pypi/acme')).advice, undefined)
+})

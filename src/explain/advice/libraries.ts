@@ -1,0 +1,20 @@
+// Loads the files in libraries/. docs/reference/diagnosis.md describes their format.
+import { globSync, readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { parse } from 'yaml'
+import { type ClientLibraries, clientLibrary } from '#schema/journal/client-library.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { checkout } from '#world/host/checkout.ts'
+
+let builtIn: ClientLibraries | undefined
+
+function readBuiltIn(): ClientLibraries {
+  const files = globSync('src/explain/advice/libraries/*.yaml', { cwd: checkout }).toSorted()
+  const read = (file: string) => clientLibrary.parse(parse(readFileSync(join(checkout, file), 'utf8')))
+  return Object.fromEntries(files.map((file) => [basename(file, '.yaml'), read(file)]))
+}
+
+/** A user's file replaces the built-in one of the same name. */
+export function librariesOf({ libraries }: Pick<Topology, 'libraries'>): ClientLibraries {
+  return { ...(builtIn ??= readBuiltIn()), ...libraries }
+}

@@ -1,0 +1,78 @@
+// Identifies the library through which a service uses a store.
+import type { ClientLibraries, ClientLibrary, InstalledPackages } from '#schema/journal/client-library.ts'
+import { compareVersions } from './remedies.ts'
+
+export interface Signs {
+  readonly attributes: readonly string[]
+  readonly errors: readonly string[]
+  readonly packages: readonly string[]
+}
+
+/** A library, followed by those below it, such as an ORM, its pool and its driver. */
+export type Layers = readonly ClientLibrary[]
+
+const matches = (patterns: readonly string[], lines: readonly string[]): boolean =>
+  patterns.map((source) => new RegExp(source)).some((pattern) => lines.some((line) => pattern.test(line)))
+
+/** Names are normalized as in PEP 503. The path of a Go package starts with that of its module. */
+export function includesPackage(installed: readonly string[], wanted: string): boolean {
+  const normalize = (name: string): string => `${name.toLowerCase().replaceAll('_', '-')}/`
+  return installed.some((name) => normalize(name).startsWith(normalize(wanted)))
+}
+
+/** @param listing the output of `firedrill-packages` */
+export function findPackages(libraries: ClientLibraries, listing: string): InstalledPackages {
+  const installed = listing.split('\n').map((line) => line.split(' '))
+  const wanted = Object.values(libraries).flatMap(({ recognize, remedies }) => [
+    ...recognize.packages,
+    ...remedies.flatMap(({ since }) => Object.keys(since)),
+  ])
+  const packages: string[] = []
+  const versions: Record<string, string> = {}
+  for (const name of new Set(wanted)) {
+    const copies = installed.filter(([found]) => includesPackage([found!], name))
+    const [oldest] = copies.flatMap(([, version]) => version?.match(/^\d+(?:\.\d+)*/) ?? []).toSorted(compareVersions)
+    if (copies.length > 0) packages.push(name)
+    if (oldest !== undefined) versions[name] = oldest
+  }
+  return { packages, versions }
+}
+
+/** Keeps the candidates that satisfy the condition, unless none does. */
+export function prefer<Item>(candidates: readonly Item[], condition: (candidate: Item) => boolean): readonly Item[] {
+  return candidates.some(condition) ? candidates.filter(condition) : candidates
+}
+
+/** An attribute or an error shows that a library is used, and a package only that it is installed. */
+export function showsUse(signs: Signs, { recognize }: ClientLibrary): boolean {
+  return matches(recognize.attributes, signs.attributes) || matches(recognize.errors, signs.errors)
+}
+
+/**
+ * @param database such as `postgres`
+ * @returns several entries if the signs are ambiguous, and none if no library fits
+ */
+export function recognizeLibrary(libraries: ClientLibraries, database: string, signs: Signs): readonly Layers[] {
+  const isUsed = (library: ClientLibrary): boolean => showsUse(signs, library)
+  const isInstalled = ({ recognize }: ClientLibrary): boolean =>
+    recognize.packages.some((name) => includesPackage(signs.packages, name))
+  const present = Object.values(libraries).filter(
+    (library) => library.databases.includes(database) && (isUsed(library) || isInstalled(library)),
+  )
+  const layersOf = (top: ClientLibrary): Layers => {
+    const layers = new Set([top])
+    for (const { wraps } of layers)
+      for (const lower of wraps.flatMap((id) => libraries[id] ?? [])) if (present.includes(lower)) layers.add(lower)
+    return [...layers]
+  }
+  const chooseAmong = (candidates: readonly ClientLibrary[]): readonly Layers[] => {
+    const stacks = candidates.map((top) => layersOf(top).filter((library) => candidates.includes(library)))
+    const outermost = prefer(stacks, ([top]) => stacks.every((other) => !other.includes(top!, 1)))
+    const withUsedLayer = prefer(outermost, (layers) => layers.some(isUsed))
+    const likeliest = prefer(withUsedLayer, ([top]) => isUsed(top!))
+    // The app may bypass a wrapper that is only installed.
+    const unconfirmed = likeliest.filter(([top]) => !isUsed(top!))
+    return [...likeliest, ...unconfirmed.flatMap((layers) => chooseAmong(layers.slice(1)))]
+  }
+  return chooseAmong(present)
+}

@@ -1,0 +1,153 @@
+// Finds the services whose clients are to blame for a failed emulated failover or a bad row of a map, and how each misbehaved.
+import { recoveryRules } from '#judge/journal/weaknesses.ts'
+import { databaseOf, nameOf } from '#databases/registry.ts'
+import { exitsDuring } from '#judge/measure/history/exits.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import { edgesOf } from '#judge/measure/services/dependencies.ts'
+import { clientsBehindError, findAffectedServices } from '#judge/measure/services/services.ts'
+import { hasBacklog } from '#judge/measure/services/backlog.ts'
+import type { Symptom } from '#schema/journal/client-library.ts'
+import { heldIn, type HeldState } from '#schema/record/connections.ts'
+import type { FailoverMode } from '#schema/faults/database-failover.ts'
+import type { FaultRecord, Journal } from '#schema/journal/journal.ts'
+import { effectColumn, type MapRow } from '#schema/journal/map.ts'
+import { resultOf, wasViolated } from '#schema/journal/rules.ts'
+import { loadClients } from '#schema/record/traffic.ts'
+import { connectionsOf } from '#judge/measure/services/pools.ts'
+
+interface Finding {
+  readonly service: string
+  readonly symptoms: readonly Symptom[]
+}
+
+export interface FailedClient extends Finding {
+  readonly store: string
+}
+
+/** In `new-address`, a pool that is full of one kind of broken connection hides the other kind. */
+const symptomsOfMode: Record<FailoverMode, readonly Symptom[]> = {
+  reset: ['stays-down'],
+  silent: ['hung'],
+  'read-only': ['read-only'],
+  'new-address': ['hung', 'old-address'],
+}
+
+const serviceOf = (container: string): string => container.replace(/\.[^.]+$/, '')
+const storeOf = ({ store, targets }: FaultRecord): string => store?.service ?? targets[0]!.service
+const hasFailed = (journal: Journal, rule: string): boolean => wasViolated(resultOf(journal, rule))
+
+function hasFailedIn(journal: Journal, rule: string, fault: FaultRecord): boolean {
+  const result = resultOf(journal, rule)
+  return (result.parts?.find(({ subject }) => subject === fault.id) ?? result).status === 'fail'
+}
+
+/** The user's services that sent anything to the store. */
+export function callersOf({ evidence }: DrillRecord, store: string): readonly string[] {
+  const edges = edgesOf(evidence.traffic ?? []).filter(({ callee }) => callee === store)
+  return [...new Set(edges.map(({ caller }) => caller))].filter((caller) => ![loadClients, store].includes(caller))
+}
+
+/** A worker also calls the store, but fails no request. */
+function requestHandlers(record: DrillRecord, store: string): readonly string[] {
+  const callers = callersOf(record, store)
+  const edges = edgesOf(record.evidence.traffic ?? [])
+  const handlers = callers.filter((service) => edges.some(({ callee }) => callee === service))
+  return handlers.length > 0 ? handlers : callers
+}
+
+/** Without a broken connection at the end, a late recovery means long timeouts, and none means that the client gave up. */
+function inferSymptoms(mode: FailoverMode, hasRecovered: boolean): readonly Symptom[] {
+  if (hasRecovered) return symptomsOfMode[mode]
+  return mode === 'new-address' ? ['old-address', 'stays-down'] : ['stays-down']
+}
+
+/** A client that works again, and has no attempt pending, has given up the old address. */
+function symptomsOfHeld(mode: FailoverMode, state: HeldState, hasRecovered: boolean): readonly Symptom[] {
+  return symptomsOfMode[mode].filter((symptom) => symptom !== 'old-address' || state === 'connecting' || !hasRecovered)
+}
+
+function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
+  const { mode, store, target } = fault
+  const connections = connectionsOf(record, fault)
+  const exits = exitsDuring(record, fault).filter(({ container }) => container !== target)
+  const crashes = exits.map(({ container }): Finding => ({ service: serviceOf(container), symptoms: ['exited'] }))
+  const handlers = requestHandlers(record, storeOf(fault))
+  if (store?.isOptional) {
+    const symptoms = mode === 'silent' ? (['hung', 'not-optional'] as const) : (['not-optional'] as const)
+    return crashes.length > 0 ? crashes : handlers.map((service) => ({ service, symptoms }))
+  }
+  const held = heldIn(connections, 'hung', 'connecting', 'active')
+  const hasRecovered = journal.rto.ongoingOutageMs === null
+  const observed = [...crashes]
+  for (const { service, state } of held)
+    observed.push({ service, symptoms: symptomsOfHeld(mode!, state, hasRecovered) })
+  if (connections?.isServerFull) for (const service of handlers) observed.push({ service, symptoms: ['unlimited'] })
+  // No client setting explains a write that was acknowledged without being stored.
+  if (observed.length > 0 || Object.values(journal.rpo).some(({ lostCount }) => lostCount)) return observed
+  if (hasBacklog(record, fault)) return []
+  const symptoms = inferSymptoms(mode!, hasRecovered)
+  return handlers.map((service) => ({ service, symptoms }))
+}
+
+function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
+  const { mode } = fault
+  const callers = callersOf(record, storeOf(fault))
+  const isServing = journal.rto.ongoingOutageMs === null
+  const failed = findAffectedServices(record, { isServing }).filter(({ state }) => state === 'failed')
+  return failed.flatMap((affected): readonly Finding[] => {
+    const { name, hasEnded: hasRecovered = false } = affected
+    // No setting of a pool makes a subscription again.
+    if (affected.lostSubscriptions.length > 0 && affected.error === undefined) return []
+    if (!callers.includes(name))
+      return clientsBehindError(affected, record).map((service) => ({ service, symptoms: ['read-only'] }))
+    const holdsConnection = heldIn(connectionsOf(record, fault)).some(({ service }) => service === name)
+    return [{ service: name, symptoms: holdsConnection ? symptomsOfMode[mode!] : inferSymptoms(mode!, hasRecovered) }]
+  })
+}
+
+function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly FailedClient[] {
+  const store = storeOf(fault)
+  const hasMissed = ['app-recovery', 'pool-recovery'].some((rule) => hasFailedIn(journal, rule, fault))
+  const findings = hasMissed ? [...findFailedRequests(record, journal, fault)] : []
+  if (hasFailed(journal, 'service-recovery'))
+    for (const finding of findFailedServices(record, journal, fault))
+      if (!findings.some(({ service }) => service === finding.service)) findings.push(finding)
+  if (hasFailed(journal, 'no-duplicate-rows'))
+    for (const service of requestHandlers(record, store)) findings.push({ service, symptoms: ['duplicates'] })
+  return [...Map.groupBy(findings, ({ service }) => service)].map(([service, own]) => ({
+    service,
+    store,
+    symptoms: [...new Set(own.flatMap(({ symptoms }) => symptoms))],
+  }))
+}
+
+function findHungClients(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly FailedClient[] {
+  const hung = hasFailedIn(journal, 'pool-recovery', fault) ? heldIn(connectionsOf(record, fault), 'hung') : []
+  return hung.map(({ service, store }) => ({ service, store, symptoms: ['hung'] }))
+}
+
+/** The name of a store's database, such as `redis`. A map also reaches stores that the topology does not list. */
+export function productOf({ runbook, evidence }: DrillRecord, store: string): string | undefined {
+  const product = runbook.topology.managedStores?.find(({ service }) => service === store)?.product
+  if (product !== undefined) return nameOf(databaseOf(product))
+  return evidence.services?.services.find(({ name }) => name === store)?.product
+}
+
+/** Only the clients of a known store have advice. One replica stands for all. */
+function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly FailedClient[] {
+  const replicas = record.runbook.map!.discovery.services.find(({ name }) => name === row.caller)?.replicas ?? []
+  if (productOf(record, row.callee) === undefined || replicas.length === 0) return []
+  const symptoms: Symptom[] = []
+  if (row.exited?.some((service) => replicas.includes(service))) symptoms.push('exited')
+  else if (recoveryRules.some((id) => hasFailed(journal, id))) symptoms.push('stays-down')
+  const hangs = row.cells.some(({ request, behavior }) => behavior === 'hangs' && request !== effectColumn)
+  if (hangs && row.fault === 'silent') symptoms.push('blocking')
+  return symptoms.length === 0 ? [] : [{ service: replicas[0]!, store: row.callee, symptoms }]
+}
+
+export function findFailedClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {
+  if (journal.mapRow) return findInMap(record, journal, journal.mapRow)
+  return record.faults.flatMap((fault) =>
+    (fault.mode === undefined ? findHungClients : findInFailover)(record, journal, fault),
+  )
+}

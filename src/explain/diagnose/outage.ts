@@ -1,0 +1,177 @@
+// The course of one incident: how long it lasted, when the database had a primary, and when clients used it.
+import { faultSpans } from '#judge/measure/history/fault-spans.ts'
+import type { MeasurementContext } from '#judge/measure/incidents/context.ts'
+import type { MeasuredIncident, RegionReturn } from '#judge/measure/uncertainty/uncertainty.ts'
+import type { Drill } from '#judge/measure/measure.ts'
+import type { Diagnosis, PhaseEnd, RoleChange } from '#schema/journal/diagnosis.ts'
+import type { LogPattern } from '#schema/journal/log-patterns.ts'
+import { type Term, termsAt, termsOf } from '#judge/measure/metrics/roles.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { failoverOf } from '#judge/measure/incidents/causes.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import { cutOffSites, findMatches, type Line } from './logs.ts'
+
+/** Roles are polled, so a change may be observed this much later. */
+export const pollLagMs = 1500
+
+/** The observations of the whole drill, with the times of `lines` in ms from its origin. */
+export interface Observations extends Drill {
+  readonly lines: readonly Line[]
+  readonly roles: readonly RoleChange[]
+  readonly patterns: readonly LogPattern[]
+}
+
+/** Except for `t0Ms` and within `context`, `incident` and `roles`, and for `healMs`, times are in ms from t0. */
+export interface Outage extends Pick<Diagnosis, 'durationMs' | 'newPrimary'> {
+  readonly context: MeasurementContext
+  readonly incident: MeasuredIncident
+  readonly patterns: readonly LogPattern[]
+  readonly t0Ms: number
+  readonly hasEnded: boolean
+  /** From t0 until the outage has ended and the next incident begins. */
+  readonly lines: readonly Line[]
+  readonly terms: readonly Term[]
+  readonly roles: readonly RoleChange[]
+  /** The returns of the areas that this incident isolated, each with the lines from its heal on. */
+  readonly returns: readonly (RegionReturn & { readonly lines: readonly Line[] })[]
+  readonly stackPhases: readonly PhaseEnd[]
+  /** The time from which the database had a reachable primary; Infinity if none was observed. */
+  readonly availableMs: number
+  /** Set for an emulated database failover, which ended at `availableMs`. */
+  readonly failover?: FaultRecord
+  /** False for a single region with at most one member, whose return is a restart and never a takeover. */
+  readonly canFailOver: boolean
+  /** If no member took over and writes were still down when the fault or the load ended, that time. */
+  readonly stuckUntilMs: number | null
+}
+
+/** A member that returns with its old role takes over only if no other has. */
+function findTakeover(terms: readonly Term[], byMs: number): Term | undefined {
+  const begun = terms.filter(({ fromMs }) => fromMs > 0 && fromMs <= byMs + pollLagMs)
+  return begun.findLast(({ isResumed }) => !isResumed) ?? begun.find(({ fromMs }) => termsAt(terms, fromMs).length < 2)
+}
+
+function newPrimaryOf(
+  context: MeasurementContext,
+  { cause: { t0Ms }, firstAck }: MeasuredIncident,
+  terms: readonly Term[],
+  durationMs: number,
+): Diagnosis['newPrimary'] {
+  if (firstAck !== null) {
+    const usedAtMs = firstAck.doneMs - t0Ms
+    const used = findTakeover(terms, usedAtMs)
+    if (used !== undefined)
+      return { service: used.service, atMs: Math.min(used.fromMs, usedAtMs), usedAtMs, isResumed: used.isResumed }
+  }
+  const term = findTakeover(terms, durationMs)
+  if (term === undefined) return null
+  const { service, fromMs, isResumed } = term
+  const others = new Set(terms.map((other) => other.service).filter((name) => name !== service))
+  const ack = context.writes().acks.find(({ doneMs, node }) => doneMs - t0Ms >= fromMs && !others.has(node ?? ''))
+  return { service, atMs: fromMs, usedAtMs: ack === undefined ? null : ack.doneMs - t0Ms, isResumed }
+}
+
+/** A member that returns with its old role is not yet the cluster's primary while the logs show a failover in progress. */
+function acceptedMs(
+  { atMs, usedAtMs }: NonNullable<Diagnosis['newPrimary']>,
+  patterns: readonly LogPattern[],
+  lines: readonly Line[],
+  durationMs: number,
+): number {
+  const untilUse = lines.filter((line) => line.atMs <= (usedAtMs ?? durationMs))
+  const steps = patterns
+    .filter(({ phase, when }) => phase !== undefined && when === undefined)
+    .flatMap((pattern) => findMatches(pattern, untilUse).at(pattern.repeats ? -1 : 0) ?? [])
+  return Math.max(atMs, ...steps.map((line) => line.atMs))
+}
+
+/** Without a measured outage, as in a smooth switchover, the time to explain is that until the first write. */
+function durationOf({ restored, firstWrite, firstAck }: MeasuredIncident): number {
+  const outageMs = restored.ms ?? restored.ongoingOutageMs ?? 0
+  return outageMs === 0 && firstAck !== null ? (firstWrite.ms ?? 0) : outageMs
+}
+
+export function observeOutage(observations: Observations, incident: MeasuredIncident): Outage {
+  const { context, analysis, patterns, roles } = observations
+  const { cause, firstAck, restored, untilMs } = incident
+  const { t0Ms } = cause
+  const durationMs = durationOf(incident)
+  const terms = termsOf(roles, cause.t0Ns)
+  const stackPhases = analysis.phases?.get(cause.id) ?? []
+  let newPrimary = newPrimaryOf(context, incident, terms, durationMs)
+  if (stackPhases.length > 0 && firstAck !== null) {
+    const usedAtMs = firstAck.doneMs - t0Ms
+    const service = newPrimary?.service ?? firstAck.node ?? 'A standby'
+    newPrimary = { service, atMs: Math.min(stackPhases.at(-1)!.atMs, usedAtMs), usedAtMs, isResumed: false }
+  }
+
+  const isCutOff = cutOffSites(context)
+  const keptPrimary = termsAt(terms, 0).some(
+    ({ region, toMs }) => toMs > durationMs && !isCutOff(region, t0Ms + durationMs / 2),
+  )
+  const heal = faultSpans(context.record).find(({ fromMs, toMs }) => fromMs <= cause.lastMs && toMs > cause.lastMs)
+  const healMs = heal === undefined || heal.fault.momentary ? Infinity : heal.toMs - t0Ms
+  const hasEnded = restored.ongoingOutageMs === null
+  const limitMs = Math.min(healMs, durationMs)
+  const canFailOver =
+    context.record.runbook.topology.regions.length > 1 || new Set(roles.map(({ service }) => service)).size > 1
+  const isStuck =
+    (healMs <= durationMs || !hasEnded) &&
+    (!canFailOver || (newPrimary?.atMs ?? Infinity) > limitMs) &&
+    !context.writes().ackMs.some((atMs) => atMs - t0Ms > Math.max(limitMs / 2, limitMs - 2000) && atMs - t0Ms < limitMs)
+
+  const linesBetween = (fromMs: number, toMs: number): readonly Line[] =>
+    observations.lines
+      .filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
+      .map((line) => ({ ...line, atMs: line.atMs - t0Ms }))
+  const lines = linesBetween(t0Ms, Math.max(untilMs, t0Ms + durationMs))
+  const faults = faultSpans(context.record).filter(({ fromMs }) => fromMs >= t0Ms && fromMs <= cause.lastMs)
+  const returns = observations.returns
+    .filter(
+      ({ faultId, area }) => cause.isolatedAreas.includes(area) && faults.some(({ fault }) => fault.id === faultId),
+    )
+    .map((own) => ({ ...own, lines: linesBetween(own.healMs, own.healMs + (own.afterHeal.ms ?? own.afterHeal.lowMs)) }))
+  const primaryMs = newPrimary?.isResumed ? acceptedMs(newPrimary, patterns, lines, durationMs) : newPrimary?.atMs
+  const outage = {
+    context,
+    incident,
+    patterns,
+    t0Ms,
+    durationMs,
+    hasEnded,
+    lines,
+    terms,
+    roles,
+    returns,
+    stackPhases,
+    newPrimary,
+    availableMs: primaryMs ?? (keptPrimary ? 0 : Infinity),
+    canFailOver,
+    stuckUntilMs: isStuck ? limitMs : null,
+  }
+  const failover = failoverOf(context.record, cause)
+  if (failover?.mode === undefined) return outage
+  const availableMs = sinceMs(cause.t0Ns, failover.availableNs!)
+  return { ...outage, failover, availableMs, newPrimary: null, stuckUntilMs: null }
+}
+
+const failoverWords =
+  /fail(ing |ed |-)?over|switch-?over|(pro|de)mot(e|ing|ion)|\belect(ed|ion)|leader|primary|master|standby|replicas?\b|quorum|\b(lease|fenc|(re)?rout(e|ing))|read.?only|upstream|ready to accept/i
+
+/** Selects the new lines that name a member or use the vocabulary of failovers. */
+export function relevantLines({ context, lines }: Pick<Outage, 'context' | 'lines'>): readonly Line[] {
+  const members = new Set(
+    context.record.samples.flatMap((sample) => sample.members ?? []).map(({ service }) => service),
+  )
+  return lines.filter(
+    ({ isNew, text }) => isNew && (failoverWords.test(text) || text.split(/[^\w-]/).some((word) => members.has(word))),
+  )
+}
+
+/** Selects the lines of the outage to which a pattern's `when` applies. */
+export function linesFor({ when }: LogPattern, outage: Outage, lines = outage.lines): readonly Line[] {
+  const during = lines.filter(({ atMs }) => atMs <= outage.durationMs)
+  if (when === 'primary-available') return during.filter(({ atMs }) => atMs >= outage.availableMs)
+  if (when === 'no-failover') return during.filter(({ atMs }) => atMs < (outage.stuckUntilMs ?? 0))
+  return when === undefined ? during : []
+}

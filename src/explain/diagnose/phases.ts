@@ -1,0 +1,165 @@
+// Divides an outage into contiguous phases. Each ends at a log line, a role change or an event of the drill.
+import type { Evidence, Phase, PhaseEnd } from '#schema/journal/diagnosis.ts'
+import { restoreSteps } from '#judge/measure/incidents/causes.ts'
+import { termsAt } from '#judge/measure/metrics/roles.ts'
+import { type Span, spanSince } from '#schema/nanoseconds.ts'
+import { evidenceOf, findMatches, type Line } from './logs.ts'
+import { linesFor, type Outage, pollLagMs, relevantLines } from './outage.ts'
+
+const maxWaits = 3
+const maxLogLagMs = 500
+/** Lines that are closer together belong to one event. */
+const minWaitMs = 20
+/** A line may be related to a first write that follows within this time. */
+const maxLeadMs = 3000
+
+interface Boundary {
+  readonly atMs: number
+  readonly name: string | null
+  readonly evidence: Evidence | null
+  readonly setting?: string | undefined
+  /** A shorter phase disproves the name. */
+  readonly minMs?: number
+  readonly needsPrimary?: boolean
+}
+
+const lengthOf = ({ fromMs, toMs }: Span): number => toMs - fromMs
+const boundaryAt = (end: PhaseEnd): Boundary => ({ ...end, evidence: evidenceOf(end) })
+
+function patternBoundaries(outage: Outage): readonly Boundary[] {
+  const { patterns, newPrimary, hasEnded } = outage
+  return patterns.flatMap((pattern) => {
+    const { phase: name, setting, when, repeats } = pattern
+    const needsPrimary = when === 'primary-available'
+    // A step towards clients explains nothing if they never recovered.
+    if (name === undefined || (needsPrimary && !hasEnded)) return []
+    const untilMs = needsPrimary ? Infinity : (newPrimary?.usedAtMs ?? Infinity)
+    const minMs = 1000 * (pattern['min-seconds'] ?? 0)
+    return findMatches(pattern, linesFor(pattern, outage))
+      .filter(({ atMs }, index) => atMs <= untilMs && (index === 0 || repeats))
+      .map((line) => ({ atMs: line.atMs, name, evidence: evidenceOf(line), setting, minMs, needsPrimary }))
+  })
+}
+
+/** The stack's timers are not to blame for the time until a heal or a command that the recovery needed. */
+function interventions(outage: Outage): readonly Boundary[] {
+  const { context, incident, t0Ms, durationMs, stuckUntilMs, hasEnded, newPrimary } = outage
+  const ends = context.causes
+    .filter(({ kind, refused }) => !['fault', 'outside', 'outage'].includes(kind) && !refused)
+    .map((command) => ({ name: 'wait for command', atMs: command.t0Ms - t0Ms, text: command.title }))
+    .filter(({ atMs }) => atMs > 0 && atMs < (newPrimary?.atMs ?? 0))
+  for (const step of restoreSteps(context.record)) {
+    const { fromMs, toMs } = spanSince(incident.cause.t0Ns, step)
+    if (fromMs > durationMs) break
+    ends.push({ name: 'wait for command', atMs: fromMs, text: 'the restore began' })
+    ends.push({ name: 'restore', atMs: toMs, text: 'the restore ended' })
+  }
+  if (stuckUntilMs !== null && hasEnded)
+    ends.push({ name: 'wait for heal', atMs: stuckUntilMs, text: 'the heal began' })
+  return ends.map((end) => boundaryAt({ ...end, service: 'runbook' }))
+}
+
+function emulatedBoundaries({ availableMs, durationMs, hasEnded }: Outage): readonly Boundary[] {
+  const app = hasEnded ? { name: 'app recovery', text: 'served again' } : { name: 'no recovery', text: 'still failing' }
+  return [
+    boundaryAt({ name: 'database down', atMs: availableMs, service: 'runbook', text: 'the emulated failover ended' }),
+    boundaryAt({ ...app, atMs: durationMs, service: 'clients' }),
+  ]
+}
+
+/** A former primary returned in the place of another, and no line shows when the cluster accepted it. */
+function isAcceptanceUnknown({ newPrimary, terms, availableMs }: Outage): boolean {
+  if (!newPrimary?.isResumed || availableMs > newPrimary.atMs) return false
+  return termsAt(terms, 0).some(({ service }) => service !== newPrimary.service)
+}
+
+function boundariesOf(outage: Outage): readonly Boundary[] {
+  if (outage.failover !== undefined) return emulatedBoundaries(outage)
+  const { stackPhases, newPrimary, durationMs, hasEnded } = outage
+  const usedAtMs = newPrimary?.usedAtMs ?? null
+  // A client may receive its ack before the stack reports the promotion.
+  let known = stackPhases.map((end) => boundaryAt({ ...end, atMs: Math.min(end.atMs, usedAtMs ?? Infinity) }))
+  if (known.length === 0) known = [...patternBoundaries(outage)]
+  const all = [...known, ...interventions(outage)]
+  if (newPrimary !== null) {
+    const { atMs, service, isResumed } = newPrimary
+    const text = isResumed ? 'returned as primary' : 'became primary'
+    const isExplained = known.some((boundary) => boundary.atMs <= atMs && atMs - boundary.atMs < pollLagMs)
+    // The probe can also be quicker than the log.
+    const isLoggedNext = known.some((next) => !next.needsPrimary && next.atMs > atMs && next.atMs - atMs < maxLogLagMs)
+    if (!isLoggedNext) all.push({ atMs, name: isExplained ? 'promotion' : null, evidence: { atMs, service, text } })
+  }
+  if (usedAtMs !== null) {
+    const write = boundaryAt({
+      name: 'reconnection',
+      atMs: usedAtMs,
+      service: 'clients',
+      text: 'first write acknowledged',
+    })
+    all.push(isAcceptanceUnknown(outage) ? { ...write, name: null } : write)
+  }
+  if (usedAtMs !== null && usedAtMs < durationMs && hasEnded)
+    all.push(boundaryAt({ name: 'recovery', atMs: durationMs, service: 'clients', text: 'every area served again' }))
+  if (!hasEnded && outage.availableMs < durationMs) {
+    const areas = [...outage.incident.areas].flatMap(([area, { restored }]) => (restored.ms === null ? area : []))
+    const text = `still failing in ${areas.join(', ')}`
+    all.push(boundaryAt({ name: 'no recovery', atMs: durationMs, service: 'clients', text }))
+  }
+  return [...all.toSorted((a, b) => a.atMs - b.atMs), { atMs: durationMs, name: null, evidence: null }]
+}
+
+/** Divides a phase at each of the lines. */
+function waitsIn(phase: Phase, lines: readonly Evidence[]): readonly Phase[] {
+  const inside = lines.filter(({ atMs }) => atMs > phase.fromMs && atMs < phase.toMs)
+  const ended = inside.map((line) => ({ ...phase, toMs: line.atMs, evidence: evidenceOf(line) }))
+  return [...ended, phase].map((wait, index) => ({ ...wait, fromMs: inside[index - 1]?.atMs ?? phase.fromMs }))
+}
+
+function firstOfEachKind(lines: readonly Line[]): readonly Line[] {
+  const kinds = Map.groupBy(lines, ({ template }) => template)
+  return [...kinds.values()].map((alike) => alike[0]!)
+}
+
+/** An outage consists mostly of timers, so in time without a name, the longest silences and their ends are evidence. */
+function withLongestWaits(phases: readonly Phase[], outage: Outage): readonly Phase[] {
+  // Stray failures under an unchanged primary are not a wait for anything.
+  if (outage.terms.length > 0 && outage.newPrimary === null && outage.stuckUntilMs === null) return phases
+  const newLines = relevantLines(outage).filter(({ atMs }) => atMs <= outage.durationMs)
+  const firstLines = firstOfEachKind(newLines)
+  const divided = phases.flatMap((phase) => {
+    if (phase.name === null) return waitsIn(phase, firstLines)
+    if (phase.name !== 'reconnection' || phases.some(({ setting }) => setting !== null)) return phase
+    // Without patterns, a line just before the first write may show what the clients were waiting for.
+    const last = firstOfEachKind(
+      newLines.filter(({ atMs, isMember }) => !isMember && atMs > phase.fromMs && atMs <= phase.toMs),
+    ).at(-1)
+    const isClose = last !== undefined && phase.toMs - last.atMs < Math.min(maxLeadMs, lengthOf(phase) / 2)
+    return isClose ? { ...phase, evidence: evidenceOf(last) } : phase
+  })
+  const longest = divided
+    .filter((wait) => wait.name === null && wait.evidence !== null && lengthOf(wait) >= minWaitMs)
+    .toSorted((a, b) => lengthOf(b) - lengthOf(a))
+    .slice(0, maxWaits)
+  return divided.map((phase) => (phase.name !== null || longest.includes(phase) ? phase : { ...phase, evidence: null }))
+}
+
+function mergeAdjacent(phases: readonly Phase[]): Phase[] {
+  const merged: Phase[] = []
+  for (const phase of phases) {
+    const last = merged.at(-1)
+    const isSame = last && (last.name ?? last.evidence) === (phase.name ?? phase.evidence)
+    if (isSame && last.setting === phase.setting) last.toMs = phase.toMs
+    else merged.push({ ...phase })
+  }
+  return merged
+}
+
+export function phasesOf(outage: Outage): Phase[] {
+  const phases: Phase[] = []
+  for (const { atMs, name, evidence, setting = null, minMs = 0 } of boundariesOf(outage)) {
+    const fromMs = phases.at(-1)?.toMs ?? 0
+    const toMs = Math.min(atMs, outage.durationMs)
+    if (toMs - fromMs > minMs) phases.push({ name, fromMs, toMs, evidence, setting })
+  }
+  return mergeAdjacent(withLongestWaits(phases, outage))
+}

@@ -1,0 +1,75 @@
+// Each case is measured and judged as a drill of its own. This combines their journals into that of the whole drill.
+import { type CaseResult, exitCodes, type Journal } from '#schema/journal/journal.ts'
+import type { ObjectiveSource } from '#schema/runbook/objective-source.ts'
+import { resultOf, type RuleResult, worstStatus } from '#schema/journal/rules.ts'
+import { verdictOf } from '../rules/apply.ts'
+import { mapOf } from './map.ts'
+
+function combine(id: string, journals: readonly Journal[]): RuleResult {
+  const results = journals.map((journal) => ({ ...resultOf(journal, id), subject: journal.case! }))
+  const status = worstStatus(results.map((result) => result.status))
+  const worst = results.filter((result) => result.status === status)
+  const { kind, target } = worst[0]!
+  const reasons = [...Map.groupBy(worst, ({ reason }) => reason)].map(([reason, same]) =>
+    same.length === journals.length ? reason : `${same.map(({ subject }) => subject).join(', ')}: ${reason}`,
+  )
+  const combined: RuleResult = { id, kind, status, reason: reasons.join(kind === 'finding' ? ' ' : '; ') }
+  if (target !== undefined) combined.target = target
+  if (kind === 'objective' && status !== 'not-applicable')
+    combined.parts = results.map((result) => ({
+      subject: result.subject,
+      status: result.status,
+      reason: result.reason,
+    }))
+  return combined
+}
+
+/** A limit counts as applied if any case has applied it. */
+function combineSources(journals: readonly Journal[]): ObjectiveSource[] {
+  const all = journals.flatMap(({ objectiveSources }) => objectiveSources)
+  const groups = Map.groupBy(all, ({ name, limit, source }) => JSON.stringify([name, limit, source]))
+  return [...groups.values()].map((same) => same.find(({ status }) => status === 'applied') ?? same[0]!)
+}
+
+/** By verdict, then by lost writes, then by outage. */
+function worstFirst(left: Journal, right: Journal): number {
+  const rank = ({ verdict }: Journal): number => ['fail', 'unknown', 'pass'].indexOf(verdict)
+  const lost = ({ rpo }: Journal): number => Math.max(0, ...Object.values(rpo).map(({ lostCount }) => lostCount ?? 0))
+  const outageMs = ({ rto }: Journal): number => rto.ongoingOutageMs ?? rto.restoredMs ?? 0
+  return rank(left) - rank(right) || lost(right) - lost(left) || outageMs(right) - outageMs(left)
+}
+
+/**
+ * Gives each rule its worst result in any case. A selected case that could not start makes the drill incomplete.
+ * @param cases at least one of them has a journal
+ */
+export function journalOfCases(drill: string, cases: readonly CaseResult[]): Journal {
+  const journals = cases.flatMap(({ journal }) => journal ?? [])
+  const worst = journals.toSorted(worstFirst)[0]!
+  const unstarted = cases.filter(({ status, journal }) => status === 'unknown' && journal === undefined)
+  const interruptions = [
+    ...journals.flatMap((own) => (own.interruption === null ? [] : `${own.case}: ${own.interruption}`)),
+    ...[...Map.groupBy(unstarted, ({ reason }) => reason)].map(
+      ([reason, same]) => `${same.map(({ name }) => name).join(', ')} did not run: ${reason}`,
+    ),
+  ]
+  const interruption = interruptions.length === 0 ? null : interruptions.join('; ')
+  const rules = worst.rules.map(({ id, kind }): RuleResult => {
+    if (id === 'drill-complete' && interruption !== null) return { id, kind, status: 'unknown', reason: interruption }
+    return combine(id, journals)
+  })
+  const verdict = verdictOf(rules)
+  const objectiveSources = combineSources(journals)
+  const whole = {
+    ...worst,
+    drill,
+    verdict,
+    exitCode: exitCodes[verdict],
+    rules,
+    objectiveSources,
+    interruption,
+    cases: [...cases],
+  }
+  const map = mapOf(journals)
+  return map === undefined ? whole : { ...whole, map }
+}

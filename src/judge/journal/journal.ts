@@ -1,0 +1,79 @@
+// Computes a drill's journal as a pure function of its record: measure, apply the rules, diagnose.
+import type { Diagnosis } from '#schema/journal/diagnosis.ts'
+import { exitCodes, type Journal } from '#schema/journal/journal.ts'
+import type { Analysis, AnalysisInput } from '../measure/analysis.ts'
+import { buildHistory, type History } from '../measure/history/history.ts'
+import { type Drill, measureHistory } from '../measure/measure.ts'
+import { type DrillRecord, splitByDataSet } from '../measure/record.ts'
+import { verdictOf } from '../rules/apply.ts'
+import type { Rule } from '../rules/rule.ts'
+import { applyRules } from '../rules/table.ts'
+import { withDataSets } from './data-sets.ts'
+import { exerciseOf } from './exercise.ts'
+import { internalMetrics, journalMetrics, reportDetails } from './metrics.ts'
+import { Reasons } from './reasons.ts'
+import { effectTables, queueTables, trafficTables } from './tables.ts'
+
+/** The members of `Stack` that contribute to a journal. */
+interface StackJudgment {
+  readonly rules?: readonly Rule<AnalysisInput>[]
+  analyze?(input: AnalysisInput): Analysis
+}
+
+/** Returns an entry for each incident. It runs after the verdict is reached, and so cannot change it. */
+export type Diagnose = (drill: Drill) => readonly (Diagnosis | null)[]
+
+export function computeJournal(record: DrillRecord, stack: StackJudgment, diagnose: Diagnose): Journal {
+  return journalOfHistories(splitByDataSet(record).map(buildHistory), stack, diagnose)
+}
+
+/** @param histories one per data set */
+export function journalOfHistories(histories: readonly History[], stack: StackJudgment, diagnose: Diagnose): Journal {
+  const [first, ...others] = histories.map((history) => {
+    const drill = measureHistory(history, (input) => stack.analyze?.(input) ?? {})
+    const journal = journalOf(drill, stack)
+    for (const [index, diagnosis] of diagnose(drill).entries()) journal.incidents[index]!.diagnosis = diagnosis
+    return journal
+  })
+  return withDataSets(first!, others)
+}
+
+function journalOf(drill: Drill, stack: StackJudgment): Journal {
+  const { context, analysis } = drill
+  const { record } = context
+  const rules = applyRules(drill, stack.rules ?? [])
+  const verdict = verdictOf(rules)
+  const reasons = new Reasons()
+  const journal: Journal = {
+    schemaVersion: 1,
+    verdict,
+    exitCode: exitCodes[verdict],
+    runbook: record.runbookName,
+    seed: record.seed,
+    world: record.world,
+    dataSet: record.dataSet,
+    rules,
+    ...journalMetrics(drill, reasons),
+    tables: [
+      ...queueTables(context),
+      ...effectTables(context),
+      ...(record.tables ?? []),
+      ...(analysis.tables ?? []),
+      ...trafficTables(context),
+    ],
+    ...internalMetrics(analysis.metrics, reasons),
+    unknown: reasons.unknown,
+    unverified: reasons.unverified,
+    atLeast: reasons.atLeast,
+    ...reportDetails(drill, reasons),
+  }
+  const exercise = exerciseOf(drill)
+  if (exercise !== undefined) journal.exercise = exercise
+  if (drill.map === undefined) return journal
+  const { map, load } = record.runbook
+  return {
+    ...journal,
+    mapRow: drill.map.row,
+    mapBasis: { discovery: map!.discovery, rate: load.rate, timeoutMs: load.timeout },
+  }
+}

@@ -1,0 +1,59 @@
+// The tables that the core adds to a journal.
+import { edgesOf, totalOf } from '#judge/measure/services/dependencies.ts'
+import type { ResultTable } from '#schema/journal/consistency.ts'
+import { failoverPorts } from '#schema/faults/database-failover.ts'
+import { loadClients } from '#schema/record/traffic.ts'
+import { formatConvergence, formatTally } from '../measure/format.ts'
+import type { History } from '../measure/history/history.ts'
+
+const controlPorts: ReadonlySet<number> = new Set(Object.values(failoverPorts))
+
+export function queueTables({ queue }: History): readonly ResultTable[] {
+  if (queue === undefined) return []
+  const rows = [
+    ['delivered', queue.delivered],
+    ...Object.entries(queue.counts).map(([kind, tally]) => [kind, tally.reason ? formatTally(tally) : tally.count]),
+    ['median delivery delay', formatConvergence(queue.medianDelay)],
+    ['longest delivery delay', formatConvergence(queue.maxDelay)],
+    ['time to drain', formatConvergence(queue.drainTime)],
+  ]
+  const note = 'final-reads.json lists every delivery. A repeated message is also reordered if it follows a later one.'
+  return [{ title: 'Queue', note, isInSummary: true, columns: ['metric', 'measured'], rows }]
+}
+
+export function trafficTables({ record }: History): readonly ResultTable[] {
+  const { services, traffic = [] } = record.evidence
+  if (services === undefined || traffic.length === 0) return []
+  const counters = ['connections', 'messages', 'replies'] as const
+  const pairs = Map.groupBy(
+    edgesOf(traffic).filter(
+      ({ caller, callee, port }) => callee !== loadClients && !(caller === loadClients && controlPorts.has(port)),
+    ),
+    ({ caller, callee, port, protocol }) => `${caller} -> ${callee}:${port}/${protocol}`,
+  )
+  const rows = [...pairs.keys()].toSorted().flatMap((pair) => {
+    const totals = counters.map((counter) => totalOf(pairs.get(pair)!, counter, services.observed))
+    return totals.some(Boolean) ? [[pair, ...totals]] : []
+  })
+  const note = 'Counted under load. A connection counts when it is opened. The load clients also probe the stores.'
+  return [{ title: 'Traffic between services', note, columns: ['caller and callee', ...counters], rows }]
+}
+
+export function effectTables({ effects }: History): readonly ResultTable[] {
+  if (effects === undefined) return []
+  const { expected, late, undecided, outstanding, skipped, lost, repeated, backlog, drainTime, doubt } = effects
+  const missing = outstanding + skipped
+  const reason = doubt ?? (lost === missing ? null : 'missing effects may still appear')
+  const rows = [
+    ['expected', expected],
+    ['late', late.length],
+    ['possibly late', undecided],
+    ['missing at the end', missing],
+    ['jobs still queued', backlog ?? 'not counted'],
+    ['lost', reason === null ? lost : formatTally({ count: lost, reason })],
+    ['repeated', repeated?.length ?? 'not counted: it needs a query'],
+    ['time to drain', formatConvergence(drainTime)],
+  ]
+  const note = 'Includes probe writes. record.json has the times of each effect.'
+  return [{ title: 'Effects', note, columns: ['metric', 'measured'], rows }]
+}

@@ -1,0 +1,227 @@
+// States the weaknesses of a map in plain sentences, the worst first. They never affect the verdict.
+import type { Journal } from '#schema/journal/journal.ts'
+import {
+  type Discovery,
+  effectColumn,
+  isFailure,
+  isMostlySlow,
+  type MapCell,
+  type MapFault,
+  type MapRow,
+  slowRoundTripMs,
+  usesOf,
+  type Weakness,
+  workersOf,
+} from '#schema/journal/map.ts'
+import { resultOf, wasViolated } from '#schema/journal/rules.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import { coreRules } from '../rules/table.ts'
+
+interface Case {
+  readonly row: MapRow
+  /** Without the effect. */
+  readonly requests: readonly MapCell[]
+  readonly journal: Journal
+  readonly discovery: Discovery
+}
+
+interface Finding {
+  /** Completes "When app's cache is silent, …". */
+  readonly text: string
+  readonly fix: string
+  readonly symptom?: Weakness['symptom']
+  /** Orders findings of one kind; the highest comes first. */
+  readonly weight?: number
+}
+
+type Finder = (own: Case) => Finding | null
+
+/** A longer recovery is not the draining of a queue. */
+const slowRecoveryMs = 5000
+
+const list = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
+const flagged = (cells: readonly MapCell[], flag: MapCell['flags'][number]) =>
+  cells.filter(({ flags }) => flags.includes(flag))
+
+/** Such as "ping and product hang". */
+function clause(cells: readonly MapCell[], verb: string): string {
+  return `${list(cells.map(({ request }) => request))} ${verb}${cells.length === 1 ? 's' : ''}`
+}
+
+/** Introduces the reasons that are no clauses. */
+const problems: Readonly<Record<string, string>> = {
+  'app-recovery': 'requests do not return to normal in time',
+  effect: 'jobs are late or lost',
+  rpo: 'acknowledged writes are lost',
+}
+
+function failed(id: string, symptom?: Weakness['symptom']): Finder {
+  return ({ journal }) => {
+    const result = resultOf(journal, id)
+    const text = id in problems ? `${problems[id]} (${result.reason})` : result.reason
+    return wasViolated(result) ? { text, symptom, fix: coreRules.find((rule) => rule.id === id)!.remedy } : null
+  }
+}
+
+/** The rules that show that an app did not return to normal after the heal. */
+export const recoveryRules = ['app-recovery', 'error-rate', 'latency-after-recovery', 'service-recovery']
+
+const noRecovery: Finder = (own) => recoveryRules.map((id) => failed(id, 'stays-down')(own)).find(Boolean) ?? null
+
+/** A loss with defects is that of jobs, which `effect` describes. */
+const loss: Finder = (own) => (resultOf(own.journal, 'rpo').defects ? null : failed('rpo')(own))
+
+const crash: Finder = ({ row: { exited } }) =>
+  exited
+    ? {
+        text: `${list(exited)} exited`,
+        symptom: 'exited',
+        fix: 'Handle connection errors, including those of idle connections, and reconnect.',
+      }
+    : null
+
+/** The app may have a timeout of its own, which is longer than the client's. */
+const hang: Finder = ({ row, requests, journal }) => {
+  const timeout = formatMs(journal.mapBasis!.timeoutMs)
+  const hanging = requests.filter((cell) => cell.behavior === 'hangs' && !isMostlySlow(cell))
+  if (hanging.length === 0 || row.fault === 'slow' || row.caller === null) return null
+  const collateral = flagged(hanging, 'collateral')
+  const isDeceptive = flagged(hanging, 'optional-until-silent').length > 0
+  let text = hanging.length === requests.length ? 'every request hangs' : clause(hanging, 'hang')
+  text += collateral.length > 0 ? `, although ${clause(collateral, 'never use')} it` : ` for at least ${timeout}`
+  if (isDeceptive) text += `. Stopping ${row.callee} does no harm, so it only looks optional`
+  let fix =
+    row.fault === 'silent'
+      ? `Set connect and read timeouts for ${row.callee} in ${row.caller}, below the client's ${timeout} (load.timeout). They must close the connection and resend no write.`
+      : `Limit how long ${row.caller} retries or queues its calls to ${row.callee}.`
+  if (collateral.length > 0) fix += ' Add a circuit breaker, so that waiting calls cannot occupy every worker.'
+  // A team expects an outage without its database, but not without its cache.
+  const surprises = Number(isDeceptive) + Number(collateral.length > 0)
+  return { text, fix, symptom: 'blocking', weight: surprises * requests.length + hanging.length }
+}
+
+const collateralErrors: Finder = ({ row, requests }) => {
+  const cells = flagged(requests, 'collateral').filter(({ behavior }) => behavior === 'fails')
+  if (cells.length === 0 || row.exited) return null
+  const fix = `Keep ${row.callee} out of the health checks and pools that other requests depend on.`
+  return { text: `${clause(cells, 'fail')} without ever using it`, fix, weight: cells.length }
+}
+
+const errorsOnlyIfSilent: Finder = ({ row, requests }) => {
+  const cells = flagged(requests, 'optional-until-silent').filter(({ behavior }) => behavior === 'fails')
+  if (cells.length === 0) return null
+  return {
+    text: `${clause(cells, 'fail')}, although stopping ${row.callee} does no harm`,
+    fix: 'Handle a timeout like a refused connection, but do not repeat a write, which may have been applied.',
+  }
+}
+
+const misleadingStatus: Finder = ({ requests }) => {
+  const cells = flagged(requests, 'misleading-status')
+  if (cells.length === 0) return null
+  const statuses = [...new Set(cells.map(({ status }) => status))].join(' or ')
+  return {
+    text: `${clause(cells, 'fail')} with status ${statuses}, which hides the outage`,
+    fix: 'Return 503, so that alerts fire. Clients may then retry, so make writes idempotent.',
+    weight: cells.length,
+  }
+}
+
+const stuckWorker: Finder = ({ row, discovery }) => {
+  if (!row.cells.some(({ request, behavior }) => request === effectColumn && behavior === 'hangs')) return null
+  return {
+    text: `${workersOf(discovery, row)} is stuck: writes succeed, but their jobs are not done`,
+    fix: 'Alert on the age of the oldest job, because no request shows this outage.',
+  }
+}
+
+const slowRecovery: Finder = ({ row }) => {
+  const cells = row.cells.filter(
+    ({ request, behavior, recoveryMs }) =>
+      (recoveryMs ?? 0) > slowRecoveryMs && (request !== effectColumn || behavior !== 'ok'),
+  )
+  if (cells.length === 0 || row.isNeededToStart) return null
+  const weight = Math.max(...cells.map(({ recoveryMs }) => recoveryMs!))
+  return {
+    text: `${clause(cells, 'recover')} only ${formatMs(weight)} after the heal`,
+    fix: 'Shorten the longest pause between attempts to reconnect.',
+    weight,
+  }
+}
+
+const slowWithout: Finder = ({ row, requests }) => {
+  const slow = requests.filter((cell) => cell.behavior === 'slow' || isMostlySlow(cell))
+  if (slow.length === 0 || row.fault === 'slow' || row.caller === null) return null
+  const weight = Math.max(...slow.map(({ latencyMs }) => latencyMs!))
+  return {
+    text: `${clause(slow, 'take')} about ${formatMs(weight)}`,
+    fix: `Make fewer attempts, or stop calling ${row.callee} for a while after an error.`,
+    weight,
+  }
+}
+
+const manyRoundTrips: Finder = ({ row, requests, discovery }) => {
+  const failing = requests.filter(({ behavior }) => isFailure(behavior))
+  const slow = requests.filter(({ behavior }) => behavior === 'slow')
+  if (row.fault !== 'slow' || failing.length + slow.length === 0) return null
+  const longestMs = Math.max(...slow.map(({ latencyMs }) => latencyMs!))
+  const verb = failing.every(({ behavior }) => behavior === 'hangs') ? 'hang' : 'fail'
+  let text = failing.length > 0 ? clause(failing, verb) : `${clause(slow, 'take')} about ${formatMs(longestMs)}`
+  const [most] = usesOf(discovery, row).toSorted((left, right) => right.roundTrips - left.roundTrips)
+  if (most !== undefined) text += `; ${most.request} makes ${formatCount(Math.round(most.roundTrips), 'round trip')}`
+  return { text, fix: `Batch the calls, or keep ${row.callee} in the region of ${row.caller}.`, weight: failing.length }
+}
+
+/** From the worst to the mildest. A prompt error without a required dependency is no weakness. */
+const finders: readonly Finder[] = [
+  loss,
+  noRecovery,
+  failed('effect'),
+  crash,
+  failed('graceful-restart'),
+  hang,
+  collateralErrors,
+  errorsOnlyIfSilent,
+  misleadingStatus,
+  stuckWorker,
+  slowWithout,
+  slowRecovery,
+  manyRoundTrips,
+]
+
+const conditions: Readonly<Record<MapFault, string>> = {
+  refused: 'down',
+  silent: 'silent',
+  slow: `${slowRoundTripMs} ms away`,
+  startup: 'down at startup',
+  'rolling-restart': 'restarted one replica at a time',
+}
+
+/** @param journals one for each row */
+export function findWeaknesses(
+  discovery: Discovery,
+  rows: readonly MapRow[],
+  journals: readonly Journal[],
+): readonly Weakness[] {
+  const cases = rows.map((row, index): Case => {
+    const requests = row.cells.filter(({ request }) => request !== effectColumn)
+    return { row, requests, discovery, journal: journals[index]! }
+  })
+  return finders.flatMap((find) => {
+    const findings = cases.flatMap((own) => {
+      const finding = find(own)
+      return finding === null ? [] : { weight: 0, ...finding, row: own.row }
+    })
+    findings.sort((left, right) => right.weight - left.weight)
+    const groups = Map.groupBy(findings, ({ row, text }) => JSON.stringify([row.caller, row.callee, text]))
+    return [...groups.values()].map((same) => {
+      const { row, text, symptom } = same[0]!
+      const states = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(
+        same.map((own) => conditions[own.row.fault]),
+      )
+      const subject = row.caller === null ? row.callee : `${row.caller}'s ${row.callee}`
+      const fix = [...new Set(same.map((own) => own.fix))].join(' ')
+      return { cases: same.map((own) => own.row.name), summary: `When ${subject} is ${states}, ${text}.`, fix, symptom }
+    })
+  })
+}

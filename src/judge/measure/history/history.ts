@@ -1,0 +1,106 @@
+// Stage 1: the operations that clients performed, and the acknowledged writes that were lost.
+import type { Consistency } from '#schema/journal/consistency.ts'
+import type { Stall } from '#schema/journal/journal.ts'
+import type { Operation } from '#schema/load/operation.ts'
+import { type Span, spanSince } from '#schema/nanoseconds.ts'
+import type { StackFacts } from '#schema/record/stack-facts.ts'
+import { checkWorkload, type WorkloadResult } from '../workloads/workloads.ts'
+import type { DrillRecord } from '../record.ts'
+import { auditOperations, describeMissingOperations, isLate, loadSpan, type OperationAudit } from './collection.ts'
+import { hasCachedReads } from './downtime.ts'
+import { type AckedWrite, ackedWrites, type ClientOperation, findMisses, identityOf } from './operations.ts'
+import { findPauses, type Pause } from './pauses.ts'
+
+export interface History extends WorkloadResult {
+  readonly record: DrillRecord
+  readonly stack: StackFacts
+  readonly account: OperationAudit
+  readonly load: Span
+  /** Describes the operations that were not collected; null if all were. */
+  readonly missing: string | null
+  /** Excludes stale reads of lost writes. A lost write counts once as data loss, not again on every read. */
+  readonly operations: readonly ClientOperation[]
+  /** Includes probe writes. Sorted by completion time, like `lost`. */
+  readonly acks: readonly AckedWrite[]
+  /** The reads that missed an acknowledged write, each with that write. */
+  readonly misses: ReadonlyMap<ClientOperation, AckedWrite>
+  /** The acked markers that the final read did not find. */
+  readonly lostMarkers: readonly Operation[]
+  /** Stalls of the machine or the WAN, in chronological order. */
+  readonly stalled: readonly (Span & Pick<Stall, 'part'>)[]
+  /** `stalled`, plus the periods in which a client was late. */
+  readonly disturbed: readonly Span[]
+  readonly pauses: readonly Pause[]
+}
+
+const byStart = (left: Span, right: Span): number => left.fromMs - right.fromMs
+
+/** Ignores harness event-loop stalls and wall-clock steps, which do not affect the clients' measurements. */
+function stalledSpans(stalls: readonly Stall[], originNs: bigint): History['stalled'] {
+  return stalls
+    .filter(({ part, kind }) => part !== 'harness' && kind !== 'clock-step')
+    .map((stall) => {
+      const { fromMs, toMs } = spanSince(originNs, stall)
+      // The monotonic clock stops while the machine sleeps.
+      return { part: stall.part, fromMs, toMs: Math.max(toMs, fromMs + stall.ms) }
+    })
+    .sort(byStart)
+}
+
+function lateSpans(operations: readonly ClientOperation[]): readonly Span[] {
+  return operations
+    .filter(isLate)
+    .map(({ intendedMs, startedMs }) => ({ fromMs: intendedMs, toMs: startedMs ?? intendedMs }))
+}
+
+/**
+ * A client that reads a write relies on it as on an ack, so a vanished write counts as acked when it was sent, and as lost.
+ * With epochs it remains only an anomaly, because its epoch is unknown.
+ */
+function checkWrites(record: DrillRecord, account: OperationAudit) {
+  const acks = ackedWrites([...account.operations, ...account.probes])
+  let result = checkWorkload(record, account, acks)
+  const isCached = record.faults.some((fault) => hasCachedReads({ record, operations: account.operations }, fault))
+  if (isCached && record.stack.isReadIndirectly)
+    result = { ...result, lossDoubt: 'a cache may have answered the final read; add "verify"' }
+  if (record.finalReads.doubt !== undefined) result = { ...result, lossDoubt: record.finalReads.doubt }
+  if (record.stack.hasEpochs || result.lost === null) return { ...result, acks }
+  const added = (result.vanished ?? []).map((write): AckedWrite => ({ ...write, outcome: 'ok', doneMs: write.sentMs }))
+  return { ...result, acks: ackedWrites([...acks, ...added]), lost: ackedWrites([...result.lost, ...added]) }
+}
+
+export function buildHistory(record: DrillRecord): History {
+  const { stack, finalReads } = record
+  const account = auditOperations(record)
+  const { acks, ...result } = checkWrites(record, account)
+  const lostIds = new Set(result.lost?.map((each) => identityOf(each, finalReads)))
+  const operations = account.operations.filter(({ stale, key }) => !(stale && lostIds.has(key)))
+  const stalled = stalledSpans(record.stalls, record.originNs)
+  // Shared workloads do not feed the derived stores.
+  const stores = result.consistency === undefined ? stack.stores : stack.stores.slice(0, 1)
+  return {
+    record,
+    stack: { ...stack, stores: stack.isAvailabilityOnly ? [] : stores },
+    account,
+    load: loadSpan(record),
+    missing: describeMissingOperations(account),
+    operations,
+    acks,
+    misses: findMisses(operations, acks),
+    ...result,
+    lostMarkers: (record.markers ?? []).filter(
+      ({ outcome, key }) => outcome === 'ok' && finalReads.primary?.keys.has(key) === false,
+    ),
+    stalled,
+    disturbed: [...stalled, ...lateSpans(account.operations)].sort(byStart),
+    pauses: findPauses(
+      account.operations,
+      stalled.filter(({ part }) => part === 'machine'),
+    ),
+  }
+}
+
+/** The counts of anomalies that the workload can detect, by kind. */
+export function talliesOf({ consistency, queue }: History): Partial<Record<string, Consistency['lostUpdates']>> {
+  return consistency?.counts ?? queue?.counts ?? {}
+}

@@ -1,0 +1,143 @@
+// Client operations with times in milliseconds since the drill's origin, small enough to keep nanosecond precision.
+import { isTimeout, type Operation } from '#schema/load/operation.ts'
+import type { Area } from '#schema/topology/sites.ts'
+import type { FinalReads } from '#schema/record/final-reads.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+
+/** One client operation. Times in ms since the drill's origin. */
+export interface ClientOperation extends Readonly<
+  Pick<
+    Operation,
+    | 'request'
+    | 'id'
+    | 'login'
+    | 'node'
+    | 'epoch'
+    | 'type'
+    | 'value'
+    | 'replaced'
+    | 'stale'
+    | 'region'
+    | 'population'
+    | 'group'
+    | 'bodyLength'
+  >
+> {
+  readonly area: Area
+  readonly kind: 'write' | 'read'
+  readonly key: string
+  readonly intendedMs: number
+  /** Time at which the client started the operation. Defaults to `intendedMs`. */
+  readonly startedMs?: number
+  /** Equals `intendedMs` if the operation was never sent. */
+  readonly sentMs: number
+  readonly doneMs: number
+  readonly outcome: 'ok' | 'failed' | 'unknown'
+  readonly status?: number | null
+  /** The client dropped the operation because too many were in flight. */
+  readonly shed?: boolean
+  /** The reason for that, unless the client backed off on purpose from an app that was down. */
+  readonly shedFor?: string | undefined
+}
+
+/** A write for which the client received a success response. */
+export interface AckedWrite extends ClientOperation {
+  readonly outcome: 'ok'
+}
+
+export function toClientOperation(operation: Operation, originNs: bigint): ClientOperation {
+  const intendedMs = sinceMs(originNs, operation.intendedNs)
+  const startedMs = operation.startedNs === null ? intendedMs : sinceMs(originNs, operation.startedNs)
+  return {
+    area: operation.area,
+    kind: operation.kind,
+    request: operation.request,
+    key: operation.key,
+    intendedMs,
+    startedMs,
+    sentMs: operation.sentNs === null ? intendedMs : sinceMs(originNs, operation.sentNs),
+    doneMs: sinceMs(originNs, operation.doneNs),
+    outcome: operation.outcome,
+    id: operation.id,
+    login: operation.login,
+    node: operation.node,
+    epoch: operation.epoch,
+    type: operation.type,
+    value: operation.value,
+    replaced: operation.replaced,
+    stale: operation.stale,
+    region: operation.region,
+    population: operation.population,
+    group: operation.group,
+    status: operation.status,
+    bodyLength: operation.bodyLength,
+    shed: operation.shed,
+    shedFor: operation.shed && !operation.backedOff ? (operation.reason ?? 'shed') : undefined,
+  }
+}
+
+/**
+ * Returns the time at which an operation completed or exceeded the latency limit, whichever came first. A failure is
+ * attributed to the incident in progress at that time, so a request that was already hanging is not blamed on a later fault.
+ */
+export function outcomeTimeMs({ intendedMs, doneMs }: ClientOperation, p99Ms: number): number {
+  return Math.min(doneMs, intendedMs + p99Ms)
+}
+
+/** Failed operations scheduled before `untilMs` whose outcome time is in [fromMs, nextMs). Excludes shed operations. */
+export function failuresIn(
+  operations: readonly ClientOperation[],
+  { fromMs, untilMs, nextMs }: { readonly fromMs: number; readonly untilMs: number; readonly nextMs: number },
+  p99Ms: number,
+): readonly ClientOperation[] {
+  return operations.filter((each) => {
+    const atMs = outcomeTimeMs(each, p99Ms)
+    return each.outcome !== 'ok' && !each.shed && each.intendedMs < untilMs && atMs >= fromMs && atMs < nextMs
+  })
+}
+
+export function isBadOperation({ outcome, intendedMs, doneMs }: ClientOperation, p99Ms: number): boolean {
+  return outcome !== 'ok' || doneMs - intendedMs > p99Ms
+}
+
+export function hasTimedOut({ outcome, intendedMs, doneMs }: ClientOperation, timeoutMs: number): boolean {
+  return outcome !== 'ok' && isTimeout(doneMs - intendedMs, timeoutMs)
+}
+
+export function isAcked(operation: ClientOperation): operation is AckedWrite {
+  return operation.kind === 'write' && operation.outcome === 'ok'
+}
+
+/** Returns the acknowledged writes, sorted by completion time. */
+export function ackedWrites(operations: readonly ClientOperation[]): readonly AckedWrite[] {
+  return operations.filter(isAcked).toSorted((left, right) => left.doneMs - right.doneMs)
+}
+
+/**
+ * The reads that missed a write which had been acknowledged before they were sent, each with that write. The load also
+ * reads the keys of writes with an unknown outcome, and their absence is no failure.
+ */
+export function findMisses(
+  operations: readonly ClientOperation[],
+  acks: readonly AckedWrite[],
+): ReadonlyMap<ClientOperation, AckedWrite> {
+  const byName = new Map<string | null, AckedWrite>()
+  // A read names the write by its key or its ID.
+  for (const ack of acks) byName.set(ack.id, ack).set(ack.key, ack)
+  const misses = new Map<ClientOperation, AckedWrite>()
+  for (const read of operations) {
+    const ack = byName.get(read.key)
+    if (read.stale && ack !== undefined && ack.doneMs < read.sentMs) misses.set(read, ack)
+  }
+  return misses
+}
+
+/** A write's key, followed by its type and value if other writes share the key. */
+export function nameOfWrite({ key, type, value }: Pick<Operation, 'key' | 'type' | 'value'>): string {
+  return type === undefined ? key : `${key} ${type} ${JSON.stringify(value)}`
+}
+
+/** The name under which a write is looked up in the source of truth. */
+export function identityOf(write: ClientOperation, { primary }: FinalReads): string {
+  return (primary?.ids === undefined ? null : write.id) ?? nameOfWrite(write)
+}

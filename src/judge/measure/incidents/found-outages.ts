@@ -1,0 +1,69 @@
+// Finds the causes of a watch, which injects nothing, in the history itself.
+import type { Span } from '#schema/nanoseconds.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import { policy } from '../../policy.ts'
+import type { History } from '../history/history.ts'
+import { observeAvailability } from './availability.ts'
+
+function clusters(timesMs: readonly number[]): readonly Span[] {
+  const spans: { fromMs: number; toMs: number }[] = []
+  for (const atMs of timesMs.toSorted((left, right) => left - right)) {
+    const last = spans.at(-1)
+    if (last !== undefined && atMs - last.toMs <= policy.maxOutagePauseMs) last.toMs = atMs
+    else spans.push({ fromMs: atMs, toMs: atMs })
+  }
+  return spans
+}
+
+/** An outage spans two or more failed or slow operations. */
+export function outageSpans(runbook: Runbook, operations: History['operations']): readonly Span[] {
+  const bad = observeAvailability(operations, runbook, false, []).series.bad()
+  return clusters(bad.map(({ intendedMs }) => intendedMs)).filter(({ fromMs, toMs }) => toMs > fromMs)
+}
+
+/**
+ * Returns when the first write was intended that each successor of a server acknowledged. Servers behind a load
+ * balancer take turns, so only one that answers alone for `policy.minTenureMs` counts.
+ */
+function serverChanges(operations: History['operations']): readonly number[] {
+  const tenures: { readonly node: string; readonly fromMs: number; toMs: number; count: number }[] = []
+  for (const { kind, outcome, node, intendedMs } of operations) {
+    // Any replica can answer a read.
+    if (kind !== 'write' || outcome !== 'ok' || node === null) continue
+    if (tenures.at(-1)?.node !== node) tenures.push({ node, fromMs: intendedMs, toMs: intendedMs, count: 0 })
+    const tenure = tenures.at(-1)!
+    tenure.toMs = intendedMs
+    tenure.count += 1
+  }
+  const changes: number[] = []
+  let previous: { readonly node: string; readonly index: number } | undefined
+  for (const [index, { node, fromMs, toMs, count }] of tenures.entries()) {
+    if (toMs - fromMs < policy.minTenureMs || count < policy.minWindowOperations) continue
+    if (previous !== undefined && previous.node !== node && index - previous.index <= policy.maxSwitchoverTurns)
+      changes.push(fromMs)
+    previous = { node, index }
+  }
+  return changes
+}
+
+interface FoundOutage extends Span {
+  readonly title: string
+  readonly isTakeover?: true
+}
+
+/** A loss without an outage is dated by its last ack. A change of server counts unless it is part of either. */
+export function findOutages({ record, operations, lost }: History): readonly FoundOutage[] {
+  const isApart = (span: Span, others: readonly Span[]): boolean =>
+    others.every(
+      ({ fromMs, toMs }) =>
+        fromMs > span.toMs + policy.maxOutagePauseMs || toMs < span.fromMs - policy.maxOutagePauseMs,
+    )
+  const outages = outageSpans(record.runbook, operations)
+  const losses = clusters((lost ?? []).map(({ doneMs }) => doneMs)).filter((loss) => isApart(loss, outages))
+  const changes = clusters(serverChanges(operations)).filter((change) => isApart(change, [...outages, ...losses]))
+  return [
+    ...outages.map((span) => ({ ...span, title: 'operations failed or hung' })),
+    ...losses.map(({ toMs }) => ({ fromMs: toMs, toMs, title: 'writes were lost although none failed' })),
+    ...changes.map((span) => ({ ...span, title: 'another server took over', isTakeover: true as const })),
+  ]
+}

@@ -1,0 +1,87 @@
+// Attributes each lost write to the cause of an incident.
+import { spanSince } from '#schema/nanoseconds.ts'
+import { policy } from '../../policy.ts'
+import type { History } from '../history/history.ts'
+import type { AckedWrite, ClientOperation } from '../history/operations.ts'
+import { firstAfter, increasing } from '../sorted.ts'
+import { type Cause, restoreSteps } from './causes.ts'
+
+/**
+ * Returns a function that gives the time by which a lost write's primary had been replaced: the first ack in a later
+ * epoch or, without epochs, the first ack of a surviving write that was sent after it.
+ */
+function replacementTimes(
+  { acks, stack }: History,
+  lost: ReadonlySet<AckedWrite>,
+): (write: AckedWrite) => number | undefined {
+  const rankOf = ({ epoch, sentMs }: AckedWrite): number => (stack.hasEpochs ? (epoch ?? 0) : sentMs)
+  const rising = increasing(stack.hasEpochs ? acks : acks.filter((ack) => !lost.has(ack)), rankOf)
+  return (write) => rising[firstAfter(rising, stack.hasEpochs ? rankOf(write) : write.doneMs, rankOf)]?.doneMs
+}
+
+/** Maps each lost write to the ack time of the last write in its run of consecutive lost writes. */
+function lastLostMs(lost: ReadonlySet<AckedWrite>, acks: readonly AckedWrite[]): ReadonlyMap<AckedWrite, number> {
+  const lastMs = new Map<AckedWrite, number>()
+  let currentMs: number | null = null
+  for (const ack of acks.toReversed()) {
+    currentMs = lost.has(ack) ? (currentMs ?? ack.doneMs) : null
+    if (currentMs !== null) lastMs.set(ack, currentMs)
+  }
+  return lastMs
+}
+
+/** Lost writes by cause, sorted by completion time. The key is null for writes that no cause explains. */
+export type LossByCause = ReadonlyMap<Cause | null, readonly AckedWrite[]>
+
+export function attributeLoss(history: History, causes: readonly Cause[], lost: readonly AckedWrite[]): LossByCause {
+  const gone = new Set(lost)
+  const replacedAt = replacementTimes(history, gone)
+  const lastMs = lastLostMs(gone, history.acks)
+  return Map.groupBy(lost, (write) => {
+    const { area, doneMs } = write
+    const [replacedMs, untilMs] = [replacedAt(write), lastMs.get(write) ?? doneMs]
+    const replacing =
+      replacedMs === undefined
+        ? causes.find(({ t0Ms }) => t0Ms >= untilMs)
+        : causes.findLast(({ t0Ms }) => t0Ms <= replacedMs)
+    const cause = replacing ?? causes.findLast(({ t0Ms }) => t0Ms < untilMs) ?? null
+    if (history.stack.hasEpochs) return cause
+    const isRecent = ({ endMs }: Cause): boolean => doneMs <= endMs + policy.stableRecoveryMs
+    // Another cause during a cut must not split the loss on the cut-off primary into two shorter windows.
+    const cut = causes.findLast((each) => each.isolatedAreas.includes(area) && each.t0Ms <= doneMs && isRecent(each))
+    if (cut !== undefined && cause !== null && cause.t0Ms < cut.endMs) return cut
+    // Nor may a failover script take the writes that the region had not replicated.
+    const active = causes.findLast(
+      (each) => each.isolatedAreas.length > 0 && cause && each.t0Ms < cause.t0Ms && cause.t0Ms < each.endMs,
+    )
+    if (active !== undefined && cause?.kind !== 'fault' && cause?.kind !== 'outside' && isRecent(active)) return active
+    if (cause !== null && isRecent(cause)) return cause
+    // A store with several logs can lose a write although later ones survive.
+    return causes.find(({ t0Ms }) => t0Ms >= doneMs && t0Ms <= doneMs + policy.stableRecoveryMs) ?? cause
+  })
+}
+
+/** Lost writes that were sent after their fault began, and so are no service. Earlier ones count only towards the RPO. */
+export function voidWrites(lost: LossByCause, causes: readonly Cause[]): ReadonlySet<ClientOperation> {
+  const faults = causes.filter(({ kind }) => kind === 'fault' || kind === 'outside')
+  return new Set(
+    [...lost].flatMap(([cause, writes]) => {
+      if (cause === null) return []
+      // A manual failover responds to the fault that is active at that time.
+      const start = faults.findLast(({ t0Ms, endMs }) => t0Ms <= cause.t0Ms && cause.t0Ms <= endMs) ?? cause
+      return writes.filter(({ sentMs }) => sentMs > start.t0Ms)
+    }),
+  )
+}
+
+/** A database that awaits its restore is no service, even if it accepts writes and keeps them. */
+export function writesBeforeRestore({ record, acks }: History, causes: readonly Cause[]): readonly AckedWrite[] {
+  let previousMs = -Infinity
+  return restoreSteps(record).flatMap((step) => {
+    const { fromMs, toMs } = spanSince(record.originNs, step)
+    const earlier = causes.filter(({ t0Ms }) => t0Ms > previousMs && t0Ms < fromMs)
+    const startMs = (earlier.find(({ kind }) => kind === 'fault') ?? earlier[0])?.t0Ms ?? previousMs
+    previousMs = fromMs
+    return acks.filter(({ sentMs, doneMs }) => sentMs > startMs && doneMs < toMs)
+  })
+}

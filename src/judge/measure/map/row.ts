@@ -1,0 +1,234 @@
+// Measures the cells of one case of a map (contributing/resilience-map.md).
+import { type FaultRecord, isUnproven } from '#schema/journal/journal.ts'
+import {
+  type Behavior,
+  effectColumn,
+  isFailure,
+  isMostlySlow,
+  isOfWorker,
+  isWorse,
+  neededToStart,
+  type SavedMap,
+  worstAllowed,
+  type MapCase,
+  type MapCell,
+  type MapRow,
+  usesOf,
+} from '#schema/journal/map.ts'
+import { type Span, spanSince } from '#schema/nanoseconds.ts'
+import { mapCaseOf } from '#schema/runbook/runbook.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import { policy } from '../../policy.ts'
+import type { EffectResult } from '../workloads/effect.ts'
+import type { AppRecovery } from '../app-recoveries.ts'
+import { describeExternalFault } from '../format.ts'
+import { exitsDuring } from '../history/exits.ts'
+import { type ClientOperation, hasTimedOut } from '../history/operations.ts'
+import { jobSeries, recoveryIn, requestSeries } from '../incidents/series.ts'
+import type { AvailabilitySeries } from '../incidents/windows.ts'
+import { reduceLoadHint } from '../uncertainty/starvation.ts'
+import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
+import { classify, type Column, columnsOf, faultSpanOf, hasFailed, latencyOf, typicalLatencyOf } from './columns.ts'
+
+/** A row, and the evidence that its rules need. */
+export interface MeasuredRow {
+  readonly row: MapRow
+  readonly fault: FaultRecord | undefined
+  readonly columns: readonly Column[]
+  /** The fault had its full effect in this period. */
+  readonly span: Span
+  /** The behavior of the write's jobs, even while the case runs. Undefined if the workload has no effect. */
+  readonly jobs: Finding | undefined
+}
+
+interface Scene extends Pick<MeasuredRow, 'fault' | 'columns' | 'span'> {
+  readonly mapCase: MapCase
+  readonly uses: ReturnType<typeof usesOf>
+  readonly timeoutMs: number
+  readonly drill: DrillMetrics
+  readonly recovery: AppRecovery | undefined
+}
+
+type Finding = Pick<MapCell, 'behavior' | 'range' | 'reason'>
+
+/** Below 500, only these statuses admit that the fault is not the client's. */
+const honestClientErrors = new Set([408, 424])
+const noCpu = `the machine was too busy: ${reduceLoadHint}`
+
+const unknown = (reason: string): Finding => ({ behavior: 'unknown', reason })
+
+export function couldNotStart(fault: FaultRecord | undefined): boolean {
+  return fault?.startup === 'exited' || fault?.startup === 'waited'
+}
+
+/** The finding for all cells of a case that shows nothing about them. */
+function findObstacle({ fault, span, mapCase, uses, drill }: Scene): Finding | undefined {
+  const { record, missing } = drill.context
+  if (fault === undefined || isUnproven(fault) || span.toMs === Infinity || record.interruption !== null)
+    return unknown('the case did not run to its end')
+  if (missing !== null) return unknown(missing)
+  const other = record.faults.find(({ outside }) => outside)
+  if (other !== undefined) return unknown(`with external interference: ${describeExternalFault(record, other)}`)
+  if (couldNotStart(fault))
+    return { behavior: 'untested', reason: `${mapCase.caller} needs ${mapCase.callee} to start` }
+  if (fault.matchedPackets === undefined) return unknown('the traffic that the fault met could not be counted')
+  if (fault.matchedPackets > 0) return undefined
+  const isUsed = uses.some(({ isUncertain }) => !isUncertain)
+  return { behavior: isUsed ? 'unknown' : 'untested', reason: 'the fault met no traffic' }
+}
+
+/** Whether a stall or other programs can account for a failure, or for enough of a delay. */
+function isDueToMachine(operation: ClientOperation, { drill: { context, starvation }, timeoutMs }: Scene): boolean {
+  const span = { fromMs: operation.intendedMs, toMs: operation.doneMs }
+  const delayMs = policy.excusedDelayRatio * latencyOf(operation)
+  const stalls = context.disturbed.filter(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs)
+  if (stalls.some(({ fromMs, toMs }) => toMs - fromMs > delayMs)) return true
+  if (hasFailed(operation) && !hasTimedOut(operation, timeoutMs)) return starvation.explains(operation)
+  return starvation.excuse(span, delayMs) !== null
+}
+
+function describeSamples({ during, normalMs }: Column, behavior: Behavior, timeoutMs: number): string {
+  const total = formatCount(during.length, 'request')
+  const timeouts = during.filter((operation) => hasTimedOut(operation, timeoutMs))
+  if (behavior === 'hangs') return `${timeouts.length} of ${total} had no response in ${formatMs(timeoutMs)}`
+  if (behavior === 'fails') return `${during.filter(hasFailed).length} of ${total} failed`
+  return `${total} succeeded in about ${formatMs(typicalLatencyOf(during))}, normally ${formatMs(normalMs)}`
+}
+
+/** The reason why samples without a failure do not show that the request works. */
+function findDoubt({ doubts, settled }: Column, { fault }: Scene): string | undefined {
+  const needed = fault?.restarts === undefined ? policy.minCellSamples : 1
+  return (
+    doubts.during ?? (settled < needed ? `only ${formatCount(settled, 'request')} ended during the fault` : undefined)
+  )
+}
+
+/** Whether it began to hang so late that another run may heal before the workers are used up. */
+function hangsLate({ during }: Column, { columns, timeoutMs }: Scene): boolean {
+  const timeouts = columns.flatMap((column) => column.during).filter((operation) => hasTimedOut(operation, timeoutMs))
+  const firstMs = during.find((operation) => timeouts.includes(operation))?.intendedMs ?? -Infinity
+  return timeouts.filter(({ intendedMs }) => intendedMs < firstMs).length > policy.poolFillingTimeouts + columns.length
+}
+
+const isUser = ({ name }: Column, { uses }: Scene): boolean => uses.some(({ request }) => request === name)
+
+function judgeRequest(column: Column, scene: Scene): Finding {
+  const { mapCase, timeoutMs } = scene
+  const { shown: behavior, worst } = classify(column, timeoutMs)
+  const doubt = isFailure(behavior) ? undefined : findDoubt(column, scene)
+  if (doubt !== undefined) return unknown(doubt)
+
+  const isGood = (operation: ClientOperation): boolean =>
+    !hasFailed(operation) && latencyOf(operation) <= column.normalMs + policy.slowCellMs
+  const during = column.during.filter((operation) => isGood(operation) || !isDueToMachine(operation, scene))
+  const unexcused = classify({ ...column, during }, timeoutMs)
+  // A request that keeps failing without its own dependency needs no other explanation.
+  const isExpected = mapCase.fault !== 'slow' && isUser(column, scene) && column.during.every(hasFailed)
+  const isExcused = behavior !== 'ok' && unexcused.shown !== behavior
+  if (isExcused && !isExpected) return unknown(noCpu)
+  const best = behavior === 'ok' || hangsLate(column, scene) ? 'ok' : unexcused.best
+  const evidence = describeSamples(column, behavior, timeoutMs)
+  return { behavior, range: [best, worst], reason: isExcused ? `${evidence}, and ${noCpu}` : evidence }
+}
+
+function commonStatusOf(operations: readonly ClientOperation[]): number | null {
+  const groups = [...Map.groupBy(operations, ({ status }) => status)]
+  return groups.toSorted(([, left], [, right]) => right.length - left.length)[0]?.[0] ?? null
+}
+
+/** The recovery of one series, counted like that of `app-recovery`. */
+function recoveryOf(
+  series: AvailabilitySeries,
+  { recovery }: Scene,
+  isOverdue: boolean,
+): Pick<MapCell, 'recoveryMs' | 'flags'> {
+  const timing = recovery && recoveryIn(series, { fromMs: recovery.backMs, toMs: recovery.incident.untilMs })
+  const isDown = isOverdue && typeof timing?.ongoingOutageMs === 'number'
+  return { recoveryMs: timing?.ms ?? null, flags: isDown ? ['not-recovered'] : [] }
+}
+
+function requestCell(column: Column, scene: Scene): MapCell {
+  const finding = findObstacle(scene) ?? judgeRequest(column, scene)
+  const { behavior } = finding
+  const failures = column.during.filter(hasFailed)
+  const status = behavior === 'fails' ? commonStatusOf(failures) : null
+  const series = requestSeries(scene.drill.context, column.name)
+  const recovery = recoveryOf(series, scene, scene.recovery?.isLate === true)
+  const flags = [...recovery.flags]
+  if (isFailure(behavior) && scene.mapCase.caller !== null && !isUser(column, scene)) flags.push('collateral')
+  if (status !== null && status < 500 && !honestClientErrors.has(status)) flags.push('misleading-status')
+  const latencyMs = finding.range
+    ? typicalLatencyOf(isFailure(behavior) && !isMostlySlow(finding) ? failures : column.during)
+    : null
+  return { request: column.name, ...finding, status, latencyMs, ...recovery, flags }
+}
+
+/** Judges only the first jobs under the fault, so that the result does not depend on how long a backlog could grow. */
+function judgeJobs({ waits }: EffectResult, { drill: { context, starvation }, columns, span, fault }: Scene): Finding {
+  const { originNs, evidence, runbook } = context.record
+  const { withinMs } = runbook.topology.effect!
+  const write = columns.find(({ name }) => name === 'write')
+  if (write?.during.some(hasFailed)) return { behavior: 'untested', reason: 'the write itself failed' }
+  const unreadable = evidence.effects!.unreadable.map((period) => spanSince(originNs, period))
+  if (unreadable.some(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs))
+    return { behavior: 'untested', reason: 'the effects could not be looked up during the fault' }
+
+  // A restart has no hold, so its effects may be due only after it.
+  const endMs = fault?.momentary ? Infinity : span.toMs
+  const keys = new Set(write?.during.map(({ key }) => key))
+  const first = waits.filter((job) => keys.has(job.write.key)).slice(0, policy.minCellSamples)
+  const countLate = (limitMs: number): number =>
+    first.filter((job) => Math.min(job.absentMs, endMs) > job.write.doneMs + limitMs).length
+  const [done, late] = [first.filter(({ foundMs }) => foundMs < endMs).length, countLate(withinMs)]
+  const marginMs = policy.jobMarginRatio * withinMs
+  if (late === 0) {
+    if (done < policy.minCellSamples) return unknown('too few effects were found or overdue before the heal')
+    const reason = `${done} effects appeared in time`
+    return { behavior: 'ok', range: ['ok', countLate(marginMs) > 0 ? 'slow' : 'ok'], reason }
+  }
+  if (starvation.excuse(span, policy.excusedDelayRatio * (span.toMs - span.fromMs)) !== null) return unknown(noCpu)
+  const reason = `${late} of ${first.length} effects did not appear within ${formatMs(withinMs)}`
+  // A worker may be busy with a backlog from before the fault.
+  const isWorking = waits.some(
+    (job) => job.foundMs < endMs && (keys.has(job.write.key) || job.absentMs > span.fromMs + marginMs),
+  )
+  if (!isWorking) return { behavior: 'hangs', range: ['hangs', 'hangs'], reason }
+  return { behavior: 'slow', range: [done === first.length ? 'ok' : 'slow', 'slow'], reason }
+}
+
+function hasImproved({ name, cells, isNeededToStart }: MapRow, savedMap: SavedMap | undefined): boolean {
+  const saved = savedMap?.cases[name] ?? {}
+  if (saved === neededToStart) return isNeededToStart === false
+  return cells.some(({ request, range }) => range && isWorse(worstAllowed(saved[request] ?? 'ok'), range[1]))
+}
+
+/** Undefined unless the plan has requests to classify. */
+export function measureRow(drill: DrillMetrics, recovery: AppRecovery | undefined): MeasuredRow | undefined {
+  const { context } = drill
+  const { record, effects } = context
+  const { map, load, topology } = record.runbook
+  const mapCase = mapCaseOf(record.runbook)
+  if (map === undefined || mapCase === undefined) return undefined
+  const fault = record.faults.find(({ outside }) => !outside)
+  const span = faultSpanOf(record.originNs, fault)
+  const columns = columnsOf(context, map.discovery.requests, fault)
+  const uses = usesOf(map.discovery, mapCase)
+  const scene = { mapCase, uses, drill, fault, span, columns, recovery, timeoutMs: load.timeout }
+
+  const cells = columns.map((column) => requestCell(column, scene))
+  const jobs = effects && judgeJobs(effects, scene)
+  if (topology.effect !== undefined) {
+    const finding = findObstacle(scene) ?? jobs ?? unknown('the effects were not looked up')
+    const isStuck = effects?.doubt === null && effects.outstanding > 0
+    const recovered = recoveryOf(jobSeries(context), scene, isStuck)
+    cells.push({ request: effectColumn, ...finding, status: null, latencyMs: null, ...recovered })
+  }
+  const row: MapRow = { ...mapCase, cells }
+  if (fault?.startup !== undefined && record.interruption === null) row.isNeededToStart = couldNotStart(fault)
+  const exits = fault === undefined ? [] : exitsDuring(record, fault)
+  if (exits.length > 0) row.exited = [...new Set(exits.map(({ container }) => container.replace(/\.[^.]+$/, '')))]
+  const hasEffect = topology.effect !== undefined && uses.some(({ request }) => request === 'write')
+  if (uses.length > 0 && uses.every(isOfWorker) && !hasEffect) row.hasUnobservedJobs = true
+  if (hasImproved(row, map.saved)) row.hasImproved = true
+  return { row, fault, columns, span, jobs }
+}

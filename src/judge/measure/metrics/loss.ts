@@ -1,0 +1,99 @@
+// Measures RPO: acknowledged writes that are missing after the drill. Writes with an unknown outcome never count as lost.
+import type { Journal, LossWindow, StoreLoss } from '#schema/journal/journal.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import type { Store } from '#schema/record/stack-facts.ts'
+import { type AckedWrite, type ClientOperation, identityOf } from '../history/operations.ts'
+import { type MeasurementContext, writesOf } from '../incidents/context.ts'
+import { attributeLoss, type LossByCause } from '../incidents/lost-writes.ts'
+import { lossWindows } from './loss-windows.ts'
+
+export interface LossReport {
+  /** The store's name. */
+  readonly name: string
+  /** Names the parts of the store that were not read; null if it was read completely. */
+  readonly unread: string | null
+  /** The count is null if the store is `unread` or no write was acked. */
+  readonly loss: StoreLoss
+  readonly listed: Journal['lost'][string]
+  /** By incident ID. */
+  readonly byIncident: ReadonlyMap<string, StoreLoss>
+}
+
+function totalOf(windows: readonly LossWindow[]) {
+  const lowMs = Math.max(0, ...windows.map((window) => window.lowMs))
+  const highMs = Math.max(0, ...windows.map((window) => window.highMs ?? Infinity))
+  const lostCount = windows.reduce((sum, { count }) => sum + count, 0)
+  return { lostCount, windowMs: lowMs, windowRange: { lowMs, highMs: highMs === Infinity ? null : highMs } }
+}
+
+/** The longest replication lag that could have lost none of the writes. A fault during an outage can lose nothing. */
+function resolutionOf({ causes }: MeasurementContext, writes: readonly ClientOperation[]): number {
+  const ages = causes.map(({ kind, t0Ms }) => {
+    const last = writes.findLast(({ doneMs }) => doneMs <= t0Ms)
+    return ['fault', 'outage', 'manual'].includes(kind) && last?.outcome === 'ok' ? t0Ms - last.sentMs : 0
+  })
+  return Math.max(0, ...ages)
+}
+
+function summarize(context: MeasurementContext, groups: LossByCause | null): Pick<LossReport, 'loss' | 'byIncident'> {
+  const { account, acks, operations, lostMarkers } = context
+  // Without acknowledged writes, a loss of zero would be meaningless.
+  if (groups === null || acks.length === 0) return { loss: { lostCount: null, windowMs: null }, byIncident: new Map() }
+  const lost = new Set<ClientOperation>([...groups.values()].flat())
+  const others = writesOf([...operations, ...account.probes]).sent.filter((write) => !lost.has(write))
+  const windows = [...groups].flatMap(([cause, writes]) => (cause ? lossWindows(context, cause, writes, others) : []))
+  const byIncident = new Map(
+    [...Map.groupBy(windows, ({ incident }) => incident)].map(([id, own]) => [id, totalOf(own)]),
+  )
+  if (groups.has(null)) return { loss: { lostCount: lost.size, windowMs: null }, byIncident }
+  const loss = { ...totalOf(windows), windows }
+  if (lost.size === 0) loss.windowRange.highMs = resolutionOf(context, others)
+  if (lostMarkers.length > 0) loss.windowRange.highMs = null
+  const lostProbeCount = account.probes.filter((probe) => lost.has(probe)).length
+  return { loss: lostProbeCount === 0 ? loss : { ...loss, lostProbeCount }, byIncident }
+}
+
+function primaryLoss(context: MeasurementContext, { name, label }: Store): LossReport {
+  const { lost, lossDoubt, lostByCause, record } = context
+  return {
+    name,
+    unread: lost === null && lossDoubt === undefined ? `${label} of the primary was not read` : null,
+    listed: (lost ?? []).map((each) => ({ id: identityOf(each, record.finalReads), region: null })),
+    ...summarize(context, lost === null ? null : lostByCause),
+  }
+}
+
+/** A write counts once, however many regions lack it. An unread region could still supply the missing writes. */
+function derivedLoss(context: MeasurementContext, { name, label }: Store, regions: readonly Region[]): LossReport {
+  const { acks, causes, record } = context
+  const contents = record.finalReads.derived[name]
+  const unread = regions.filter((region) => contents?.has(region) !== true).join(', ')
+  if (unread !== '')
+    return { name, unread: `${label} of ${unread} was not read`, listed: [], ...summarize(context, null) }
+  const idOf = ({ id, key }: AckedWrite): string => id ?? key
+  const listed = [...(contents ?? [])].flatMap(([region, { writeIds }]) =>
+    acks.filter((ack) => !writeIds.has(idOf(ack))).map((ack) => ({ id: idOf(ack), region })),
+  )
+  const ids = new Set(listed.map(({ id }) => id))
+  const lost = acks.filter((ack) => ids.has(idOf(ack)))
+  return { name, unread: null, listed, ...summarize(context, attributeLoss(context, causes, lost)) }
+}
+
+/** One report for each store, starting with the source of truth. */
+export function measureLoss(context: MeasurementContext): readonly LossReport[] {
+  const { topology } = context.record.runbook
+  return context.stack.stores.map((store, index) => {
+    if (index === 0) return primaryLoss(context, store)
+    return derivedLoss(context, store, store.regions ?? topology.regions)
+  })
+}
+
+export function compareSurvivorReads({ record, lost }: MeasurementContext): NonNullable<Journal['beforeHeal']> {
+  const gone = new Set(lost?.map(({ key }) => key))
+  return (record.survivorReads ?? []).map(({ faults, present, absent }) => ({
+    faults: [...faults],
+    checked: present.length + absent.length,
+    missing: absent.length,
+    missingAtEnd: lost && [...present, ...absent].filter((key) => gone.has(key)).length,
+  }))
+}

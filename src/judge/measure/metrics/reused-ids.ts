@@ -1,0 +1,47 @@
+// Finds the IDs that were acknowledged for different writes.
+import { policy } from '../../policy.ts'
+import type { MeasurementContext } from '../incidents/context.ts'
+import { type AckedWrite, ackedWrites, toClientOperation } from '../history/operations.ts'
+
+const inArea = ({ area, id }: AckedWrite): string => `${area} ${id}`
+const anywhere = ({ id }: AckedWrite): string => `${id}`
+
+function sharing(writes: readonly AckedWrite[], nameOf: (write: AckedWrite) => string): AckedWrite[][] {
+  return [...Map.groupBy(writes, nameOf).values()].filter((group) => group.some(({ key }) => key !== group[0]!.key))
+}
+
+/** Whether most of some area's writes in `sample` are in one of the groups. */
+function isUsual(sample: readonly AckedWrite[], groups: readonly AckedWrite[][]): boolean {
+  const grouped = new Set(groups.flat())
+  return [...Map.groupBy(sample, ({ area }) => area).values()].some((own) => {
+    const { length } = own.filter((write) => grouped.has(write))
+    return length >= policy.minSharedIdWrites && length > own.length / 2
+  })
+}
+
+/**
+ * The writes from before the first incident show what an ID means: it may be a constant, such as that of a list, or
+ * be counted separately for each client's user.
+ * @returns the writes of each reused ID in order of completion; null if the IDs do not identify writes
+ */
+export function findReusedIds({ record, acks, causes }: MeasurementContext): readonly AckedWrite[][] | null {
+  const markers = (record.markers ?? []).map((marker) => toClientOperation(marker, record.originNs))
+  const writes = ackedWrites([...markers, ...acks]).filter(({ id }) => id !== null)
+  const baseline = writes.filter(({ doneMs }) => doneMs < (causes[0]?.t0Ms ?? Infinity))
+  const isConstant = writes.length >= policy.minSharedIdWrites && new Set(writes.map(anywhere)).size === 1
+  if (writes.length === 0 || isConstant || isUsual(baseline, sharing(baseline, inArea))) return null
+
+  const kept = writes.filter(({ key }) => record.finalReads.primary?.keys.has(key))
+  const isPerClient = sharing(kept, inArea).length === 0 && isUsual(baseline, sharing(kept, anywhere))
+  // An earlier case has already reported an ID that only its own writes share.
+  const own = new Set(acks)
+  return sharing(writes, isPerClient ? inArea : anywhere).filter((group) => group.some((write) => own.has(write)))
+}
+
+/** Whether the app may count IDs for each login: the writes that share one are all stored, each by another login. */
+export function mayBePerLogin({ record }: MeasurementContext, group: readonly AckedWrite[]): boolean {
+  return (
+    group.every(({ key, login }) => login !== undefined && record.finalReads.primary?.keys.has(key)) &&
+    new Set(group.map(({ login }) => login)).size === group.length
+  )
+}

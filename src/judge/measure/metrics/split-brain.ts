@@ -1,0 +1,73 @@
+// Split brain: writes that an old primary acknowledged although they were sent after its successor's first ack, or
+// that only some of several remaining primaries have.
+import { policy } from '../../policy.ts'
+import type { History } from '../history/history.ts'
+import type { AckedWrite } from '../history/operations.ts'
+import type { Cause } from '../incidents/causes.ts'
+import type { MeasurementContext } from '../incidents/context.ts'
+import { increasing } from '../sorted.ts'
+import { promotionTimes } from './roles.ts'
+
+/** A write sent before the new epoch's first ack does not count, because its response may simply have been delayed. */
+export function supersededAcks(acks: readonly AckedWrite[]): readonly AckedWrite[] {
+  const epochOf = ({ epoch }: AckedWrite): number => epoch ?? 0
+  const firstAcks = increasing(acks, epochOf)
+  return acks.filter((ack) => firstAcks.some((first) => epochOf(first) > epochOf(ack) && first.doneMs < ack.sentMs))
+}
+
+/** The longest chain of lost and surviving writes in turn, each sent after the ack of the previous one. */
+function alternation(acks: readonly AckedWrite[], lost: ReadonlySet<AckedWrite>): readonly AckedWrite[] {
+  const chain: AckedWrite[] = []
+  for (const ack of acks) {
+    const isNext = ack.sentMs > (chain.at(-1)?.doneMs ?? Number.NEGATIVE_INFINITY)
+    if (isNext && lost.has(ack) === (chain.length % 2 === 0)) chain.push(ack)
+  }
+  return chain
+}
+
+/** A single log loses only its tail, so it needs one rollback for each lost write of a chain. More prove a second log. */
+function provenAcks(
+  context: MeasurementContext,
+  { t0Ms }: Cause,
+  writes: readonly AckedWrite[],
+): readonly AckedWrite[] {
+  const { acks, causes, record } = context
+  const untilMs = causes.find((each) => each.t0Ms > (writes.at(-1)?.doneMs ?? t0Ms))?.t0Ms ?? Number.POSITIVE_INFINITY
+  const promotions = promotionTimes(record).filter((atMs) => atMs > t0Ms && atMs < untilMs).length
+  const allLost = new Set(context.lost)
+  const sinceT0 = writes.filter(({ sentMs }) => sentMs > t0Ms)
+  return [...Map.groupBy(sinceT0, ({ node }) => node)].flatMap(([node, own]) => {
+    // Without evidence of a second server, this may be one server that drops writes.
+    if (node === null && promotions === 0) return []
+    const lost = new Set(own)
+    const isRival = (ack: AckedWrite): boolean => !allLost.has(ack) && (node === null || (ack.node ?? node) !== node)
+    const chain = alternation(
+      acks.filter((ack) => lost.has(ack) || isRival(ack)),
+      lost,
+    )
+    const [, successor] = chain
+    if (successor === undefined || Math.ceil(chain.length / 2) <= Math.max(policy.maxUnexplainedRollbacks, promotions))
+      return []
+    return own.filter(({ sentMs }) => sentMs > successor.doneMs)
+  })
+}
+
+/** For each primary that was read separately, the acked writes that it has and another one lacks. */
+export function acksBySide({ record, acks }: History): readonly (readonly [string, readonly AckedWrite[]])[] {
+  const sides = [...(record.finalReads.sides ?? [])]
+  const disputed = acks.filter(({ key }) => sides.some(([, keys]) => keys?.has(key) === false))
+  return sides.flatMap(([name, keys]) => (keys ? [[name, disputed.filter(({ key }) => keys.has(key))] as const] : []))
+}
+
+/** Returns the acks sorted by completion time. Without epochs, absence cannot be proven, so it is null instead of empty. */
+export function splitBrain(context: MeasurementContext): readonly AckedWrite[] | null {
+  const { stack, acks, lostByCause } = context
+  if (stack.hasEpochs) return supersededAcks(acks)
+  const diverged = new Set(acksBySide(context).flatMap(([, own]) => own))
+  if (diverged.size > 0) return acks.filter((ack) => diverged.has(ack))
+  if (!stack.hasPrimary) return null
+  const proven = [...lostByCause].flatMap(([cause, writes]) =>
+    cause === null ? [] : provenAcks(context, cause, writes),
+  )
+  return proven.length === 0 ? null : proven.toSorted((left, right) => left.doneMs - right.doneMs)
+}

@@ -1,0 +1,22 @@
+// Decides whether unsynced data that survived a `power-loss` fault can hide lost writes.
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import type { MeasurementContext } from '../incidents/context.ts'
+import { compareSurvivorReads } from './loss.ts'
+
+/** Whether the other regions acked writes during the fault, and already had every write that the final read found. */
+function didSurvivorsSuffice(context: MeasurementContext, { id, lastNs, endedNs, healBeganNs }: FaultRecord): boolean {
+  const fromMs = sinceMs(context.record.originNs, lastNs)
+  const toMs = sinceMs(context.record.originNs, endedNs ?? healBeganNs ?? lastNs)
+  if (!context.acks.some(({ sentMs, doneMs }) => sentMs > fromMs && doneMs < toMs)) return false
+  return compareSurvivorReads(context).some(
+    ({ faults, checked, missing, missingAtEnd }) => faults.includes(id) && checked > 0 && missing === missingAtEnd,
+  )
+}
+
+export function faultsKeepingUnsyncedData(context: MeasurementContext): readonly FaultRecord[] {
+  if (context.stack.isAvailabilityOnly) return []
+  return context.record.faults
+    .filter(({ cutsPower, offDisks, permanent }) => cutsPower && offDisks?.length !== 0 && !permanent)
+    .filter((fault) => !didSurvivorsSuffice(context, fault))
+}

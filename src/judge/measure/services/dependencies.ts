@@ -1,0 +1,153 @@
+// Derives from the counted traffic who depends on whom, and which services can stand in for one another.
+import type { Span } from '#schema/nanoseconds.ts'
+import type { ObservedService } from '#schema/record/service-recovery.ts'
+import { type CallerTraffic, type Flow, loadClients, type TrafficCounter } from '#schema/record/traffic.ts'
+import { policy } from '../../policy.ts'
+import { firstIndex } from '../sorted.ts'
+
+/** The count of one interval of about a second. */
+export interface Reading {
+  readonly endMs: number
+  readonly count: number
+}
+
+/** The traffic from one service to one port of another. */
+export interface Edge extends Flow, Pick<CallerTraffic, 'caller' | 'endsMs'> {}
+
+export const intervalMs = 1000
+
+export function edgesOf(traffic: readonly CallerTraffic[]): readonly Edge[] {
+  return traffic.flatMap(({ flows, ...own }) => flows.map((flow) => ({ ...own, ...flow })))
+}
+
+/** Adds up the intervals that end within the span. The edges must come from one pod. */
+export function readingsOf(edges: readonly Edge[], counter: TrafficCounter, span: Span): readonly Reading[] {
+  const endsMs = edges[0]?.endsMs ?? []
+  const firstAfter = (atMs: number): number => firstIndex(endsMs.length, (index) => endsMs[index]! > atMs)
+  const first = firstAfter(span.fromMs)
+  return endsMs
+    .slice(first, firstAfter(span.toMs))
+    .map((endMs, index) => ({ endMs, count: edges.reduce((sum, edge) => sum + edge[counter][first + index]!, 0) }))
+}
+
+export function totalOf(edges: readonly Edge[], counter: TrafficCounter, span: Span): number {
+  return edges.flatMap((edge) => readingsOf([edge], counter, span)).reduce((sum, { count }) => sum + count, 0)
+}
+
+/** The names that can be reached from `first`, including itself. */
+function connectedTo(first: string, names: readonly string[], isLinked: (left: string, right: string) => boolean) {
+  const found = new Set([first])
+  for (const known of found) for (const name of names) if (isLinked(known, name)) found.add(name)
+  return [...found]
+}
+
+const meanOf = (readings: readonly Reading[]): number =>
+  readings.reduce((sum, { count }) => sum + count, 0) / readings.length
+
+export class DependencyMap {
+  readonly edges: readonly Edge[]
+  readonly #services: ReadonlyMap<string, ObservedService>
+  readonly #peers = new Map<string, readonly string[]>()
+
+  constructor(services: readonly ObservedService[], traffic: readonly CallerTraffic[]) {
+    this.#services = new Map(services.map((service) => [service.name, service]))
+    this.edges = edgesOf(traffic)
+  }
+
+  between(callers: readonly string[], callees: readonly string[]): readonly Edge[] {
+    return this.edges.filter(({ caller, callee }) => callers.includes(caller) && callees.includes(callee))
+  }
+
+  /** Includes coordinators. A name alone misleads, because `kafka-consumer` is no broker, so it must also be called. */
+  isStore(name: string): boolean {
+    const service = this.#services.get(name)
+    if (service?.isMember) return true
+    return service?.product !== undefined && this.edges.some(({ callee }) => callee === name)
+  }
+
+  /** The services that can take over its work, including itself, in alphabetical order. */
+  peersOf(name: string): readonly string[] {
+    if (!this.#peers.has(name)) {
+      const peers = connectedTo(
+        name,
+        [...this.#services.keys()],
+        (left, right) => this.#arePeers(left, right) || this.#arePeers(right, left),
+      )
+      this.#peers.set(name, peers.toSorted())
+    }
+    return this.#peers.get(name)!
+  }
+
+  /** Two stores of one kind may be a cache and a queue, unless they talk to each other. Other replicas are numbered. */
+  #arePeers(left: string, right: string): boolean {
+    const [first, second] = [left, right].map((name) => this.#services.get(name))
+    if (first === undefined || second === undefined) return false
+    if (first.isMember && second.isMember) return true
+    if (this.isStore(left) && this.isStore(right))
+      return first.product === second.product && this.between([left], [right]).length > 0
+    return left.replace(/[-_]?\d+$/, '') === right.replace(/[-_]?\d+$/, '')
+  }
+
+  /** The services that use a store, but that no request can reach. */
+  get workers(): readonly string[] {
+    const names = [...this.#services.keys()]
+    const stores = names.filter((name) => this.isStore(name))
+    const called = connectedTo(loadClients, names, (caller, callee) => this.between([caller], [callee]).length > 0)
+    return names
+      .filter((name) => !stores.includes(name) && this.between([name], stores).length > 0)
+      .filter((name) => !this.peersOf(name).some((peer) => called.includes(peer)))
+  }
+
+  /** The traffic from the load clients to an app. */
+  get #entries(): readonly Edge[] {
+    return this.between([loadClients], [...this.#services.keys()]).filter(({ callee }) => !this.isStore(callee))
+  }
+
+  /**
+   * The replies per interval in the quieter half of the last four idle seconds before the load; NaN if there were too
+   * few. The search for requests, the calibration or an earlier case may directly precede the load.
+   */
+  idleRateOf(edges: readonly Edge[], loadFromMs: number): number {
+    const before = { fromMs: -Infinity, toMs: loadFromMs }
+    const busy = this.#entries
+      .flatMap((entry) => readingsOf([entry], 'messages', before))
+      .filter(({ count }) => count > 0)
+    // The intervals of two pods are not aligned.
+    const isIdle = ({ endMs }: Reading): boolean => busy.every((other) => Math.abs(other.endMs - endMs) >= intervalMs)
+    const idle = readingsOf(edges, 'replies', before).filter(isIdle)
+    return Math.min(meanOf(idle.slice(-2)), meanOf(idle.slice(-4, -2)))
+  }
+
+  #isOnlyPolled(edges: readonly Edge[], baseline: Span): boolean {
+    const idle = this.idleRateOf(edges, baseline.fromMs)
+    const loaded = meanOf(readingsOf(edges, 'replies', baseline))
+    // A much higher idle rate was not idle.
+    return loaded < policy.loadedFactor * idle && idle < policy.loadedFactor * loaded
+  }
+
+  /**
+   * The services that busy connections link to the load clients. That includes the callers of such a service, because a
+   * worker opens the connection on which it receives its jobs.
+   * @param baseline the time under load before the first fault
+   */
+  exercised(span: Span, operations: number, baseline: Span): readonly string[] {
+    const names = [...this.#services.keys()]
+    const hasEntryPoint = this.#entries.length > 0
+    const isLinked = (caller: string, callee: string): boolean => {
+      // The load clients also probe the stores behind an app.
+      if (hasEntryPoint && caller === loadClients && this.isStore(callee)) return false
+      const edges = this.between([caller], [callee])
+      const messages = totalOf(edges, 'messages', span) + totalOf(edges, 'replies', span)
+      // A coordinator takes part in a failover, however little it is asked.
+      const isInCluster = this.isStore(caller) && this.isStore(callee)
+      return messages > (isInCluster || caller === loadClients ? 0 : policy.minMessagesPerOperation * operations)
+    }
+    const passesLoad = (caller: string, callee: string): boolean =>
+      caller === loadClients || this.isStore(caller) || !this.#isOnlyPolled(this.between([caller], [callee]), baseline)
+    return connectedTo(
+      loadClients,
+      names,
+      (known, other) => isLinked(other, known) || (isLinked(known, other) && passesLoad(known, other)),
+    )
+  }
+}

@@ -1,0 +1,78 @@
+// Finds the services that the load reaches, and so the faults that have tested something.
+import { loadClients } from '#schema/record/traffic.ts'
+import { DependencyMap, edgesOf } from './dependencies.ts'
+import { disturbanceOf, type ServiceRecord } from './symptom.ts'
+
+const coordinators = ['coordinator', 'etcd', 'zookeeper']
+
+/** The services that the load did not reach. Null if that is unknown, because some traffic was not counted. */
+export function findUnexercised(record: ServiceRecord): readonly string[] | null {
+  const { services, traffic = [] } = record.evidence
+  if (services === undefined || traffic.some(({ endsMs }) => endsMs.length === 0)) return null
+  const { observed } = services
+  const disturbed = disturbanceOf(record)
+  const map = new DependencyMap(services.services, traffic)
+  const baseline = { ...observed, toMs: disturbed?.fromMs ?? observed.toMs }
+  const spans = [baseline]
+  // An outage dilutes the traffic, and a standby may get its first request after it.
+  if (disturbed !== null) spans.push(observed, { ...observed, fromMs: disturbed.toMs })
+  const exercised = spans.flatMap((span) =>
+    map.exercised(span, (record.runbook.load.rate * (span.toMs - span.fromMs)) / 1000, baseline),
+  )
+  const isCounted = (name: string): boolean => traffic.some(({ caller }) => caller === name)
+  const endsOutside = map.edges.some(
+    ({ caller, callee, protocol }) => caller === loadClients && protocol === 'tcp' && !isCounted(callee),
+  )
+  if (endsOutside && !services.services.every(({ name }) => isCounted(name))) return null
+  return services.services
+    .map(({ name }) => name)
+    .filter((name) => isCounted(name) && !map.peersOf(name).some((peer) => exercised.includes(peer)))
+}
+
+/** The services through which the load reaches a store. */
+export function findUsersOf(record: ServiceRecord, store: string): readonly string[] {
+  const idle = findUnexercised(record) ?? [store]
+  const callers = edgesOf(record.evidence.traffic ?? []).flatMap(({ caller, callee }) =>
+    callee === store ? caller : [],
+  )
+  return idle.includes(store)
+    ? []
+    : [...new Set(callers)].filter((name) => name !== loadClients && !idle.includes(name))
+}
+
+/** The workers that the load kept busy. */
+export function findBusyWorkers(record: ServiceRecord): readonly string[] {
+  const { evidence } = record
+  const idle = findUnexercised(record)
+  if (idle === null) return []
+  const { workers } = new DependencyMap(evidence.services!.services, evidence.traffic ?? [])
+  return workers.filter((name) => !idle.includes(name))
+}
+
+/**
+ * The unexercised services that stand by for no other. A standby is a backend on the same port as a busy one, or a
+ * coordinator that is in use. The replicas of a busy service count as exercised.
+ */
+export function findUnused(record: ServiceRecord): readonly string[] | null {
+  const idle = findUnexercised(record)
+  if (idle === null) return null
+  const { services } = record.evidence.services!
+  const edges = edgesOf(record.evidence.traffic ?? [])
+  const isSpareBackend = (name: string): boolean =>
+    edges.some(
+      ({ caller, callee, port }) =>
+        callee === name &&
+        caller !== loadClients &&
+        edges.some((other) => other.caller === caller && other.port === port && !idle.includes(other.callee)),
+    )
+  return services
+    .filter(({ name }) => idle.includes(name))
+    .filter(({ name, product }) => {
+      if (product === undefined) return !isSpareBackend(name)
+      return !(
+        coordinators.includes(product) &&
+        edges.some(({ caller, callee }) => caller !== loadClients && [caller, callee].includes(name))
+      )
+    })
+    .map(({ name }) => name)
+}

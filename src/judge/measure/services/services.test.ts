@@ -1,0 +1,79 @@
+// The examples in test/rules/services.ts cover the single cases.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { loadClients } from '#schema/record/traffic.ts'
+import { application, every, logs } from '#test/rules/services.ts'
+import type { DrillRecord } from '../record.ts'
+import { isAboutReaching, isErrorLine } from './error-lines.ts'
+import { findAffectedServices } from './services.ts'
+
+test('recognizes the errors of common programs', () => {
+  const lines = [
+    'django.db.utils.InterfaceError: connection already closed',
+    'Connection is closed.',
+    'NOSCRIPT No matching script. Please use EVAL.',
+    '2026/01/05 10:00:00 [error] 7#7: *1 no live upstreams',
+    '2026/01/05 10:00:00 queue.go:12:pop() [E] EOF',
+    '{"level":50,"msg":"job"}',
+    '[2026-01-05 10:00:00,000: WARNING/MainProcess] consumer: Cannot connect to redis://broker',
+    'ERROR while sending INFO',
+    "[2026-01-05 10:00:00,000: INFO/ForkPoolWorker-1] Task mail[7] retry: Retry in 180s: InterfaceError('closed')",
+    'level=info msg="retrying in 5s" cause="connection refused"',
+    'MySQL server has gone away',
+  ]
+  assert.deepEqual(
+    lines.filter((line) => !isErrorLine(line)),
+    [],
+  )
+})
+
+test('takes no other line for an error', () => {
+  const lines = [
+    'level=info msg="refreshed feeds" error_count=3',
+    '{"t":{"$date":"2026-01-05"},"s":"I","msg":"Failed to refresh key cache"}',
+    '2026-01-05 10:00:00 UTC [7] STATEMENT:  SELECT error FROM jobs',
+    '{"level":"warn","msg":"request stats","request content":"compare:<> success:<request_range:<> > failure:<>"}',
+    'INFO job done, retry=0 errors=0',
+    'synced 12 rows, 0 failed, errors=0 timeout=5s',
+    'PUT /notes/database-failover-12 200',
+    '    at onError (node:net:12:5)',
+    'The above exception was the direct cause of the following exception:',
+  ]
+  assert.deepEqual(lines.filter(isErrorLine), [])
+})
+
+const affectedIn = (record: DrillRecord) => findAffectedServices(record, { isServing: true })
+
+test('recognizes the errors with which the members of common clusters miss a lost one', () => {
+  const lines = [
+    `ERROR: Failed to get list of machines from http://etcd1:2379/v3: MaxRetryError("HTTPConnectionPool(host='etcd1')")`,
+    '{"level":"warn","msg":"prober detected unhealthy status","error":"dial tcp 10.0.0.2:2380: i/o timeout"}',
+    '{"level":"warn","msg":"failed to get version","error":"Get \\"http://10.0.0.2:2380/version\\": context deadline exceeded"}',
+    'Error condition on socket for SYNC: Connection refused',
+    "Failed to resolve hostname 'primary'",
+    'WARN [Controller id=2] Connection to node 1 could not be established. Node may not be available.',
+  ]
+  assert.deepEqual(
+    lines.filter((line) => !isAboutReaching(line, ['etcd1'], ['etcd2'])),
+    [],
+  )
+})
+
+test('blames the client, and not the store that logs its errors too', () => {
+  const record = application({}, { worker: logs(...every(1, 10)), db: logs(...every(1, 10)) })
+  const found = affectedIn(record).map(({ name, state, error }) => [name, state, error?.count])
+  assert.deepEqual(found, [['worker', 'failed', 41]])
+})
+
+test('needs more time until the limit has passed', () => {
+  const record = application({}, { worker: logs(...every(1, 10)) }, { endS: 36 })
+  assert.partialDeepStrictEqual(affectedIn(record), [{ state: 'open', needsTime: true }])
+})
+
+test('requests just before the load do not hide that a worker has returned to its idle rate', () => {
+  const record = application({
+    [`${loadClients}>web`]: (second) => (second > 0 ? 40 : 0),
+    'worker>db': (second) => (second > 0 && second <= 10 ? 40 : 5),
+  })
+  assert.partialDeepStrictEqual(affectedIn(record), [{ name: 'worker', state: 'failed' }])
+})

@@ -1,0 +1,116 @@
+// Determines whether each service of a compose stack has recovered (contributing/measuring.md#the-recovery-of-each-service).
+import { heldIn } from '#schema/record/connections.ts'
+import { appRecoveryLimitMs, regionReturnLimitMs, type Runbook } from '#schema/runbook/runbook.ts'
+import { emulatedFailovers } from '#schema/runbook/runbook-steps.ts'
+import { policy } from '../../policy.ts'
+import type { DrillRecord } from '../record.ts'
+import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
+import { DependencyMap } from './dependencies.ts'
+import { mostFrequent } from './error-lines.ts'
+import { connectionsOf } from './pools.ts'
+import { findCrashLoop, findRepeatedErrors, findStoppedUses, type RepeatedError, type StoppedUse } from './subjects.ts'
+import { findLostSubscriptions, type LostSubscription } from './subscriptions.ts'
+import { type Assessment, disturbanceOf, type Scene, type ServiceRecord } from './symptom.ts'
+
+/** A service with symptoms. It has the state of the worst one. */
+export interface AffectedService extends Assessment {
+  readonly name: string
+  readonly isStore: boolean
+  readonly keepsExiting: boolean
+  /** The most frequent one. */
+  readonly error: RepeatedError | undefined
+  readonly stopped: readonly StoppedUse[]
+  readonly lostSubscriptions: readonly LostSubscription[]
+}
+
+/** The members of a cluster may need as long as a returning region. */
+export function serviceRecoveryLimitMs(runbook: Runbook): number {
+  const { objectives, topology } = runbook
+  if (objectives['service-recovery'] !== undefined) return objectives['service-recovery']
+  if (emulatedFailovers(runbook).length > 0) return appRecoveryLimitMs(objectives)
+  if (topology.regions.length > 1 || objectives.rto === undefined) return regionReturnLimitMs(objectives)
+  return Math.max(objectives.rto, appRecoveryLimitMs(objectives))
+}
+
+/** While requests fail, a worker has nothing to do. */
+export function isServingAtEnd({ context, incidents }: DrillMetrics): boolean {
+  return context.record.interruption === null && (incidents.at(-1)?.restored.ongoingOutageMs ?? null) === null
+}
+
+const worstFirst = ['failed', 'lasting', 'open', 'fading'] as const
+
+function findAffected(scene: Scene): readonly AffectedService[] {
+  return scene.services.flatMap((service) => {
+    if (service.isLost) return []
+    const errors = findRepeatedErrors(service, scene)
+    const stopped = findStoppedUses(service, scene)
+    const loops = findCrashLoop(service, scene)
+    const subscriptions = findLostSubscriptions(service, scene)
+    const all = [...errors, ...stopped, ...loops, ...subscriptions]
+    const state = worstFirst.find((candidate) => all.some((symptom) => symptom.state === candidate))
+    if (state === undefined) return []
+    const isWorst = (symptom: Assessment): boolean => symptom.state === state
+    // A service that has stopped using a dependency is not watched until that alone would fail it.
+    const isReported = (symptom: Assessment): boolean =>
+      isWorst(symptom) || (state === 'failed' && symptom.state !== 'fading')
+    return {
+      name: service.name,
+      state,
+      hasEnded: all.filter(isWorst).every(({ hasEnded }) => hasEnded),
+      needsTime: state !== 'failed' && all.some(({ needsTime }) => needsTime),
+      neededHealthyMs: Math.max(...all.map(({ neededHealthyMs = 0 }) => neededHealthyMs)),
+      isStore: scene.map.isStore(service.name),
+      keepsExiting: loops.some(isReported),
+      error: mostFrequent(errors.filter(isWorst)) ?? mostFrequent(errors.filter(isReported)),
+      stopped: stopped.filter(isReported),
+      lostSubscriptions: subscriptions.filter(isReported),
+    }
+  })
+}
+
+/**
+ * Empty if every service has recovered, or if there is no evidence or no disturbance.
+ * @param isServing false if requests still failed at the end
+ */
+export function findAffectedServices(
+  record: ServiceRecord,
+  { isServing }: Pick<Scene, 'isServing'>,
+): readonly AffectedService[] {
+  const { services, traffic = [], subscribers = [], freshWorld } = record.evidence
+  const disturbed = disturbanceOf(record)
+  if (services === undefined || disturbed === null) return []
+  const { observed } = services
+  const dueMs = disturbed.toMs + serviceRecoveryLimitMs(record.runbook)
+  const map = new DependencyMap(services.services, traffic)
+  const ignore = record.runbook.topology.ignore ?? { errors: [], dependencies: [] }
+  const asOf = (toMs: number) =>
+    findAffected({
+      ...services,
+      observed: { ...observed, toMs },
+      disturbed,
+      dueMs,
+      isServing,
+      map,
+      ignore,
+      subscribers,
+      freshWorld,
+    })
+
+  const affected = new Map(asOf(observed.toMs).map((service) => [service.name, service]))
+  // A long hold must not hide that a service recovered too late.
+  const overdueMs = dueMs + policy.windowMs
+  for (const service of observed.toMs > overdueMs ? asOf(overdueMs) : [])
+    if (service.state === 'failed' && affected.get(service.name)?.state !== 'failed')
+      affected.set(service.name, { ...service, hasEnded: !affected.has(service.name) })
+
+  // A store also logs the errors that it returns to a broken client.
+  const hasBrokenClient = affected.values().some(({ state, isStore }) => state === 'failed' && !isStore)
+  return [...affected.values()].filter(({ isStore, keepsExiting }) => keepsExiting || !(isStore && hasBrokenClient))
+}
+
+/** The services that still used a read-only connection to a store that logs errors. They may log none themselves. */
+export function clientsBehindError({ name, error }: AffectedService, record: DrillRecord): readonly string[] {
+  if (error === undefined) return []
+  const active = record.faults.flatMap((fault) => heldIn(connectionsOf(record, fault), 'active'))
+  return [...new Set(active.filter(({ store }) => store === name).map(({ service }) => service))]
+}

@@ -1,0 +1,176 @@
+// Turns each kind of evidence about a service into a series of observations: its log, its exits and its dependencies.
+import { templateOf } from '#schema/record/log-template.ts'
+import type { Span } from '#schema/nanoseconds.ts'
+import type { LoggedError, ObservedService } from '#schema/record/service-recovery.ts'
+import { loadClients, type TrafficCounter } from '#schema/record/traffic.ts'
+import { policy } from '../../policy.ts'
+import { type Edge, edgesOf, intervalMs, readingsOf, totalOf } from './dependencies.ts'
+import { isAboutReaching, messageOfLine } from './error-lines.ts'
+import { gapsOf, longestGapMs, neededAbsenceMs } from './recurrence.ts'
+import { type Assessment, assessRecurrence, type Scene, type Symptom } from './symptom.ts'
+
+export interface RepeatedError extends Symptom {
+  /** Untrusted. */
+  readonly text: string
+  /** The number of lines since the first fault. */
+  readonly count: number
+  readonly firstMs: number
+}
+
+export interface StoppedUse extends Symptom {
+  /** A service, or the replicas of one. */
+  readonly dependency: readonly string[]
+}
+
+const ascending = (left: number, right: number): number => left - right
+
+const templates = new WeakMap<LoggedError, string>()
+
+function templateOfError(error: LoggedError): string {
+  if (!templates.has(error)) templates.set(error, templateOf(messageOfLine(error.text)))
+  return templates.get(error)!
+}
+
+function timesOf(template: string, services: readonly ObservedService[]): readonly number[] {
+  return services
+    .flatMap(({ errors }) => errors ?? [])
+    .flatMap((error) => (templateOfError(error) === template ? error.bursts.map(([atMs]) => atMs) : []))
+}
+
+export function findRepeatedErrors({ name, errors }: ObservedService, scene: Scene): readonly RepeatedError[] {
+  const { services, observed, disturbed, map, ignore, freshWorld } = scene
+  const lost = services.flatMap((service) => (service.isLost ? service.name : []))
+  const survivors = services.flatMap((service) => (service.isLost ? [] : service.name))
+  // An error of a role, such as a standby's, moves to another member in a failover.
+  const isPeer = (service: ObservedService): boolean => map.peersOf(name).includes(service.name)
+  const freshPeers = freshWorld?.services.filter(isPeer) ?? []
+  const isComparable = freshPeers.length > 0 && freshPeers.every((peer) => peer.errors !== null)
+  return (errors ?? []).flatMap((error) => {
+    const own = error.bursts.filter(([atMs]) => atMs >= disturbed.fromMs)
+    if (own.length === 0 || ignore.errors.some((source) => new RegExp(source).test(error.text))) return []
+    if (lost.length > 0 && isAboutReaching(error.text, lost, survivors)) return []
+    const template = templateOfError(error)
+    const earlier = timesOf(template, services.filter(isPeer)).filter((atMs) => atMs < disturbed.fromMs)
+    const series = {
+      timesMs: [...earlier.toSorted(ascending), ...own.map(([atMs]) => atMs)],
+      // An error may occur only under load.
+      healthyFromMs: observed.fromMs,
+      isInFreshWorld: isComparable
+        ? timesOf(template, freshPeers).some((atMs) => atMs >= freshWorld!.observed.fromMs)
+        : undefined,
+    }
+    const assessment = assessRecurrence(series, scene)
+    if (assessment === null) return []
+    const count = own.reduce((sum, [, lines]) => sum + lines, 0)
+    return { ...assessment, service: name, text: messageOfLine(error.text), count, firstMs: own[0]![0] }
+  })
+}
+
+/** A restart policy makes a service that keeps exiting look alive from time to time. Each second that it is down is bad. */
+export function findCrashLoop({ name, sinceMs, exits }: ObservedService, scene: Scene): readonly Symptom[] {
+  if (exits === undefined || exits.timesMs.length <= 1) return []
+  // The longer gaps include Docker's growing delay.
+  const runMs = Math.min(...gapsOf(exits.timesMs))
+  const startsMs = [...exits.timesMs.slice(1).map((atMs) => atMs - runMs), exits.restartedMs ?? scene.observed.toMs]
+  const timesMs = exits.timesMs.flatMap((exitMs, index) => {
+    const length = Math.max(1, Math.ceil((startsMs[index]! - exitMs) / intervalMs))
+    return Array.from({ length }, (_, second) => exitMs + second * intervalMs)
+  })
+  const fresh = scene.freshWorld?.services.find((service) => service.name === name)
+  const series = { timesMs, healthyFromMs: sinceMs ?? Infinity, isInFreshWorld: fresh && fresh.exits !== undefined }
+  const assessment = assessRecurrence(series, scene)
+  return assessment === null ? [] : [{ ...assessment, service: name }]
+}
+
+/** The highest count that is no use. If the load caused most of the traffic, that includes a return to the idle rate. */
+function residualOf(edges: readonly Edge[], usedCounts: readonly number[], { map, observed }: Scene): number {
+  const count = Math.min(...usedCounts.slice(-policy.latestUses))
+  const idle = map.idleRateOf(edges, observed.fromMs)
+  return Math.max(policy.residualRatio * count, count > policy.loadedFactor * idle ? policy.idleMarginFactor * idle : 0)
+}
+
+/** Whether the work has gone to an idle replica, to another server on the same port, or no longer reaches the service. */
+function hasLostItsWork(name: string, stopped: readonly Edge[], scene: Scene, recent: Span): boolean {
+  const { map, observed, disturbed, isServing } = scene
+  const rateIn = (edges: readonly Edge[], span: Span): number =>
+    (totalOf(edges, 'messages', span) + totalOf(edges, 'replies', span)) / (span.toMs - span.fromMs)
+  const before = (edges: readonly Edge[]): number => rateIn(edges, { ...observed, toMs: disturbed.fromMs })
+  const hasTakenOver = (edges: readonly Edge[]): boolean => {
+    const wasIdle = before(edges) < policy.idleRatio * rateIn(edges, recent)
+    const carriesTheLoad = rateIn(edges, recent) > policy.takeoverRatio * before(stopped)
+    return !stopped.includes(edges[0]!) && totalOf(edges, 'replies', recent) > 0 && wasIdle && carriesTheLoad
+  }
+  const candidates = map.edges.filter(
+    (edge) => map.peersOf(name).includes(edge.caller) && stopped.some(({ port }) => port === edge.port),
+  )
+  const routes = Map.groupBy(candidates, ({ caller, callee }) => `${caller} ${map.peersOf(callee).join()}`)
+  if (routes.values().some(hasTakenOver)) return true
+
+  const incoming = map.edges.filter(({ callee }) => callee === name)
+  if (before(incoming) === 0) return !isServing
+  // Health checks continue when a balancer has moved its requests elsewhere.
+  const isIdle = rateIn(incoming, recent) < policy.idleRatio * before(incoming)
+  return isIdle && (isServing || incoming.every(({ caller }) => caller !== loadClients))
+}
+
+/** Includes both ends of the load. Undefined unless the traffic of these callers was counted in a fresh world. */
+function usesInFreshWorld(
+  { freshWorld }: Scene,
+  use: Readonly<{ callers: readonly string[]; callees: readonly string[]; counter: TrafficCounter; residual: number }>,
+): readonly number[] | undefined {
+  const callers = freshWorld?.traffic.filter(({ caller }) => use.callers.includes(caller)) ?? []
+  if (callers.length === 0 || callers.some(({ endsMs }) => endsMs.length === 0)) return undefined
+  const { observed } = freshWorld!
+  const timesMs = edgesOf(callers)
+    .flatMap((edge) => (use.callees.includes(edge.callee) ? readingsOf([edge], use.counter, observed) : []))
+    .flatMap(({ count, endMs }) => (count > use.residual ? endMs : []))
+  return [observed.fromMs, ...timesMs.toSorted(ascending), observed.toMs]
+}
+
+function assessUse({ name, sinceMs }: ObservedService, dependency: readonly string[], scene: Scene): Assessment | null {
+  const { map, observed, disturbed, dueMs } = scene
+  const edges = map.between([name], dependency)
+  const before = { fromMs: (sinceMs ?? Infinity) + intervalMs, toMs: disturbed.fromMs }
+  // A hung connection keeps retransmitting, so only replies show a use, unless the protocol has none.
+  const counter = totalOf(edges, 'replies', before) > 0 ? 'replies' : 'messages'
+  const used = readingsOf(edges, counter, before).filter(({ count }) => count > 0)
+  const healthyMs = used.map(({ endMs }) => endMs)
+  const latest = healthyMs.slice(-policy.latestUses)
+  const gapMs = longestGapMs(latest)
+  const longestPauseMs = policy.jitterFactor * gapMs
+  // A use that was not going on when the fault began belongs to the startup.
+  if (latest.length <= 1 || disturbed.fromMs - latest.at(-1)! > longestPauseMs) return null
+
+  const counts = used.map(({ count }) => count)
+  const residual = map.isStore(name) ? 0 : residualOf(edges, counts, scene)
+  const usesIn = (span: Span) => readingsOf(edges, counter, span).filter(({ count }) => count > residual)
+  const recent = { fromMs: Math.max(disturbed.toMs, observed.toMs - longestPauseMs), toMs: observed.toMs }
+  // A single use may be only the handshake of a consumer that then fails to subscribe.
+  if (usesIn(recent).length > (observed.toMs > dueMs ? 0 : 1)) return null
+  if (hasLostItsWork(name, edges, scene, recent)) return null
+
+  const readUntilMs = readingsOf(edges, counter, observed).at(-1)?.endMs ?? 0
+  const pauseMs = readUntilMs - Math.max(usesIn(observed).at(-1)?.endMs ?? 0, disturbed.toMs)
+  if (pauseMs <= dueMs - disturbed.toMs + gapMs) return { state: 'open', needsTime: true }
+  if (pauseMs >= neededAbsenceMs(healthyMs, observed.fromMs + intervalMs)) return { state: 'failed' }
+  // Another replica may have the work in a fresh world.
+  const fresh = usesInFreshWorld(scene, { callers: map.peersOf(name), callees: dependency, counter, residual })
+  if (fresh !== undefined && pauseMs >= neededAbsenceMs(fresh, -Infinity)) return { state: 'failed' }
+  const needsTime = pauseMs < policy.minRounds * gapMs
+  if (fresh !== undefined && longestGapMs(fresh) >= Math.max(pauseMs, longestPauseMs)) return null
+  const neededHealthyMs = policy.jitterFactor * pauseMs
+  return { state: 'lasting', needsTime: needsTime || fresh !== undefined, neededHealthyMs }
+}
+
+export function findStoppedUses(service: ObservedService, scene: Scene): readonly StoppedUse[] {
+  const { services, map, ignore } = scene
+  const survivors = services.filter(({ isLost }) => !isLost)
+  const groups = new Map(survivors.map(({ name }) => [map.peersOf(name).join(), map.peersOf(name)]))
+  return [...groups.values()]
+    .filter((group) => !group.includes(service.name))
+    .filter((group) => !group.some((callee) => ignore.dependencies.includes(`${service.name} -> ${callee}`)))
+    .flatMap((dependency) => {
+      const assessment = assessUse(service, dependency, scene)
+      return assessment === null ? [] : { ...assessment, service: service.name, dependency }
+    })
+}

@@ -1,0 +1,129 @@
+// The terms that the symptoms of a service share (contributing/measuring.md#the-recovery-of-each-service).
+import { availableNsOf } from '#schema/journal/journal.ts'
+import { sinceMs, type Span } from '#schema/nanoseconds.ts'
+import type { HealthyPeriod, IgnoreSettings, ServiceEvidence } from '#schema/record/service-recovery.ts'
+import type { SubscriberList } from '#schema/record/subscriptions.ts'
+import { policy } from '../../policy.ts'
+import { commandKind } from '../incidents/causes.ts'
+import type { DrillRecord } from '../record.ts'
+import type { DependencyMap } from './dependencies.ts'
+import { countRounds, longestGapMs, neededAbsenceMs, silenceMs } from './recurrence.ts'
+
+export type ServiceRecord = Pick<DrillRecord, 'runbook' | 'originNs' | 'faults' | 'steps' | 'evidence'>
+
+/** From the first fault or command until the last one was complete or healed. */
+interface Disturbance extends Span {
+  /** The start of the last fault or command. */
+  readonly lastFromMs: number
+}
+
+/** Null if nothing was disturbed while the services were observed. */
+export function disturbanceOf({ originNs, faults, steps, evidence }: ServiceRecord): Disturbance | null {
+  const own = faults.filter(({ outside }) => !outside)
+  const commands = steps.filter((step) => commandKind(step) ?? step.confirmedBy)
+  const whileObserved = (timesNs: readonly (string | null | undefined)[]): readonly number[] =>
+    timesNs
+      .flatMap((ns) => (ns ? sinceMs(originNs, ns) : []))
+      .filter((atMs) => atMs <= (evidence.services?.observed.toMs ?? -Infinity))
+  const startsMs = whileObserved([...own.map(({ firstNs }) => firstNs), ...commands.map(({ fromNs }) => fromNs)])
+  if (startsMs.length === 0) return null
+  const endsMs = whileObserved([
+    ...own.flatMap((fault) => [fault.lastNs, availableNsOf(fault), fault.returnsBeforeHeal ? fault.healedNs : null]),
+    ...commands.map(({ toNs }) => toNs),
+  ])
+  return { fromMs: Math.min(...startsMs), lastFromMs: Math.max(...startsMs), toMs: Math.max(...startsMs, ...endsMs) }
+}
+
+/** The evidence as of `observed.toMs`. */
+export interface Scene extends ServiceEvidence {
+  readonly disturbed: Disturbance
+  /** The end of the recovery limit. */
+  readonly dueMs: number
+  /** False if requests still failed at the end, so that workers had nothing to do. */
+  readonly isServing: boolean
+  readonly map: DependencyMap
+  readonly ignore: IgnoreSettings
+  readonly subscribers: readonly SubscriberList[]
+  readonly freshWorld: HealthyPeriod | undefined
+}
+
+export interface Assessment {
+  /**
+   * `failed`: it has outlasted the recovery limit, and a healthy period lacks it. `lasting`: the same, but the healthy
+   * period is too short to decide. `open`: it may still end within the limit. `fading`: it has not recurred since
+   * the heal, but may do so.
+   */
+  readonly state: 'failed' | 'lasting' | 'open' | 'fading'
+  /** Set if it outlasted the limit, but not the drill. */
+  readonly hasEnded?: boolean
+  /** Set if watching for longer could decide it. */
+  readonly needsTime?: boolean
+  /** The length of a healthy period that could decide it. */
+  readonly neededHealthyMs?: number
+}
+
+export interface Symptom extends Assessment {
+  readonly service: string
+}
+
+/** The times of a subject's bad observations. */
+export interface BadSeries {
+  /** Includes the time before the first fault. */
+  readonly timesMs: readonly number[]
+  /** Their absence counts from here until the first fault. */
+  readonly healthyFromMs: number
+  /** Whether a fresh world has them too; undefined if none was observed. */
+  readonly isInFreshWorld: boolean | undefined
+}
+
+/** Before the load, only a series that is still going on counts. Others belong to the startup or to an earlier case. */
+function isNormal({ timesMs, healthyFromMs }: BadSeries, { disturbed }: Scene, own: readonly number[]): boolean {
+  const earlier = timesMs.filter((atMs) => atMs < disturbed.fromMs - policy.logClockErrorMs)
+  const lastMs = earlier.at(-1) ?? -Infinity
+  const gapMs = longestGapMs(earlier.slice(-policy.minRounds))
+  const isAsFrequent = own.length <= 1 || gapMs <= policy.jitterFactor * longestGapMs(own)
+  return lastMs >= healthyFromMs || (disturbed.fromMs - lastMs <= gapMs && isAsFrequent)
+}
+
+function hasEndedBy({ observed, disturbed }: Scene, timesMs: readonly number[]): boolean {
+  // The time between two faults is no gap of a loop.
+  const duringMs = silenceMs(timesMs.filter((atMs) => atMs >= disturbed.lastFromMs))
+  // No fault explains a gap after the heal, so a single one counts.
+  const sinceHeal = timesMs.slice(
+    Math.max(
+      0,
+      timesMs.findLastIndex((atMs) => atMs <= disturbed.toMs),
+    ),
+  )
+  const gapMs = longestGapMs(sinceHeal.map((atMs) => Math.max(atMs, disturbed.toMs)))
+  const afterMs = Math.min(policy.jitterFactor * gapMs, policy.maxSilenceMs)
+  return observed.toMs - timesMs.at(-1)! > Math.max(duringMs, afterMs)
+}
+
+/** Null if the bad observations have ended in time, or are normal. */
+export function assessRecurrence(series: BadSeries, scene: Scene): Assessment | null {
+  const { observed, disturbed, dueMs, freshWorld } = scene
+  const timesMs = series.timesMs.filter((atMs) => atMs >= disturbed.fromMs && atMs <= observed.toMs)
+  if (timesMs.length === 0 || series.isInFreshWorld || isNormal(series, scene, timesMs)) return null
+  const [firstMs, lastMs] = [timesMs[0]!, timesMs.at(-1)!]
+  const hasEnded = hasEndedBy(scene, timesMs)
+  if (timesMs.length === 1 || lastMs <= disturbed.toMs)
+    return hasEnded || lastMs > dueMs ? null : { state: 'fading', needsTime: true }
+
+  const limitBeforeMs = lastMs - (dueMs - disturbed.toMs)
+  const neededMs = neededAbsenceMs(timesMs, limitBeforeMs)
+  const isProvable = neededMs <= policy.maxHealthyMs
+  // The faults explain the earlier ones, so a single one after the heal is no recurrence.
+  const isLasting = lastMs > dueMs && firstMs <= limitBeforeMs && timesMs.at(-2)! > disturbed.toMs
+  if (hasEnded && !(isLasting && isProvable && firstMs <= dueMs)) return null
+  // A healthy period that is too short to prove it new can still show that it is normal.
+  const neededHealthyMs = isProvable ? neededMs : policy.minRounds * longestGapMs(timesMs)
+  if (!isLasting) return { state: 'open', needsTime: true, neededHealthyMs }
+
+  const fresh = series.isInFreshWorld === undefined ? undefined : freshWorld?.observed
+  const healthyMs = Math.max(disturbed.fromMs - series.healthyFromMs, fresh ? fresh.toMs - fresh.fromMs : 0)
+  if (healthyMs >= neededMs) return { state: 'failed', hasEnded }
+  // Each further round shortens the healthy period that is needed, and a fresh world is observed only once.
+  const needsTime = !hasEnded && (freshWorld !== undefined || countRounds(timesMs) < policy.minRounds)
+  return { state: 'lasting', hasEnded, needsTime, neededHealthyMs }
+}

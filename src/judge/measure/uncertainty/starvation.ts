@@ -1,0 +1,108 @@
+// Decides whether measured run-queue delay can explain a miss. See contributing/measuring.md#cpu-starvation.
+import type { CpuWaitInterval } from '#schema/record/cpu-wait.ts'
+import type { CpuWait } from '#schema/journal/journal.ts'
+import { formatMs } from '#schema/values.ts'
+import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { policy } from '../../policy.ts'
+import { exitsOf } from '../history/exits.ts'
+import type { ClientOperation } from '../history/operations.ts'
+import type { DrillRecord } from '../record.ts'
+import { firstAfter } from '../sorted.ts'
+
+/** Advice for a machine that could not carry the load. */
+export const reduceLoadHint = 'stop other work, reduce the load (--rate) or use a faster machine'
+
+interface Interval extends Span {
+  readonly waitMs: number
+  /** The part of `waitMs` that is due to programs outside the world. Only this part is an excuse. */
+  readonly outsideMs: number
+}
+
+/** On an idle machine, the world would have had the other programs' CPU time too. That limits the delay due to them. */
+function outsideWaitMs({ waitMs, usage }: CpuWaitInterval, { fromMs, toMs }: Span): number {
+  if (usage === undefined) return waitMs
+  if (usage.others < policy.minOutsideCpuRatio) return 0
+  return Math.min(waitMs, ((toMs - fromMs) * usage.others) / (usage.others + usage.world))
+}
+
+function overlapMs(left: Span, right: Span): number {
+  return Math.max(0, Math.min(left.toMs, right.toMs) - Math.max(left.fromMs, right.fromMs))
+}
+
+export const cpuOf = ({ remoteHost }: CpuWait): string => (remoteHost ? `a CPU of host ${remoteHost}` : 'a CPU')
+
+/** The part of a record that a running drill already has. */
+type Observations = Pick<DrillRecord, 'originNs' | 'runbook' | 'samples' | 'events'> & {
+  readonly environment?: DrillRecord['environment']
+}
+
+export class Starvation {
+  readonly #hosts: readonly { readonly host: string; readonly intervals: readonly Interval[] }[]
+  readonly #p99Ms: number
+  readonly #record: Observations
+
+  constructor(record: Observations) {
+    const batches = record.samples.flatMap(({ cpuWait = {} }) => Object.entries(cpuWait))
+    // Any miss after a crash may be its consequence.
+    const crashMs = Math.min(...exitsOf(record).map(({ atNs }) => sinceMs(record.originNs, atNs)))
+    const toInterval = (recorded: CpuWaitInterval): Interval => {
+      const span = spanSince(record.originNs, recorded)
+      return { ...span, waitMs: recorded.waitMs, outsideMs: span.toMs > crashMs ? 0 : outsideWaitMs(recorded, span) }
+    }
+    this.#record = record
+    this.#p99Ms = record.runbook['steady-state-hypothesis'].p99
+    this.#hosts = [...Map.groupBy(batches, ([host]) => host)].map(([host, own]) => ({
+      host,
+      intervals: own.flatMap(([, batch]) => batch.map(toInterval)).filter(({ fromMs, toMs }) => toMs > fromMs),
+    }))
+  }
+
+  /** The container that waited longest in `span`, whatever the cause; null without data. */
+  longestWait(span: Span): CpuWait | null {
+    return this.#longest(span, 'waitMs')
+  }
+
+  /** Describes the delay if it can explain why `span` was `excessMs` longer than its limit; otherwise returns null. */
+  excuse(span: Span, excessMs: number): string | null {
+    const wait = this.#longest(span, 'outsideMs')
+    if (wait === null || wait.ms === 0) return null
+    const overdue = { fromMs: span.toMs - excessMs, toMs: span.toMs }
+    if (wait.ms < excessMs && !this.#wasOverloaded(overdue)) return null
+    return `${wait.host} waited ${formatMs(wait.ms)} for ${cpuOf(wait)} in that time: ${reduceLoadHint}`
+  }
+
+  /** Whether delay can explain why an operation was slow, or why it failed. */
+  explains({ outcome, intendedMs, doneMs }: ClientOperation): boolean {
+    const excessMs = doneMs - intendedMs - this.#p99Ms
+    if (outcome === 'ok' && this.#outsideMs({ fromMs: intendedMs, toMs: doneMs }) >= excessMs) return true
+    return policy.starvationLookbacksMs.some((ms) =>
+      this.#wasOverloaded({ fromMs: Math.min(intendedMs, doneMs - ms), toMs: doneMs }),
+    )
+  }
+
+  #wasOverloaded(span: Span): boolean {
+    return this.#outsideMs(span) >= policy.overloadedRatio * (span.toMs - span.fromMs)
+  }
+
+  #outsideMs(span: Span): number {
+    return this.#longest(span, 'outsideMs')?.ms ?? 0
+  }
+
+  /** Containers wait concurrently, so their delays are never added. */
+  #longest(span: Span, part: 'waitMs' | 'outsideMs'): CpuWait | null {
+    let longest: CpuWait | null = null
+    for (const { host, intervals } of this.#hosts) {
+      const [service, site] = host.split('.')
+      const remotes = service === 'client' ? [] : this.#record.environment?.hosts
+      const remote = remotes?.find(({ sites }) => sites.some((each) => each === site))
+      const inside = intervals.slice(
+        firstAfter(intervals, span.fromMs, ({ toMs }) => toMs),
+        firstAfter(intervals, span.toMs, ({ fromMs }) => fromMs),
+      )
+      const ms = inside.reduce((sum, each) => sum + (each[part] * overlapMs(each, span)) / (each.toMs - each.fromMs), 0)
+      if (inside.length > 0 && (longest === null || ms > longest.ms))
+        longest = { host, ms, ...(remote && { remoteHost: remote.name }) }
+    }
+    return longest
+  }
+}

@@ -1,0 +1,133 @@
+// Determines which effects of writes were late, lost or repeated. contributing/measuring.md has the definitions.
+import type { Consistency } from '#schema/journal/consistency.ts'
+import type { EffectEvidence } from '#schema/load/effect.ts'
+import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { faultSpans, returnNsOf, timedFaults } from '../history/fault-spans.ts'
+import type { AckedWrite } from '../history/operations.ts'
+import type { DrillRecord } from '../record.ts'
+
+/** Times are in ms since the drill's origin. The effect appeared between `absentMs` and `foundMs`, which may be Infinity. */
+interface Wait {
+  readonly write: AckedWrite
+  readonly dueMs: number
+  readonly absentMs: number
+  readonly foundMs: number
+  /** The latest lookup did not find the effect, even if an earlier one did. */
+  readonly isMissing: boolean
+}
+
+export interface EffectResult extends Pick<EffectEvidence, 'backlog' | 'doubt'> {
+  readonly expected: number
+  /** One for each write that must have an effect. */
+  readonly waits: readonly Wait[]
+  /** Certainly absent when they were due, most overdue first. Excludes the skipped ones. */
+  readonly late: readonly Wait[]
+  /** Neither shown to be in time, nor to be late. */
+  readonly undecided: number
+  /** In time only because the limit started again after an outage. */
+  readonly postponed: number
+  /** Missing at the end, like the effects of all later writes. */
+  readonly outstanding: number
+  /** Missing at the end, although they or later ones had appeared. A broker may still deliver their jobs again. */
+  readonly skipped: number
+  /** The skipped effects that the backlog cannot account for. This is exact if it equals all that are missing. */
+  readonly lost: number
+  /** The keys with several effects; null if they cannot be counted. */
+  readonly repeated: readonly string[] | null
+  /** The longest time from the end of a fault until all earlier writes had their effect; null if none ended. */
+  readonly drainTime: Consistency['convergence']
+}
+
+const latest = (timesMs: readonly number[]): number => timesMs.reduce((max, ms) => Math.max(max, ms), -Infinity)
+
+/** No worker can deliver during an outage that the plan expects, or while a fault makes the effects unreadable. */
+function outagesOf(record: DrillRecord, { unreadable }: EffectEvidence): readonly Span[] {
+  const faults = faultSpans(record)
+  const expected = timedFaults(record).flatMap((fault) => {
+    const toNs = returnNsOf(fault)
+    return toNs === null ? [] : { fromNs: fault.firstNs, toNs }
+  })
+  return [...expected, ...unreadable]
+    .map((span) => spanSince(record.originNs, span))
+    .filter((span) => faults.some(({ fromMs, toMs }) => fromMs <= span.toMs && span.fromMs <= toMs))
+    .toSorted((left, right) => left.fromMs - right.fromMs)
+}
+
+function drainTimeOf(record: DrillRecord, waits: readonly Wait[]): EffectResult['drainTime'] {
+  const drains = faultSpans(record)
+    .filter(({ fault }) => !fault.permanent)
+    .map(({ fault, toMs }) => {
+      const fromMs = fault.mode === undefined ? toMs : sinceMs(record.originNs, fault.availableNs!)
+      const earlier = waits.filter(({ write }) => write.doneMs < fromMs)
+      const until = (side: 'absentMs' | 'foundMs') => Math.max(0, latest(earlier.map((wait) => wait[side])) - fromMs)
+      return { fromMs, minMs: until('absentMs'), maxMs: until('foundMs') }
+    })
+  const [longest] = drains.toSorted((left, right) => right.minMs - left.minMs)
+  if (longest === undefined) return null
+  const maxMs = latest(drains.map((drain) => drain.maxMs))
+  return maxMs === Infinity
+    ? { ...longest, maxMs: null, reason: 'effects are missing' }
+    : { ...longest, maxMs, reason: null }
+}
+
+/** @param writes those that must have an effect. @returns undefined if no effects were recorded */
+export function checkEffects(record: DrillRecord, writes: readonly AckedWrite[]): EffectResult | undefined {
+  const { originNs, stack, evidence } = record
+  if (stack.effect === undefined || evidence.effects === undefined) return undefined
+  const { withinMs, isListed } = stack.effect
+  const { byKey, backlog, doubt } = evidence.effects
+  const outages = outagesOf(record, evidence.effects)
+  const waits = writes.map((write): Wait => {
+    const { absentNs, foundNs, count } = byKey[write.key] ?? {}
+    let dueMs = write.doneMs + withinMs
+    for (const { fromMs, toMs } of outages) if (fromMs < dueMs) dueMs = Math.max(dueMs, toMs + withinMs)
+    const absentMs = absentNs ? sinceMs(originNs, absentNs) : write.sentMs
+    return { write, dueMs, absentMs, foundMs: foundNs ? sinceMs(originNs, foundNs) : Infinity, isMissing: !count }
+  })
+  const newestMs = latest(waits.flatMap(({ write, isMissing }) => (isMissing ? [] : write.sentMs)))
+  const isSkipped = ({ write, isMissing, foundMs }: Wait): boolean =>
+    isMissing && (foundMs < Infinity || (doubt === null && write.doneMs < newestMs))
+  const { skipped = [], others = [] } = Object.groupBy(waits, (wait) => (isSkipped(wait) ? 'skipped' : 'others'))
+  const lost = backlog === null || doubt !== null ? 0 : Math.max(0, skipped.length - backlog)
+  const excessOf = ({ absentMs, dueMs }: Wait): number => absentMs - dueMs
+  return {
+    expected: waits.length,
+    waits,
+    late: others.filter((wait) => excessOf(wait) > 0).toSorted((left, right) => excessOf(right) - excessOf(left)),
+    undecided: others.filter(({ absentMs, dueMs, foundMs }) => absentMs <= dueMs && foundMs > dueMs).length,
+    postponed: others.filter(({ write, dueMs, foundMs }) => foundMs > write.doneMs + withinMs && foundMs <= dueMs)
+      .length,
+    outstanding: others.filter(({ isMissing }) => isMissing).length,
+    skipped: skipped.length,
+    lost,
+    repeated: isListed ? Object.keys(byKey).filter((key) => byKey[key]!.count > 1) : null,
+    drainTime: drainTimeOf(record, lost === skipped.length ? others : waits),
+    backlog,
+    doubt,
+  }
+}
+
+/** The status 202 only promises later processing (RFC 9110, section 15.3.3). */
+export function hasAcceptedWrites({ operations }: DrillRecord): boolean {
+  return operations.some(({ kind, outcome, status }) => kind === 'write' && outcome === 'ok' && status === 202)
+}
+
+/**
+ * Returns the missing writes that a worker may still store. That needs a sign that the read depends on one, and no
+ * client may have found the key before.
+ */
+export function findUnprocessed(
+  record: DrillRecord,
+  missing: readonly AckedWrite[],
+  acks: readonly AckedWrite[],
+): readonly AckedWrite[] {
+  const { stack, operations, finalReads, evidence } = record
+  const isAccepted = hasAcceptedWrites(record)
+  const hasStopped = missing.at(-1) === acks.at(-1)
+  const isInBackground = finalReads.isDeferred ? isAccepted || hasStopped : isAccepted && stack.isReadIndirectly
+  if (!stack.effect?.isRead && !isInBackground) return []
+  // With `verify`, the read may find a write whose effect the query awaits.
+  const reads = stack.isReadIndirectly ? operations.filter(({ kind }) => kind === 'read') : []
+  const found = new Set(reads.flatMap(({ outcome, stale, key }) => (outcome === 'ok' && !stale ? key : [])))
+  return missing.filter(({ key }) => !found.has(key) && !evidence.effects?.byKey[key]?.foundNs)
+}

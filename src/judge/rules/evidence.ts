@@ -1,0 +1,13 @@
+// Shared by the rules that judge `record.evidence`, which only a running world can supply.
+import type { DrillRecord } from '../measure/record.ts'
+import { type Outcome, unknown } from './rule.ts'
+
+/** A drill that ended early may lack evidence. `drill-complete` already keeps it from passing. */
+export function whyNotCollected({ interruption }: DrillRecord, evidence: unknown): string | null {
+  return evidence === undefined && interruption !== null ? 'the drill ended early' : null
+}
+
+/** The outcome if any other drill lacks it. */
+export function notRecorded(): Outcome {
+  return unknown('the evidence is missing from the record')
+}

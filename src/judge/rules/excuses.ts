@@ -1,0 +1,139 @@
+// Causes other than the system under test that can explain a failure. They never change a metric.
+import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { isTimeout } from '#schema/load/operation.ts'
+import { formatMs } from '#schema/values.ts'
+import { isHostLoss } from '#schema/journal/journal.ts'
+import { describeExternalFault } from '../measure/format.ts'
+import { faultSpans } from '../measure/history/fault-spans.ts'
+import { isOutageCausedByStarvation } from '../measure/incidents/breakdowns.ts'
+import type { Drill } from '../measure/measure.ts'
+import type { DrillRecord } from '../measure/record.ts'
+import { reduceLoadHint } from '../measure/uncertainty/starvation.ts'
+import { policy } from '../policy.ts'
+import type { Excuse, Miss } from './rule.ts'
+
+interface ExcuseDefinition {
+  readonly summary: string
+  /** Describes the evidence if this cause can explain the miss; otherwise returns null. */
+  explain(miss: Miss, drill: Drill): string | null
+}
+
+const tooManyRequests = 429
+
+/** Docker's daemon resolves the name for each new connection, and its wait for a CPU is not measured. */
+function explainStalledDns({ evidence, operations, originNs, runbook }: DrillRecord, span: Span): string | null {
+  const { unmonitoredMs = 0 } = evidence
+  if (unmonitoredMs <= policy.maxUnmonitoredMs) return null
+  const failed = operations.filter(
+    ({ outcome, intendedNs }) => outcome !== 'ok' && isWithin(sinceMs(originNs, intendedNs), span),
+  )
+  const unconnected = failed.filter(
+    ({ sentNs, intendedNs, doneNs }) =>
+      sentNs === null && isTimeout(sinceMs(BigInt(intendedNs), doneNs), runbook.load.timeout),
+  )
+  if (unconnected.length === 0 || failed.length - unconnected.length >= policy.minFailures) return null
+  return `only new connections failed, and Docker, which resolves their names, stalled for ${formatMs(unmonitoredMs)}: ${reduceLoadHint}`
+}
+
+export function describeExemptAccount(account: string): string {
+  return `the app connects as ${account}, which a real read_only does not stop, so its writes to the old primary would be lost; use an account without administrative privileges`
+}
+
+function explainUntrueDemotion(record: DrillRecord, span: Span): string | null {
+  const overlapping = faultSpans(record).filter(({ fromMs, toMs }) => fromMs <= span.toMs && toMs >= span.fromMs)
+  for (const { fault } of overlapping) {
+    const { exemptAccount, hasUntrueRole } = fault.demotionDoubts ?? {}
+    if (exemptAccount !== undefined) return describeExemptAccount(exemptAccount)
+    if (hasUntrueRole)
+      return 'the app asked the server for its role, and the emulation gave an untrue answer; test this check in a real failover'
+  }
+  return null
+}
+
+export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
+  'outside-fault': {
+    summary:
+      'A fault that the runbook did not ask for was active or had just ended: one from outside, such as `docker pause`, or an emulated demotion that treated the app otherwise than a real one would.',
+    explain(miss, { context: { record } }) {
+      const certainMs = (miss.kind === 'delay' ? miss.certainMs : undefined) ?? Infinity
+      const details = faultSpans(record)
+        .filter(({ fault, fromMs }) => fault.outside && (!isHostLoss(fault) || fromMs <= certainMs))
+        .filter(({ fromMs, toMs }) => fromMs <= miss.toMs && toMs + policy.stableRecoveryMs >= miss.fromMs)
+        .map(({ fault }) => describeExternalFault(record, fault))
+      return details.length === 0
+        ? explainUntrueDemotion(record, miss)
+        : `with external interference: ${details.join('; ')}`
+    },
+  },
+
+  stall: {
+    summary:
+      'The machine or the WAN, which carries all client traffic, stalled. For a time limit, the stall must cover the excess.',
+    explain(miss, { context: { record } }) {
+      const lengthsMs = record.stalls
+        .filter(({ part, kind }) => part !== 'harness' && kind !== 'clock-step')
+        .map((stall) => spanSince(record.originNs, stall))
+        .filter(({ fromMs, toMs }) => fromMs <= miss.toMs && toMs >= miss.fromMs)
+        .map(({ fromMs, toMs }) => toMs - fromMs)
+      const totalMs = lengthsMs.reduce((sum, ms) => sum + ms, 0)
+      if (lengthsMs.length === 0 || (miss.kind === 'delay' && totalMs < miss.excessMs)) return null
+      return `the WAN stalled for ${formatMs(totalMs)} during this period`
+    },
+  },
+
+  cpu: {
+    summary:
+      'Other programs made a container wait for a CPU long enough to explain the excess. This never excuses a loss or a crash.',
+    explain(miss, { context, starvation }) {
+      const explainOutage = (span: Span): string | null =>
+        isOutageCausedByStarvation(context, starvation, span) ? starvation.excuse(span, 0) : null
+      if (miss.kind === 'delay') {
+        // Short waits can keep requests slow for much longer than their sum.
+        const overdue = { fromMs: miss.toMs - miss.excessMs, toMs: miss.toMs }
+        return starvation.excuse(miss, miss.excessMs) ?? (miss.isOutage ? explainOutage(overdue) : null)
+      }
+      if (miss.kind === 'outage') return explainOutage(miss) ?? explainStalledDns(context.record, miss)
+      if (miss.kind === 'event') return null
+      const remaining = miss.operations.filter((operation) => !starvation.explains(operation))
+      if (!miss.isTolerable(remaining)) return null
+      return `CPU starvation can explain ${miss.operations.length - remaining.length} of them: ${reduceLoadHint}`
+    },
+  },
+
+  'rate-limit': {
+    summary: 'The requests that failed were answered with status 429.',
+    explain(miss, { context: { record, operations } }) {
+      if (miss.kind === 'event') return null
+      const rejected = record.operations.filter(({ status }) => status === tooManyRequests)
+      const rejectedMs = new Set(rejected.map(({ intendedNs }) => sinceMs(record.originNs, intendedNs)))
+      // The limit may have prolonged an outage that a fault began.
+      const overdue = {
+        ...miss,
+        fromMs: Math.max(miss.fromMs, miss.toMs - (miss.kind === 'delay' ? miss.excessMs : policy.windowMs)),
+      }
+      const failed =
+        miss.kind === 'operations'
+          ? miss.operations
+          : operations.filter(({ outcome, intendedMs }) => outcome !== 'ok' && isWithin(intendedMs, overdue))
+      const remaining = failed.filter(({ intendedMs }) => !rejectedMs.has(intendedMs))
+      const isExplained = miss.kind === 'operations' ? miss.isTolerable(remaining) : remaining.length === 0
+      if (!isExplained || remaining.length === failed.length) return null
+      return 'the app limited the request rate (status 429); raise its limit, or lower --rate'
+    },
+  },
+
+  'host-loss': {
+    summary: 'A Docker host had been lost unexpectedly before the failure.',
+    explain(miss, { context: { record } }) {
+      const loss = record.faults.find((fault) => isHostLoss(fault) && fault.outside)
+      const certainMs = (miss.kind === 'delay' ? miss.certainMs : undefined) ?? miss.fromMs
+      if (loss === undefined || sinceMs(record.originNs, loss.firstNs) > certainMs) return null
+      return `host ${loss.target} had been lost`
+    },
+  },
+}
+
+/** The evidence of the first of these excuses that explains the miss; null if none does. */
+export function findExcuse(accepted: readonly Excuse[], miss: Miss, drill: Drill): string | null {
+  return accepted.map((name) => excuses[name].explain(miss, drill)).find((evidence) => evidence !== null) ?? null
+}

@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ns } from '#test/fixtures/histories.ts'
+import { plainRecord } from '#test/fixtures/plain-histories.ts'
+import { measure } from '#test/fixtures/measure.ts'
+import { resultOf } from '#schema/journal/rules.ts'
+import type { DrillRecord } from '../measure/record.ts'
+
+const clean = plainRecord(() => 'db1')
+
+function messagesOf(id: string, record: DrillRecord, runbook: Partial<DrillRecord['runbook']> = {}): string {
+  const { status, reason } = resultOf(measure({ ...record, runbook: { ...record.runbook, ...runbook } }), id)
+  return status === 'warning' ? reason : ''
+}
+
+void test('lost writes are a finding unless they miss the objective', () => {
+  assert.match(messagesOf('tolerated-loss', plainRecord(), { objectives: {} }), /database 320/)
+  assert.match(messagesOf('tolerated-loss', plainRecord(), { objectives: { rpo: 600_000 } }), /database 320/)
+  assert.equal(messagesOf('tolerated-loss', plainRecord(), { objectives: { rpo: 0 } }), '')
+  assert.equal(messagesOf('tolerated-loss', clean, { objectives: {} }), '')
+})
+
+void test('a skipped fault is a finding, and its heal is not', () => {
+  const step = { at: 'method[9]', fromNs: ns(1), toNs: ns(1), failed: null, action: null, skipped: 'unsupported' }
+  const steps = [...clean.steps, ...['fault', 'heal', 'wait-for'].map((kind) => ({ ...step, kind, title: kind }))]
+  assert.equal(messagesOf('skipped-steps', { ...clean, steps }), 'The step "fault" was skipped.')
+})
+
+void test('a fault on one of several standbys is a finding', () => {
+  const faults = clean.faults.map((fault) => ({ ...fault, requestedTarget: 'region of a standby' }))
+  assert.match(messagesOf('one-standby', { ...clean, faults }), /Only one standby.*--vary target=each/)
+  assert.equal(messagesOf('one-standby', { ...clean, faults, targetChoice: 0 }), '')
+})
+
+void test('names that outlived their services are a finding', () => {
+  const faults = clean.faults.map((fault) => ({ ...fault, keptNames: true }))
+  assert.match(messagesOf('kept-dns-names', { ...clean, faults }), /remove-names: true/)
+})
+
+void test('a fault that matched no traffic is more than a finding', () => {
+  for (const [matchedPackets, status] of [
+    [0, 'unknown'],
+    [1, 'pass'],
+  ] as const) {
+    const { rules } = measure({ ...clean, faults: clean.faults.map((fault) => ({ ...fault, matchedPackets })) })
+    assert.partialDeepStrictEqual(rules, [{ id: 'fault-tested', status }])
+  }
+})

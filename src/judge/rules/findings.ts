@@ -1,0 +1,425 @@
+// Findings: facts that do not affect the verdict, but that a reader needs in order to interpret it. The most important
+// come first.
+import { effectHint } from '#schema/load/effect.ts'
+import { findBusyWorkers, findUnexercised } from '#judge/measure/services/exercised.ts'
+import { isOfOptionalStores } from '#schema/faults/database-failover.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import { methodLeaves } from '#schema/runbook/runbook-steps.ts'
+import { connectionsOf } from '#judge/measure/services/pools.ts'
+import { heldIn } from '#schema/record/connections.ts'
+import { formatTiming } from '../measure/format.ts'
+import { countsTowardsRto, failoverOf, restoreSteps } from '../measure/incidents/causes.ts'
+import { hasCachedReads } from '../measure/history/downtime.ts'
+import { lateHealMs } from '../measure/history/fault-spans.ts'
+import type { Drill } from '../measure/measure.ts'
+import { policy } from '../policy.ts'
+import { hasAcceptedWrites } from '../measure/workloads/effect.ts'
+import { areasAbove, errorRateOf, formatErrorRate } from '../measure/metrics/error-rate.ts'
+import { compareSurvivorReads } from '../measure/metrics/loss.ts'
+import { describeRivalPrimaries } from '../measure/metrics/roles.ts'
+import { passesStage, sendsProbes } from '../measure/load-sample.ts'
+import { applyRule } from './apply.ts'
+import { appRecovery } from './objectives/app-recovery.ts'
+import { rpo } from './objectives/loss.ts'
+import { findKilledWorkers } from './objectives/effect.ts'
+import { demotionFindings } from './demotion.ts'
+import { finding, type Rule } from './rule.ts'
+
+const needsWrites = ({ context }: Drill) => (context.stack.isAvailabilityOnly ? 'the workload does not write' : null)
+
+function needsEmulation({ context }: Drill): string | null {
+  return context.record.faults.some(({ returnsBeforeHeal }) => returnsBeforeHeal) ? null : 'no failover was emulated'
+}
+
+function needsEmulatedWrites(drill: Drill): string | null {
+  if (isOfOptionalStores(drill.context.record)) return 'the store is optional'
+  return needsEmulation(drill) ?? needsWrites(drill)
+}
+
+/** Clients had to find out when the outages began, because firedrill did not cause them itself. */
+function needsObservedOutage({ context }: Drill): string | null {
+  const isObserved = context.causes.some(({ kind, requestedNs }) => kind === 'outage' || requestedNs)
+  return isObserved ? null : 'no outage of an external system was observed'
+}
+
+/** The services that a heal started, although Docker would not have. */
+export function manuallyStarted(faults: readonly FaultRecord[]): readonly string[] {
+  const healed = faults.filter(({ permanent }) => !permanent)
+  return [...new Set(healed.flatMap(({ withoutRestartPolicy = [] }) => withoutRestartPolicy))]
+}
+
+const lossFindings = [
+  finding({
+    id: 'tolerated-loss',
+    summary: 'No acknowledged write is lost without an objective that forbids it.',
+    remedy: 'To forbid a loss, set the objective `rpo: 0s`.',
+    notApplicable: needsWrites,
+    find(drill) {
+      const lost = Object.entries(drill.stores).flatMap(([name, { atLeast }]) => (atLeast ? `${name} ${atLeast}` : []))
+      const isForbidden = () => [rpo, appRecovery].some((rule) => applyRule(rule, drill, drill).status === 'fail')
+      if (lost.length === 0 || isForbidden()) return null
+      return `Acknowledged writes were lost (${lost.join(', ')}). To forbid that, set the objective rpo: 0s.`
+    },
+  }),
+  finding({
+    id: 'rpo-lower-bound',
+    summary: 'Every window of lost writes has a known start and end.',
+    remedy: 'Hold for longer before the fault, and after the recovery.',
+    notApplicable: needsWrites,
+    find: ({ stores }) =>
+      Object.values(stores).some(({ windowRange }) => windowRange?.highMs === null)
+        ? 'The RPO is only a lower bound: the loss reaches back to the first write, or lasts until the last.'
+        : null,
+  }),
+  finding({
+    id: 'conflict-loss',
+    summary: 'No acknowledged update is lost in a conflict without an objective that forbids it.',
+    remedy: 'To forbid that, set the objective `anomalies.lost-updates: 0`.',
+    notApplicable: ({ context }) => (context.consistency ? null : 'the workload has no conflicting writes'),
+    find({ context: { consistency, record }, stores }) {
+      const { count } = consistency!.lostUpdates
+      const conflicts = count - (Object.values(stores)[0]?.atLeast ?? 0)
+      const limit = record.runbook.objectives.anomalies?.['lost-updates']
+      if (conflicts <= 0 || (typeof limit === 'number' && count > limit)) return null
+      return `Acknowledged updates were lost in conflicts (${conflicts}), which the RPO does not include.`
+    },
+  }),
+  finding({
+    id: 'changed-by-heal',
+    summary: 'The heal neither brings back nor removes writes that the surviving regions were checked for.',
+    remedy: 'To measure the loss without the return of the region, give the fault `permanent: true`.',
+    notApplicable: ({ context }) => (context.record.survivorReads?.length ? null : 'the survivors were not read'),
+    find: ({ context }) =>
+      compareSurvivorReads(context).flatMap(({ faults, checked, missing, missingAtEnd }) => {
+        if (checked === 0 || missing === missingAtEnd) return []
+        const after =
+          missingAtEnd === null ? 'the final read failed' : `after it, ${missingAtEnd} of those were missing`
+        return `Before the heal of ${faults.join(', ')}, the survivors lacked ${missing} of ${checked} checked writes; ${after}.`
+      }),
+  }),
+  finding({
+    id: 'two-primaries',
+    summary: 'Two members never claim to be primary at the same time.',
+    remedy: 'Make a primary step down when it loses its majority, and start as a standby.',
+    notApplicable({ context: { stack } }) {
+      if (stack.hasEpochs) return 'epochs decide which primary may write'
+      return stack.hasPrimary ? null : 'the stack has no primary'
+    },
+    find: ({ context }) => describeRivalPrimaries(context),
+  }),
+]
+
+const availabilityFindings = [
+  finding({
+    id: 'rto-lower-bound',
+    summary: 'Service recovers before the drill ends the fault.',
+    remedy: 'Make the fault last longer, or give it `wait-out: true` if no failover is expected.',
+    find({ context, incidents }) {
+      const messages = incidents
+        .filter(({ cutOff, restored }) => cutOff.restored !== null && restored.ms !== null)
+        .filter(({ cause }) => !cause.hasNoOnset && countsTowardsRto(cause.kind) && !failoverOf(context.record, cause))
+        .map(({ cause, cutOff }) => `The RTO of ${cause.id} is a lower bound: ${cutOff.restored}.`)
+      if (messages.length === 0) return null
+      if (context.record.runbook.hasOpenMethod && incidents.some(({ cutOff }) => cutOff.isByCleanup))
+        return [...messages, 'Wait until service is back before you finish.']
+      return [...messages, 'Make the fault last longer, or give it wait-out: true if no failover is expected.']
+    },
+  }),
+  finding({
+    id: 'outage-on-heal',
+    summary: 'No heal causes an outage.',
+    remedy: 'Keep a returning member from forcing an election, or from receiving requests before it is ready.',
+    find: ({ incidents }) =>
+      incidents.flatMap(({ cause, restored }) =>
+        cause.kind === 'heal' && !cause.hasStayedDown ? `The ${cause.title}: ${formatTiming(restored)}.` : [],
+      ),
+  }),
+  finding({
+    id: 'standby-behind',
+    summary: 'After the drill, every standby catches up.',
+    remedy: 'Check which primary the standby follows.',
+    notApplicable: ({ context }) =>
+      Object.keys(context.record.finalReads.standbyLacks ?? {}).length === 0 ? 'no standby was read' : null,
+    find: ({ context }) =>
+      Object.entries(context.record.finalReads.standbyLacks!).flatMap(([standby, { length }]) =>
+        length === 0
+          ? []
+          : `The standby ${standby} lacks ${length} writes and was not catching up. Check which primary it follows.`,
+      ),
+  }),
+  finding({
+    id: 'stale-reads',
+    summary: 'No stale read is served without an objective that limits them.',
+    remedy: 'Set the objective `anomalies.stale-reads`.',
+    find({ context: { record, stack }, staleReads }) {
+      const isJudged =
+        stack.effect?.isRead === true || record.runbook.objectives.anomalies?.['stale-reads'] !== undefined
+      if (staleReads === 0 || isJudged) return null
+      if (stack.effect === undefined && (record.finalReads.isDeferred === true || hasAcceptedWrites(record)))
+        return `Reads missed acknowledged writes (${staleReads}), which suggests late background work. To judge it, ${effectHint}.`
+      return `Stale reads were served (${staleReads}). To limit them, set the objective anomalies.stale-reads.`
+    },
+  }),
+  finding({
+    id: 'same-primary',
+    summary: 'After an outage of an external system, another server acknowledges writes.',
+    remedy: 'Check that the primary really changed.',
+    notApplicable: needsObservedOutage,
+    find({ context: { acks } }) {
+      const [server, ...others] = new Set(acks.map(({ node }) => node))
+      if (!server || others.length > 0) return null
+      return `Only ${server} acknowledged writes, so no change of the primary was observed.`
+    },
+  }),
+  finding({
+    id: 'close-outages',
+    summary: 'The outages of an external system are at least 30 s apart.',
+    remedy: 'Leave 30 s between failovers.',
+    notApplicable: needsObservedOutage,
+    find: ({ context: { causes } }) =>
+      causes.some(({ t0Ms }, index) => t0Ms - (causes[index - 1]?.endMs ?? -Infinity) < policy.stableRecoveryMs)
+        ? 'Some outages were less than 30 s apart. If one failover caused them, its RTO spans them all.'
+        : null,
+  }),
+]
+
+const coverageFindings = [
+  finding({
+    id: 'reused-world',
+    summary: 'No earlier drill has changed the world.',
+    remedy: 'Repeat the drill with `--recreate`.',
+    find: ({ context }) =>
+      context.record.hadLeftoverState === true
+        ? 'An earlier drill changed this world, which may have affected the verdict. Repeat with --recreate.'
+        : null,
+  }),
+  finding({
+    id: 'writes-untested',
+    summary: 'A drill of an app tests its writes.',
+    remedy: 'Add a `write` request to the workload.',
+    notApplicable: needsEmulation,
+    find: ({ context }) =>
+      context.stack.isAvailabilityOnly
+        ? 'Writes were not tested, and may not have recovered: the workload has only a check.'
+        : null,
+  }),
+  finding({
+    id: 'cached-reads',
+    summary: 'No read finds its key while the database is down.',
+    remedy: 'Use a `read` that bypasses the cache.',
+    notApplicable: needsEmulatedWrites,
+    find: ({ context }) =>
+      context.record.faults.some((fault) => hasCachedReads(context, fault))
+        ? 'A cache answered reads while the database was down, so only writes and cache misses show the recovery.'
+        : null,
+  }),
+  finding({
+    id: 'emptied-tables',
+    summary: 'An emulated failover empties no table.',
+    remedy: 'Keep only disposable data in unlogged and MEMORY tables.',
+    notApplicable: needsEmulation,
+    find({ context: { record } }) {
+      const tables = [...new Set(record.faults.flatMap(({ emptiedTables = [] }) => emptiedTables))]
+      return tables.length === 0 ? null : `The failover emptied ${tables.join(', ')} (unlogged or MEMORY).`
+    },
+  }),
+  ...demotionFindings,
+  finding({
+    id: 'pool-untested',
+    summary: "The workload reaches the app's pools.",
+    remedy: 'Add a `write` request, and run the case `silent`.',
+    notApplicable: needsEmulation,
+    find: ({ context: { record, stack } }) =>
+      record.faults.flatMap((fault) => {
+        const { pool, store, mode } = fault
+        if (pool === undefined || store?.isOptional) return []
+        const { open, used } = pool
+        const held = heldIn(connectionsOf(record, fault))
+        if (mode === 'read-only' && held.length > 0 && held.every(({ state }) => state === 'idle'))
+          return 'Some read-only connections stayed idle, and were not tested.'
+        const mayBypassPool = store === undefined && used === 0 && (open > 0 || stack.isAvailabilityOnly)
+        return mayBypassPool
+          ? 'The workload used no lasting connection, so a pool for other requests was not tested.'
+          : []
+      }),
+  }),
+  finding({
+    id: 'retries-untested',
+    summary: 'An emulated failover drops the reply to a commit, so that the app may repeat the write.',
+    remedy: "Run the case `silent` with writes that reach the store, and name a superuser in the store's URL.",
+    notApplicable: needsEmulatedWrites,
+    find({ context: { record } }) {
+      if (record.faults.some(({ commitsInDoubt }) => commitsInDoubt)) return null
+      const error = record.faults.find(({ commitGateError }) => commitGateError)?.commitGateError
+      const cause = error === undefined ? '' : `, because the server could not hold one (${error})`
+      return `Retries were not tested: no commit was in doubt${cause}.`
+    },
+  }),
+  finding({
+    id: 'duplicates-unchecked',
+    summary: 'A drill of an app checks that no write was stored twice.',
+    remedy: 'Add a `verify.query` that returns a key once for each of its rows.',
+    notApplicable: needsEmulatedWrites,
+    find: ({ context: { record } }) =>
+      record.finalReads.primary !== null && record.finalReads.badRows?.duplicated === undefined
+        ? 'Duplicates were not checked, so a retry may have stored a write twice: the workload has no verify.query.'
+        : null,
+  }),
+  finding({
+    id: 'emulated',
+    summary: 'Every failover of the database is real.',
+    remedy: 'Drill the cluster itself, or measure a real failover with `watch`.',
+    find: (drill) =>
+      needsEmulation(drill) === null
+        ? "The database's own failover was emulated, so its real duration and data loss were not tested."
+        : null,
+  }),
+  finding({
+    id: 'own-client',
+    summary: 'The RTO includes the time that your client needs to reconnect.',
+    remedy: 'Send the workload through your app.',
+    find: ({ context }) =>
+      context.stack.hasOwnClient && context.causes.length > 0
+        ? "Your app's client was not tested: the RTO is that of firedrill's own, which reconnects automatically."
+        : null,
+  }),
+  finding({
+    id: 'skipped-steps',
+    summary: 'No optional step that would have tested something is skipped.',
+    remedy: 'The list of steps in the report gives the reason.',
+    find({ context: { record } }) {
+      // Waits, heals and the failback only follow up on other steps.
+      const failbacks = methodLeaves(record.runbook).flatMap(({ at, step }) =>
+        step.action?.kind === 'failback' ? at : [],
+      )
+      return record.steps
+        .filter(({ at }) => at.startsWith('method') && !failbacks.includes(at))
+        .filter(({ kind }) => !['wait-for', 'hold', 'heal'].includes(kind))
+        .flatMap(({ title, skipped }) => (skipped === undefined ? [] : `The step "${title}" was skipped.`))
+    },
+  }),
+  finding({
+    id: 'not-covered',
+    summary: 'No service of the stack is beyond the reach of the faults.',
+    remedy: 'Place the named services in regions.',
+    find: ({ context }) => context.stack.notCovered.map((part) => `The drill did not test ${part}.`),
+  }),
+  finding({
+    id: 'one-standby',
+    summary: 'A fault on `a standby` is tried on each of them.',
+    remedy: 'Use `--vary target=each`.',
+    find({ context: { record, stack } }) {
+      const targets = new Set(
+        record.faults.flatMap((own) => (own.requestedTarget?.endsWith('a standby') ? own.target : [])),
+      )
+      const hasSeveralStandbys = stack.hasPrimary && record.runbook.topology.regions.length >= 3
+      if (record.targetChoice !== undefined || targets.size !== 1 || !hasSeveralStandbys) return null
+      return `Only one standby was tried (${[...targets].join()}). Others may behave differently; use --vary target=each.`
+    },
+  }),
+  finding({
+    id: 'kept-dns-names',
+    summary: 'The DNS names of dead services disappear, as they do under Compose.',
+    remedy: 'Give the fault `remove-names: true`.',
+    find: ({ context }) =>
+      context.record.faults.some(({ keptNames }) => keptNames)
+        ? 'Dead services kept their DNS names, unlike under Compose. Give the fault remove-names: true to test that.'
+        : null,
+  }),
+  finding({
+    id: 'kept-addresses',
+    summary: 'Killed services return at other addresses, as they may under Compose.',
+    remedy: 'Run `container-replacement`, or give the fault `new-address: true`.',
+    find: ({ context }) =>
+      context.record.faults.some(({ keptAddresses, permanent }) => keptAddresses && !permanent)
+        ? 'Killed services kept their addresses. Give the fault new-address: true to test a change.'
+        : null,
+  }),
+  finding({
+    id: 'manual-start',
+    summary: 'No service needs an operator to start it after a `power-loss`.',
+    remedy: 'Set `restart: unless-stopped`, and run `host-reboot`.',
+    find({ context }) {
+      const names = manuallyStarted(context.record.faults).join(', ')
+      return names === '' ? null : `The heal started ${names}. Without a restart policy, that needs an operator.`
+    },
+  }),
+]
+
+const serviceFindings = [
+  finding({
+    id: 'jobs-unchecked',
+    summary: 'If an app has a busy worker, the drill counts its jobs.',
+    remedy: 'Add an `effect` to the workload.',
+    notApplicable: ({ context: { stack } }) =>
+      stack.writeHosts === undefined ? 'the workload does not write to an app' : null,
+    find(drill) {
+      const { record, stack } = drill.context
+      // The rule `effect` reports a killed worker.
+      if (stack.effect !== undefined || findKilledWorkers(drill).length > 0) return null
+      const workers = findBusyWorkers(record)
+      if (workers.length === 0) return null
+      return `Any jobs that ${workers.join(', ')} lost were not counted. To count them, add an "effect" to the workload.`
+    },
+  }),
+  finding({
+    id: 'unexercised-services',
+    summary: 'The workload causes traffic to or from every service.',
+    remedy: 'Add requests that need the named services.',
+    notApplicable: ({ context: { record } }) =>
+      findUnexercised(record) === null ? "the workload's traffic was not counted" : null,
+    find({ context: { record } }) {
+      const names = findUnexercised(record)!
+      return names.length === 0 ? null : `The workload did not exercise ${names.join(', ')}.`
+    },
+  }),
+]
+
+const sampleFindings = [
+  finding({
+    id: 'small-sample',
+    summary:
+      'The sample passes a stage, or the 95 % interval of its error rate lies on one side of the limit. No area has a doubtful rate.',
+    remedy: 'Raise `load.sample`, or watch for longer after the recovery.',
+    find({ context: { record, thresholds }, sample }) {
+      const limit = 1 - thresholds.successRate
+      const messages = areasAbove(sample, limit)
+        .filter(({ rate }) => rate.low <= limit)
+        .map(({ area, rate }) => `In ${area}, ${formatErrorRate(rate)}, which may exceed the limit.`)
+      const overall = errorRateOf(sample)
+      const remedy = record.runbook.hasUnannouncedFaults ? 'watch for longer after the recovery' : 'raise load.sample'
+      // The drill takes no full sample of an app that has missed `app-recovery`.
+      if (overall === null || (lateHealMs(record) < Infinity && !record.evidence.finalWait)) return messages
+      if (!passesStage(overall.failed, overall.operations, limit) && overall.low < limit && limit < overall.high)
+        messages.unshift(`The error rate's interval includes its limit. To narrow it, ${remedy}.`)
+      return messages
+    },
+  }),
+  finding({
+    id: 'no-probes',
+    summary: 'If no loss is allowed, probe writes just before each fault reveal even a short replication lag.',
+    remedy: 'Use the `set` workload, with probes.',
+    notApplicable: needsWrites,
+    find: ({ context: { record, causes } }) =>
+      record.runbook.objectives.rpo === 0 && causes.length > 0 && !sendsProbes(record.runbook)
+        ? 'No probe writes were sent, so a short replication lag may have lost nothing by chance.'
+        : null,
+  }),
+  finding({
+    id: 'backup-age',
+    summary: 'The RPO does not depend on the age that a backup happened to have.',
+    remedy: 'Compare the objective with the interval between backups.',
+    find: ({ context }) =>
+      restoreSteps(context.record).length > 0
+        ? "The RPO depends on the backup's age at this fault. At worst, that is a whole backup interval."
+        : null,
+  }),
+]
+
+export const findingRules: readonly Rule[] = [
+  ...lossFindings,
+  ...availabilityFindings,
+  ...coverageFindings,
+  ...serviceFindings,
+  ...sampleFindings,
+]

@@ -1,0 +1,262 @@
+// How an app recovered from each emulated database failover, and from each other fault that the plan waits out.
+import { hasBacklog } from '#judge/measure/services/backlog.ts'
+import { findUnexercised } from '#judge/measure/services/exercised.ts'
+import { isOfOptionalStores } from '#schema/faults/database-failover.ts'
+import { isNamedRequest } from '#schema/load/http-template.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
+import type { Impact } from '#schema/journal/rules.ts'
+import { appRecoveryLimitMs } from '#schema/runbook/runbook.ts'
+import { emulatedFailovers, timedFaultIds } from '#schema/runbook/runbook-steps.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import type { AppRecovery } from '../../measure/app-recoveries.ts'
+import { formatTiming } from '../../measure/format.ts'
+import { bypassDatabase, countMisses, downtimeOf, readsBypassDatabase } from '../../measure/history/downtime.ts'
+import { exitsDuring } from '../../measure/history/exits.ts'
+import { timedFaultOf } from '../../measure/incidents/causes.ts'
+import { recoveryIn, requestOf, requestSeries } from '../../measure/incidents/series.ts'
+import { percentile } from '../../measure/incidents/windows.ts'
+import type { Drill } from '../../measure/measure.ts'
+import { compareWithLimit, worstFirst } from '../../measure/timing.ts'
+import { policy } from '../../policy.ts'
+import { findDisruption } from '../continuity.ts'
+import { describeExemptAccount } from '../excuses.ts'
+import { fail, type Miss, type Outcome, pass, provisional, type Rule, unknown } from '../rule.ts'
+import { isHopelessOutage } from '../observation-time.ts'
+import { withJobDefects } from './effect.ts'
+import { atMostMs } from './objective.ts'
+
+const backlogHint = 'the app had reconnected, but was overloaded; try a lower load.rate'
+
+/** Unlike the other objectives, it has a limit for a failover even if the runbook sets none. */
+export const appRecovery = {
+  id: 'app-recovery',
+  kind: 'objective',
+  summary:
+    'Once the database is back from a `database-failover`, the app recovers within the limit, with no crash, second outage or missing data. While an optional store is down, it keeps serving. A stated limit also applies after each `wait-out` fault.',
+  remedy:
+    'Set timeouts that close their connection and resend no write, handle errors of idle connections, and discard broken ones.',
+  excusedBy: ['outside-fault', 'cpu', 'rate-limit'],
+  target({ context: { record } }) {
+    const { runbook } = record
+    const limitMs = runbook.objectives['app-recovery']
+    if (emulatedFailovers(runbook).length === 0) return limitMs === undefined ? undefined : atMostMs(limitMs)
+    if (isOfOptionalStores(record)) return 'service continues'
+    return `${atMostMs(appRecoveryLimitMs(runbook.objectives))}, with no crash, second outage or missing data`
+  },
+  notApplicable: ({
+    context: {
+      record: { runbook },
+    },
+  }) =>
+    emulatedFailovers(runbook).length + timedFaultIds(runbook).length === 0
+      ? 'the runbook has no database-failover, and no limit for a wait-out fault'
+      : null,
+  judge(drill) {
+    const { incidents, appRecoveries, context } = drill
+    const unreturned = incidents
+      .filter((incident) => appRecoveries.every((recovery) => recovery.incident !== incident))
+      .flatMap(({ cause }) => timedFaultOf(context.record, cause) ?? [])
+    const outcomes = [
+      ...unreturned.map(({ id, returnsBeforeHeal }) => ({
+        ...unknown(`unknown: the ${returnsBeforeHeal ? 'failover' : 'end of the fault'} could not be verified`),
+        subject: id,
+      })),
+      ...worstFirst(appRecoveries, ({ timing }) => timing).map((recovery) => ({
+        ...judgeRecovery(drill, recovery),
+        subject: recovery.fault.id,
+      })),
+    ]
+    return outcomes.length > 0 ? outcomes : unknown('not measured: there was no failover or other fault')
+  },
+} as const satisfies Rule
+
+interface Defect {
+  readonly impact: Impact
+  readonly text: string
+}
+
+/** The heal of an emulated failover closes the broken connections, so that nothing after it is evidence. */
+function observedUntilMs({ context: { record } }: Drill, { fault, incident }: AppRecovery): number {
+  return fault.returnsBeforeHeal && fault.healBeganNs ? sinceMs(record.originNs, fault.healBeganNs) : incident.untilMs
+}
+
+function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
+  const { incident, fault, backMs, dueMs, timing, isLate, relapses } = recovery
+  const exemptAccount = fault.demotionDoubts?.exemptAccount
+  if (exemptAccount !== undefined) return unknown(describeExemptAccount(exemptAccount))
+  const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
+  const comparison = compareWithLimit(timing, limitMs)
+  const time = describeRecovery(recovery)
+  const isHopeless = isHopelessOutage(drill, timing, limitMs, { marginMs: policy.minOutageMs, minMs: 0 })
+  const outages: Impact[] = []
+  if (isLate) outages.push(timing.ongoingOutageMs === null ? 'slow' : 'down')
+
+  const defect = findDefect(drill, recovery)
+  if (defect !== null) {
+    const miss: Miss = { kind: 'event', fromMs: incident.cause.t0Ms, toMs: incident.untilMs }
+    const impacts = defect.impact === 'crash' ? [defect.impact] : [...outages, defect.impact]
+    const hasCrashed = defect.impact === 'crash' && drill.context.load.toMs > backMs + policy.windowMs
+    return { ...fail(`${defect.text}; ${time}`, [miss]), impacts, isDecisive: hasCrashed || isHopeless }
+  }
+  if (fault.store?.isOptional) return { ...judgeOptionalStore(drill, recovery), impacts: ['degraded'] }
+  const details: string[] = []
+  const misses = relapses.map(({ cause, restored, untilMs }): Miss => ({
+    kind: 'outage',
+    fromMs: cause.t0Ms,
+    toMs: Math.min(cause.t0Ms + restored.highMs, untilMs),
+  }))
+  if (relapses.length > 0) {
+    details.unshift('went down again')
+    outages.push('down')
+  }
+  // A late recovery has no such name, so a plan cannot accept it as known.
+  let defectNames: readonly string[] | undefined
+  if (isLate) {
+    const down = findDownRequests(drill, recovery)
+    if (down.areOthersUp) details.push(`${down.names.join(', ')} kept failing`)
+    if (down.names.length > 0) defectNames = down.names.map((name) => `request ${name} does not recover`)
+    if (hasBacklog(drill.context.record, fault)) details.push(backlogHint)
+    const toMs = backMs + timing.lowMs
+    misses.push({ kind: 'delay', fromMs: backMs, toMs, excessMs: toMs - dueMs, isOutage: true })
+  }
+  // A recovery in time must not hide the reason for the failure.
+  const parts = timing.unknown === null ? [time, ...details] : [...details, `the time is ${time}`]
+  const reason = comparison === 'within' ? `${details.join('; ')}, although requests ${time}` : parts.join('; ')
+  if (misses.length > 0) {
+    const failure = { ...fail(reason, misses), impacts: outages, defects: defectNames, isDecisive: isHopeless }
+    // At first the excess over the limit is so small that any wait for a CPU would excuse it.
+    return timing.ongoingOutageMs === null ? failure : whileDown(fault, failure)
+  }
+  return judgeEvidence(drill, recovery)
+}
+
+/** An emulated failover is awaited while it is active, by `hold` with `until`. */
+function whileDown({ returnsBeforeHeal }: FaultRecord, outcome: Outcome): Outcome {
+  return returnsBeforeHeal ? outcome : provisional(outcome, 'requests have not succeeded for long enough')
+}
+
+/** Passes a recovery without a certain failure, unless the evidence leaves a doubt. */
+function judgeEvidence(drill: Drill, recovery: AppRecovery): Outcome {
+  const { fault, backMs, dueMs, timing, lateErrors } = recovery
+  const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
+  const time = describeRecovery(recovery)
+  const healMs = observedUntilMs(drill, recovery)
+  if (timing.unknown !== null) return unknown(timing.unknown)
+  if (lateErrors !== undefined) return unknown(`${time}; repeat the case to rule out a broken connection`)
+  if (timing.highMs === Infinity) {
+    const undecided = unknown(`${time}; hold for longer, without "until"`)
+    return drill.context.load.toMs < dueMs + policy.maxOutagePauseMs ? whileDown(fault, undecided) : undecided
+  }
+  const missesSince = (fromMs: number): number => countMisses(drill.context, { fromMs, toMs: healMs })
+  if (missesSince(backMs + timing.highMs) > 0) {
+    const doubt = unknown(
+      'reads still missed existing keys after requests succeeded again; the app may hide database errors',
+    )
+    return missesSince(drill.context.load.toMs - policy.windowMs) > 0 ? whileDown(fault, doubt) : doubt
+  }
+  if (fault.returnsBeforeHeal) {
+    const findUseDoubt = fault.store === undefined ? findRequestDoubt : findTrafficDoubt
+    const doubt = findUseDoubt(drill, fault) ?? findRecoveryDoubt(drill, fault, healMs)
+    if (doubt !== null) return unknown(doubt)
+  }
+  if (compareWithLimit(timing, limitMs) === 'within') return pass(time)
+  return timing.highMs > limitMs ? unknown(time) : withJobDefects(drill, unknown(time))
+}
+
+function describeRecovery({ timing, lateErrors, fault }: AppRecovery): string {
+  if (lateErrors !== undefined) {
+    const { servedAfterMs, bad, total } = lateErrors
+    return `served again after ${formatMs(servedAfterMs)}, but ${bad} of ${total} later requests failed or were slow`
+  }
+  const event = fault.returnsBeforeHeal ? `${fault.store?.service ?? 'the database'} returned` : 'the fault ended'
+  if (timing.ongoingOutageMs !== null) return `still down ${formatMs(timing.lowMs)} after ${event}`
+  const isMeasured = timing.unknown === null && timing.unverified === undefined
+  return isMeasured ? `recovered ${formatTiming(timing)} after ${event}` : formatTiming(timing)
+}
+
+/** The names of the requests whose own series is still in an outage, and whether any other one works. */
+function findDownRequests({ context }: Drill, { backMs, incident }: AppRecovery) {
+  const span = { fromMs: backMs, toMs: incident.untilMs }
+  const all = [...new Set(context.operations.map(requestOf))]
+  const names = all.filter((name) => recoveryIn(requestSeries(context, name), span).ongoingOutageMs !== null)
+  return { names, areOthersUp: names.length > 0 && names.length < all.length && all.some(isNamedRequest) }
+}
+
+/**
+ * Describes a crash or missing data, which counts even if requests succeeded in time; null if there is none. Any other
+ * fault than a failover may itself end processes and lose writes.
+ */
+function findDefect(drill: Drill, recovery: AppRecovery): Defect | null {
+  const { record, lostByCause } = drill.context
+  const { incident, fault, dueMs } = recovery
+  if (fault.returnsBeforeHeal) {
+    const [exit] = exitsDuring(record, fault)
+    if (exit !== undefined) return { impact: 'crash', text: `${exit.container} exited` }
+    const lost = [...lostByCause].find(([cause]) => cause?.id === incident.cause.id)?.[1]
+    if (lost !== undefined)
+      return { impact: 'missing-data', text: `${formatCount(lost.length, 'acknowledged write')} lost` }
+  }
+  const misses = countMisses(drill.context, { fromMs: dueMs, toMs: observedUntilMs(drill, recovery) })
+  return misses > 0 ? { impact: 'missing-data', text: `${formatCount(misses, 'read')} missed existing keys` } : null
+}
+
+/** Service must continue while an optional store is down, and when it returns. */
+function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecovery): Outcome {
+  const { record, operations, thresholds } = drill.context
+  const store = fault.store!.service
+  const down = { fromMs: sinceMs(record.originNs, fault.firstNs), toMs: backMs }
+  const disruption =
+    findDisruption(drill, down, `while ${store} was down`) ??
+    findDisruption(drill, { fromMs: backMs, toMs: incident.untilMs }, `after ${store} returned`)
+  if (disruption !== null) return disruption
+  const doubt = findTrafficDoubt(drill, fault)
+  if (doubt !== null) return unknown(doubt)
+  // A later request is in time even if it waits for the store's return.
+  const patienceMs = Math.min(thresholds.p99Ms, record.runbook.load.timeout)
+  const requests = operations.filter(({ intendedMs, shed }) => !shed && isWithin(intendedMs, down))
+  const needed = Math.min(policy.cellSamples, (record.runbook.load.rate * policy.windowMs) / 1000)
+  if (requests.filter(({ intendedMs }) => intendedMs + patienceMs < backMs).length < needed)
+    return unknown(
+      `too few requests could have waited ${formatMs(patienceMs)} for ${store}; raise downtime or load.rate`,
+    )
+  const latenciesMs = requests.map(({ intendedMs, doneMs }) => doneMs - intendedMs)
+  return pass(`kept serving without ${store}, p99 ${formatMs(percentile(latenciesMs, 1 - policy.slowRatio))}`)
+}
+
+/** Describes why the traffic does not show that the fault tested the app; null if it does. */
+function findTrafficDoubt({ context }: Drill, fault: FaultRecord): string | null {
+  const store = fault.store!.service
+  const unexercised = findUnexercised(context.record)
+  if (unexercised === null) return `the traffic to ${store} could not be counted`
+  if (!unexercised.includes(store)) return null
+  return `${store} was not tested: the workload does not reach it; add a request that does, or remove it from "stores"`
+}
+
+/** Describes why the requests do not show that they need the main database; null if they do. */
+function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null {
+  const { record, account } = context
+  const operations = [...context.operations, ...account.probes].filter(({ shed }) => !shed)
+  const down = downtimeOf(context, fault)
+  // A health check may be cached briefly, and an app that writes may serve its reads from a cache.
+  const secondHalf = { ...down, fromMs: (down.fromMs + down.toMs) / 2 }
+  const relevantKind = record.runbook.load.reads === 1 ? 'read' : 'write'
+  const sent = operations.filter(({ kind, sentMs }) => kind === relevantKind && isWithin(sentMs, secondHalf))
+  if (sent.length === 0) return 'too few requests while the database was down; raise load.rate'
+  // A write that only enqueues a job needs no database.
+  if (!record.stack.effect?.isRead && bypassDatabase(sent, down.toMs))
+    return relevantKind === 'write'
+      ? 'requests succeeded while the database was down; the app acknowledges writes that it has not stored, or does not use this database over TCP'
+      : readsBypassDatabase
+  return null
+}
+
+/** Describes why successful requests do not show that the app recovered; null if they do. */
+function findRecoveryDoubt({ context }: Drill, fault: FaultRecord, healMs: number): string | null {
+  const { faults, originNs } = context.record
+  const period = { fromMs: sinceMs(originNs, fault.firstNs), toMs: healMs }
+  const kill = faults.find(
+    ({ killsProcesses, firstNs }) => killsProcesses && isWithin(sinceMs(originNs, firstNs), period),
+  )
+  return kill === undefined ? null : `${kill.target} was restarted, so the app may not recover without help`
+}

@@ -1,0 +1,106 @@
+// The background work of each write. Its limit is part of the workload, so it applies to every runbook.
+import { findBusyWorkers } from '#judge/measure/services/exercised.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import { formatConvergence } from '../../measure/format.ts'
+import type { Drill } from '../../measure/measure.ts'
+import type { EffectResult } from '../../measure/workloads/effect.ts'
+import { notRecorded, whyNotCollected } from '../evidence.ts'
+import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule.ts'
+
+/** Only the backlog can show that a missing effect is lost. */
+function describeMissing({ outstanding, skipped, lost, backlog, doubt }: EffectResult): string {
+  const missing = outstanding + skipped
+  if (doubt !== null) return missing === 0 ? doubt : `${missing} not seen, and ${doubt}`
+  if (lost === missing) return `${lost || 'none'} lost`
+  if (backlog !== null) {
+    const counts = `${missing} not done and ${formatCount(backlog, 'job')} still queued`
+    return lost === 0 ? counts : `${counts}, so at least ${lost} lost`
+  }
+  const parts = outstanding === 0 ? [] : [`the last ${outstanding} still not done`]
+  if (skipped > 0) parts.push(`${skipped} missing, either lost or awaiting redelivery (effect.backlog tells which)`)
+  return parts.join('; ')
+}
+
+function describe(result: EffectResult): string {
+  const { expected, late, undecided, postponed, skipped, repeated, drainTime } = result
+  const [worst] = late
+  const parts: string[] = []
+  if (worst !== undefined)
+    parts.push(`${late.length} of ${expected} late, the worst by at least ${formatMs(worst.absentMs - worst.dueMs)}`)
+  else
+    parts.push(
+      `${expected - undecided - skipped} of ${expected} in time${postponed > 0 ? ' apart from the outage' : ''}`,
+    )
+  if (undecided > 0) parts.push(`${undecided}${worst ? ' more' : ''} possibly late`)
+  parts.push(describeMissing(result))
+  if (repeated?.length) parts.push(`${repeated.length} repeated, such as ${repeated[0]}`)
+  if (drainTime?.reason === null && drainTime.minMs > 0) parts.push(`drained in ${formatConvergence(drainTime)}`)
+  return parts.join('; ')
+}
+
+/**
+ * The busy workers that were the only targets of a kill. No request waits for them, so only an effect shows the damage.
+ * A change of address tests a service's callers instead.
+ */
+export function findKilledWorkers({ context: { record, stack } }: Drill): readonly string[] {
+  if (stack.writeHosts === undefined) return []
+  const workers = findBusyWorkers(record)
+  const victims = record.faults
+    .filter(({ killsProcesses, background, moved }) => killsProcesses && !background && !moved)
+    .map(({ targets }) => targets.map(({ service }) => service))
+  return [...new Set(victims.filter((names) => names.every((name) => workers.includes(name))).flat())]
+}
+
+/** The names under which a plan can list the failures of jobs as known. A repeated effect has none. */
+function defectsOf({ skipped, outstanding, late, repeated }: EffectResult): readonly string[] | undefined {
+  const names = skipped > 0 ? ['jobs are lost'] : []
+  if (late.length > 0) names.push(outstanding > 0 ? 'jobs do not resume' : 'jobs are late')
+  return names.length === 0 || repeated?.length ? undefined : names
+}
+
+/** Without its job, a write that a worker stores is missing too. If no other is, an outcome about loss has the same defects. */
+export function withJobDefects({ context: { stack, effects, acks } }: Drill, outcome: Outcome): Outcome {
+  const lacksOnlyJobs =
+    stack.effect?.isRead && effects?.expected === acks.length && effects.skipped + effects.outstanding > 0
+  return lacksOnlyJobs && outcome.status !== 'pass' ? { ...outcome, defects: defectsOf(effects) } : outcome
+}
+
+export const effect: Rule = {
+  id: 'effect',
+  kind: 'objective',
+  summary: 'The `effect` of each acknowledged write appears within its limit, and is neither lost nor repeated.',
+  remedy: 'Make the worker reconnect and retry, acknowledge jobs after they are done, and make them idempotent.',
+  excusedBy: ['outside-fault', 'stall', 'cpu'],
+  target: ({ context: { stack } }) => stack.effect && `within ${formatMs(stack.effect.withinMs)}`,
+  notApplicable(drill) {
+    const { stack, record } = drill.context
+    if (stack.effect !== undefined) return whyNotCollected(record, record.evidence.effects)
+    return findKilledWorkers(drill).length > 0 ? null : 'the workload has no effect'
+  },
+  judge(drill) {
+    const { stack, effects, missing } = drill.context
+    if (stack.effect === undefined)
+      return unknown(
+        `killing ${findKilledWorkers(drill).join(', ')} may have lost jobs; add an "effect" to the workload`,
+      )
+    if (effects === undefined) return notRecorded()
+    const { expected, late, undecided, skipped, repeated, doubt, backlog } = effects
+    if (expected === 0) return unknown('no acknowledged write remained')
+    const reason = describe(effects)
+    const defects = defectsOf(effects)
+    if (skipped > 0 || repeated?.length) return { ...fail(reason), defects }
+    const misses = late.map(({ write, absentMs, dueMs }): Miss => ({
+      kind: 'delay',
+      fromMs: write.doneMs,
+      toMs: absentMs,
+      excessMs: absentMs - dueMs,
+    }))
+    if (misses.length > 0) return { ...fail(reason, misses), defects }
+    if (missing !== null) return unknown(`${reason}, but ${missing}`)
+    if (undecided > 0 || doubt !== null) return unknown(reason)
+    if (!backlog) return pass(reason)
+    return unknown(
+      `${formatCount(backlog, 'job')} still queued could repeat an effect; shorten the broker's redelivery timeout, or omit unrelated jobs from effect.backlog`,
+    )
+  },
+}

@@ -1,0 +1,85 @@
+// The objectives for acknowledged writes that were lost. Nothing excuses a loss.
+import { worstStatus } from '#schema/journal/rules.ts'
+import { methodLeaves } from '#schema/runbook/runbook-steps.ts'
+import { formatLossWindow, formatLostProbes } from '../../measure/format.ts'
+import type { Drill } from '../../measure/measure.ts'
+import { compareWithLimit, measuredTiming } from '../../measure/timing.ts'
+import type { StoreLossMetrics } from '../../measure/uncertainty/uncertainty.ts'
+import { fail, type Outcome, pass, unknown } from '../rule.ts'
+import { withJobDefects } from './effect.ts'
+import { atMostMs, objective } from './objective.ts'
+import { noRecovery } from './recovery.ts'
+
+export const noLoss = 'no acknowledged write lost'
+const noStore = 'not measured: the workload does not write'
+
+export const rpo = objective({
+  id: 'rpo',
+  summary: 'In every store, the longest window of lost acknowledged writes is within the limit. `0` allows no loss.',
+  remedy: 'Replicate synchronously, and promote only a replica that has every acknowledged write.',
+  excusedBy: [],
+  target: (limitMs) => (limitMs === 0 ? noLoss : atMostMs(limitMs)),
+  judge: (drill, limitMs) => withJobDefects(drill, judgeStores(drill, limitMs)),
+})
+
+function judgeStores({ stores }: Drill, limitMs: number): Outcome {
+  const names = Object.keys(stores)
+  const losses = Object.values(stores)
+  const [first] = losses
+  if (first === undefined) return unknown(noStore)
+  const isAlike = (loss: StoreLossMetrics): boolean =>
+    loss.lostCount === null && loss.atLeast === 0 && loss.unknown === first.unknown
+  if (losses.every(isAlike)) return unknown(`${names.join(', ')} unknown: ${first.unknown ?? 'not measured'}`)
+  const outcomes = losses.map((loss) => judgeStore(loss, limitMs))
+  return {
+    status: worstStatus(outcomes.map(({ status }) => status)),
+    reason: outcomes.map(({ reason }, index) => `${names[index]} ${reason}`).join(', '),
+  }
+}
+
+function judgeStore(loss: StoreLossMetrics, limitMs: number): Outcome {
+  const { lostCount, windowMs, windowRange, atLeast } = loss
+  const isForbidden = limitMs === 0
+  if (lostCount === null) {
+    const text = `unknown (${loss.unknown ?? 'not measured'})${atLeast > 0 ? `, at least ${atLeast} lost` : ''}`
+    return isForbidden && atLeast > 0 ? fail(text) : unknown(text)
+  }
+  if (lostCount > 0 && windowMs === null) {
+    const text = `${lostCount} lost outside any incident`
+    return isForbidden ? fail(text) : unknown(text)
+  }
+  // Without an upper bound, writes from before the load were lost.
+  if (lostCount === 0 && windowRange?.highMs !== null) return pass('0')
+  const text = `${lostCount} lost${formatLostProbes(loss)}, ${formatLossWindow(loss)}`
+  const window = measuredTiming(windowMs ?? 0, windowRange?.lowMs, windowRange?.highMs ?? Infinity)
+  const comparison = compareWithLimit(window, limitMs)
+  if (isForbidden || comparison === 'above') return fail(text)
+  return comparison === 'within' ? pass(text) : unknown(text)
+}
+
+export const lostWrites = objective({
+  id: 'lost-writes',
+  summary: 'At least this many acknowledged writes are lost, in a drill that is meant to demonstrate a loss.',
+  remedy: 'Raise `load.rate`, or increase the replication lag before the fault.',
+  excusedBy: [],
+  target: (min) => `at least ${min} found`,
+  notApplicable: ({ context: { record } }) =>
+    methodLeaves(record.runbook).flatMap(({ step }) => (step.fault && step.skipped) ?? [])[0] ?? null,
+  judge(drill, min) {
+    const [loss] = Object.values(drill.stores)
+    if (loss === undefined) return unknown(noStore)
+    if (loss.lostCount === null) {
+      const text = `unknown: ${loss.unknown ?? 'not measured'}; at least ${loss.atLeast}`
+      return loss.atLeast >= min ? pass(text) : unknown(text)
+    }
+    const obstacle = whyNothingCouldBeLost(drill)
+    const text = obstacle === null ? `${loss.lostCount}` : `${loss.lostCount}: ${obstacle}`
+    if (loss.lostCount >= min) return pass(text)
+    return obstacle === null ? fail(text) : unknown(text)
+  },
+})
+
+function whyNothingCouldBeLost({ incidents, context }: Drill): string | null {
+  const hasPlannedIncident = incidents.some(({ cause }) => cause.kind !== 'unexplained' && cause.kind !== 'outside')
+  return hasPlannedIncident ? context.record.interruption : noRecovery
+}

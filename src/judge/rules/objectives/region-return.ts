@@ -1,0 +1,60 @@
+// How long the clients that were cut off with their region stayed down after the heal.
+import { regionReturnLimitMs } from '#schema/runbook/runbook.ts'
+import { formatMs } from '#schema/values.ts'
+import { formatTiming } from '../../measure/format.ts'
+import type { Drill } from '../../measure/measure.ts'
+import { compareWithLimit } from '../../measure/timing.ts'
+import type { RegionReturn } from '../../measure/uncertainty/uncertainty.ts'
+import { fail, type Outcome, pass, type Rule, unknown } from '../rule.ts'
+import { isHopelessOutage } from '../observation-time.ts'
+import { atMostMs } from './objective.ts'
+
+const unawaited = 'the drill did not wait for the clients after the heal'
+
+/** It has a limit even if the runbook sets none, so that a longer outage is never better than a shorter one. */
+export const regionReturn = {
+  id: 'region-return',
+  kind: 'objective',
+  summary:
+    'After a heal, the last outage of the clients that were cut off with their region ends within the limit. By default that is 60 s, or `rto` if it is longer.',
+  remedy: 'Check how long the returning members need to start, and the others to reconnect to them.',
+  excusedBy: ['outside-fault', 'cpu'],
+  target(drill) {
+    if (isStated(drill)) return atMostMs(limitOf(drill))
+    return judgedReturns(drill).length === 0 ? undefined : `${atMostMs(limitOf(drill))} by default`
+  },
+  notApplicable(drill) {
+    if (drill.returns.length === 0) return 'no region returned to the others'
+    return !isStated(drill) && judgedReturns(drill).length === 0 ? unawaited : null
+  },
+  judge(drill) {
+    const outcomes = judgedReturns(drill)
+      .toSorted((left, right) => right.afterHeal.lowMs - left.afterHeal.lowMs)
+      .map((own) => ({
+        ...judgeReturn(own, limitOf(drill)),
+        subject: own.faultId,
+        isDecisive: !own.isUnawaited && isHopelessOutage(drill, own.afterHeal, limitOf(drill)),
+      }))
+    return outcomes.length > 0 ? outcomes : unknown(`not measured: ${unawaited}`)
+  },
+} as const satisfies Rule
+
+const isStated = ({ context }: Drill): boolean => context.record.runbook.objectives['region-return'] !== undefined
+const limitOf = ({ context }: Drill): number => regionReturnLimitMs(context.record.runbook.objectives)
+
+/** A return that the drill did not wait for counts only if it is already late. */
+function judgedReturns(drill: Drill): readonly RegionReturn[] {
+  return drill.returns.filter(({ isUnawaited, afterHeal }) => !isUnawaited || afterHeal.lowMs > limitOf(drill))
+}
+
+function judgeReturn({ area, healMs, afterHeal }: RegionReturn, limitMs: number): Outcome {
+  const { ms, lowMs } = afterHeal
+  if (afterHeal.unknown !== null) return unknown(formatTiming(afterHeal))
+  const text = `${ms === null ? `not back ${formatMs(lowMs)}` : formatTiming(afterHeal)} after the heal in ${area}`
+  const comparison = compareWithLimit(afterHeal, limitMs)
+  if (comparison === 'above')
+    return fail(text, [
+      { kind: 'delay', fromMs: healMs, toMs: healMs + lowMs, excessMs: lowMs - limitMs, isOutage: true },
+    ])
+  return comparison === 'within' ? pass(text) : unknown(afterHeal.doubt ? `${text}; ${afterHeal.doubt}` : text)
+}

@@ -1,0 +1,112 @@
+// How long a drill must observe its clients: before the first fault, after the last change, and during an outage.
+import { isRateLowered } from '#schema/runbook/calibration.ts'
+import { sinceMs, type Span } from '#schema/nanoseconds.ts'
+import { formatMs } from '#schema/values.ts'
+import { isBadOperation } from '../measure/history/operations.ts'
+import type { AreaAvailability } from '../measure/incidents/availability.ts'
+import type { MeasurementContext } from '../measure/incidents/context.ts'
+import { findUnsteadyAreas, servableAreas } from '../measure/incidents/steady-state.ts'
+import type { Drill } from '../measure/measure.ts'
+import { takeSample } from '../measure/metrics/error-rate.ts'
+import type { Timing } from '../measure/timing.ts'
+import { policy } from '../policy.ts'
+import { passesStage, sampleSize } from '../measure/load-sample.ts'
+import { pass, pending, type Rule } from './rule.ts'
+
+/** If the RPO allows a lag, the marker keys need that time to replicate. */
+export function minBaselineMs({ runbook, stack }: Pick<MeasurementContext['record'], 'runbook' | 'stack'>): number {
+  const lagMs = runbook.objectives.rpo ?? (runbook.topology.regions.length > 1 ? policy.assumedLagMs : 0)
+  const minMs = stack.isJudgedByTraffic ? policy.trafficBaselineMs : policy.minBaselineMs
+  const windowFilledMs = isRateLowered(runbook) ? (1000 * policy.minWindowOperations) / runbook.load.rate : 0
+  return Math.min(Math.max(lagMs, minMs, windowFilledMs), policy.maxBaselineMs)
+}
+
+/** Describes what the time before the first fault lacks, if it ended now. */
+export function findBaselineNeed(context: MeasurementContext): string | undefined {
+  const { load, record } = context
+  const minMs = minBaselineMs(record)
+  return load.toMs - load.fromMs < minMs ? `${formatMs(minMs)} of load` : findUnsteadyAreas(context)[0]
+}
+
+/**
+ * Whether an outage continues so far beyond its limit that its end is not worth waiting for.
+ * @param patience `marginMs` counts from the limit, and `minMs` applies while a fault is active
+ */
+export function isHopelessOutage(
+  { context: { record, load } }: Drill,
+  { ongoingOutageMs }: Timing,
+  limitMs: number,
+  { marginMs, minMs } = { marginMs: policy.nearMissMs, minMs: policy.minFailoverWaitMs },
+): boolean {
+  // A drill of a real system is too costly to repeat for the exact time, and has abort conditions instead.
+  if (ongoingOutageMs === null || ongoingOutageMs < limitMs + marginMs || record.runbook.topology.external) return false
+  const isFaultActive = record.faults.some(({ background, healedNs }) => !background && healedNs === null)
+  const elapsedMs = ongoingOutageMs + sinceMs(record.originNs, record.endNs) - load.toMs
+  return elapsedMs > Math.max(limitMs + marginMs + record.runbook.load.timeout, isFaultActive ? minMs : 0)
+}
+
+/** The time of an area's last failure that closely followed another. A single error is no outage. */
+function lastOutageMs({ series }: AreaAvailability, { fromMs, toMs }: Span): number {
+  const timesMs = series.operations
+    .slice(series.indexAt(fromMs), series.indexAt(toMs))
+    .flatMap(({ outcome, intendedMs }) => (outcome === 'ok' ? [] : intendedMs))
+  return timesMs.findLast((atMs, index) => atMs - (timesMs[index - 1] ?? -Infinity) < policy.windowMs) ?? fromMs
+}
+
+/** Errors in the first window are effects of the change. */
+function hasRelapsed(area: AreaAvailability, span: Span): boolean {
+  const backMs = area.series.analyze(span.fromMs, span.toMs).stretches[0]?.byMs ?? span.toMs
+  return lastOutageMs(area, span) > Math.max(backMs, span.fromMs + policy.windowMs, span.toMs - policy.stableRecoveryMs)
+}
+
+/**
+ * The sample is complete once it has passed a stage, or a full one has followed the last outage. The stages are fixed
+ * beforehand, and single errors do not restart the sample, so that judging repeatedly does not favor a lucky PASS.
+ * @param span begins with the last change
+ */
+export function findSampleNeed(context: MeasurementContext, span: Span): string | undefined {
+  const { record, thresholds } = context
+  const areas = [...servableAreas(context, span.toMs).values()]
+  // A sample can fit between recurring outages.
+  if (areas.some((area) => hasRelapsed(area, span)))
+    return `${formatMs(policy.stableRecoveryMs)} without another outage`
+  const size = sampleSize(record.runbook, areas.length)
+  const sinceOutage = { ...span, fromMs: Math.max(...areas.map((area) => lastOutageMs(area, span))) }
+  const sample = takeSample(areas, span, size)
+  const failed = sample.filter(({ outcome }) => outcome !== 'ok').length
+  const slow = sample.filter((operation) => isBadOperation(operation, thresholds.p99Ms)).length - failed
+  const passesEarly =
+    record.runbook.load.sample === undefined &&
+    passesStage(failed, sample.length, 1 - thresholds.successRate) &&
+    passesStage(slow, sample.length, policy.slowRatio)
+  const isComplete = passesEarly || takeSample(areas, sinceOutage, size).length >= size
+  return isComplete ? undefined : `up to ${size} operations without an outage`
+}
+
+export const stableAtEnd: Rule = {
+  id: 'stable-at-end',
+  kind: 'liveness',
+  summary: 'After the last change, service becomes steady, and stays so for a complete sample of its error rate.',
+  remedy: 'Read the results of `outage-ended` and `error-rate`, or hold for longer at the end.',
+  excusedBy: [],
+  notApplicable({ context, appRecoveries }) {
+    if (context.record.evidence.finalWait === undefined) return 'the drill did not wait for a steady state at the end'
+    const isDown = appRecoveries.some(({ isLate, timing }) => isLate && timing.ongoingOutageMs !== null)
+    return isDown ? 'the app had not recovered within its limit' : null
+  },
+  judge({ context }) {
+    const { originNs, evidence, events, load } = context.record
+    // The operations that the clients sent while they stopped count for the error rate, but cannot undo a stage.
+    const { changedNs, toNs = load!.toNs } = evidence.finalWait!
+    const span = { fromMs: sinceMs(originNs, changedNs), toMs: sinceMs(originNs, toNs) }
+    // A member that has just caught up can still cause a relapse.
+    const resyncedNs = events.findLast(({ source, kind }) => source === 'harness' && kind === 'resynced')?.atNs
+    const quietMs = span.toMs - Math.max(span.fromMs, sinceMs(originNs, resyncedNs ?? changedNs))
+    if (quietMs < policy.minObservationMs)
+      return pending(`needs ${formatMs(policy.minObservationMs)} of load after the last change`)
+    const [unsteady] = findUnsteadyAreas(context, span.fromMs, span.toMs)
+    if (unsteady !== undefined) return pending(`not steady: ${unsteady}`)
+    const need = findSampleNeed(context, span)
+    return need === undefined ? pass('a steady state was reached') : pending(`needs ${need}`)
+  },
+}

@@ -1,0 +1,101 @@
+// The apps give up the connections that a fault has broken.
+import { isRefusedWrite } from '#judge/measure/services/demotion.ts'
+import { isOverdue, type Pool, poolLimitMs, poolsOf } from '#judge/measure/services/pools.ts'
+import { heldIn, isClean, ownersOf, totalOf } from '#schema/record/connections.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import type { Drill } from '../measure/measure.ts'
+import { policy } from '../policy.ts'
+import { defect, fail, type Outcome, pass, pending, provisional, type Rule, unknown } from './rule.ts'
+
+/** An optional store is healed as soon as it has returned. */
+function judgedFaults({ context: { record } }: Drill): readonly FaultRecord[] {
+  return record.faults.filter((fault) =>
+    fault.mode === undefined ? poolsOf(record, fault).length > 0 : !fault.store?.isOptional,
+  )
+}
+
+export const poolRecovery: Rule = {
+  id: 'pool-recovery',
+  kind: 'liveness',
+  summary:
+    'Once a store is back or another member has replaced it, the apps give up their broken connections within the recovery limit.',
+  remedy: 'Set timeouts that close their connection, and discard connections that are broken or read-only.',
+  excusedBy: ['outside-fault'],
+  notApplicable: (drill) => (judgedFaults(drill).length > 0 ? null : "the apps' connections were not counted"),
+  judge: (drill) => judgedFaults(drill).map((fault) => ({ ...judgeFault(drill, fault), subject: fault.id })),
+}
+
+function judgeFault(drill: Drill, fault: FaultRecord): Outcome {
+  const { record } = drill.context
+  const outcomes = poolsOf(record, fault).map((pool) => judgePool(drill, fault, pool))
+  if (outcomes.length === 0) return pending("the apps' connections could not be counted", 'fault')
+  const problem =
+    outcomes.find(({ status }) => status === 'fail') ?? outcomes.findLast(({ status }) => status !== 'pass')
+  if (problem !== undefined) return problem
+  const doubt = findUntestedPool(drill, fault)
+  return doubt === null ? outcomes.at(-1)! : unknown(doubt)
+}
+
+function judgePool(drill: Drill, fault: FaultRecord, pool: Pool): Outcome {
+  const { count, returnMs, dueMs, awaitsHeal } = pool
+  if (isClean(count)) return pass('no broken connection remained')
+  const { runbook, evidence } = drill.context.record
+  const outcome = (count.atMs >= dueMs ? findFailure(drill, fault, pool) : null) ?? judgeRemaining(fault, pool)
+  if (isOverdue(pool)) return { ...outcome, isDecisive: fault.returnsBeforeHeal === true }
+
+  const isHealing = fault.healBeganNs !== null && (awaitsHeal || fault.returnsBeforeHeal)
+  // The workload may yet reach an idle connection, whose timeout would then need the limit once more.
+  const hasWaitedEnough = heldIn(count, 'hung').length === 0 && count.atMs > returnMs + 2 * poolLimitMs(runbook)
+  if (isHealing || hasWaitedEnough) return outcome
+  const period = evidence.finalWait === undefined && fault.healBeganNs === null ? 'fault' : 'recovery'
+  return provisional(outcome, `${formatCount(totalOf(count.held), 'broken connection')} remained`, period)
+}
+
+function findFailure({ context }: Drill, fault: FaultRecord, pool: Pool): Outcome | null {
+  const { count, returnMs, dueMs, awaitsHeal } = pool
+  const hung = heldIn(count, 'hung', 'connecting')
+  const active = heldIn(count, 'active')
+  const refusedWrites = context.writes().sent.filter((write) => write.sentMs > dueMs && isRefusedWrite(write))
+  const defects: string[] = []
+  if (hung.length > 0) defects.push(`${formatCount(totalOf(hung), 'connection')} hung in ${ownersOf(hung)}`)
+  if (active.length > 0 && refusedWrites.length >= policy.minFailures)
+    defects.push(`${formatCount(totalOf(active), 'read-only connection')} in use in ${ownersOf(active)}`)
+  if (count.isServerFull) defects.push("the app used up the database's connections")
+  if (defects.length === 0) return null
+  const event = awaitsHeal ? 'the promotion' : `${fault.store?.service ?? 'the database'} returned`
+  const reason = `${defects.join(' and ')}, ${formatMs(count.atMs - returnMs)} after ${event} (limit ${formatMs(dueMs - returnMs)})`
+  // Waiting for a CPU delays a timeout only by a moment, and makes no server refuse a request.
+  const failure = fail(reason, [{ kind: 'event', fromMs: returnMs, toMs: count.atMs }])
+  const impact = defects.length === 1 && hung.length > 0 ? 'hung' : 'degraded'
+  return { ...defect('connections hang', failure), impacts: [impact] }
+}
+
+/** Judges broken connections that have not shown a failure. */
+function judgeRemaining(fault: FaultRecord, { count, awaitsHeal }: Pool): Outcome {
+  const { held, discardedBy = [] } = count
+  const active = heldIn(count, 'active')
+  if (active.length > 0)
+    return unknown(
+      `${ownersOf(active)} kept using a read-only connection; it hides the errors, or the workload never makes it write to ${fault.store?.service ?? 'the database'}`,
+    )
+  if (held.length === 0) return unknown('the database had no free connection; hold for longer')
+  const kept = `${ownersOf(held)} kept ${formatCount(totalOf(held), 'broken connection')}`
+  if (awaitsHeal)
+    return { status: 'warning', reason: `${kept} until the heal. Hold for longer to test whether they time out.` }
+  if (heldIn(count, 'idle').length === 0) return unknown(`${kept}; hold for longer`)
+  // A pool that has replaced some connections may close the others only when it next needs them.
+  const areSpare = fault.mode === 'read-only' && held.every(({ service }) => discardedBy.includes(service))
+  return areSpare ? pass('only idle connections remained') : unknown(`${kept}; use requests that go through its pool`)
+}
+
+/** Describes why an emulated failover of the main database did not test the pool; null if it did. */
+function findUntestedPool({ context: { record } }: Drill, { pool, store }: FaultRecord): string | null {
+  if (pool === undefined || store !== undefined) return null
+  const { open, used, spare } = pool
+  if (spare === 0) return 'every connection was busy, so the reset of an idle one was not tested; lower load.rate'
+  // A health check may open a connection of its own. A write takes the app's real path.
+  if (open > 0 && used === 0 && record.runbook.load.reads === 1)
+    return `the workload used none of the app's ${formatCount(open, 'open connection')}; use requests that go through its pool`
+  return null
+}

@@ -1,0 +1,156 @@
+// The type of a rule, and the outcomes that it can return. `table.ts` lists the rules, and `apply.ts` applies them.
+import { formatMeasuredCount, type MeasuredCount } from '#schema/journal/counts.ts'
+import type { Failure } from '#schema/record/evidence.ts'
+import type { Span } from '#schema/nanoseconds.ts'
+import type { Impact, RuleKind, RuleStatus } from '#schema/journal/rules.ts'
+import type { ClientOperation } from '../measure/history/operations.ts'
+import type { Drill } from '../measure/measure.ts'
+
+/** A cause other than the system under test. `excuses.ts` defines when each one explains a failure. */
+export type Excuse = 'outside-fault' | 'stall' | 'cpu' | 'rate-limit' | 'host-loss'
+
+/** One condition of a verdict. Its functions are pure; if one throws, the result is `unknown`. */
+export interface Rule<Input = Drill> {
+  /** Stable, because scripts and users look results up by it. */
+  readonly id: string
+  readonly kind: RuleKind
+  /** A sentence that states what holds if the rule passes. */
+  readonly summary: string
+  /** Advice for a drill in which the rule does not pass. */
+  readonly remedy: string
+  /** The causes that turn a failure into `unknown` if they explain all of its `misses`. */
+  readonly excusedBy: readonly Excuse[]
+  /** The limit in words, such as `at most 10.00 s`; undefined if none is set. Only objectives have one. */
+  target?(drill: Input): string | undefined
+  /** The reason why the rule does not apply to a drill; null if it does. */
+  notApplicable(drill: Input): string | null
+  /** The worst outcome is the rule's result. List the more important of two equal ones first. */
+  judge(drill: Input): Outcome | readonly Outcome[]
+}
+
+export interface Outcome {
+  readonly status: RuleStatus
+  /** The measured value, or the evidence. */
+  readonly reason: string
+  /** The incident, step or kind of anomaly that was judged, if the journal should list it separately. */
+  readonly subject?: string
+  /** The subject's own limit, if the rule has none. */
+  readonly target?: string
+  /** The periods in which the rule was violated. A failure without any is never excused. */
+  readonly misses?: readonly Miss[]
+  /** Names for a failure that are the same in every run. A saved map can list them as known. */
+  readonly defects?: readonly string[] | undefined
+  /** Classifies the failure of an app in a failover. */
+  readonly impacts?: readonly Impact[]
+  /** The number of misses that need no excuse, because the limit allows them. Default: 0. */
+  readonly toleratedMisses?: number
+  /** Set if more evidence could change the outcome. A running drill then waits, and judges again. */
+  readonly pending?: Pending
+  /** Set on a failure that no further evidence can change or explain. Unless it is excused, the drill stops waiting. */
+  readonly isDecisive?: boolean
+  /** Set if a period of this length without a fault could decide it. The runner then observes a fresh world. */
+  readonly neededHealthyMs?: number | undefined
+}
+
+/** The parts of a drill that the runner can prolong: before the first fault, a `hold` with `until`, and the end of the load. */
+export type Period = 'baseline' | 'fault' | 'recovery'
+
+/** The evidence that a rule still needs. */
+export interface Pending {
+  readonly period: Period
+  /** Shown while the drill waits, such as `waiting for up to 790 operations without an outage`. */
+  readonly need: string
+}
+
+/** A period in which something went wrong, in ms since the drill's origin. */
+export type Miss = Span &
+  (
+    | {
+        /** A time limit was exceeded by `excessMs`. */
+        readonly kind: 'delay'
+        readonly excessMs: number
+        /** The time from which the miss was certain, so that a later loss of a host cannot explain it. */
+        readonly certainMs?: number
+        /** Set if the delay is an outage, which lasts for as long as operations fail or are slow. */
+        readonly isOutage?: true
+      }
+    | {
+        /** Too many operations failed or were slow. */
+        readonly kind: 'operations'
+        readonly operations: readonly ClientOperation[]
+        /** Whether the rule would pass if only these had. */
+        readonly isTolerable: (remaining: readonly ClientOperation[]) => boolean
+      }
+    /** Service was down. */
+    | { readonly kind: 'outage' }
+    /** Something that slowness cannot cause, such as a crash or a lost write. */
+    | { readonly kind: 'event' }
+  )
+
+export const pass = (reason: string): Outcome => ({ status: 'pass', reason })
+export const fail = (reason: string, misses: readonly Miss[] = []): Outcome => ({ status: 'fail', reason, misses })
+export const defect = (name: string, failure: Outcome): Outcome => ({ ...failure, defects: [name] })
+export const unknown = (reason: string): Outcome => ({ status: 'unknown', reason })
+
+/** The rule cannot decide yet. If the drill ends first, the result is `unknown`. */
+export function pending(reason: string, period: Period = 'recovery'): Outcome {
+  return provisional(unknown(reason), reason, period)
+}
+
+/** An outcome that stands if the drill ends now, although a longer wait would give a better measurement. */
+export function provisional(outcome: Outcome, need: string, period: Period = 'recovery'): Outcome {
+  return { ...outcome, pending: { period, need } }
+}
+
+/** The `notApplicable` of a rule that applies to every drill. */
+export const alwaysApplies = (): null => null
+
+/** The miss of a limit on the number of failed or slow operations. */
+export function tooMany(operations: readonly ClientOperation[], allowed: number, span: Span): Miss {
+  return { kind: 'operations', ...span, operations, isTolerable: (remaining) => remaining.length <= allowed }
+}
+
+/** The miss of a deadline that the drill gave up on, so that the excess is unknown. Only an overload excuses it. */
+export function timedOut({ fromMs, toMs }: Span): Miss {
+  return { kind: 'delay', fromMs, toMs, excessMs: toMs - fromMs, certainMs: toMs }
+}
+
+export function eventAt(atMs: number): Miss {
+  return { kind: 'event', fromMs: atMs, toMs: atMs }
+}
+
+/** Judges a count that must not exceed `max`. An unknown count fails if its lower bound does. */
+export function atMost(max: number, counted: MeasuredCount, reason: string, misses?: readonly Miss[]): Outcome {
+  if (counted.atLeast > max) return fail(reason, misses)
+  return counted.count === null ? unknown(reason) : pass(reason)
+}
+
+/** @param description what was counted, in the plural */
+export function noneOf(description: string, counted: MeasuredCount): Outcome {
+  return atMost(0, counted, `${description}: ${formatMeasuredCount(counted)}`)
+}
+
+/** A failure that the testbed may have caused proves nothing about the system. */
+export function outcomeOf({ reason, isSystemAtFault }: Failure, misses?: readonly Miss[]): Outcome {
+  return isSystemAtFault ? fail(reason, misses) : unknown(reason)
+}
+
+/** Returns the problems, or a pass with `reason` if there are none. */
+export function passUnless(problems: readonly Outcome[], reason: string): readonly Outcome[] {
+  return problems.length > 0 ? problems : [pass(reason)]
+}
+
+interface Finding extends Pick<Rule, 'id' | 'summary' | 'remedy'> {
+  readonly notApplicable?: Rule['notApplicable']
+  /** Returns whole sentences, or null if there is nothing to report. */
+  readonly find: (drill: Drill) => string | readonly string[] | null
+}
+
+/** A rule that can warn, but never affects the verdict. */
+export function finding({ find, notApplicable = alwaysApplies, ...texts }: Finding): Rule {
+  const judge = (drill: Drill) => {
+    const warnings = [find(drill) ?? []].flat().map((reason) => ({ status: 'warning', reason }) as const)
+    return passUnless(warnings, 'nothing to report')
+  }
+  return { ...texts, kind: 'finding', excusedBy: [], notApplicable, judge }
+}

@@ -1,0 +1,139 @@
+// Every service of a user's stack recovers, even one that no request waits for, and every fault tests something.
+import { findUnused } from '#judge/measure/services/exercised.ts'
+import {
+  type AffectedService,
+  clientsBehindError,
+  isServingAtEnd,
+  serviceRecoveryLimitMs,
+} from '#judge/measure/services/services.ts'
+import { disturbanceOf } from '#judge/measure/services/symptom.ts'
+import { regionInTarget } from '#schema/faults/fault-target.ts'
+import { hasTarget } from '#schema/journal/journal.ts'
+import { isWithin } from '#schema/nanoseconds.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import type { Drill } from '../measure/measure.ts'
+import { type FaultSpan, faultSpans } from '../measure/history/fault-spans.ts'
+import type { DrillRecord } from '../measure/record.ts'
+import { notRecorded, whyNotCollected } from './evidence.ts'
+import { defect, fail, type Outcome, pass, passUnless, provisional, type Rule, unknown } from './rule.ts'
+
+/** Quotes no log line, because a rule's reason also appears in the summaries for CI. The diagnosis has the line. */
+function describeSymptoms(service: AffectedService, record: DrillRecord): string {
+  const { name, state, error, stopped, keepsExiting } = service
+  if (keepsExiting) return `${name} kept exiting`
+  const symptoms = error === undefined ? [] : [`kept logging ${state === 'failed' ? 'a new' : 'an'} error`]
+  if (stopped.length > 0)
+    symptoms.push(`stopped using ${stopped.map(({ dependency }) => dependency.join('/')).join(', ')}`)
+  for (const { kind, store } of service.lostSubscriptions) symptoms.push(`lacked its ${kind} on ${store}`)
+  const clients = clientsBehindError(service, record)
+  const cause = clients.length === 0 ? '' : `${clients.join(', ')} kept using a read-only connection, and `
+  return `${cause}${name} ${symptoms.join(' and ')}`
+}
+
+function whyServicesAreUnjudged({ context: { record, stack } }: Drill): string | null {
+  const { services } = record.evidence
+  if (services !== undefined) return disturbanceOf(record) === null ? 'nothing was disturbed' : null
+  return stack.hasMonitoredServices ? whyNotCollected(record, services) : 'the stack is not from a compose file'
+}
+
+function judgeFailed(service: AffectedService, record: DrillRecord): Outcome {
+  const span = { fromMs: disturbanceOf(record)!.toMs, toMs: record.evidence.services!.observed.toMs }
+  // A service that only waited for a CPU would have made some progress in half of the time.
+  const miss = { kind: 'delay', ...span, excessMs: (span.toMs - span.fromMs) / 2 } as const
+  const limit = formatMs(serviceRecoveryLimitMs(record.runbook))
+  const ending = service.hasEnded ? ', and then recovered' : ''
+  const reason = `${describeSymptoms(service, record)}, for over ${limit} after the fault${ending}`
+  return defect(`${service.name} does not recover`, fail(reason, [miss]))
+}
+
+function judgeUndecided(service: AffectedService, record: DrillRecord, passed: string): Outcome {
+  const { name, state, needsTime, neededHealthyMs } = service
+  const { freshWorldError } = record.evidence
+  let doubt = 'the drill ended before it was clear whether that lasts; hold for longer at the end'
+  if (state === 'lasting') {
+    const obstacle = freshWorldError === undefined ? '' : `, and no fresh world could be observed (${freshWorldError})`
+    doubt = `the healthy period was too short to show whether that is normal${obstacle}; begin the method with a hold of ${Math.ceil(neededHealthyMs! / 1000)}s`
+  }
+  const outcome =
+    state === 'fading'
+      ? pass(passed)
+      : { ...unknown(`${describeSymptoms(service, record)}, but ${doubt}`), neededHealthyMs }
+  return needsTime ? provisional(outcome, `watching whether ${name} recovers`) : outcome
+}
+
+function findUnobserved(record: DrillRecord): readonly Outcome[] {
+  const { services, traffic = [] } = record.evidence
+  const endMs = disturbanceOf(record)!.toMs
+  return services!.services.flatMap(({ name, errors, isLost }) => {
+    if (isLost) return []
+    if (errors === null)
+      return unknown(`the log of ${name} could not be read; use a logging driver that Docker can read`)
+    const endsMs = traffic.find(({ caller }) => caller === name)?.endsMs
+    if (endsMs === undefined || endsMs.some((atMs) => atMs >= endMs)) return []
+    const uncounted = unknown(`the traffic of ${name} could not be counted; use a kernel with nftables`)
+    return endsMs.length === 0 ? uncounted : provisional(uncounted, `counting the traffic of ${name}`)
+  })
+}
+
+/** An objective can set its limit, but it applies to every drill of a compose stack. */
+export const serviceRecovery = {
+  id: 'service-recovery',
+  kind: 'liveness',
+  summary:
+    'After the last heal and the recovery limit, no service keeps exiting or logging an error, or has lost a subscription or stopped using a dependency, unless it also does so in a healthy period.',
+  remedy: 'Make the service reconnect and subscribe again, or restart cleanly. List a harmless error under `ignore`.',
+  excusedBy: ['outside-fault', 'cpu'],
+  notApplicable: whyServicesAreUnjudged,
+  judge(drill) {
+    const { record } = drill.context
+    if (record.evidence.services === undefined) return notRecorded()
+    const failed = drill.affectedServices.filter(({ state }) => state === 'failed')
+    const failures = failed.map((service) => judgeFailed(service, record))
+    // Another rule reports that outage.
+    if (!isServingAtEnd(drill))
+      return failed.length > 0 ? failures : { status: 'not-applicable', reason: 'requests had not recovered' }
+    const passed = `none of ${formatCount(record.evidence.services.services.length, 'service')} had a lasting new symptom`
+    const undecided = drill.affectedServices
+      .filter(({ state }) => state !== 'failed')
+      .map((service) => judgeUndecided(service, record, passed))
+    return passUnless([...failures, ...undecided, ...findUnobserved(record)], passed)
+  },
+} as const satisfies Rule
+
+/** Null if the fault met traffic, or may have. */
+function findUntested({ context, affectedServices }: Drill, { fault, ...span }: FaultSpan): Outcome | null {
+  const { record, operations } = context
+  const { id, outside, matchedPackets, target } = fault
+  if (matchedPackets === 0) return unknown(`${id} matched no traffic: check its target, port and duration`)
+  const unused = findUnused(record) ?? []
+  const watched = record.evidence.services?.services.map(({ name }) => name) ?? []
+  const names = watched.filter((name) => hasTarget(fault, name))
+  if (outside || names.length === 0 || names.some((name) => !unused.includes(name))) return null
+  // A region that serves nobody stands by for the others.
+  if (record.runbook.topology.regions.length > 1 && regionInTarget(target) !== null) return null
+  // A use that is too rare to show in the traffic still shows in what the fault broke.
+  const hasFailures = operations.some(
+    ({ outcome, shed, sentMs }) => outcome !== 'ok' && !shed && isWithin(sentMs, span),
+  )
+  if (hasFailures || affectedServices.some(({ state }) => state === 'failed')) return null
+  return unknown(`${id} tested nothing, because no request used ${names.join(', ')}; add one that does to the workload`)
+}
+
+export const faultTested: Rule = {
+  id: 'fault-tested',
+  kind: 'validity',
+  summary: 'Each fault meets traffic of the workload, unless its target is a standby.',
+  remedy: 'Add a request that needs the service, or choose another target.',
+  excusedBy: [],
+  notApplicable({ context: { record } }) {
+    const isCounted =
+      findUnused(record) !== null || record.faults.some(({ matchedPackets }) => matchedPackets !== undefined)
+    if (record.faults.length === 0) return 'no fault was injected'
+    return isCounted ? null : "the workload's traffic was not counted"
+  },
+  judge: (drill) =>
+    passUnless(
+      faultSpans(drill.context.record, true).flatMap((span) => findUntested(drill, span) ?? []),
+      'each fault met traffic or a standby',
+    ),
+}

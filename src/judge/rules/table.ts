@@ -1,0 +1,99 @@
+// The table of rules. Each of them, and each of the stack's own, has a result in every journal.
+import type { RuleResult } from '#schema/journal/rules.ts'
+import type { Objectives } from '#schema/runbook/runbook.ts'
+import type { AnalysisInput } from '../measure/analysis.ts'
+import type { Drill } from '../measure/measure.ts'
+import { applyRule, interimOutcomes } from './apply.ts'
+import { findingRules } from './findings.ts'
+import { livenessRules, unexplainedIncidents } from './liveness.ts'
+import { mapRules } from './map.ts'
+import { appRecovery } from './objectives/app-recovery.ts'
+import { anomalies, convergence, deliveryDelay, drainTime, linearizable } from './objectives/consistency.ts'
+import { effect } from './objectives/effect.ts'
+import { expectations } from './objectives/expectations.ts'
+import { lostWrites, rpo } from './objectives/loss.ts'
+import { failbackFailed, failbackGap, longestGap, rto, rtoFirstWrite } from './objectives/recovery.ts'
+import { regionReturn } from './objectives/region-return.ts'
+import type { Period, Rule } from './rule.ts'
+import { safetyRules } from './safety.ts'
+import { faultTested, serviceRecovery } from './services.ts'
+import { poolRecovery } from './pools.ts'
+import { validityRules } from './validity.ts'
+import { watchRules } from './watch.ts'
+
+/** An objective that is added to the runbook's schema does not compile until it has a rule with its name. */
+const objectiveRules: { readonly [Name in keyof Objectives]-?: Rule & { readonly id: Name } } = {
+  'app-recovery': appRecovery,
+  rto,
+  'rto-first-write': rtoFirstWrite,
+  rpo,
+  'lost-writes': lostWrites,
+  'longest-gap': longestGap,
+  'failback-gap': failbackGap,
+  'failback-failed': failbackFailed,
+  'region-return': regionReturn,
+  anomalies,
+  linearizable,
+  convergence,
+  'delivery-delay': deliveryDelay,
+  'drain-time': drainTime,
+  'service-recovery': serviceRecovery,
+  'unexplained-incidents': unexplainedIncidents,
+}
+
+export const coreRules: readonly Rule[] = [
+  ...Object.values(objectiveRules),
+  expectations,
+  effect,
+  poolRecovery,
+  ...safetyRules,
+  ...livenessRules,
+  ...validityRules,
+  faultTested,
+  ...watchRules,
+  ...mapRules,
+  ...findingRules,
+]
+
+/** The core rules and then the stack's own. Those that the plan omits do not apply. */
+function rulesOf(drill: Drill, stackRules: readonly Rule<AnalysisInput>[]): readonly Rule[] {
+  const { omittedRules = {} } = drill.context.record.runbook
+  return [...coreRules, ...stackRules.map(asCoreRule)].map((rule) => {
+    const reason = omittedRules[rule.id] ?? omittedRules[rule.kind]
+    return reason === undefined ? rule : { ...rule, notApplicable: () => reason }
+  })
+}
+
+function asCoreRule(rule: Rule<AnalysisInput>): Rule {
+  return {
+    ...rule,
+    target: ({ analysisInput }) => rule.target?.(analysisInput),
+    notApplicable: ({ analysisInput }) => rule.notApplicable(analysisInput),
+    judge: ({ analysisInput }) => rule.judge(analysisInput),
+  }
+}
+
+/** Returns one result for each core rule, and then one for each of `stackRules`. */
+export function applyRules(drill: Drill, stackRules: readonly Rule<AnalysisInput>[]): RuleResult[] {
+  return rulesOf(drill, stackRules).map((rule) => applyRule(rule, drill, drill))
+}
+
+export interface InterimJudgment {
+  /** The evidence that rules still need from the current period. */
+  readonly pending: readonly { readonly rule: string; readonly need: string }[]
+  /** The reasons of the failures after which nothing is worth waiting for. */
+  readonly decisive: readonly string[]
+}
+
+/** Applies the same rules to a running drill. */
+export function judgeSoFar(drill: Drill, stackRules: readonly Rule<AnalysisInput>[], period: Period): InterimJudgment {
+  const judged = rulesOf(drill, stackRules).flatMap((rule) =>
+    interimOutcomes(rule, drill).map((outcome) => ({ ...outcome, rule: rule.id })),
+  )
+  return {
+    pending: judged.flatMap(({ rule, pending }) => (pending?.period === period ? { rule, need: pending.need } : [])),
+    decisive: judged.flatMap(({ rule, status, isDecisive, reason }) =>
+      isDecisive && status === 'fail' ? `${rule} is missed: ${reason}` : [],
+    ),
+  }
+}

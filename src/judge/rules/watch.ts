@@ -1,0 +1,107 @@
+// The validity of a measurement from the user's machine, which controls neither the system nor its own network.
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { formatMs } from '#schema/values.ts'
+import type { ClientOperation } from '../measure/history/operations.ts'
+import type { Cause } from '../measure/incidents/causes.ts'
+import type { MeasurementContext } from '../measure/incidents/context.ts'
+import { findUnsteadyAreas, isHanging } from '../measure/incidents/steady-state.ts'
+import type { Drill } from '../measure/measure.ts'
+import { policy } from '../policy.ts'
+import { type Outcome, pass, provisional, type Rule, unknown } from './rule.ts'
+
+const unlessAnnounced = ({ context }: Drill) =>
+  context.record.runbook.hasUnannouncedFaults ? null : 'the steps announce every fault'
+
+const outageObserved: Rule = {
+  id: 'outage-observed',
+  kind: 'validity',
+  summary: 'A watch sees a failover: a new primary, or an outage in which connections break.',
+  remedy: 'Start the watch first, and fail over while it runs.',
+  excusedBy: [],
+  notApplicable: unlessAnnounced,
+  judge({ context }) {
+    const problem = whyNoFailoverWasObserved(context)
+    if (problem === null) return pass('clients noticed a failover')
+    return unknown(`${problem}, so the recovery cannot be judged; fail over while the watch runs`)
+  },
+}
+
+function serversOf(operations: readonly ClientOperation[]): ReadonlySet<string> {
+  return new Set(operations.flatMap(({ outcome, node }) => (outcome === 'ok' && node ? node : [])))
+}
+
+function whyNoFailoverWasObserved({ record, causes, operations }: MeasurementContext): string | null {
+  if (causes.length === 0) return 'clients noticed no outage and no change of server'
+  if (causes[0]?.t0Ms === operations[0]?.intendedMs) return 'the first outage began before the load'
+  const servers = serversOf(operations)
+  // The first operation may have waited for a connection, so a refused one counts at any time of an outage.
+  const refusalsMs = record.operations.flatMap(({ reason, intendedNs }) =>
+    reason?.includes('ECONNREFUSED') ? sinceMs(record.originNs, intendedNs) : [],
+  )
+  const hasRefusal = ({ t0Ms, endMs }: Cause): boolean => refusalsMs.some((atMs) => t0Ms <= atMs && atMs <= endMs)
+  if (serversOf(operations.filter(({ kind }) => kind === 'write')).size > 1) return null
+  // Reads can move to another replica for no reason.
+  if (servers.size > 1 && causes.some(hasRefusal)) return null
+  const long = causes.filter(({ t0Ms, endMs }) => endMs - t0Ms >= policy.minOutageMs)
+  if (long.length === 0) return 'clients noticed neither a second of errors nor a new primary'
+  // A server that restarts, or whose successor takes its identity, breaks its connections. One that stalls does not.
+  const starts = new Set(long.map(({ t0Ms }) => t0Ms))
+  const isBroken = operations.some(
+    ({ intendedMs, doneMs, outcome }) =>
+      starts.has(intendedMs) && outcome !== 'ok' && doneMs - intendedMs < policy.minOutageMs,
+  )
+  if (isBroken || long.some(hasRefusal) || servers.size === 0) return null
+  return 'a server stalled, but no connection broke and no other primary answered, which shows no failover'
+}
+
+const stableRecovery: Rule = {
+  id: 'stable-recovery',
+  kind: 'validity',
+  summary:
+    'In a watch, no series of outages exceeds the RTO. A watch cannot tell two failovers from one that relapsed.',
+  remedy: 'Leave 30 s between failovers.',
+  excusedBy: [],
+  notApplicable: unlessAnnounced,
+  judge({ context }) {
+    const outcome = judgeSeries(context)
+    // The user can end the load at any time, but a recovery is measured only after a good window.
+    const { steps, load } = context.record
+    const isBehind = steps.some(({ toNs }) => BigInt(toNs) > load!.toNs)
+    const [unsteady] = isBehind || isHanging(context) ? ['requests are still in flight'] : findUnsteadyAreas(context)
+    return unsteady === undefined ? outcome : provisional(outcome, unsteady)
+  },
+}
+
+function judgeSeries({ record, causes }: MeasurementContext): Outcome {
+  let fromMs = 0
+  for (const [index, { t0Ms, endMs }] of causes.entries()) {
+    if (t0Ms - (causes[index - 1]?.endMs ?? -Infinity) >= policy.stableRecoveryMs) fromMs = t0Ms
+    else if (endMs - fromMs > (record.runbook.objectives.rto ?? Infinity))
+      return unknown(
+        `a series of outages lasted at least ${formatMs(endMs - fromMs)}, which misses the RTO if one failover caused it; leave 30 s between failovers`,
+      )
+  }
+  return pass('no series of outages exceeded the RTO')
+}
+
+const onsetObserved: Rule = {
+  id: 'onset-observed',
+  kind: 'validity',
+  summary: "Clients notice each `command` fault or manual step. An exit code, or a person's word, proves nothing.",
+  remedy: 'Check that it acts on this system, and follow it with a `wait-for` step.',
+  excusedBy: [],
+  notApplicable({ context: { record, causes } }) {
+    const isRequested = causes.some(({ hasNoOnset, requestedNs }) => hasNoOnset || requestedNs)
+    return isRequested || record.runbook.topology.external ? null : 'firedrill proves its own faults'
+  },
+  judge({ context: { record, causes } }) {
+    const unproven = causes.filter(({ hasNoOnset }) => hasNoOnset).map(({ title }) => title)
+    if (causes.length === 0 && record.steps.some(({ kind }) => kind === 'manual')) unproven.push('a manual step')
+    if (unproven.length === 0) return pass('no command or manual step went unnoticed')
+    return unknown(
+      `clients noticed no outage and no new server after ${unproven.join(', ')}; check that it acts on this system, and follow it with a wait-for step`,
+    )
+  },
+}
+
+export const watchRules: readonly Rule[] = [outageObserved, stableRecovery, onsetObserved]

@@ -1,0 +1,55 @@
+// Reads the evidence that identifies the client library of each service that failed a case.
+import { namespaceOwner } from '#chaos/proof/targets.ts'
+import { librariesOf } from '#explain/advice/libraries.ts'
+import { findPackages } from '#explain/advice/recognize.ts'
+import { callersOf, findFailedClients } from '#explain/advice/symptoms.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import { type ClientFacts, connectedClients, type InstalledPackages } from '#schema/journal/client-library.ts'
+import type { Journal } from '#schema/journal/journal.ts'
+import type { Service } from '#schema/topology/service.ts'
+import { listServices } from '#world/registry.ts'
+import { type ContainerWorld, hasContainers, type RunningWorld } from '#world/running-world.ts'
+
+const timeoutMs = 30_000
+/** By world and service. Searching a large image takes seconds. */
+const knownPackages = new WeakMap<ContainerWorld, Map<string, InstalledPackages>>()
+
+async function readPackages(world: ContainerWorld, target: Service): Promise<InstalledPackages> {
+  const known = knownPackages.get(world) ?? new Map<string, InstalledPackages>()
+  knownPackages.set(world, known)
+  if (known.has(target.service)) return known.get(target.service)!
+  const { stdout } = await world.execWithTools(target, ['firedrill-packages'], timeoutMs)
+  const installed = findPackages(librariesOf(world.topology), stdout)
+  // The service may not have loaded its library yet.
+  if (installed.packages.length > 0) known.set(target.service, installed)
+  return installed
+}
+
+async function readAttributes(world: ContainerWorld, record: DrillRecord, target: Service, store: Service) {
+  const call = { method: 'POST', path: `/stores/${store.service}/clients`, body: {}, timeoutMs } as const
+  const { clients } = await world.gateway.control(`client.${store.site}`, { ...call, reply: connectedClients })
+  const addresses = [...(await world.addressesOf(namespaceOwner(target)))]
+  // A store behind a relay cannot tell its callers apart.
+  if (callersOf(record, store.service).length === 1) addresses.push('127.0.0.1')
+  const own = clients.filter(({ address }) => addresses.includes(address))
+  return [...new Set(own.map(({ attribute }) => world.redact(attribute)))]
+}
+
+/** Call it after the load. Never rejects, because general advice needs no evidence. */
+export async function withClientFacts(
+  world: RunningWorld,
+  record: DrillRecord,
+  journal: Journal,
+): Promise<DrillRecord> {
+  const failed = findFailedClients(record, journal)
+  if (failed.length === 0 || !hasContainers(world)) return record
+  const find = (name: string): Service => listServices(world.topology).find(({ service }) => service === name)!
+  const readings = failed.map(async ({ service, store }): Promise<ClientFacts> => {
+    const [attributes, installed] = await Promise.all([
+      readAttributes(world, record, find(service), find(store)).catch(() => []),
+      readPackages(world, find(service)).catch(() => ({ packages: [] })),
+    ])
+    return { service, store, attributes, ...installed }
+  })
+  return { ...record, evidence: { ...record.evidence, clients: await Promise.all(readings) } }
+}

@@ -1,0 +1,134 @@
+// Reads the errors and the traffic of every service.
+import { exitsOf } from '#judge/measure/history/exits.ts'
+import { monitoredServicesOf } from '#plugins/registry.ts'
+import type { Evidence } from '#schema/record/evidence.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { type Service, type Target, targetName } from '#schema/topology/service.ts'
+import type { ObservedService } from '#schema/record/service-recovery.ts'
+import type { Site } from '#schema/topology/sites.ts'
+import type { TimelineEvent } from '#schema/record/timeline.ts'
+import { loadClients } from '#schema/record/traffic.ts'
+import { readClockOffset } from '#world/host-clocks.ts'
+import { listServices } from '#world/registry.ts'
+import { type ContainerWorld, hasContainers } from '#world/running-world.ts'
+import { lostRegionsOf } from '#chaos/affected-regions.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import type { Observation, Observer, ObserverScope } from '#plugins/observer.ts'
+import { ErrorLog } from './error-log.ts'
+import { TrafficLog } from './traffic-log.ts'
+
+/** The time before the drill that is read, which shows what a service does periodically. */
+const leadMs = 60_000
+const readWithinMs = 20_000
+/** Docker may not have stored the newest lines yet. */
+const logDelayMs = 100
+
+type MonitorScope = Omit<ObserverScope, 'world'>
+
+interface Source<Log extends ErrorLog | TrafficLog = ErrorLog | TrafficLog> {
+  readonly container: Service
+  readonly log: Log
+  /** The start of the observation; null if the container was not running when the drill began. */
+  readonly sinceMs: number | null
+  readUntilMs: number
+  hasGap: boolean
+}
+
+async function originOn(world: ContainerWorld, target: Target, { originWallMs }: MonitorScope): Promise<number> {
+  return originWallMs + (await readClockOffset(world, targetName(target))).wallOffsetMs
+}
+
+/** In ms from the origin, but no earlier than the logs are read. Null if the container is not running. */
+async function readStartMs(world: ContainerWorld, target: Target, scope: MonitorScope): Promise<number | null> {
+  const [wallMs, originMs] = await Promise.all([world.runningSinceMs(target), originOn(world, target, scope)])
+  return wallMs === null ? null : Math.max(-leadMs, Math.round(wallMs - originMs))
+}
+
+/** Observes only the services that are a user's own. */
+export const serviceObserver: Observer = { start }
+
+async function start({ world, ...scope }: ObserverScope): Promise<Observation | undefined> {
+  const services = monitoredServicesOf(world.topology)
+  if (services.length === 0 || !hasContainers(world)) return undefined
+  const open = async (container: Service): Promise<Source<ErrorLog>> => {
+    // The errors of an earlier process, which another drill may have broken, are not normal.
+    const fromMs = await readStartMs(world, container, scope).catch(() => null)
+    return { container, log: new ErrorLog(), sinceMs: fromMs, readUntilMs: fromMs ?? 0, hasGap: false }
+  }
+  const monitor = new ServiceMonitor(world, scope, await Promise.all(services.map(open)))
+  return { isCostly: true, read: (record) => monitor.read(record) }
+}
+
+class ServiceMonitor {
+  readonly #world: ContainerWorld
+  readonly #scope: MonitorScope
+  readonly #services: readonly Source<ErrorLog>[]
+  #loadFromNs: bigint | undefined
+  readonly #pods: readonly Source<TrafficLog>[]
+
+  constructor(world: ContainerWorld, scope: MonitorScope, services: readonly Source<ErrorLog>[]) {
+    this.#world = world
+    this.#scope = scope
+    this.#services = services
+    this.#pods = listServices(world.topology)
+      .filter(({ kind }) => kind === 'pod')
+      .map((container) => ({ container, log: new TrafficLog(), sinceMs: null, readUntilMs: -leadMs, hasGap: false }))
+  }
+
+  async read({ load, faults, events }: DrillRecord): Promise<Evidence> {
+    const lostRegions: readonly (Site | null)[] = lostRegionsOf(this.#world.topology, faults)
+    this.#loadFromNs ??= load!.fromNs
+    const { originNs, redact } = this.#scope
+    const toMs = Math.round(sinceMs(originNs, await this.#world.wan.clockNs())) - logDelayMs
+    await Promise.all([...this.#services, ...this.#pods].map((source) => this.#readLog(source, toMs)))
+    const services = await Array.fromAsync(
+      this.#services,
+      async ({ container, log, hasGap, ...source }): Promise<ObservedService> => ({
+        name: container.service,
+        isMember: container.role === 'replica',
+        product: container.product,
+        isLost: lostRegions.includes(container.site),
+        sinceMs: source.sinceMs,
+        exits: await this.#readExits(container, events),
+        errors: hasGap ? null : log.summarize(redact),
+      }),
+    )
+    const names = new Map(
+      this.#pods.flatMap((pod) => [...pod.log.addresses].map((own) => [own, callerOf(pod)] as const)),
+    )
+    const observed = { fromMs: sinceMs(originNs, this.#loadFromNs), toMs }
+    return {
+      services: { services, observed },
+      traffic: this.#pods.map((pod) => pod.log.summarize(callerOf(pod), names)),
+    }
+  }
+
+  async #readExits(target: Target, events: readonly TimelineEvent[]): Promise<ObservedService['exits']> {
+    const timesMs = exitsOf({ events })
+      .filter(({ container }) => container === targetName(target))
+      .map(({ atNs }) => Math.round(sinceMs(this.#scope.originNs, atNs)))
+    if (timesMs.length === 0) return undefined
+    return { timesMs, restartedMs: await readStartMs(this.#world, target, this.#scope) }
+  }
+
+  async #readLog(source: Source, toMs: number): Promise<void> {
+    const { container, log, readUntilMs: fromMs } = source
+    source.readUntilMs = toMs
+    try {
+      const originMs = Math.round(await originOn(this.#world, container, this.#scope))
+      await this.#world.streamLog(container, {
+        fromMs: originMs + fromMs,
+        toMs: originMs + toMs,
+        signal: AbortSignal.timeout(readWithinMs),
+        onLine: (wallMs, text) => log.add(wallMs - originMs, text),
+      })
+    } catch {
+      source.hasGap = true
+    }
+  }
+}
+
+/** The testbed's steering passes on the requests of the load clients. */
+function callerOf({ container: { role, hostname } }: Source): string {
+  return role === 'client' || role === 'steering' ? loadClients : hostname
+}

@@ -1,0 +1,58 @@
+// Turns the totals that src/containers/pod/firedrill-traffic prints into counts for each interval.
+import { type CallerTraffic, type Flow, type TrafficCounter } from '#schema/record/traffic.ts'
+
+const tcpProtocol = '6'
+
+/** The log of one pod. */
+export class TrafficLog {
+  readonly addresses = new Set<string>()
+  readonly #endsMs: number[] = []
+  /** For each interval, by `COUNTER,ADDRESS,PROTOCOL,PORT`. */
+  readonly #counts: ReadonlyMap<string, number>[] = []
+  #totals: ReadonlyMap<string, number> | undefined
+
+  add(atMs: number, line: string): void {
+    const [label, ...words] = line.trim().split(' ')
+    if (label !== 'traffic') return
+    const totals = new Map<string, number>()
+    const counts = new Map<string, number>()
+    for (const word of words) {
+      const comma = word.lastIndexOf(',')
+      if (comma < 0) this.addresses.add(word)
+      else totals.set(word.slice(0, comma), Number(word.slice(comma + 1)))
+    }
+    for (const [key, total] of totals) {
+      const previous = this.#totals?.get(key) ?? 0
+      // A pod that was restarted counts from 0.
+      if (total !== previous) counts.set(key, total < previous ? total : total - previous)
+    }
+    if (this.#totals !== undefined) {
+      this.#endsMs.push(Math.round(atMs))
+      this.#counts.push(counts)
+    }
+    this.#totals = totals
+  }
+
+  /** @param names the services, by address. The addresses of one service share their flows. */
+  summarize(caller: string, names: ReadonlyMap<string, string>): CallerTraffic {
+    const flows = new Map<string, Flow & Record<TrafficCounter, number[]>>()
+    const zeros = (): number[] => this.#endsMs.map(() => 0)
+    for (const [index, counts] of this.#counts.entries())
+      for (const [key, count] of counts) {
+        const [counter, address = '', protocol, port] = key.split(',')
+        const callee = names.get(address) ?? address
+        const id = [callee, protocol, port].join()
+        const flow = flows.get(id) ?? {
+          callee,
+          protocol: protocol === tcpProtocol ? 'tcp' : 'udp',
+          port: Number(port),
+          connections: zeros(),
+          messages: zeros(),
+          replies: zeros(),
+        }
+        flow[counter as TrafficCounter][index]! += count
+        flows.set(id, flow)
+      }
+    return { caller, endsMs: [...this.#endsMs], flows: [...flows.values()] }
+  }
+}

@@ -1,0 +1,68 @@
+// The runbook of a game day. It is validated like a built-in one, before the start and again with each new step.
+import { stringify } from 'yaml'
+import { isRateLowered } from '#schema/runbook/calibration.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import type { TopologySettings } from '#schema/topology/topology.ts'
+import { parseDuration } from '#schema/values.ts'
+import { isWholeTopology } from '../topology/topology-file.ts'
+import { setsTopology } from '../topology/topology-overrides.ts'
+import { loadBuiltInContent, type LoadedRunbook, parseRunbook } from '../runbook/validate.ts'
+
+/** A step as it is written in a file. */
+export type StepSource = Readonly<Record<string, unknown>>
+
+export interface GameDaySettings {
+  /** Before `set` is applied. */
+  readonly topology: TopologySettings | undefined
+  readonly set: readonly string[]
+  readonly durationMs: number
+}
+
+export const gameDayName = 'game-day'
+const common = { title: 'Game day', objectives: { 'from-topology': true } }
+/** A runbook must end with enough load to measure its last step. */
+const finalHold = { minSeconds: 3, operationsPerArea: 10 }
+
+/** Its method stands for any steps, so that the world and the load are prepared for them. It never runs. @throws RunbookInvalid */
+export async function loadGameDay(settings: GameDaySettings): Promise<LoadedRunbook> {
+  const method = [{ manual: 'Any step' }, { hold: `${settings.durationMs}ms` }]
+  const content = { ...common, load: { rate: '40/s' }, method }
+  const loaded = await loadBuiltInContent(gameDayName, content, { ...settings, canApprove: true, hasOpenMethod: true })
+  return { ...loaded, runbook: { ...loaded.runbook, hasOpenMethod: true } }
+}
+
+/** The load of a runbook file is not fitted to the app, so the file states the values in use. */
+function loadSettingsOf(runbook: Runbook): object {
+  const { rate, sample, timeout } = runbook.load
+  if (!isRateLowered(runbook)) return { load: { rate: `${rate}/s` } }
+  return {
+    load: { rate: `${rate}/s`, sample, timeout: `${timeout}ms` },
+    'steady-state-hypothesis': { p99: `<= ${runbook['steady-state-hypothesis'].p99}ms` },
+  }
+}
+
+/** Returns a runbook file with these steps and a final hold. */
+export function renderGameDay(running: Runbook, steps: readonly StepSource[]): string {
+  const { rate, from } = running.load
+  const seconds = Math.max(finalHold.minSeconds, Math.ceil((finalHold.operationsPerArea * from.length) / rate))
+  const lastHold = steps.at(-1)?.['hold']
+  const endsWithHold = typeof lastHold === 'string' && parseDuration(lastHold) >= 1000 * seconds
+  const method = endsWithHold ? steps : [...steps, { hold: `${seconds}s` }]
+  return stringify({ ...common, ...loadSettingsOf(running), method }, { aliasDuplicateObjects: false })
+}
+
+/** Parses the result of `renderGameDay`. @throws RunbookInvalid */
+export function parseGameDay(running: Runbook, steps: readonly StepSource[], settings: GameDaySettings): Runbook {
+  let { topology, set } = settings
+  if (isWholeTopology(topology)) {
+    // It has the overrides, and any requests that were found when the world started.
+    topology = running.topology
+    set = set.filter((option) => !setsTopology(option))
+  }
+  return parseRunbook(gameDayName, renderGameDay(running, steps), {
+    topology,
+    set,
+    canApprove: false,
+    hasOpenMethod: true,
+  })
+}

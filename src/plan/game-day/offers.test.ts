@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { topologyFromOptions } from '#cli/options/topology-options.ts'
+import { offersFor, subjectsOf } from './offers.ts'
+import '#cli/stacks.ts'
+
+test('an app, its database and their link are offered only the faults that fit', async () => {
+  const topology = await topologyFromOptions({ topology: 'examples/apps/node-postgres/topology.yaml', set: [] })
+  const labelsOf = (subject: string): string =>
+    offersFor(topology, subject)
+      .map(({ label }) => label)
+      .join(', ')
+  assert.match(labelsOf('db.local'), /Slow by 300 ms.*Kill.*Fail over: silent/)
+  assert.doesNotMatch(labelsOf('app.local'), /Fail over|Disk/)
+  assert.equal(
+    labelsOf('app.local -> db.local'),
+    'Cut the network, Slow by 300 ms, Lose 10% of packets, Refuse connections',
+  )
+  assert.equal(labelsOf('region local'), 'Cut the power, Freeze')
+  for (const subject of ['client.local', 'absent.local', 'region x', '']) assert.equal(labelsOf(subject), '')
+})
+
+test('every subject of the reference stack has offers with distinct labels, and only home can be failed back to', async () => {
+  const topology = await topologyFromOptions({ set: ['backups=true', 'disks=1GiB'] })
+  for (const subject of subjectsOf(topology)) {
+    const labels = offersFor(topology, subject).map(({ label }) => label)
+    assert.ok(labels.length > 0, subject)
+    assert.deepEqual(labels, [...new Set(labels)])
+    assert.equal(labels.includes('Fail back'), subject === 'region a')
+  }
+})

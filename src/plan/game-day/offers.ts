@@ -1,0 +1,86 @@
+// The ready-made steps that fit a service, a link or a region. Each fault of the library is tried and validated.
+import type { Fault } from '#chaos/fault.ts'
+import { supportedFaults } from '#chaos/library.ts'
+import { targetableServices } from '#chaos/proof/targets.ts'
+import { supportedCommands } from '#plugins/registry.ts'
+import { parseFaultTarget, parseOrDefault } from '#schema/faults/fault-target.ts'
+import { sitesOf } from '#schema/topology/layout.ts'
+import type { Offer } from '#schema/runbook/offer.ts'
+import { targetName } from '#schema/topology/service.ts'
+import type { Region } from '#schema/topology/sites.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { unsupportedBySteering } from '../checks/capabilities.ts'
+import { checkFaultSemantics, readFault } from '../runbook/manual-fault.ts'
+
+/** The services, the regions and the links between regions. Links between services must be observed. */
+export function subjectsOf(topology: Topology): readonly string[] {
+  const { regions } = topology
+  return [
+    ...targetableServices(topology).map(targetName),
+    ...regions.map((region) => `region ${region}`),
+    ...regions.flatMap((region, index) => regions.slice(index + 1).map((other) => `${region} <-> ${other}`)),
+  ]
+}
+
+/** @param subject such as `db.local`, `region a`, `app.local -> db.local` or `a <-> b` */
+export function offersFor(topology: Topology, subject: string, { mayLoseData = false } = {}): readonly Offer[] {
+  const faults = supportedFaults(topology).filter((fault) => (fault.missingSetting?.(topology) ?? null) === null)
+  const offers = faults.flatMap((fault) => {
+    const byTarget = targetsOf(topology, subject).map((target) => faultOffers(topology, fault, target))
+    return byTarget.find((valid) => valid.length > 0) ?? []
+  })
+  const region = topology.regions.find((name) => subject === `region ${name}`)
+  if (region === undefined || topology.regions.length === 1) return offers
+  return [...offers, ...commandOffers(topology, region, { mayLoseData }), ...trafficOffers(topology, region)]
+}
+
+/** The ways to name the subject in a fault, the best first. A network fault of a service affects all of its links. */
+function targetsOf(topology: Topology, subject: string): readonly string[] {
+  const parsed = parseFaultTarget(subject)
+  if ('from' in parsed) return [`${parsed.from.join()}|${parsed.to.join()}`, subject]
+  if (parsed.form !== 'services') return [subject]
+  const sites = sitesOf(topology).join()
+  return [subject, `${subject}|${sites}`, `${subject} -> ${sites}`]
+}
+
+const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
+
+function faultOffers(topology: Topology, fault: Fault, target: string): readonly Offer[] {
+  const { kind } = fault
+  const forms = fault.offers?.(target) ?? { [capitalize(kind.replaceAll('-', ' '))]: {} }
+  return Object.entries(forms).flatMap(([label, options]) => {
+    const settings = { kind, target, ...options }
+    const read = readFault(topology, settings)
+    if ('problems' in read) return []
+    const isValid = parseOrDefault(() => checkFaultSemantics(topology, read.spec).length === 0, false)
+    if (!isValid) return []
+    const summary = capitalize(fault.summary)
+    return { label, summary, step: { fault: settings } }
+  })
+}
+
+function commandOffers(topology: Topology, to: Region, { mayLoseData }: { mayLoseData: boolean }): readonly Offer[] {
+  if (supportedCommands(topology).length === 0) return []
+  const summary = `Move the primary to region ${to} without losing data`
+  const offers: Offer[] = [
+    to === topology.home
+      ? { label: 'Fail back', summary, step: { action: 'failback' } }
+      : { label: 'Switch over to here', summary, step: { action: { kind: 'switchover', to } } },
+    { label: 'Fail over to here', summary: `Promote region ${to} now`, step: { action: { kind: 'failover', to } } },
+  ]
+  if (mayLoseData)
+    offers.push({
+      label: 'Fail over and accept data loss',
+      summary: `Promote region ${to} even if it lacks acknowledged writes`,
+      step: { action: { kind: 'failover', to, 'accept-data-loss': true } },
+    })
+  return offers
+}
+
+function trafficOffers(topology: Topology, region: Region): readonly Offer[] {
+  if (unsupportedBySteering(topology, 'drain') !== null) return []
+  return [
+    { label: 'Drain', summary: `Steer clients away from region ${region}`, step: { drain: region } },
+    { label: 'Undrain', summary: `Steer clients to region ${region} again`, step: { undrain: region } },
+  ]
+}

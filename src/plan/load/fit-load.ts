@@ -1,0 +1,75 @@
+// Fits the load of a built-in runbook to the measured speed of an app. Pure.
+import { describeStack } from '#plugins/registry.ts'
+import type { AppSpeed } from '#schema/runbook/calibration.ts'
+import { genericDefaults } from '#schema/runbook/generic-defaults.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import type { Path } from '#schema/runbook/runbook-steps.ts'
+import { runbooksToRun } from '../runbook/cases.ts'
+import { measurabilityProblems } from '../checks/measurability.ts'
+import type { LimitContext } from '../runbook/objectives.ts'
+
+/** The app's capacity, as a multiple of the rate. Probes add half of the rate, and the rest clears an outage's backlog. */
+const headroom = 4
+/** After a heal, the backlog is only that of the lighter load before it, and such a plan sends no probes. */
+const headroomAfterHeal = 2
+/** Coarse steps give most runs the same rate. */
+const rates = [1, 2, 3, 5, 10, 20, 30, 40]
+/** The latency limit, as a multiple of the mean latency. */
+const p99Factor = 5
+
+/** Marks the settings of an HTTP workload that the user has left open. */
+export function withAdjustableLoad(runbook: Runbook, context: LimitContext): Runbook {
+  const { topology, load } = runbook
+  const { isAvailabilityOnly, defaults } = describeStack(topology)
+  const isBuiltIn = (...path: Path): boolean => context.originInRunbook(path).kind === 'built-in'
+  const isOfApp = (isAvailabilityOnly || topology.writeHosts !== undefined) && topology.external === undefined
+  if (!isOfApp || load.ramp !== undefined || !isBuiltIn('load', 'rate')) return runbook
+  const hasDefaultTimeout = isBuiltIn('load', 'timeout') && load.timeout === genericDefaults.timeout
+  const hasDefaultLimit =
+    isBuiltIn('steady-state-hypothesis', 'p99') && defaults.stated?.['steady-state-hypothesis']?.p99 === undefined
+  return { ...runbook, adjustable: hasDefaultTimeout && hasDefaultLimit ? 'rate-and-latency' : 'rate' }
+}
+
+/** The capacity at which an app gets the rates that the runbook states. */
+export function sufficientCapacity({ load, rateAfterHeal = 0 }: Runbook): number {
+  return Math.max(headroom * load.rate, headroomAfterHeal * rateAfterHeal)
+}
+
+function canMeasureAt(runbook: Runbook, rate: number): boolean {
+  const load = { ...runbook.load, rate }
+  return (
+    rate >= load.from.length &&
+    runbooksToRun({ ...runbook, load }).every((own) => measurabilityProblems(own, load).length === 0)
+  )
+}
+
+/** Never chooses a rate that is too low for the runbook's objectives. */
+function chooseRate(runbook: Runbook, maxRate: number, builtInRate: number): number {
+  const usable = [...rates.filter((rate) => rate < builtInRate && canMeasureAt(runbook, rate)), builtInRate]
+  return usable.findLast((rate) => rate <= Math.ceil(maxRate)) ?? usable[0]!
+}
+
+/** At a low rate, a full sample would take 30 s. Fifty requests still use each connection of a pool in turn. */
+function chooseSample(rate: number): number | undefined {
+  return rate > 1 && rate < 20 ? Math.max(50, 12 * rate) : undefined
+}
+
+export function fitLoad(stated: Runbook, { latencyMs, capacity }: AppSpeed): Runbook {
+  const { adjustable, 'steady-state-hypothesis': hypothesis } = stated
+  const rate = chooseRate(stated, capacity / headroom, stated.load.rate)
+  const calibration = { latencyMs, capacity, rate, builtInRate: stated.load.rate }
+  const runbook = { ...stated }
+  if (stated.rateAfterHeal !== undefined)
+    runbook.rateAfterHeal = Math.max(rate, chooseRate(stated, capacity / headroomAfterHeal, stated.rateAfterHeal))
+  const isAsStated = rate === stated.load.rate && runbook.rateAfterHeal === stated.rateAfterHeal
+  if (isAsStated) return { ...runbook, calibration }
+  const load = { ...stated.load, rate, sample: stated.load.sample ?? chooseSample(runbook.rateAfterHeal ?? rate) }
+  const p99Ms = 500 * Math.ceil((p99Factor * latencyMs) / 500)
+  if (adjustable === 'rate' || p99Ms <= hypothesis.p99) return { ...runbook, calibration, load }
+  return {
+    ...runbook,
+    calibration: { ...calibration, p99Ms },
+    load: { ...load, timeout: load.timeout + p99Ms - hypothesis.p99 },
+    'steady-state-hypothesis': { ...hypothesis, p99: p99Ms },
+  }
+}

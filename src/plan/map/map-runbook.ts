@@ -1,0 +1,96 @@
+// Generates the runbook of a resilience map. It is validated like a built-in one, and takes the same settings.
+import { describeStack, monitoredServicesOf } from '#plugins/registry.ts'
+import type { MapCase, MapPlan } from '#schema/journal/map.ts'
+import { mapCaseOf, type Runbook, type Step } from '#schema/runbook/runbook.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { RunbookInvalid } from '../files/problems.ts'
+import { loadBuiltInContent, type LoadedRunbook } from '../runbook/validate.ts'
+import { estimateMap } from './map-cases.ts'
+import { stepsOfMapCase, whyImpossible } from './map-steps.ts'
+
+export const mapRunbookName = 'map'
+/** Per second. Enough to judge a request within 3 s, and too little to saturate a few workers under the fault `slow`. */
+const rate = { perRequest: 4, min: 10 }
+/** Per second, as in `database-failover`. It is lowered for a slow app, and does not replace a rate that the user states. */
+const rateAfterHeal = 40
+/** Only an upper bound. */
+const hold = { hold: '2m' }
+
+const omittedRules = {
+  'steady-state': 'the cases of a map are too short before their fault',
+  'fault-tested': 'the cells of a map show whether traffic was to be expected',
+  finding: 'a map lists its weaknesses instead',
+}
+
+export interface MapSettings {
+  /** Before `set` is applied. */
+  readonly topology: Topology
+  readonly set: readonly string[]
+}
+
+function load(content: object, totalRate: number, settings: MapSettings): Promise<LoadedRunbook> {
+  const common = {
+    title: 'Resilience map',
+    objectives: { 'app-recovery': '30s', 'service-recovery': '30s' },
+    load: { rate: `${totalRate}/s`, 'probe-writes': false },
+  }
+  const options = { ...settings, canApprove: false, exemption: 'a map causes outages on purpose, and allows no loss' }
+  return loadBuiltInContent(mapRunbookName, { ...common, ...content }, options)
+}
+
+/**
+ * Stands in for the map until its cases are known, so that invalid settings are refused before a world starts. It never runs.
+ * @throws RunbookInvalid
+ */
+export async function loadProvisionalMap(settings: MapSettings): Promise<Runbook> {
+  const { service } = monitoredServicesOf(settings.topology).find(({ site, isDormant }) => site !== null && !isDormant)!
+  const method = [{ fault: { id: 'any', kind: 'container-pause', target: service, 'wait-out': true } }, hold]
+  return (await load({ method }, rate.min, settings)).runbook
+}
+
+/** @param topology that of the world. @throws RunbookInvalid if none of the selected cases is possible */
+export async function loadMapRunbook(
+  map: MapPlan,
+  selected: readonly MapCase[],
+  topology: Topology,
+  settings: MapSettings,
+): Promise<LoadedRunbook> {
+  const { discovery } = map
+  const obstacles = new Map(selected.map((own) => [own.name, whyImpossible(topology, discovery, own) ?? undefined]))
+  const possible = selected
+    .filter(({ name }) => obstacles.get(name) === undefined)
+    .map((own) => ({ name: own.name, method: stepsOfMapCase(topology, discovery, own, hold) }))
+  if (possible.length === 0)
+    throw new RunbookInvalid([...obstacles].map(([name, reason]) => `the case ${name} cannot run: ${reason}.`))
+
+  const totalRate = map.saved?.rate ?? Math.max(rate.min, rate.perRequest * discovery.requests.length)
+  const { runbook, ...loaded } = await load({ cases: possible }, totalRate, settings)
+  const cases = map.cases.map(({ name }) => {
+    const omitted = { name, firstStep: 0, stepCount: 0, isSelected: obstacles.has(name), skipped: obstacles.get(name) }
+    return runbook.cases!.find((own) => own.name === name) ?? omitted
+  })
+  const method = runbook.method.map((step): Step => (step.hold === undefined ? step : { ...step, until: 'measured' }))
+  return { ...loaded, runbook: planMap({ ...runbook, cases, method }, map) }
+}
+
+/** Adds what the syntax of a runbook file cannot state. */
+export function planMap(runbook: Runbook, map: MapPlan): Runbook {
+  const planned: Runbook = {
+    ...runbook,
+    map,
+    omittedRules,
+    repairsServices: true,
+    knownDefects: map.saved?.['known-defects'] ?? {},
+  }
+  if (runbook.adjustable !== undefined) planned.rateAfterHeal = Math.max(rateAfterHeal, runbook.load.rate)
+  if (!describeStack(runbook.topology).isAvailabilityOnly) planned.objectives = { ...runbook.objectives, rpo: 0 }
+  return planned
+}
+
+/** Null unless these are cases of a map. */
+export function describeMapCases(cases: readonly Runbook[]): string | null {
+  const [first] = cases
+  if (first?.map === undefined) return null
+  const own = cases.flatMap((runbook) => mapCaseOf(runbook) ?? [])
+  return estimateMap(own, first.load.rate / first.map.discovery.requests.length)
+}

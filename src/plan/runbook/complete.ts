@@ -1,0 +1,227 @@
+// Turns a runbook file into a complete runbook: fills in defaults, unrolls repeats and marks unsupported optional steps.
+import { isMix } from '#schema/load/http-template.ts'
+import { describeStack } from '#plugins/registry.ts'
+import { maxFaultIdLength } from '#schema/names.ts'
+import {
+  type FileStep,
+  maxSteps,
+  type Runbook,
+  type RunbookFile,
+  type StatedDefaults,
+  type Step,
+} from '#schema/runbook/runbook.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { expansionLimit, maxExpandedLength } from '#schema/values.ts'
+import { findSkippedDisturbance, mapLeaves, type Path } from '#schema/runbook/runbook-steps.ts'
+import type { Problem } from '#schema/problem.ts'
+import { unsupportedInStep } from '../checks/capabilities.ts'
+import { withAdjustableLoad } from '../load/fit-load.ts'
+import { applyLimits, type LimitContext, type LimitedRunbook } from './objectives.ts'
+import { applyProviders } from './provider-cases.ts'
+import { expandCases } from './store-cases.ts'
+
+const leavesOf = (steps: readonly FileStep[]): readonly FileStep[] =>
+  steps.flatMap((step) => step.parallel?.flat() ?? [step])
+const faultIdsIn = (steps: readonly FileStep[]): readonly string[] =>
+  leavesOf(steps).flatMap(({ fault }) => fault?.id ?? [])
+const roundsOf = (times: number): readonly number[] => Array.from({ length: times }, (_, index) => index + 1)
+
+/** The problems that prevent `completeRunbook`. */
+export function completionProblems(file: RunbookFile, topology: Topology): readonly Problem[] {
+  const { stack, regions } = topology
+  const needed = file.stacks[stack]?.['region-count'] ?? regions.length
+  if (needed !== regions.length)
+    return [
+      {
+        path: ['stacks', stack, 'region-count'],
+        message: `the runbook requires ${needed} regions, but the topology has ${regions.length}. Choose another topology.`,
+      },
+    ]
+  if (file.method === undefined && file.cases === undefined)
+    return [{ path: [], message: 'the runbook has no steps. Add "method", or "cases" with a method for each.' }]
+  if (file.method !== undefined && file.cases !== undefined)
+    return [
+      {
+        path: ['method'],
+        atKey: true,
+        message: 'a runbook has either cases or a method. Move these steps into a case.',
+      },
+    ]
+  const cases = expandCases(file, topology)
+  if (file.cases !== undefined && cases.length === 0)
+    return [
+      { path: ['cases', 0, 'for-each'], message: 'the topology has no such store. Check "optional" in its "stores".' },
+    ]
+  const repeatedNames = cases.flatMap(({ name, index }, position) =>
+    cases.findIndex((other) => other.name === name) === position
+      ? []
+      : { path: ['cases', index, 'name'], message: `another case already has the name ${name}. Choose a unique name.` },
+  )
+  const unknownCases = file.rollback.flatMap((step, index) =>
+    step.case === undefined || cases.some(({ name }) => name === step.case)
+      ? []
+      : { path: ['rollback', index, 'case'], message: `no case has the name ${step.case}. Check "cases".` },
+  )
+  return [
+    ...repeatedNames,
+    ...unknownCases,
+    ...methodsOf(file, topology).flatMap((method) => repeatProblems(method, file.rollback)),
+  ]
+}
+
+interface StepList {
+  /** Set for a case. */
+  readonly name?: string
+  readonly path: Path
+  readonly steps: readonly FileStep[]
+}
+
+/** The method of each case, or else the runbook's own. */
+function methodsOf(file: RunbookFile, topology: Topology): readonly StepList[] {
+  if (file.cases === undefined) return [{ path: ['method'], steps: file.method ?? [] }]
+  return expandCases(file, topology).map(({ name, index, method }) => ({
+    name,
+    path: ['cases', index, 'method'],
+    steps: method,
+  }))
+}
+
+function repeatProblems(
+  { path: methodPath, steps: method }: StepList,
+  rollback: readonly FileStep[],
+): readonly Problem[] {
+  const rounds = new Map(
+    method
+      .toReversed()
+      .flatMap(({ repeat }) => faultIdsIn(repeat?.steps ?? []).map((id) => [id, repeat?.times] as const)),
+  )
+  const heals = Math.max(
+    ...[method, rollback].map((steps) => steps.reduce((sum, { heal = '' }) => sum + (rounds.get(heal) ?? 0), 0)),
+  )
+  if (heals > maxSteps)
+    return [
+      { path: methodPath, message: `the heals of repeated faults add up to ${heals} steps. Use at most ${maxSteps}.` },
+    ]
+  let total = 0
+  let length = 0
+  return method.flatMap(({ repeat }, index) => {
+    if (repeat === undefined) return []
+    const path = [...methodPath, index, 'repeat']
+    total += repeat.times * leavesOf(repeat.steps).length
+    if (total > maxSteps)
+      return [{ path: [...path, 'times'], message: `the repeats add up to ${total} steps. Use at most ${maxSteps}.` }]
+    length += repeat.times * JSON.stringify(repeat.steps).length
+    if (length > maxExpandedLength)
+      return [
+        { path, message: `the repeats expand to more than ${expansionLimit}. Use fewer rounds or shorter steps.` },
+      ]
+    return faultIdsIn(repeat.steps)
+      .filter((id) => `${id}-${repeat.times}`.length > maxFaultIdLength)
+      .map((id) => ({ path, message: `the fault id ${id} is too long to append a round number. Shorten it.` }))
+  })
+}
+
+/** Returns each step with its path in the file. Outside a repeat, a heal of one of its faults covers every round. */
+function unroll(
+  { path: listPath, steps }: StepList,
+  method: readonly FileStep[],
+): readonly { readonly step: FileStep; readonly path: Path }[] {
+  return steps.flatMap((step, index): ReturnType<typeof unroll> => {
+    const { repeat, heal = '' } = step
+    const path = [...listPath, index]
+    if (repeat === undefined) {
+      const source = method.find((each) => faultIdsIn(each.repeat?.steps ?? []).includes(heal))?.repeat
+      if (source === undefined || faultIdsIn(method).includes(heal)) return [{ step, path }]
+      return roundsOf(source.times).map((round) => ({ step: { ...step, heal: `${heal}-${round}` }, path }))
+    }
+    const ids = faultIdsIn(repeat.steps)
+    return roundsOf(repeat.times).flatMap((round) =>
+      repeat.steps.map((each, within) => {
+        const copy = { optional: step.optional, ...structuredClone(each) }
+        for (const leaf of leavesOf([copy])) {
+          if (leaf.fault !== undefined) leaf.fault.id += `-${round}`
+          if (leaf.heal !== undefined && ids.includes(leaf.heal)) leaf.heal += `-${round}`
+        }
+        return { step: copy, path: [...path, 'repeat', 'steps', within] }
+      }),
+    )
+  })
+}
+
+/** A skipped fault leaves no recovery to wait for. */
+function skipFollowUps(method: readonly Step[]): Step[] {
+  return method.map((step, index) => {
+    const { skipped, fault } = method[index - 1] ?? {}
+    return skipped !== undefined && fault && step.until ? { ...step, skipped } : step
+  })
+}
+
+/**
+ * @param stated the defaults of a topology file that `describeStack` does not know
+ * @returns the runbook, and a function that maps a path in it to a path in the file
+ */
+export function completeRunbook(
+  file: RunbookFile,
+  topology: Topology,
+  stated: StatedDefaults,
+  context: LimitContext,
+): LimitedRunbook & { readonly pathInFile: (path: Path) => Path } {
+  const { stacks, cases, ...shared } = file
+  const { defaults } = describeStack(topology)
+  const within = { ...defaults.within, ...stacks[topology.stack]?.within, ...stated.within }
+  const skippedFaults = new Map<string | undefined, string>()
+  const completeStep = (step: FileStep, isInOptional = false): Step => {
+    const { optional = isInOptional, only: _only, except: _except, 'wait-for': awaited, parallel, ...rest } = step
+    if (parallel !== undefined)
+      return { ...rest, parallel: mapLeaves(parallel, (each) => completeStep(each, optional)) }
+    const full =
+      awaited === undefined
+        ? rest
+        : { ...rest, 'wait-for': { ...awaited, within: awaited.within ?? within[awaited.event] } }
+    const skipped = skippedFaults.get(step.heal) ?? (optional ? unsupportedInStep(topology, full)?.message : undefined)
+    if (skipped === undefined) return full
+    if (step.fault !== undefined) skippedFaults.set(step.fault.id, skipped)
+    return { ...full, skipped }
+  }
+  const lists = methodsOf(file, topology)
+  const methods = lists.map((list) => unroll(list, list.steps))
+  const allSteps = lists.flatMap(({ steps }) => steps)
+  const unrolled = { method: methods.flat(), rollback: unroll({ path: ['rollback'], steps: file.rollback }, allSteps) }
+  const completed = methods.map((steps) => {
+    // Another case may use the same IDs.
+    skippedFaults.clear()
+    return skipFollowUps(steps.map(({ step }) => completeStep(step)))
+  })
+  const runbook: Runbook = {
+    ...shared,
+    topology,
+    load: withPossibleReads(file.load, topology),
+    'steady-state-hypothesis': defaults['steady-state-hypothesis'],
+    objectives: {},
+    method: completed.flat(),
+    rollback: unrolled.rollback.map(({ step }) => completeStep(step)),
+  }
+  if (cases !== undefined)
+    runbook.cases = completed.map((method, index) => ({
+      name: lists[index]!.name!,
+      firstStep: completed.slice(0, index).flat().length,
+      stepCount: method.length,
+      isSelected: true,
+      skipped: findSkippedDisturbance({ ...runbook, method })?.step.skipped,
+    }))
+  const pathInFile = (path: Path): Path => {
+    const [block, index, ...rest] = path
+    const origin = block === 'method' || block === 'rollback' ? unrolled[block][Number(index)] : undefined
+    return origin === undefined ? path : [...origin.path, ...rest]
+  }
+  const fitted = applyProviders(runbook, (path) => context.originInRunbook(pathInFile(path)).kind === 'built-in')
+  return { ...applyLimits(withAdjustableLoad(fitted, context), file, defaults.stated ?? stated, context), pathInFile }
+}
+
+function withPossibleReads(load: Runbook['load'], topology: Runbook['topology']): Runbook['load'] {
+  if (describeStack(topology).isAvailabilityOnly) return { ...load, reads: 1 }
+  const { requests = [] } = topology
+  // The requests are sent in turn, and one of them writes.
+  if (isMix(requests) && load.reads < 1) return { ...load, reads: 1 - 1 / requests.length }
+  return requests.length === 1 ? { ...load, reads: 0 } : load
+}

@@ -1,0 +1,42 @@
+// Fits the built-in cases of each store to the failovers that its provider documents.
+import { providers } from '#databases/providers.ts'
+import type { FailoverMode, ProviderChoice } from '#schema/faults/database-failover.ts'
+import type { Path } from '#schema/runbook/runbook-steps.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import { findStore } from './store-cases.ts'
+
+/** The other faults stay short: a real failover may be quick, and a long one lets timeouts and DNS caches expire. */
+const longFaultId = 'long-outage'
+
+/** @param isBuiltIn whether the user has left the value at a path of the runbook unchanged */
+export function applyProviders(runbook: Runbook, isBuiltIn: (path: Path) => boolean): Runbook {
+  const { cases, topology } = runbook
+  if (cases === undefined) return runbook
+  const method = [...runbook.method]
+  const canChangeAddress = (target: string): boolean =>
+    method.some(({ fault, skipped }) => fault?.target === target && fault['mode'] === 'new-address' && !skipped)
+
+  const fitted = cases.map((own) => {
+    const step = method[own.firstStep]
+    const path = ['method', own.firstStep, 'fault']
+    if (step?.fault?.kind !== 'database-failover' || !isBuiltIn([...path, 'mode'])) return own
+    const { fault } = step
+    const store = findStore(topology, fault.target)
+    const stated = store && providers[topology.providers?.[store.service] ?? '']
+    // An optional store is judged while it is down, and any provider's server can hang until its failure is detected.
+    if (stated === undefined || store?.isOptional) return own
+
+    const { label, modes, downtimeMs } = stated
+    const mode = fault['mode'] as FailoverMode
+    // Otherwise no case would test connections that stop responding.
+    const isSubstitute = mode === 'silent' && modes.includes('new-address') && !canChangeAddress(fault.target)
+    const provider: ProviderChoice = { label, selects: modes.includes(mode) || isSubstitute }
+    if (fault.id === longFaultId && downtimeMs !== undefined) {
+      const usedMs = isBuiltIn([...path, 'downtime']) ? downtimeMs : Number(fault['downtime'])
+      method[own.firstStep] = { ...step, fault: { ...fault, downtime: usedMs } }
+      provider.downtime = { documentedMs: downtimeMs, usedMs }
+    }
+    return { ...own, isSelected: provider.selects, provider }
+  })
+  return { ...runbook, method, cases: fitted }
+}

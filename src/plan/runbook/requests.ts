@@ -1,0 +1,40 @@
+// Lists the HTTP requests of a runbook, and finds those that can change an external system.
+import type { HttpSpec } from '#schema/runbook/custom-steps.ts'
+import { canChangeState, type ExternalSystem } from '#schema/topology/external.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import { allLeaves, type Path } from '#schema/runbook/runbook-steps.ts'
+import type { Problem } from '#schema/problem.ts'
+
+type Request = Pick<HttpSpec, 'url' | 'method' | 'headers' | 'json'>
+
+/** The `http` steps of the method and the rollback, and the probes of `abort-when`. */
+export function requestsOf(runbook: Runbook): readonly (Request & { readonly path: Path })[] {
+  const steps = allLeaves(runbook).flatMap(({ path, step: { http } }) =>
+    http === undefined ? [] : { ...http, path: [...path, 'http'] },
+  )
+  const probes = (runbook['abort-when']?.probes ?? []).map(({ http, prometheus }, index) => {
+    const request: Request = http ?? { url: prometheus!.url, method: 'GET', headers: {} }
+    return { ...request, path: ['abort-when', 'probes', index] }
+  })
+  return [...steps, ...probes]
+}
+
+/** Another host may change its state on a GET too, or return credentials like a cloud's metadata service. */
+function explainRisk({ hosts }: ExternalSystem, request: Request): string | null {
+  const { host } = new URL(request.url)
+  if (canChangeState(request)) return `this request can change something on ${host}`
+  return hosts.includes(host) ? null : `this request goes to ${host}, which is not a host of the topology`
+}
+
+/** The requests that need `--allow-exec`. */
+export function* requestProblems(runbook: Runbook): Generator<Problem> {
+  const { external } = runbook.topology
+  if (external === undefined) return
+  const remedy = 'Review it with --dry-run, and pass --allow-exec.'
+  for (const request of external.changingRequests ?? [])
+    yield { path: ['load'], message: `the topology's ${request} can change something. ${remedy}` }
+  for (const request of requestsOf(runbook)) {
+    const risk = explainRisk(external, request)
+    if (risk !== null) yield { path: request.path, message: `${risk}. ${remedy}` }
+  }
+}

@@ -1,0 +1,39 @@
+// A source of evidence that works under any fault. See "Adding a rule" in HACKING.md.
+import type { Evidence } from '#schema/record/evidence.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import type { Redact } from '#util/secrets.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+
+export interface ObserverScope {
+  readonly world: RunningWorld
+  /** Without passwords. */
+  readonly runbook: Runbook
+  /** Must be applied to all text that enters the record. */
+  readonly redact: Redact
+  /** The time on the world's clock from which the record counts. */
+  readonly originNs: bigint
+  /** The hub's wall clock at `originNs`. */
+  readonly originWallMs: number
+}
+
+export interface Observer {
+  /** Called before the load. Returns undefined if there is nothing to observe in this world. */
+  start(scope: ObserverScope): Promise<Observation | undefined>
+}
+
+/** An observer's work in one drill. */
+export interface Observation {
+  /**
+   * Returns all of its evidence so far. It is called before each judgment of the running drill, and once at the end of
+   * the load. If it rejects, the earlier evidence remains.
+   * @param record the first data set's record so far
+   */
+  read(record: DrillRecord): Promise<Evidence>
+  /** Like `read`, just before the heal of this fault begins. It is for evidence that the heal would erase. */
+  readBeforeHeal?(record: DrillRecord, fault: string): Promise<Evidence>
+  /** Set if reading could disturb the measurement. It then begins only when the clients' error rate has been sampled. */
+  readonly isCostly?: true
+  /** Called when the load has ended, even after a failure. */
+  stop?(): Promise<void>
+}

@@ -1,0 +1,229 @@
+// Everything that the harness knows about a system under test. `src/cli/stacks.ts` registers the implementations.
+import type { Command, Option } from 'commander'
+import type { z } from 'zod'
+import type { DriverSettings } from '#schema/load/driver.ts'
+import type { Operation } from '#schema/load/operation.ts'
+import type { ActionSpec, RunbookDefaults } from '#schema/runbook/runbook.ts'
+import type { Region, Site } from '#schema/topology/sites.ts'
+import type { Topology, TopologySettings } from '#schema/topology/topology.ts'
+import type { WorkloadName } from '#schema/load/workload.ts'
+import type { Failure } from '#schema/record/evidence.ts'
+import type { Deployment } from '#world/deployment.ts'
+import type { Containers, ContainerWorld, RunningWorld } from '#world/running-world.ts'
+import type { ContainerState, StackState } from '#schema/world/stack-state.ts'
+import type { Fault } from '#chaos/fault.ts'
+import type { DataSet, DataSets, EpochState, Roles } from '#schema/topology/data-set.ts'
+import type { Store } from '#schema/record/stack-facts.ts'
+import type { Analysis, AnalysisInput } from '#judge/measure/analysis.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import type { Rule } from '#judge/rules/rule.ts'
+import type { Problem } from '#schema/problem.ts'
+import type { Note, Progress } from './progress.ts'
+import type { FuzzProfile } from './fuzz-profile.ts'
+import type { Observer } from './observer.ts'
+
+export interface TopologyDraft {
+  /** The settings, with the defaults that depend on other settings, and with paths resolved against the file's folder. */
+  readonly settings: TopologySettings
+  /** Has the right sites and services even if another setting is malformed. */
+  readonly topology: Topology
+  /** Paths are relative to the topology. */
+  readonly problems: readonly Problem[]
+}
+
+interface LoadedTopology<T> {
+  readonly topology: T
+  readonly secrets: readonly string[]
+  /** For a topology with `external`. Contains passwords. */
+  readonly driver?: DriverSettings
+  /** Lines for a dry run about the stack's access to this machine's files and the internet. */
+  describeAccess(): readonly string[]
+}
+
+/** Facts that follow from a topology alone. */
+export interface StackDescription {
+  /** A short label for tables, such as `active-passive` or `patroni`. */
+  readonly label: string
+  /** One line about the stack's settings, without the sites. */
+  readonly summary: string
+  /** The stores whose data loss is measured. The first is the source of truth. */
+  readonly stores: readonly Store[]
+  /** Empty if the clients cannot write. Only availability is then measured, with the reads of `set`. */
+  readonly workloads: readonly WorkloadName[]
+  /** The values of `load.consistency`. The first is the default. */
+  readonly consistencyLevels?: readonly string[] | undefined
+  /** False if every member accepts writes. */
+  readonly hasPrimary: boolean
+  /** The address of the HTTP app inside the world, such as `http://app.a:8080`. */
+  readonly appOrigin?: string | undefined
+  /** Values for the settings that a runbook omits. */
+  readonly defaults: RunbookDefaults
+}
+
+export interface OperatorCommand extends Pick<ActionSpec, 'force' | 'outcomes'> {
+  readonly kind: ActionSpec['kind']
+  /** Null means the home region for a failback, and the best candidate for a failover. */
+  readonly to: Region | null
+  readonly acceptDataLoss: boolean
+  /** Default: every data set that the command would move. */
+  readonly dataSet?: string | undefined
+}
+
+export interface CommandListener {
+  /** Cancels the preparation. A command that was already sent is still awaited. */
+  readonly signal?: AbortSignal
+  /** Receives a message that describes the outcome. */
+  report(text: string): void
+  /** Called just before the command is sent. */
+  onSend?(dataSet: string, to: Region | null): Promise<void>
+  /** @param failed the error message, or null on success */
+  ended?(dataSet: string, failed: string | null): Promise<void>
+}
+
+export interface FinalStateContext {
+  readonly drill: string
+  /** The markers and the `set` workload's operations. The harness itself reads the values of a shared workload. */
+  readonly operations: readonly Operation[]
+  /** The regions that a permanent fault keeps down. They must not be read. */
+  readonly lostRegions: readonly Region[]
+  readonly events: DrillRecord['events']
+  /** Classifies an error as a real failure or as an effect of the test environment. */
+  readonly failureOf: (error: unknown) => Promise<Failure>
+  /** Reads the written keys back through the services that have `readsKeys`. */
+  readonly readKeys: () => Promise<FinalState>
+  readonly progress: Progress
+  readonly signal: AbortSignal
+}
+
+/** The contents of the stores after a drill. */
+export interface FinalState extends Pick<DrillRecord, 'finalReads' | 'tables'> {
+  /** One for each store that could not be read. */
+  readonly readFailures: readonly Failure[]
+  readonly exports?: DrillRecord['exports']
+  /** JSON data for the stack's rules and `analyze`. */
+  readonly stackEvidence?: unknown
+  /** The topology to record, if it omits stores that were stopped on purpose. */
+  readonly topology?: Topology
+}
+
+export type FinalStateReader = (context: FinalStateContext) => Promise<FinalState>
+
+export interface StatusContext {
+  /** Whether to read `StackState.details` too. */
+  readonly withDetails?: true
+  /** The stack's own containers in a site. */
+  containersIn(site: Site): readonly ContainerState[]
+  /**
+   * Calls `read` and returns its result, or null if it fails. If it is slow, the dashboard returns the previous result
+   * for the same `name` instead, so that an unreachable region does not delay the state of the others.
+   */
+  probe<Result>(name: string, read: (timeoutMs: number) => Promise<Result>): Promise<Result | null>
+}
+
+/** The CLI's services for a stack's own commands. */
+export interface CommandContext {
+  /** Creates the option `--world`. */
+  readonly worldOption: () => Option
+  /**
+   * Connects to a running world, which may be of any stack, until `work` ends.
+   * @param lockAs the command name under which the world is locked; null if the command needs no lock
+   * @throws EnvironmentError if the world is not running, or is already locked
+   */
+  readonly inWorld: (
+    name: string,
+    lockAs: string | null,
+    work: (world: ContainerWorld) => Promise<void>,
+  ) => Promise<void>
+  /** Creates the option `--json` of a command that can be a step of a game day. */
+  readonly stepJsonOption: () => Option
+  /** If a game day runs in the world, executes this runbook step in it, prints the outcome, and returns true. */
+  readonly sendIfGameDay: (
+    options: { readonly world: string; readonly json?: true },
+    step: Record<string, unknown>,
+  ) => Promise<boolean>
+  /** Prints a result on standard output. */
+  readonly print: (text: string) => void
+  /** Prints a message on standard error. */
+  readonly printNotice: (text: string) => void
+}
+
+/**
+ * A system under test. It needs only the required members of `Deployment`, the first group here, and a topology.
+ * @typeParam Needs `unknown` for the stack of an external system, whose world has no containers
+ */
+export interface Stack<T extends Topology = Topology, Needs = Containers> extends Deployment<T>, FuzzProfile<T> {
+  // Required.
+
+  /** Pure. */
+  describe(topology: T): StackDescription
+  /** Pure. The first data set supplies the journal's top-level metrics. */
+  dataSets(topology: T): DataSets
+  /** The reasons why a data set is not healthy; empty if it is. With `atHome`, it must be in its initial configuration. */
+  problems(
+    world: RunningWorld<T> & Needs,
+    dataSet: DataSet,
+    options: { readonly atHome: boolean },
+  ): Promise<readonly string[]>
+  /**
+   * Never rejects. If the stack has no primary, every running member is reported as `primary`.
+   * @param sampleTimeoutMs set for a drill's samples, which are taken every second and may omit a slow member
+   */
+  roles(world: RunningWorld<T> & Needs, dataSet: DataSet, sampleTimeoutMs?: number): Promise<Roles>
+
+  // Topologies. A stack has either `schema`, `draft` and `inherit`, or `load`.
+
+  /** The keys of a runbook's `topology` block. */
+  readonly schema?: z.ZodObject & z.ZodType<T>
+  /**
+   * Checks the stack's own settings against each other; the core checks areas, links, steering and hosts.
+   * Returns null if the sites are malformed, which the schema reports.
+   */
+  draft?(stated: unknown, folder: string): TopologyDraft | null
+  /** The settings that a runbook with the `own` settings takes from a running world. */
+  inherit?(own: TopologySettings, world: T): TopologySettings
+  /**
+   * Loads a topology file that has the stack's name as a top-level key, and finds its passwords. Needs no Docker.
+   * @throws RunbookInvalid with the file and line of each problem
+   */
+  load?(file: string, overrides: readonly string[]): Promise<LoadedTopology<T>>
+
+  // Drills.
+
+  /** A stack that has this method must put an epoch in every acknowledgement of a write. Never rejects. */
+  epoch?(world: RunningWorld<T> & Needs, dataSet: DataSet): Promise<EpochState | null>
+  /** Records the initial state, and returns a function that reads the final state. Default: the context's `readKeys`. */
+  beginDrill?(world: RunningWorld<T> & Needs, dataSet: DataSet): Promise<FinalStateReader>
+  /**
+   * Returns the keys of the `set` writes that these regions can read now. Default: asks the services with `readsKeys`.
+   * @throws Error if they cannot read
+   */
+  findWrites?(
+    world: RunningWorld<T> & Needs,
+    dataSet: DataSet,
+    regions: readonly Region[],
+    writes: readonly Operation[],
+  ): Promise<readonly string[]>
+  /** Sends an operator command. @throws EnvironmentError if it is rejected or its outcome is unknown */
+  operate?(world: RunningWorld<T> & Needs, command: OperatorCommand, listener: CommandListener): Promise<void>
+  /**
+   * Restores the initial configuration and waits until it is healthy. Default: only waits.
+   * @returns a message for each store that earlier drills have nearly filled. The next drill then gets a new world.
+   * @throws Error on timeout
+   */
+  reset?(world: RunningWorld<T> & Needs, note: Note, signal: AbortSignal): Promise<readonly string[]>
+  /** Additional fault kinds, and replacements for those that fit any stack. */
+  readonly faults?: readonly Fault<T, z.ZodRawShape, Needs>[]
+  /** The stack's own rules. They count towards the verdict, and appear in each of its journals. */
+  readonly rules?: readonly Rule<AnalysisInput<T>>[]
+  /** Further sources of evidence for its rules. They write to `evidence.custom`. */
+  readonly observers?: readonly Observer[]
+  /** The stack's own phases and tables for one data set of a drill. Pure. */
+  analyze?(input: AnalysisInput<T>): Analysis
+
+  // The CLI and the dashboard.
+
+  /** Adds the stack's own commands, which `--help` lists under its name. */
+  commands?(program: Command, context: CommandContext): Promise<void>
+  /** The state that the dashboard and `status` show. Default: the containers, the members' roles and the health. */
+  status?(world: RunningWorld<T> & Needs, context: StatusContext): Promise<StackState>
+}

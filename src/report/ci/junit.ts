@@ -1,0 +1,157 @@
+// Renders junit.xml: one suite per drill, with a test case for each of its cases. Without cases, there is one for each
+// rule that applies (also per incident) and each skipped step.
+import type { CaseResult, Journal } from '#schema/journal/journal.ts'
+import type { RuleResult } from '#schema/journal/rules.ts'
+import { plainScreen } from '#world/host/terminal.ts'
+import { caseJournals, describeCase } from '../content/cases.ts'
+import { resultLines } from '../content/consistency.ts'
+import { exerciseFacts } from '../content/exercise.ts'
+import { fixFacts } from '../content/fixes.ts'
+import { describeContainerExits } from '../content/measurement-warnings.ts'
+import { renderRows } from '../content/rows.ts'
+import { checksOf, findingsOf, objectivesOf, separatePartsOf } from '../content/rules.ts'
+import { forSummary, journalForSummary, type SummaryOptions } from '../terminal/summary-options.ts'
+
+interface Case {
+  readonly name: string
+  readonly outcome: 'passed' | 'failed' | 'unknown' | 'skipped'
+  readonly message: string
+  readonly durationMs?: number | undefined
+}
+
+/** Test cases of one drill, which may have been rejected before it ran. */
+export interface Suite {
+  readonly name: string
+  readonly className: string
+  readonly startedAt: string
+  readonly durationMs: number
+  readonly cases: readonly Case[]
+  readonly output?: readonly string[]
+}
+
+/** @param changed warnings about files that were modified after the drill */
+export function renderJunit(journal: Journal, changed: readonly string[] = [], options: SummaryOptions = {}): string {
+  const suite = suiteOf(journal, options)
+  const cases = changed.map((message): Case => ({ name: 'file integrity', outcome: 'unknown', message }))
+  return renderSuites([{ ...suite, cases: [...suite.cases, ...cases] }])
+}
+
+// JUnit has no warnings. CI systems show a skipped case without failing the build.
+const outcomes = {
+  pass: 'passed',
+  fail: 'failed',
+  unknown: 'unknown',
+  warning: 'skipped',
+  'not-applicable': 'skipped',
+} as const
+
+function casesOf(result: RuleResult): readonly Case[] {
+  const { id, kind, target } = result
+  const caseOf = (name: string, { status, reason }: Pick<RuleResult, 'status' | 'reason'>): Case => ({
+    name,
+    outcome: outcomes[status],
+    message: target === undefined ? reason : `${target}; ${reason}`,
+  })
+  const name = `${kind} ${id}`
+  return [caseOf(name, result), ...separatePartsOf(result).map((part) => caseOf(`${name}: ${part.subject}`, part))]
+}
+
+function testCaseOf(result: CaseResult): Case {
+  const { name, status, journal } = result
+  const outcome = status === 'skipped' || status === 'not-selected' ? 'skipped' : outcomes[status]
+  return { name, outcome, message: describeCase(result), durationMs: journal?.durationMs }
+}
+
+function ruleCasesOf(journal: Journal): readonly Case[] {
+  return [
+    ...[...objectivesOf(journal), ...checksOf(journal), ...findingsOf(journal)].flatMap(casesOf),
+    ...journal.steps.flatMap(({ at, title, skipped }): Case[] =>
+      skipped === undefined ? [] : [{ name: `${at}: ${title}`, outcome: 'skipped', message: skipped }],
+    ),
+  ]
+}
+
+function outputOf(journal: Journal): readonly string[] {
+  const exits = describeContainerExits(journal).flatMap(({ text, lines }) => [
+    text,
+    ...lines.map((line) => `| ${line}`),
+  ])
+  const revealed = exerciseFacts(journal).map(({ label, text }) => `${label}: ${text}`)
+  return [...revealed, ...exits, ...resultLines(journal)]
+}
+
+export function suiteOf(whole: Journal, options: SummaryOptions): Suite {
+  const journal = journalForSummary(whole, options)
+  const journals = caseJournals(journal)
+  const cases = journal.cases
+    ? [...journal.cases.map(testCaseOf), ...findingsOf(journal).flatMap(casesOf)]
+    : ruleCasesOf(journal)
+  return {
+    name: journal.drill,
+    className: journal.runbook,
+    startedAt: journals[0]!.startedAt,
+    durationMs: journals.reduce((sum, { durationMs }) => sum + durationMs, 0),
+    cases,
+    output: [...journals.flatMap(outputOf), ...renderRows(fixFacts(journal), plainScreen)],
+  }
+}
+
+/** The suite of a drill that produced no journal. */
+export function errorSuite(
+  name: string,
+  error: string,
+  options: SummaryOptions,
+  startedAt = new Date().toISOString(),
+  durationMs = 0,
+): Suite {
+  const message = forSummary(error, options, "see firedrill's output")
+  return {
+    name,
+    className: name,
+    startedAt,
+    durationMs,
+    cases: [{ name: 'the drill ran', outcome: 'unknown', message }],
+  }
+}
+
+/** Characters that XML forbids become U+FFFD. */
+function escapeXml(text: string): string {
+  return text
+    .replaceAll('&', '&amp;')
+    .replaceAll('<', '&lt;')
+    .replaceAll('>', '&gt;')
+    .replaceAll('"', '&quot;')
+    .replace(/[^\t\n\r\u{20}-\u{D7FF}\u{E000}-\u{FFFD}\u{10000}-\u{10FFFF}]/gu, '\u{FFFD}')
+}
+
+function countsOf(suites: readonly Suite[]): string {
+  const cases = suites.flatMap((each) => each.cases)
+  const failed = cases.filter((each) => each.outcome === 'failed').length
+  const unknown = cases.filter((each) => each.outcome === 'unknown').length
+  const seconds = suites.reduce((sum, each) => sum + each.durationMs, 0) / 1000
+  return `tests="${cases.length}" failures="${failed}" errors="${unknown}" time="${seconds.toFixed(3)}"`
+}
+
+function suiteLines(suite: Suite): readonly string[] {
+  const lines = suite.cases.map((each) => {
+    const time = each.durationMs === undefined ? '' : ` time="${(each.durationMs / 1000).toFixed(3)}"`
+    const open = `    <testcase classname="${escapeXml(suite.className)}" name="${escapeXml(each.name)}"${time}`
+    if (each.outcome === 'passed') return `${open}/>`
+    // Report an unknown result as a JUnit error, to distinguish it from a failure.
+    const element = { failed: 'failure', unknown: 'error', skipped: 'skipped' }[each.outcome]
+    return `${open}><${element} message="${escapeXml(each.message)}"/></testcase>`
+  })
+  if (suite.output?.length) lines.push(`    <system-out>${suite.output.map(escapeXml).join('\n')}</system-out>`)
+  const attributes = `name="${escapeXml(suite.name)}" ${countsOf([suite])} timestamp="${escapeXml(suite.startedAt)}"`
+  return [`  <testsuite ${attributes}>`, ...lines, '  </testsuite>']
+}
+
+export function renderSuites(suites: readonly Suite[]): string {
+  return [
+    '<?xml version="1.0" encoding="UTF-8"?>',
+    `<testsuites ${countsOf(suites)}>`,
+    ...suites.flatMap(suiteLines),
+    '</testsuites>',
+    '',
+  ].join('\n')
+}

@@ -1,0 +1,93 @@
+// Renders a Markdown report for a pull request or chat.
+import type { IntegrityResult } from '#record/drill-manifest.ts'
+import type { Instructions } from '#schema/journal/client-library.ts'
+import { sanitizeLine } from '#schema/names.ts'
+import type { Journal } from '#schema/journal/journal.ts'
+import { codeLines, type Fact, type ReportTable, serverHeading, textOf, type Value } from '../content/content.ts'
+import type { DiagnosisSummary } from '../content/diagnosis.ts'
+import { sectionsOf } from '../content/sections.ts'
+import { journalForSummary, type SummaryOptions } from '../terminal/summary-options.ts'
+import { testRecord } from '../test-record.ts'
+
+const marks = { pass: '✅', fail: '❌', unknown: '❔', 'not-applicable': '➖', warning: '⚠️', error: '❗' } as const
+
+/** Escapes untrusted text so that it cannot break out of a table cell or create markup, a link or a mention. */
+function escapeMarkdown(text: string): string {
+  return (
+    text
+      .replaceAll(/\s+/g, ' ')
+      .replaceAll(/[\\`*_{}[\]<>#|~]|&(?=\w+;)|:(?=\/\/)|(?<=www)\./gi, (sign) => `\\${sign}`)
+      // GitHub finds mentions after it removes backslashes, so they need a zero-width space.
+      .replaceAll('@', '@&#8203;')
+  )
+}
+
+/** At the start of a line, text could also open a list or draw a rule. */
+export function escapeParagraph(text: string): string {
+  return escapeMarkdown(text)
+    .trim()
+    .replace(/^[-+=]|(?<=^\d+)[.)](?= )/, (sign) => `\\${sign}`)
+}
+
+function escapeAroundCode(text: string): string {
+  return text
+    .split(/`([^`]+)`/)
+    .map((part, index) => (index % 2 === 0 ? escapeMarkdown(part) : `\`${part}\``))
+    .join('')
+}
+
+function cell(value: Value): string {
+  if (typeof value === 'object' && 'status' in value) return `${marks[value.status]} ${value.status}`
+  return escapeMarkdown(textOf(value))
+}
+
+export function markdownTable({ title, note, columns, rows }: ReportTable): readonly string[] {
+  if (rows.length === 0) return []
+  const grid = [columns, columns.map(() => '---'), ...rows].map((row) => `| ${row.map(cell).join(' | ')} |`)
+  return [`**${escapeMarkdown(title)}**`, '', escapeParagraph(note), '', ...grid, '']
+}
+
+export function markdownInstructions({ snippet, server, notes, docs }: Instructions): readonly string[] {
+  const block = (code: string) => ['', '```', ...codeLines(code), '```', '']
+  const lines = block(snippet)
+  if (server !== null) lines.push(serverHeading, ...block(server))
+  return [...lines, ...notes.map((note) => `- ${escapeAroundCode(note)}`), '', `Documentation: <${docs}>`, '']
+}
+
+function factLines({ label, text, level, isCommand, file, instructions, lines = [] }: Fact): readonly string[] {
+  if (instructions !== undefined)
+    return [`- **${escapeMarkdown(label)}:** ${escapeAroundCode(text)}`, ...markdownInstructions(instructions)]
+  let value = escapeMarkdown(text)
+  if (isCommand) value = `\`${text.replaceAll('`', "'")}\``
+  if (file !== undefined) value = `[${value}](<${encodeURIComponent(file)}>)`
+  const mark = level === undefined ? '' : `${marks[level]} `
+  return [`- ${mark}**${escapeMarkdown(label)}:** ${value}`, ...lines.map((line) => `  > ${escapeParagraph(line)}  `)]
+}
+
+function diagnosisLines({ heading, rows, sentences }: DiagnosisSummary): readonly string[] {
+  const item = (text: string, setting: string | null): string =>
+    `- ${escapeParagraph(text)}${setting === null ? '' : ` (setting: **${escapeMarkdown(setting)}**)`}`
+  return [
+    `**${escapeMarkdown(heading)}**`,
+    ...rows.map(({ duration, phase, evidence, setting }) =>
+      item(`${duration} ${phase}${evidence && ` · ${evidence}`}`, setting),
+    ),
+    ...sentences.map(({ text, setting }) => item(text, setting)),
+    '',
+  ]
+}
+
+/** @param integrity adds the test record, and warnings about modified files */
+export function renderMarkdown(whole: Journal, integrity?: IntegrityResult, options: SummaryOptions = {}): string {
+  const journal = journalForSummary(whole, options)
+  const sections = [...sectionsOf(journal, integrity?.changed ?? [])]
+  // The steps of a map's many cases would bury its table.
+  if (integrity !== undefined && journal.map === undefined) sections.push(testRecord(journal, integrity))
+  const lines = [`### ${marks[journal.verdict]} ${escapeMarkdown(journal.title)}: ${journal.verdict}`, '']
+  for (const { title, facts = [], diagnoses = [], tables = [], isAppendix } of sections) {
+    if (isAppendix) continue
+    if (facts.length > 0) lines.push(`**${escapeMarkdown(title)}**`, ...facts.flatMap(factLines), '')
+    lines.push(...diagnoses.flatMap(diagnosisLines), ...tables.flatMap(markdownTable))
+  }
+  return lines.map(sanitizeLine).join('\n')
+}

@@ -1,0 +1,204 @@
+// Condenses the diagnosis of an incident to the lines that every report shows.
+import { implicitRegion } from '#schema/topology/layout.ts'
+import {
+  type Diagnosis,
+  type DiagnosisTopic,
+  diagnosisTopics,
+  type Evidence,
+  type Phase,
+} from '#schema/journal/diagnosis.ts'
+import type { Incident, Journal } from '#schema/journal/journal.ts'
+import { withholdsPass } from '#schema/journal/rules.ts'
+import { formatMs } from '#schema/values.ts'
+import { truncate } from '../format/format.ts'
+
+const maxRows = 4
+const maxMainDiagnoses = 4
+/** The other objectives and liveness rules concern an outage. */
+const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
+  rpo: 'loss',
+  'region-return': 'return',
+  'one-id-per-write': 'corruption',
+  'no-duplicate-rows': 'corruption',
+  effect: 'corruption',
+  'no-wrong-values': 'corruption',
+  'service-recovery': 'service',
+}
+
+interface DiagnosisRow {
+  readonly duration: string
+  readonly phase: string
+  /** Such as `sentinel2: +sdown master`; empty if there is none. Untrusted. */
+  readonly evidence: string
+  readonly setting: string | null
+  readonly isLongest: boolean
+}
+
+interface DiagnosisSentence {
+  /** Untrusted. It does not include the setting. */
+  readonly text: string
+  readonly setting: string | null
+  readonly isCause: boolean
+}
+
+/** The answer to one question about an incident, with all of its causes. */
+export interface DiagnosisSummary {
+  readonly topic: DiagnosisTopic
+  /** It explains a result that kept the drill from passing, so no output may omit its causes. */
+  readonly explainsMiss: boolean
+  /** The question, and the incident's ID if there are several. */
+  readonly heading: string
+  readonly question: string
+  readonly incidentId: string
+  readonly rows: readonly DiagnosisRow[]
+  readonly sentences: readonly DiagnosisSentence[]
+}
+
+const hasCause = ({ causes }: Diagnosis, topic: DiagnosisTopic): boolean =>
+  causes.some((cause) => cause.topic === topic)
+
+/** The label of time that no line divides. It is not unexplained if the outage as a whole has a cause. */
+const restLabel = (diagnosis: Diagnosis): string => (hasCause(diagnosis, 'outage') ? 'remainder' : 'unexplained')
+
+export function phaseLabel({ name, evidence }: Phase, diagnosis: Diagnosis): string {
+  return name ?? (evidence === null ? restLabel(diagnosis) : 'wait until')
+}
+
+/** Omits a JSON payload after the message. */
+const quote = (evidence: Evidence | null): string =>
+  evidence === null ? '' : `${evidence.service}: ${truncate(evidence.text.replace(/:? \{".*/, ''), 140)}`
+
+export const totalMs = (phases: readonly Phase[]): number =>
+  phases.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)
+
+/** Adds up the phases of one name. The shortest ones share the last row. */
+function rowsOf(diagnosis: Diagnosis): DiagnosisRow[] {
+  const { phases, errors } = diagnosis
+  // Such a row would only repeat the heading, above the sentences that answer it.
+  const isUndivided = phases.every(({ name, evidence }) => name === null && evidence === null)
+  if (isUndivided && (hasCause(diagnosis, 'outage') || errors.length > 0)) return []
+  const groups = [...Map.groupBy(phases, (phase) => phase.name ?? phase.evidence).values()]
+  // The short gaps between log lines must not add up to displace a wait.
+  const weightOf = (group: readonly Phase[]): number =>
+    group[0]!.evidence === null && totalMs(group) < totalMs(phases) / 4 ? 0 : totalMs(group)
+  const ranked = groups.toSorted((a, b) => weightOf(b) - weightOf(a))
+  const shortest = ranked.length > maxRows ? ranked.slice(maxRows - 1) : []
+  const rows = groups
+    .filter((group) => !shortest.includes(group))
+    .map((group) => ({
+      duration: formatMs(totalMs(group)),
+      phase: phaseLabel(group[0]!, diagnosis),
+      evidence: quote(group[0]!.evidence),
+      setting: group[0]!.setting,
+      isLongest: group === ranked[0],
+    }))
+  if (shortest.length === 0) return rows
+  const rest = phases.filter((phase) => shortest.some((group) => group.includes(phase)))
+  const byName = Map.groupBy(rest, ({ name }) => name ?? restLabel(diagnosis))
+  const parts = [...byName].map(([name, own]) => `${name} ${formatMs(totalMs(own))}`)
+  const duration = formatMs(totalMs(rest))
+  return [...rows, { duration, phase: 'other', evidence: parts.join(', '), setting: null, isLongest: false }]
+}
+
+function describeTakeover({ newPrimary }: Diagnosis): string[] {
+  if (newPrimary === null) return []
+  const { service, atMs, usedAtMs, isResumed } = newPrimary
+  const role = isResumed ? 'returned with its old role as primary' : 'was primary'
+  const use =
+    usedAtMs === null ? 'but acknowledged no write' : `and acknowledged a write ${formatMs(usedAtMs - atMs)} later`
+  return [`${service} ${role} after ${formatMs(atMs)}, ${use}.`]
+}
+
+function describeErrors({ errors }: Diagnosis): string[] {
+  const mostFrequent = errors.toSorted((a, b) => b.count - a.count).slice(0, 2)
+  const parts = errors
+    .filter((group) => mostFrequent.includes(group))
+    .map(
+      ({ count, reason, areas }) =>
+        `${count} × "${truncate(reason, 80)}"${areas.length === 1 && areas.join() !== implicitRegion ? ` in ${areas[0]}` : ''}`,
+    )
+  return parts.length === 0 ? [] : [`Clients saw ${parts.join(', then ')}.`]
+}
+
+function headingOf({ restoredMs, restoredRange, ongoingOutageMs }: Incident): string {
+  if (ongoingOutageMs !== null) return `Why still down after ${formatMs(ongoingOutageMs)}?`
+  if (restoredRange?.highMs === null && restoredMs !== null) return `Why ${formatMs(restoredMs)} in this drill?`
+  return restoredMs === null || restoredMs === 0 ? 'What happened?' : `Why ${formatMs(restoredMs)}?`
+}
+
+/** The topics of the rules that kept the drill from passing, as far as they concern this incident. */
+function missedTopics({ rules, rto, incidents }: Journal, { id }: Incident): readonly DiagnosisTopic[] {
+  return rules.filter(withholdsPass).flatMap((rule): DiagnosisTopic | [] => {
+    if (rule.kind === 'validity') return []
+    const topic = topicByRule[rule.id] ?? (rule.kind === 'safety' ? 'loss' : 'outage')
+    if (topic !== 'outage') return topic
+    const part = rule.parts?.find(({ subject }) => subject === id)
+    const isMissed = part === undefined ? id === (rto.incident ?? incidents[0]?.id) : withholdsPass(part)
+    return isMissed ? topic : []
+  })
+}
+
+/** Returns a summary for each topic about which the diagnosis has something to say. */
+export function summarizeDiagnosis(journal: Journal, incident: Incident): readonly DiagnosisSummary[] {
+  const { diagnosis } = incident
+  if (diagnosis === null) return []
+  const missed = [...missedTopics(journal, incident)]
+  // A write that is acknowledged and then lost is no service, so a loss can be the only reason for an outage.
+  if (missed.includes('outage') && !hasCause(diagnosis, 'outage') && diagnosis.errors.length === 0) missed.push('loss')
+  const headings = {
+    outage: headingOf(incident),
+    loss: 'Why were writes lost?',
+    corruption: 'Why is the data wrong?',
+    return: 'What happened after the heal?',
+    service: 'Why did a service not recover?',
+    logs: 'What else did the services log?',
+  }
+  const suffix = journal.incidents.length === 1 ? '' : ` (${incident.id})`
+  return diagnosisTopics.flatMap((topic) => {
+    const rows = topic === 'outage' ? rowsOf(diagnosis) : []
+    const sentences: DiagnosisSentence[] = diagnosis.causes
+      .filter((cause) => cause.topic === topic)
+      .map(({ summary, evidence, setting }) => ({
+        text: evidence === null ? `${summary}.` : `${summary} (${quote(evidence)}).`,
+        setting,
+        isCause: true,
+      }))
+    if (topic === 'outage')
+      for (const text of [...describeTakeover(diagnosis), ...describeErrors(diagnosis)])
+        sentences.push({ text, setting: null, isCause: false })
+    if (rows.length + sentences.length === 0) return []
+    const question = headings[topic]
+    return {
+      topic,
+      explainsMiss: missed.includes(topic),
+      heading: question + suffix,
+      question,
+      incidentId: incident.id,
+      rows,
+      sentences,
+    }
+  })
+}
+
+/**
+ * The main diagnoses are all that explain a missed objective. Those of the incident behind the RTO follow, and then
+ * those of the first incidents that have a cause or that no step intended, such as an outage during a heal.
+ */
+export function diagnosesOf(journal: Journal): Record<'main' | 'others', readonly DiagnosisSummary[]> {
+  const { incidents, rto } = journal
+  const worst = incidents.filter(({ id }) => id === (rto.incident ?? incidents[0]?.id))
+  const notable = incidents.filter(
+    ({ cause, diagnosis }) =>
+      diagnosis?.causes.some(({ topic }) => topic !== 'logs') === true ||
+      ['heal', 'during', 'unexplained'].includes(cause),
+  )
+  const shown = [...new Set([...worst, ...notable])].slice(0, maxMainDiagnoses)
+  const summarize = (incident: Incident) => summarizeDiagnosis(journal, incident)
+  const first = shown.flatMap(summarize)
+  const rest = incidents.filter((incident) => !shown.includes(incident)).flatMap(summarize)
+  const isOptional = ({ explainsMiss }: DiagnosisSummary): boolean => !explainsMiss
+  return {
+    main: [...[...first, ...rest].filter(({ explainsMiss }) => explainsMiss), ...first.filter(isOptional)],
+    others: rest.filter(isOptional),
+  }
+}

@@ -1,0 +1,171 @@
+// Suggests what to change after a drill that did not pass.
+import { isDeepStrictEqual } from 'node:util'
+import { prefer } from '#explain/advice/recognize.ts'
+import { retryWarning } from '#explain/advice/remedies.ts'
+import { registeredStacks } from '#plugins/registry.ts'
+import { coreRules } from '#judge/rules/table.ts'
+import type { Advice, Instructions, Requirement, Symptom } from '#schema/journal/client-library.ts'
+import type { Journal } from '#schema/journal/journal.ts'
+import type { RuleResult } from '#schema/journal/rules.ts'
+import { storeLosses } from '../format/format-metrics.ts'
+import { caseJournals } from './cases.ts'
+import type { Fact } from './content.ts'
+import { diagnosesOf } from './diagnosis.ts'
+import { rootProblemsOf } from './statements.ts'
+
+export interface Fix {
+  readonly text: string
+  /** Its snippet and notes follow the text. */
+  readonly instructions?: Instructions
+}
+
+const generalRemedies: Record<Symptom, string> = {
+  exited: 'Handle the errors of idle connections, and let the pool reconnect',
+  hung: 'Set a socket timeout that closes its connection and resends nothing, and on Postgres a shorter lock_timeout',
+  blocking: 'Set connect and socket timeouts that close their connection and resend nothing',
+  'old-address': 'Set a connect timeout, and limit DNS caching',
+  'read-only': "Check the server's role when connecting, and discard a connection after a read-only error",
+  'stays-down':
+    'After a connection error, abandon the whole transaction and its session, keep reconnecting, and reload lost state, such as scripts',
+  unlimited: "Limit the pool's size, or the number of workers, to less than the database's connection limit",
+  duplicates: 'Retry only idempotent writes, for example those with a unique key',
+  'not-optional':
+    "Give the cache's client short timeouts, no retries and no offline queue. Treat a failed read as a miss, and let entries expire, because an invalidation can fail too",
+}
+
+export function describeMinimum(packageName: string, version: string): string {
+  return `${packageName.slice(packageName.indexOf('/') + 1)} ${version} or later`
+}
+
+function describeRequirement({ name, minimum, installed }: Requirement): string {
+  const needed = describeMinimum(name, minimum)
+  return installed === null
+    ? `The snippet needs ${needed}; check your version, which firedrill could not read.`
+    : `For a snippet, upgrade to ${needed}; ${installed} is installed.`
+}
+
+function fixForClient({ services, symptom, library, isAmbiguous, remedy, requirements }: Advice): Fix {
+  const users = services.join(', ')
+  const versions = requirements.map(describeRequirement)
+  if (remedy === null) {
+    const reason = library === null ? `the client library of ${users} was not recognized` : `${library} in ${users}`
+    const warnings = symptom === 'hung' ? [retryWarning] : []
+    return { text: [`${generalRemedies[symptom]} (general advice; ${reason}).`, ...warnings, ...versions].join(' ') }
+  }
+  const subject = `${library} in ${users}${isAmbiguous ? ', if used directly' : ''}${remedy.tested ? '' : ' (untested)'}`
+  return { text: [`${subject}:`, ...versions, `Paste this ${remedy.where}:`].join(' '), instructions: remedy }
+}
+
+const snippetKey = ({ library, remedy }: Advice): string => `${library} ${remedy?.snippet}`
+
+/**
+ * Cases differ in their evidence. This combines it, so that a snippet has the same heading in each of them.
+ * @param drill the journals of all cases
+ */
+export function fixesForClients(advice: readonly Advice[], drill: readonly Journal[]): readonly Fix[] {
+  const all = drill.flatMap((journal) => journal.advice ?? [])
+  const isConfirmed = ({ library, services }: Advice): boolean =>
+    all.some(
+      (other) =>
+        other.remedy && !other.isAmbiguous && other.library === library && isDeepStrictEqual(other.services, services),
+    )
+  const alternatives = Map.groupBy(advice, ({ services, symptom }) => `${services.join()} ${symptom}`)
+  const likeliest = [...alternatives.values()].flatMap((entries) => prefer(entries, isConfirmed))
+  const fixes = likeliest.map((entry) => {
+    if (entry.remedy === null) return fixForClient(entry)
+    const same = all.filter((other) => snippetKey(other) === snippetKey(entry))
+    return fixForClient({
+      ...prefer(same, ({ requirements }) => requirements.length === 0)[0]!,
+      services: [...new Set(same.flatMap(({ services }) => services))],
+      isAmbiguous: same.every(({ isAmbiguous }) => isAmbiguous),
+    })
+  })
+  return distinctFixes(fixes)
+}
+
+export function distinctFixes(fixes: readonly Fix[]): readonly Fix[] {
+  return [...new Map(fixes.map((fix) => [JSON.stringify(fix), fix])).values()]
+}
+
+function fixForLoss({ faults }: Journal): string {
+  return faults.some(({ emptiedTables }) => emptiedTables?.length)
+    ? 'Store writes in durable tables, and return database errors instead of a success.'
+    : 'Return database errors instead of a success.'
+}
+
+/** Whether the advice for the clients replaces the rule's own remedy. */
+function hasAdvice({ advice = [] }: Journal, rule: string): boolean {
+  if (rule === 'no-duplicate-rows') return advice.some(({ symptom }) => symptom === 'duplicates')
+  return (
+    ['app-recovery', 'pool-recovery', 'service-recovery'].includes(rule) &&
+    advice.some(({ symptom }) => symptom !== 'duplicates')
+  )
+}
+
+function fixForOutage(journal: Journal): string {
+  const diagnosis = diagnosesOf(journal).main.find(({ topic }) => topic === 'outage')
+  const cause = diagnosis?.sentences.find(({ setting }) => setting !== null)
+  if (cause !== undefined) return `Check the setting ${cause.setting}.`
+  const longest = diagnosis?.rows.find(({ isLongest }) => isLongest)
+  if (longest?.setting) return `Shorten the longest phase, ${longest.phase}, with the setting ${longest.setting}.`
+  const start = diagnosis?.sentences.some(({ isCause }) => isCause) ? 'Remove the cause above' : 'Find the cause'
+  return `${start}. The report has every service's log on a timeline.`
+}
+
+function fixFor(journal: Journal, { id, defects }: RuleResult): string | undefined {
+  // Such writes are missing only because their jobs are.
+  if (id === 'rpo' && defects !== undefined) return undefined
+  if (id === 'rto') return fixForOutage(journal)
+  if (id === 'app-recovery' && storeLosses(journal).some(({ lostCount }) => lostCount)) return fixForLoss(journal)
+  if (hasAdvice(journal, id)) return undefined
+  const emptied = journal.faults.flatMap(({ emptiedTables = [] }) => emptiedTables)
+  if (id === 'effect' && emptied.length > 0)
+    return `The failover emptied ${emptied.join(', ')}. Keep jobs and their effects in durable tables.`
+  const rules = [...coreRules, ...registeredStacks().flatMap((stack) => stack.rules ?? [])]
+  // The ID of a part with its own limit continues with its subject.
+  return rules.find((rule) => id === rule.id || id.startsWith(`${rule.id} `))?.remedy
+}
+
+/** A blind game day has something to teach even if it passes. */
+function fixesForTeam({ exercise }: Journal): readonly Fix[] {
+  const kinds = exercise?.timeline.map(({ kind }) => kind) ?? []
+  if (!kinds.includes('impact')) return []
+  if (!kinds.includes('notice')) return [{ text: 'Nobody reported the outage. Alert on failed and slow requests.' }]
+  const wasRepairedByHand = kinds.includes('repair') && kinds.indexOf('repair') < kinds.lastIndexOf('restored')
+  return wasRepairedByHand
+    ? [{ text: 'Service returned only after a repair by hand. Automate it with a health check, or add a replica.' }]
+    : []
+}
+
+/** The clients' changes, one fix for the data and one for the objectives. The reason of an undecided objective has its own. */
+export function fixesOf(journal: Journal, drill: readonly Journal[] = [journal]): readonly Fix[] {
+  const problems = rootProblemsOf(journal)
+  const failed = problems.filter(({ status }) => status === 'fail')
+  const safety = failed.find(({ kind }) => kind === 'safety')
+  const objective = failed.find(({ kind, id }) => kind === 'objective' && !(safety && id === 'rpo'))
+  const main = [safety ?? [], objective ?? []].flat()
+  // After an interruption, the other doubts follow from it.
+  const doubt = problems.find(({ kind }) => kind === 'validity' && journal.interruption === null)
+  // Lost data needs a fix even if the drill could not tell whether an objective allows it.
+  const hasLoss = storeLosses(journal).some(({ lostCount, windowRange }) => lostCount || windowRange?.highMs === null)
+  const loss = ['earlier-data-survives', 'rpo'].flatMap((name) => problems.filter(({ id }) => hasLoss && id === name))
+  const other = failed[0] ?? loss[0] ?? doubt
+  const chosen = main.length > 0 || other === undefined ? main : [other]
+  const general = chosen.flatMap((problem) => fixFor(journal, problem) ?? []).map((text) => ({ text }))
+  const fixes = distinctFixes([...fixesForClients(journal.advice ?? [], drill), ...general, ...fixesForTeam(journal)])
+  // A sentence is easily overlooked below a snippet and its notes.
+  return [...fixes.filter(({ instructions }) => !instructions), ...fixes.filter(({ instructions }) => instructions)]
+}
+
+/** Each fix once, with the names of the cases that need it. */
+export function fixesOfCases(drill: readonly Journal[]): readonly { readonly fix: Fix; readonly cases: string }[] {
+  const fixes = drill.flatMap((journal) => fixesOf(journal, drill).map((fix) => ({ fix, name: journal.case })))
+  return [...Map.groupBy(fixes, ({ fix }) => JSON.stringify(fix)).values()].map((same) => ({
+    fix: same[0]!.fix,
+    cases: [...new Set(same.flatMap(({ name }) => name ?? []))].join(', '),
+  }))
+}
+
+export function fixFacts(whole: Journal): readonly Fact[] {
+  return fixesOfCases(caseJournals(whole)).map(({ fix, cases }) => ({ ...fix, label: `fix ${cases}`.trim() }))
+}

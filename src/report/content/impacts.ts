@@ -1,0 +1,39 @@
+// Distinguishes an app that a failover took down from one that kept serving with a defect.
+import type { Journal } from '#schema/journal/journal.ts'
+import { type Impact, impacts } from '#schema/journal/rules.ts'
+import { caseJournals } from './cases.ts'
+
+const labels: Readonly<Record<Impact, string>> = {
+  crash: 'crash',
+  down: 'outage',
+  slow: 'slow recovery',
+  'missing-data': 'missing data',
+  duplicates: 'duplicates',
+  degraded: 'degraded service',
+  hung: 'hung connections',
+}
+
+export const isOutage = (impact: Impact): boolean => ['crash', 'down', 'slow'].includes(impact)
+
+function impactsOfCase({ rules, faults }: Journal): readonly Impact[] {
+  if (faults.every(({ mode }) => mode === undefined)) return []
+  const failed = rules.filter(({ status }) => status === 'fail')
+  const all = failed.flatMap((rule) => rule.impacts ?? [])
+  // During an outage, broken connections are its cause and no further impact.
+  const found = failed.flatMap(({ id, impacts: own = [] }) => (id === 'pool-recovery' && all.some(isOutage) ? [] : own))
+  if (failed.some(({ id }) => id === 'no-duplicate-rows')) found.push('duplicates')
+  if (failed.some(({ id }) => id === 'service-recovery') && !found.some(isOutage)) found.push('degraded')
+  return found
+}
+
+/** The impacts of a drill's emulated failovers, the worst first. */
+export function impactsOf(journal: Journal): readonly Impact[] {
+  const found = new Set(caseJournals(journal).flatMap(impactsOfCase))
+  return impacts.filter((impact) => found.has(impact))
+}
+
+export function describeImpacts(journal: Journal): string {
+  return impactsOf(journal)
+    .map((impact) => labels[impact])
+    .join(', ')
+}

@@ -1,0 +1,149 @@
+// The sentence that opens a report: what broke, and what that did to the clients and the data.
+import { countsTowardsRto } from '#judge/measure/incidents/causes.ts'
+import { type FailoverMode, isOfOptionalStores } from '#schema/faults/database-failover.ts'
+import { parseFaultTarget } from '#schema/faults/fault-target.ts'
+import { faultName } from '#schema/faults/faults.ts'
+import { type FaultRecord, isUnproven, type Journal } from '#schema/journal/journal.ts'
+import { implicitRegion } from '#schema/topology/layout.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { formatMs } from '#schema/values.ts'
+import { storeLosses } from '../format/format-metrics.ts'
+import { truncate } from '../format/format.ts'
+import { objectivesOf } from './rules.ts'
+import { describeDowntime, isAppDrill, type Statement, statementsOf } from './statements.ts'
+
+const maxNamedEvents = 3
+const maxResultLength = 150
+
+const predicates: Readonly<Record<string, string>> = {
+  'power-loss': 'lost power',
+  'host-loss': 'was lost',
+  'region-freeze': 'froze',
+  partition: 'was cut off',
+  'link-degrade': 'was degraded',
+  'connection-refused': 'refused connections',
+  'container-kill': 'went down',
+  'container-pause': 'froze',
+  'process-crash': 'lost a process',
+  'cpu-starvation': 'ran short of CPU',
+  'memory-limit': 'ran short of memory',
+  'disk-full': 'ran out of disk space',
+  'disk-loss': 'lost all disks',
+  'rolling-restart': 'restarted',
+  'database-failover': 'failed over',
+}
+const failoverManners: Readonly<Record<FailoverMode, string>> = {
+  reset: 'and reset its connections',
+  silent: 'without closing its connections',
+  'read-only': 'and left the old server read-only',
+  'new-address': 'to a new address',
+}
+
+/** A stack without regions has one that its user never named. */
+export const withoutImplicitRegion = (text: string): string =>
+  text.replaceAll(new RegExp(`\\.${implicitRegion}(?![\\w.:-])`, 'g'), '')
+
+const listOf = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
+
+/** The name of a container in the logs, which has its site only if it would be ambiguous. */
+export function shortName({ logSources }: Journal, name: string): string {
+  return logSources.find(({ service, site }) => `${service}.${site}` === name)?.service ?? withoutImplicitRegion(name)
+}
+
+type NamedFault = Pick<FaultRecord, 'id' | 'kind' | 'target' | 'requestedTarget' | 'mode'>
+
+function subjectOf({ target, requestedTarget, mode }: NamedFault, shorten: (name: string) => string): string {
+  const parsed = parseFaultTarget(target)
+  const list = (names: readonly string[]): string =>
+    listOf(names.map((name) => (name === implicitRegion ? 'the other services' : shorten(name))))
+  if (parsed.form === 'all-links') return 'every link'
+  if (parsed.form === 'groups') return `the link from ${parsed.groups.map(list).join(' to ')}`
+  if ('from' in parsed) return `the link from ${list(parsed.from)} to ${list(parsed.to)}`
+  if (parsed.form === 'bridge') return `every link that bypasses ${parsed.region}`
+  if (parsed.form === 'region' && requestedTarget === 'region of primary')
+    return `the primary region (${parsed.region})`
+  if (parsed.form !== 'services') return target
+  const services = list(parsed.services.map(({ name }) => name))
+  return requestedTarget === 'primary' && mode === undefined ? `the primary (${services})` : services
+}
+
+/** Such as `the primary region (a) lost power`. */
+export function plainFaultName(fault: NamedFault, shorten = withoutImplicitRegion): string {
+  const predicate = predicates[fault.kind]
+  if (predicate === undefined) return withoutImplicitRegion(faultName(fault))
+  return `${subjectOf(fault, shorten)} ${predicate}`
+}
+
+export function faultClause(journal: Journal, fault: FaultRecord): string {
+  if (isUnproven(fault)) return withoutImplicitRegion(faultName(fault))
+  return plainFaultName(fault, (name) => shortName(journal, name))
+}
+
+function detailedClause(journal: Journal, fault: FaultRecord): string {
+  const { mode, firstNs, availableNs } = fault
+  const clause = faultClause(journal, fault)
+  if (mode === undefined || availableNs === null) return clause
+  return `${clause} in ${formatMs(sinceMs(BigInt(firstNs), availableNs))} ${failoverManners[mode]}`
+}
+
+/** Omits background conditions, and what the team of a blind game day did to repair the hidden fault. */
+export function plannedFaults({ faults, exercise }: Journal): readonly FaultRecord[] {
+  return faults.filter(({ id, background }) => (exercise === undefined ? !background : id === exercise.fault))
+}
+
+function describeEvents(journal: Journal): string {
+  const { faults, incidents, rto } = journal
+  const clausesOf = (some: readonly FaultRecord[]): string[] => some.map((fault) => faultClause(journal, fault))
+  const injected = plannedFaults(journal)
+  if (injected.length === 1) return detailedClause(journal, injected[0]!)
+  const events = injected.length > 0 ? clausesOf(injected) : incidents.map(({ title }) => title)
+  if (events.length === 0) return listOf(clausesOf(faults)) || 'No fault was injected'
+  if (events.length <= maxNamedEvents) return events.join(', then ')
+  const count = `${events.length} ${injected.length > 0 ? 'faults' : 'incidents'}`
+  const worst = injected.filter(({ id }) => rto.incident?.split('+').includes(id))
+  return worst.length === 0 ? count : `In a series of ${count}, ${listOf(clausesOf(worst))}`
+}
+
+/** Rewords a statement so that it needs neither the label of its rule nor the ID of its incident. */
+function clauseOf(journal: Journal, { id, status, text }: Statement): string {
+  const { rto, dataSets, incidents } = journal
+  if (id === 'rto' && dataSets === undefined && (rto.restoredMs || rto.ongoingOutageMs)) {
+    const outages = incidents.filter(({ cause, restoredMs }) => countsTowardsRto(cause) && restoredMs !== 0)
+    return `service was ${describeDowntime(journal)}${outages.length > 1 ? ' in the longest outage' : ''}`
+  }
+  if (id === 'app-recovery' && status === 'pass' && !isOfOptionalStores(journal)) return `requests ${text}`
+  if (id === 'app-recovery' && rto.ongoingOutageMs !== null) return `service did not recover (${text})`
+  if (['app-recovery', 'rto', 'rpo'].includes(id)) return text
+  return objectivesOf(journal).some((objective) => objective.id === id) ? `${id} ${text}` : text
+}
+
+/** The reason for the verdict comes first, followed by the downtime and any loss. */
+export function mainResultsOf(journal: Journal): readonly string[] {
+  if (journal.verdict === 'unknown' && journal.interruption !== null)
+    return [`no verdict (${truncate(journal.interruption, maxResultLength)})`]
+  const { problems, others } = statementsOf(journal)
+  const hasLoss = storeLosses(journal).some(({ lostCount }) => lostCount)
+  const ids = [isAppDrill(journal) ? 'app-recovery' : 'rto']
+  if (hasLoss || problems.length === 0) ids.push('rpo')
+  const always = [...problems, ...others].filter(({ id, status }) => ids.includes(id) && status !== 'not-applicable')
+  return [...new Set([...problems.slice(0, 1), ...always])].map((statement) => {
+    const { id, status, limit } = statement
+    if (status === 'unknown' && !(id === 'rpo' && hasLoss)) return `the drill could not decide ${id}`
+    const short = truncate(withoutImplicitRegion(clauseOf(journal, statement)).replace(/\.$/, ''), maxResultLength)
+    const isLimitMissed = status === 'fail' && limit !== undefined && id !== 'app-recovery'
+    return isLimitMissed ? `${short} ${limit}` : short
+  })
+}
+
+export interface Lead {
+  readonly event: string
+  /** Without a full stop. The first one is emphasized. */
+  readonly results: readonly string[]
+}
+
+export function leadOf(journal: Journal): Lead {
+  // The name of a service keeps its case.
+  const event = describeEvents(journal).replace(/^(?=(?:the|region|every|all) )./, (first) => first.toUpperCase())
+  const hasRepairs = journal.exercise?.timeline.some(({ kind }) => kind === 'repair')
+  return { event: hasRepairs ? `${event}, and the team intervened` : event, results: mainResultsOf(journal) }
+}

@@ -1,0 +1,186 @@
+// Warnings about measurement quality: uncollected operations, faults that ended early, external faults and stalls.
+import type { AreaCollection, FaultRecord, Journal, Stall } from '#schema/journal/journal.ts'
+import { formatFaultPeriod } from '#judge/measure/format.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import { clockOf, type ReportClock } from '../format/clock.ts'
+import { busyMachineWarning } from '../format/format.ts'
+import type { Fact, ReportTable } from './content.ts'
+import { findingFacts } from './rules.ts'
+
+const maxSpans = 3
+const maxStalls = 5
+
+const loadDeviationKinds = ['missing', 'late', 'shed'] as const
+
+/** Example: `160 (from 12.10 s to 20.40 s)`. */
+function formatCountWithSpans(
+  { spans, ...counts }: AreaCollection,
+  kind: (typeof loadDeviationKinds)[number],
+  { span }: ReportClock,
+): string {
+  const own = spans.filter((each) => each.kind === kind)
+  const shown = own.slice(0, maxSpans).map(({ fromNs, toNs }) => span(fromNs, toNs))
+  const rest = own.length > maxSpans ? [`${own.length - maxSpans} more`] : []
+  return own.length === 0 ? String(counts[kind]) : `${counts[kind]} (${[...shown, ...rest].join(', ')})`
+}
+
+/** Returns a message for each client area with missing, late, shed or duplicate operations. */
+function areaProblems(journal: Journal): readonly string[] {
+  const clock = clockOf(journal)
+  return Object.entries(journal.collection).flatMap(([area, each]) => {
+    const parts = loadDeviationKinds.flatMap((kind) =>
+      each[kind] === 0 ? [] : [`${kind} ${formatCountWithSpans(each, kind, clock)}`],
+    )
+    const all = [...parts, ...(each.repeated === 0 ? [] : [`collected twice ${each.repeated}`])]
+    return all.length === 0 ? [] : [`${area} ${all.join(', ')}${each.reason === null ? '' : `: ${each.reason}`}`]
+  })
+}
+
+/** Returns the totals followed by one message per affected area, or nothing if the load ran as planned. */
+function describeLoadDeviations(journal: Journal): readonly string[] {
+  const problems = areaProblems(journal)
+  if (problems.length === 0) return []
+  const sum = (of: (each: AreaCollection) => number): number =>
+    Object.values(journal.collection).reduce((total, each) => total + of(each), 0)
+  const kinds = loadDeviationKinds.flatMap((kind) => {
+    const total = sum((each) => each[kind])
+    return total === 0 ? [] : [`${kind} ${total}`]
+  })
+  const totals = [`planned ${sum((each) => each.planned)}`, `collected ${sum((each) => each.collected)}`, ...kinds]
+  return [`${totals.join(', ')}; times from ${clockOf(journal).zero}`, ...problems]
+}
+
+/** Has no rows if the load ran as planned. */
+export function collectionTable(journal: Journal): ReportTable {
+  const clock = clockOf(journal)
+  const areas = areaProblems(journal).length === 0 ? [] : Object.entries(journal.collection)
+  return {
+    title: 'Operations',
+    note: `Planned and collected operations by client area. Late and shed operations are caused by the load client; times are from ${clock.zero}.`,
+    columns: ['area', 'planned', 'sent', 'collected', ...loadDeviationKinds, 'duplicates', 'reason'],
+    rows: areas.map(([area, counts]) => [
+      area,
+      counts.planned,
+      counts.sent ?? { text: 'unknown', why: counts.reason ?? 'not reported by the client' },
+      counts.collected,
+      ...loadDeviationKinds.map((kind) => ({ text: formatCountWithSpans(counts, kind, clock), why: null })),
+      counts.repeated,
+      counts.reason ?? '',
+    ]),
+  }
+}
+
+/** Time at which a fault ended or its heal began; null if it was still active at the end of the drill. */
+export function faultEndNs({ firstNs, momentary, endedNs, healBeganNs, healedNs }: FaultRecord): string | null {
+  return momentary ? firstNs : (endedNs ?? healBeganNs ?? healedNs)
+}
+
+/** Returns null unless the fault was observed to end before both its heal and its stated duration. */
+export function describeEarlyEnd({
+  kind,
+  target,
+  firstNs,
+  endedNs,
+  endedBy,
+  healBeganNs,
+  expired,
+}: FaultRecord): string | null {
+  if (endedNs === null || expired === true) return null
+  const early = healBeganNs === null ? '' : `, ${formatMs(sinceMs(BigInt(endedNs), healBeganNs))} before its heal began`
+  return `${kind} of ${target} ended after ${formatMs(sinceMs(BigInt(firstNs), endedNs))}${early}: ${endedBy ?? 'cause unknown'}`
+}
+
+function describeExternalFaults(journal: Journal): readonly string[] {
+  const { loadNs, originNs, faults } = journal
+  const loadFromNs = BigInt(loadNs?.from ?? originNs ?? 0)
+  return faults
+    .filter(({ outside }) => outside)
+    .map(
+      (fault) =>
+        `${fault.kind} of ${fault.target} (${fault.id}), ${formatFaultPeriod(fault, loadFromNs)}, external to this drill`,
+    )
+}
+
+/** The lines are a container's own output, so callers must escape them. */
+export function describeContainerExits(journal: Journal): readonly { text: string; lines: readonly string[] }[] {
+  const { zero, zeroNs } = clockOf(journal)
+  return (journal.containerExits ?? []).map(({ container, exitCode, atNs, count, lastLines }) => {
+    const atMs = sinceMs(zeroNs, atNs)
+    const when = `${formatMs(Math.abs(atMs))} ${atMs < 0 ? 'before' : 'after'} ${zero}`
+    const repeats = count > 1 ? `, and ${formatCount(count - 1, 'more time')}` : ''
+    return {
+      text: `${container} exited with code ${exitCode ?? 'unknown'} on its own, ${when}${repeats}`,
+      lines: lastLines.length === 0 ? ['(no output)'] : lastLines,
+    }
+  })
+}
+
+/** A WAN stall cannot be observed directly, only as a lack of responses. */
+function describeStall({ part, kind }: Stall): string {
+  const name = part === 'wan' ? 'WAN' : part
+  if (kind === 'stall') return part === 'wan' ? `${name} did not respond for` : `${name} stalled for`
+  if (kind === 'offline') return `${name} lost its network for`
+  return kind === 'suspend' ? `${name} was suspended for` : `${name} had its wall clock moved by`
+}
+
+/** Describes the longest stalls and counts the rest. */
+function describeStalls(journal: Journal): readonly string[] {
+  const clock = clockOf(journal)
+  const longest = journal.stalls.toSorted((left, right) => Math.abs(right.ms) - Math.abs(left.ms))
+  const rest = longest.length - maxStalls
+  return [
+    ...longest
+      .slice(0, maxStalls)
+      .map((stall) => `the ${describeStall(stall)} ${formatMs(stall.ms)}, ${clock.span(stall.fromNs, stall.toNs)}`),
+    ...(rest > 0 ? [`and ${formatCount(rest, 'shorter one')}`] : []),
+  ]
+}
+
+/** Background for the full reports. Anything that must be read with the verdict is a finding instead. */
+export function describeNotes({ faults, steps, rpoIsLowerBound }: Journal): readonly string[] {
+  const isolated = [...new Set(faults.flatMap(({ isolatedAreas }) => isolatedAreas))].join(', ')
+  return [
+    ...(isolated === ''
+      ? []
+      : [
+          `The clients in ${isolated} were isolated with their region. They count towards the RPO, but not towards the RTO while other clients are connected.`,
+        ]),
+    ...(rpoIsLowerBound
+      ? [
+          "The RPO after power-loss is a lower bound, because the host's page cache survives the fault, except on real disks (topology.disks).",
+        ]
+      : []),
+    ...steps.flatMap(({ title, skipped }) =>
+      skipped === undefined ? [] : `Skipped the optional step "${title}": ${skipped}.`,
+    ),
+  ]
+}
+
+export function changeFacts(changed: readonly string[]): readonly Fact[] {
+  return changed.map((text) => ({
+    level: 'error',
+    label: 'changed',
+    text: `${text}. This report shows the files as they are now.`,
+  }))
+}
+
+/**
+ * Everything that must be read with the verdict.
+ * @param changed warnings about files that were modified after the drill
+ */
+export function warningsOf(journal: Journal, changed: readonly string[]): readonly Fact[] {
+  const facts = (level: 'warning' | 'error', label: string, texts: readonly (string | null)[]): Fact[] =>
+    texts.filter((text) => text !== null).map((text) => ({ label, text, level }))
+  return [
+    ...changeFacts(changed),
+    ...facts('error', 'ended early', [journal.interruption]),
+    ...findingFacts(journal),
+    ...facts('error', 'fault', journal.faults.map(describeEarlyEnd)),
+    ...facts('error', 'external', describeExternalFaults(journal)),
+    ...facts('warning', 'operations', describeLoadDeviations(journal)),
+    ...facts('warning', 'stall', describeStalls(journal)),
+    ...facts('warning', 'machine', [busyMachineWarning(journal)]),
+    ...describeContainerExits(journal).map((exit): Fact => ({ ...exit, label: 'exit', level: 'error' })),
+  ]
+}

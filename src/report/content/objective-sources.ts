@@ -1,0 +1,31 @@
+// Describes where a drill's limits came from, and which stated limits did not apply.
+import type { ObjectiveSource } from '#schema/runbook/objective-source.ts'
+import type { Fact } from './content.ts'
+
+/** One line for each source, such as `rto, rpo from firedrill.yaml`. */
+export function describeAppliedSources(sources: readonly ObjectiveSource[] = []): readonly string[] {
+  const applied = sources.filter(({ status }) => status === 'applied')
+  return [...Map.groupBy(applied, ({ source }) => source)].map(
+    ([source, limits]) => `${limits.map(({ name }) => name).join(', ')} from ${source}`,
+  )
+}
+
+export function unappliedFacts(sources: readonly ObjectiveSource[] = []): readonly Fact[] {
+  return sources.flatMap(({ name, limit, source, status, reason }): Fact[] => {
+    if (status === 'applied') return []
+    const stated = `${name} ${limit} from ${source}`
+    if (status === 'not-applicable')
+      return [{ label: 'not applicable', text: `${stated}: ${reason}`, level: 'warning' }]
+    const winner = sources.find((other) => other.name === name && other.status === 'applied')
+    const outcome = winner === undefined ? 'removed by --set' : `${winner.limit} applies`
+    return [{ label: 'overridden', text: `${stated}: ${outcome}`, level: 'warning' }]
+  })
+}
+
+export function describeUnapplied(sources: readonly ObjectiveSource[] | undefined): readonly string[] {
+  return unappliedFacts(sources).map(({ label, text }) => `${label}: ${text}`)
+}
+
+export function objectiveSourceFacts(sources: readonly ObjectiveSource[] | undefined): readonly Fact[] {
+  return [...describeAppliedSources(sources).map((text) => ({ label: 'Limits', text })), ...unappliedFacts(sources)]
+}

@@ -1,0 +1,95 @@
+// The one list of sections that the terminal, Markdown and HTML reports render.
+import type { Journal } from '#schema/journal/journal.ts'
+import { describeTopology } from '#plan/topology/describe-topology.ts'
+import { lostIds } from '../format/format-metrics.ts'
+import { describeOwnership } from '../format/format.ts'
+import { caseJournals, casesTable } from './cases.ts'
+import { resultSections } from './consistency.ts'
+import type { Fact, ReportTable, Section } from './content.ts'
+import { dataSetsTable } from './data-set-rows.ts'
+import { diagnosesOf } from './diagnosis.ts'
+import { environmentFacts } from './environment.ts'
+import { exerciseFacts } from './exercise.ts'
+import { fixFacts } from './fixes.ts'
+import { objectiveSourceFacts } from './objective-sources.ts'
+import { areasTable, incidentsTable } from './incidents.ts'
+import { mapSections } from './map-sections.ts'
+import { collectionTable, warningsOf } from './measurement-warnings.ts'
+import { faultsTable, metricFacts } from './results.ts'
+import { partsTable, passedChecksFacts, resultFacts, rulesTable } from './rules.ts'
+
+const maxLostWrites = 10
+
+function drillFacts(journal: Journal): readonly Fact[] {
+  return [
+    { label: 'description', text: journal.description ?? '' },
+    { label: 'stack', text: [journal.stack.label, ...describeOwnership(journal)].join('; ') },
+    { label: 'reproduce', text: journal.command ?? '', isCommand: true },
+  ].filter(({ text }) => text !== '')
+}
+
+const tableSection = (id: string, table: ReportTable): Section => ({ id, title: table.title, tables: [table] })
+
+/** @param changed warnings about files that were modified after the drill */
+export function sectionsOf(journal: Journal, changed: readonly string[], maxIncidents = 20): readonly Section[] {
+  const { others } = diagnosesOf(journal)
+  const worstFirst = caseJournals(journal).toSorted(
+    (left, right) => Number(right.case === journal.case) - Number(left.case === journal.case),
+  )
+  const main = worstFirst.flatMap((own) =>
+    diagnosesOf(own).main.map((summary) =>
+      journal.cases === undefined ? summary : { ...summary, heading: `${own.case}: ${summary.heading}` },
+    ),
+  )
+  const lost = lostIds(journal).slice(0, maxLostWrites).join(', ')
+  const areas = areasTable(journal, journal.incidents.slice(0, maxIncidents))
+  const world = describeTopology(journal.topology, journal.stack.summary)
+  const appendices: Section[] = [
+    tableSection('incident-results', partsTable(journal)),
+    tableSection('rules', rulesTable(journal)),
+    tableSection('faults', faultsTable(journal)),
+    tableSection('operations', collectionTable(journal)),
+    { id: 'environment', title: 'Environment', facts: environmentFacts(journal) },
+  ]
+  const sections: readonly Section[] = [
+    { id: 'reveal', title: 'The hidden fault', facts: exerciseFacts(journal), isInSummary: true },
+    {
+      id: 'results',
+      title: 'Objectives and findings',
+      facts: [
+        ...resultFacts(journal),
+        ...passedChecksFacts(journal),
+        ...objectiveSourceFacts(journal.objectiveSources),
+        ...warningsOf(journal, changed),
+      ],
+    },
+    tableSection('cases', casesTable(journal)),
+    { id: 'diagnosis', title: 'Diagnosis', diagnoses: main },
+    { id: 'fixes', title: 'What to change', facts: fixFacts(journal) },
+    tableSection('data-sets', dataSetsTable(journal)),
+    { id: 'metrics', title: 'Metrics', facts: metricFacts(journal) },
+    {
+      id: 'incidents',
+      title: 'Incidents',
+      diagnoses: others.filter(
+        ({ sentences }, index) => index < maxIncidents || sentences.some(({ isCause }) => isCause),
+      ),
+      tables: [incidentsTable(journal, maxIncidents), areas],
+    },
+    ...resultSections(journal),
+    { id: 'loss', title: 'Data loss', facts: lost === '' ? [] : [{ label: 'first lost writes', text: lost }] },
+    // Not an appendix, because every report must state the stack's permissions.
+    {
+      id: 'topology',
+      title: 'Topology',
+      facts: [{ label: journal.topology.external ? 'system' : 'world', text: world }],
+    },
+    ...appendices.map((section) => ({ ...section, isAppendix: true })),
+    { id: 'drill', title: 'About this drill', facts: drillFacts(journal) },
+  ]
+  if (journal.map === undefined) return sections
+  // The other sections describe only one case.
+  const general = sections.filter(({ id }) => ['topology', 'rules', 'environment', 'drill'].includes(id))
+  const changes = changed.map((text): Fact => ({ level: 'error', label: 'changed', text }))
+  return [{ id: 'results', title: 'Modified files', facts: changes }, ...mapSections(journal), ...general]
+}

@@ -1,0 +1,90 @@
+// Presents `journal.steering` as text and tables.
+import type { ResultTable } from '#schema/journal/consistency.ts'
+import type { Journal } from '#schema/journal/journal.ts'
+import type { Prediction, Recovery, SteeringChange, SteeringTime } from '#schema/steering/results.ts'
+import { steeringOf } from '#schema/steering/settings.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { formatMs } from '#schema/values.ts'
+
+function formatRange(lowMs: number, highMs: number): string {
+  return `${[...new Set([lowMs, highMs].map((ms) => (ms / 1000).toFixed(highMs < 10_000 ? 2 : 1)))].join('-')} s`
+}
+
+/** Examples: `1.20-1.45 s`, `not recovered`, `unknown`, and `-` if the time does not apply. */
+function formatSteeringTime(time: SteeringTime | null): string {
+  return time?.status === 'measured' ? formatRange(time.lowMs, time.highMs) : (time?.status ?? '-')
+}
+
+const withReason = (time: SteeringTime | null): string =>
+  time?.status === 'unknown' ? `unknown (${time.reason})` : formatSteeringTime(time)
+
+/** The limits that must accompany the results of a topology's steering mode. */
+export function steeringCaveats(topology: Pick<Topology, 'steering'>): readonly string[] {
+  const settings = steeringOf(topology)
+  if (settings?.mode.startsWith('anycast'))
+    return [
+      'This lab has one AS hop. The internet converges more slowly, sometimes over minutes (Labovitz et al., "Delayed Internet Routing Convergence", SIGCOMM 2000).',
+    ]
+  if (settings?.mode !== 'dns') return []
+  const list = (mix: object): string =>
+    Object.entries(mix)
+      .map(([name, percent]) => `${percent} % ${name}`)
+      .join(', ')
+  const areas = Object.entries(settings['area-populations']).map(([area, mix]) => `; in ${area}, ${list(mix)}`)
+  return [`The client mix is an assumption, not a measurement: ${list(settings.populations)}${areas.join('')}.`]
+}
+
+export function recoveryLabel({ population, requests }: Recovery): string {
+  return requests === 'all' ? population : `${population} ${requests}`
+}
+
+function formatPrediction({ uniform, matches, reason }: Prediction): string {
+  const result = matches ? 'within resolution' : `${matches === null ? 'unknown' : 'differs'} (${reason})`
+  return `${uniform ? formatRange(uniform.fromMs, uniform.toMs) : 'never'}: ${result}`
+}
+
+function describeChange({ kind, detection, routeMoved, lastRequest, recovery, ...counts }: SteeringChange): string {
+  const isInUse = lastRequest?.status === 'not recovered'
+  const times = {
+    detection,
+    'route moved': routeMoved,
+    'last request': isInUse ? null : lastRequest,
+    'last client': kind === 'fault' ? recovery[0]?.all : null,
+  }
+  return [
+    ...Object.entries(times).flatMap(([name, time]) => (time ? `${name} ${withReason(time)}` : [])),
+    ...(isInUse ? ['the region still receives requests'] : []),
+    ...(counts.brokenConnections === null ? [] : [`broken connections ${counts.brokenConnections}`]),
+    `failed requests ${counts.failedRequests ?? 'unknown'}`,
+  ].join('; ')
+}
+
+/** One table for each change that has recovery curves. */
+export function steeringTables({ steering, topology }: Journal): readonly (ResultTable & SteeringChange)[] {
+  const changes = steering?.changes.filter(({ recovery }) => recovery.length > 0) ?? []
+  return changes.map((change, index) => {
+    const predicted = change.recovery.some(({ prediction }) => prediction) ? ['predicted'] : []
+    const caveats = index === 0 ? steeringCaveats(topology) : []
+    return {
+      ...change,
+      title: `Steering (${steering?.mode}): ${change.title}`,
+      note: [`Observed for ${formatMs(change.observedMs)}: ${describeChange(change)}.`, ...caveats].join(' '),
+      columns: ['clients', 'affected', 'p50', 'p90', 'all', 'resolution', ...predicted],
+      rows: change.recovery.map((each) => [
+        recoveryLabel(each),
+        `${each.affected} of ${each.affected + each.unaffected}`,
+        ...[each.p50, each.p90, each.all].map(withReason),
+        each.resolutionMs === null ? '-' : formatMs(each.resolutionMs),
+        ...predicted.map(() => (each.prediction ? formatPrediction(each.prediction) : '-')),
+      ]),
+    }
+  })
+}
+
+/** At most one line, about the first change. Under the load balancer, the RTO already describes a fault. */
+export function summarizeSteering({ steering }: Journal): readonly string[] {
+  const change = steering?.changes.find(
+    ({ kind, recovery }) => recovery.length > 0 && (kind !== 'fault' || steering.mode !== 'glb'),
+  )
+  return change ? [`${change.title}: ${describeChange(change)}`] : []
+}

@@ -1,0 +1,88 @@
+// Renders the report.html of a drill, a game day or a map.
+import { gzipSync } from 'node:zlib'
+import type { ComponentChild } from 'preact'
+import type { CaseResult, Journal } from '#schema/journal/journal.ts'
+import { formatCount } from '#schema/values.ts'
+import { caseAnchor, describeCase } from '../content/cases.ts'
+import { mainResultsOf } from '../content/lead.ts'
+import { changeFacts } from '../content/measurement-warnings.ts'
+import type { CaseReport, ReportInput } from '../report-input.ts'
+import { sectionsOf } from '../content/sections.ts'
+import { recordedResults, testRecord } from '../test-record.ts'
+import { caseReport } from './timeline-data.ts'
+import { groupView } from './ui/blocks.tsx'
+import { renderDocument } from './ui/document.tsx'
+import { drillPanelView, sectionCard, setupSections } from './ui/drill-panel.tsx'
+import { headerView, type Panel, panelsView } from './ui/layout.tsx'
+import { describeMap, mapCasePanel, mapView } from './ui/map.tsx'
+import { inlineJson } from './ui/timeline.tsx'
+
+/** Holds the timeline's data, until browser/panels.ts draws the logs here. A map has too many cases for plain JSON. */
+function logsView(whole: Journal, { timeline }: CaseReport): ComponentChild {
+  const json = inlineJson(timeline)
+  const isPlain = whole.cases === undefined
+  const text = isPlain ? json : gzipSync(json).toString('base64')
+  return (
+    <section class="card evidence">
+      <noscript>Enable scripts for zooming, plots and logs, or read logs.ndjson and timeline.ndjson.</noscript>
+      <script type={isPlain ? 'application/json' : 'application/gzip'} dangerouslySetInnerHTML={{ __html: text }} />
+    </section>
+  )
+}
+
+function casePanel({ journal: whole, cases = [] }: ReportInput, result: CaseResult): Panel {
+  const { name, status } = result
+  const id = caseAnchor(name)
+  const report = cases.find(({ journal }) => journal.case === name)
+  if (report === undefined)
+    return { id, name, status: status === 'unknown' ? status : 'not-applicable', summary: describeCase(result) }
+  const logs = logsView(whole, report)
+  if (whole.map?.rows.some((row) => row.name === name)) return mapCasePanel(whole, report.journal, logs)
+  const [summary] = mainResultsOf(report.journal)
+  return { id, name, status: report.journal.verdict, summary, content: drillPanelView(whole, report, logs) }
+}
+
+function bodyView(input: ReportInput): ComponentChild {
+  const { journal, cases = [] } = input
+  const overview = { id: 'overview', name: 'Overview', status: journal.verdict }
+  if (journal.cases === undefined) {
+    const report = caseReport(input)
+    return panelsView(
+      [{ ...overview, content: drillPanelView(journal, report, logsView(journal, report)) }],
+      overview.id,
+    )
+  }
+  const panels = journal.cases.filter(({ status }) => status !== 'not-selected').map((own) => casePanel(input, own))
+  if (journal.map === undefined) return panelsView(panels, caseAnchor(journal.case!))
+  return panelsView([{ ...overview, content: mapView(journal, journal.map, cases) }, ...panels], overview.id)
+}
+
+function scopeFacts(journal: Journal): readonly string[] {
+  const { map, cases, dataSets, dataSet } = journal
+  if (map !== undefined) return [describeMap(journal, map)]
+  const facts = dataSets === undefined ? [] : [`chart of the data set ${dataSet}`]
+  if (cases === undefined) return facts
+  const ran = cases.filter((own) => own.journal !== undefined)
+  return [...facts, `${ran.length} of ${formatCount(cases.length, 'case')} ran`]
+}
+
+export function renderHtml(input: ReportInput): string {
+  const { journal, integrity } = input
+  const { verdict, title, stack, startedAt } = journal
+  const sections = sectionsOf(journal, [])
+  const only = (...ids: readonly string[]) => sections.filter(({ id }) => ids.includes(id))
+  const source = `Drill ${journal.drill}, runbook ${journal.runbook}, seed ${journal.seed}, world ${journal.world}.`
+  const record = (
+    <div id="record">{groupView('Test record', [testRecord(journal, integrity, recordedResults(journal))])}</div>
+  )
+  return renderDocument(
+    `${verdict}: ${title}`,
+    headerView(verdict, title, [stack.label, ...scopeFacts(journal)], startedAt),
+    sectionCard({ id: 'changed', title: 'Modified files', facts: changeFacts(integrity.changed) }),
+    bodyView(input),
+    only('data-sets').map(sectionCard),
+    journal.map === undefined ? record : groupView('Rules', only('rules')),
+    groupView('Setup', only(...setupSections)),
+    <footer class="soft">{source}</footer>,
+  )
+}

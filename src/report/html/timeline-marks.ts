@@ -1,0 +1,90 @@
+// The moments that the chart marks, and the phases of each outage.
+import { exitsOf } from '#judge/measure/history/exits.ts'
+import { type FaultRecord, type Journal, storeReturnNs } from '#schema/journal/journal.ts'
+import type { MapRow } from '#schema/journal/map.ts'
+import { commandKinds } from '#schema/runbook/runbook.ts'
+import { formatMs } from '#schema/values.ts'
+import { clockOf } from '../format/clock.ts'
+import { faultClause, plannedFaults, shortName, withoutImplicitRegion } from '../content/lead.ts'
+import { recoveryOf } from '../content/map-text.ts'
+import { faultEndNs } from '../content/measurement-warnings.ts'
+import type { ReportInput } from '../report-input.ts'
+import { isAppDrill } from '../content/statements.ts'
+import type { Bar } from './ui/timeline.tsx'
+
+const markedSteps = new Set<string>([...commandKinds, 'manual', 'start', 'note'])
+
+const markAt = (atS: number, kind: string, text: string): Bar => ({ range: [atS, atS], kind, text })
+
+function faultMarks(journal: Journal, fault: FaultRecord): Bar[] {
+  const { secondsOf } = clockOf(journal)
+  const start = markAt(secondsOf(fault.firstNs), 'fault', faultClause(journal, fault))
+  const returnNs = storeReturnNs(fault)
+  if (returnNs !== null)
+    return [start, markAt(secondsOf(returnNs), 'step', `${shortName(journal, fault.target)} returned`)]
+  const endNs = faultEndNs(fault)
+  if (endNs === null || fault.momentary || journal.exercise !== undefined) return [start]
+  const isAmbiguous = plannedFaults(journal).length > 1
+  const heal = isAmbiguous ? `heal ${shortName(journal, fault.target)}` : 'heal'
+  return [start, markAt(secondsOf(endNs), 'step', fault.endedNs === null ? heal : 'fault ended')]
+}
+
+/** A map has its own limits, so the incidents could contradict its cells. */
+function mapRecoveryMarks(journal: Journal, row: MapRow): Bar[] {
+  const recovery = recoveryOf(row)
+  const [fault] = journal.faults
+  const healNs = fault?.momentary ? fault.lastNs : fault && faultEndNs(fault)
+  if (typeof recovery === 'string' || recovery === 0 || healNs == null) return []
+  return [markAt(clockOf(journal).secondsOf(healNs, recovery), 'recovery', 'recovered')]
+}
+
+/** An app's recovery counts from the return of its dependency, so the outage would get a second duration. */
+function recoveryMarks(journal: Journal): Bar[] {
+  const { secondsOf } = clockOf(journal)
+  if (journal.mapRow !== undefined) return mapRecoveryMarks(journal, journal.mapRow)
+  return journal.incidents.flatMap(({ id, t0, restoredMs, restoredRange, ongoingOutageMs }) => {
+    if (ongoingOutageMs !== null) return markAt(secondsOf(t0.ns, ongoingOutageMs), 'crash', 'still down')
+    if (!restoredMs) return []
+    const duration = isAppDrill(journal) || restoredRange?.highMs === null ? '' : ` after ${formatMs(restoredMs)}`
+    // Requests that began before the database's return can succeed by waiting for it.
+    const backNs = journal.faults.find(
+      (fault) => fault.id === id && fault.mode && !fault.store?.isOptional,
+    )?.availableNs
+    const earliestS = isAppDrill(journal) && backNs != null ? secondsOf(backNs) : -Infinity
+    return markAt(Math.max(secondsOf(t0.ns, restoredMs), earliestS), 'recovery', `serving again${duration}`)
+  })
+}
+
+/** The first ones keep their labels if there is no room for all. */
+export function marksOf(input: ReportInput): Bar[] {
+  const { journal } = input
+  const { secondsOf } = clockOf(journal)
+  const exits = exitsOf(input).map(({ atNs, container, exitCode }) =>
+    markAt(secondsOf(atNs), 'crash', `${shortName(journal, container)} ${exitCode === 0 ? 'exited' : 'crashed'}`),
+  )
+  const steps = journal.steps
+    .filter(({ kind, skipped }) => markedSteps.has(kind) && skipped === undefined)
+    .map(({ kind, fromNs, title }) => markAt(secondsOf(fromNs), kind === 'note' ? 'note' : 'step', title))
+  const faults = plannedFaults(journal).flatMap((fault) => faultMarks(journal, fault))
+  const repairs = (journal.exercise?.timeline ?? [])
+    .filter(({ kind, text }) => kind === 'repair' && steps.every((step) => step.text !== text))
+    .map(({ atNs, text }) => markAt(secondsOf(atNs), 'step', withoutImplicitRegion(text)))
+  // Overlapping incidents end together, and the first is the longest.
+  const recoveries = recoveryMarks(journal).filter(({ range }, index, all) =>
+    all.slice(0, index).every((earlier) => Math.abs(earlier.range[0] - range[0]) > 0.05),
+  )
+  const order = ['fault', 'recovery', 'crash', 'note', 'step']
+  const marks = [...faults, ...recoveries, ...exits, ...steps, ...repairs]
+  return marks.sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind))
+}
+
+/** For an app, the marks already show what its phases would. */
+export function phasesOf(journal: Journal): Bar[] {
+  if (journal.mapRow !== undefined || isAppDrill(journal)) return []
+  const { secondsOf } = clockOf(journal)
+  return journal.incidents.flatMap(({ t0, diagnosis }) =>
+    (diagnosis?.phases ?? []).flatMap(({ name, fromMs, toMs }): Bar | [] =>
+      name === null ? [] : { range: [secondsOf(t0.ns, fromMs), secondsOf(t0.ns, toMs)], kind: 'phase', text: name },
+    ),
+  )
+}

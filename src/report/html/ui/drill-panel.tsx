@@ -1,0 +1,156 @@
+// One drill, or one of its cases: what happened, the chart, why, what to change, and then the evidence.
+import type { ComponentChild } from 'preact'
+import type { Journal } from '#schema/journal/journal.ts'
+import { caseCommand, caseJournals } from '../../content/cases.ts'
+import { doubtsOf, untestedIn } from '../../content/caveats.ts'
+import { clockOf } from '../../format/clock.ts'
+import type { Fact, Section } from '../../content/content.ts'
+import { diagnosesOf, type DiagnosisSummary } from '../../content/diagnosis.ts'
+import { type Fix, fixesOf } from '../../content/fixes.ts'
+import { leadOf, withoutImplicitRegion } from '../../content/lead.ts'
+import { warningsOf } from '../../content/measurement-warnings.ts'
+import { objectiveSourceFacts } from '../../content/objective-sources.ts'
+import type { CaseReport } from '../../report-input.ts'
+import { findingsOf, passedChecksFacts } from '../../content/rules.ts'
+import { sectionsOf } from '../../content/sections.ts'
+import { isAppDrill, statementsOf } from '../../content/statements.ts'
+import { summarizeSteering } from '../../content/steering.ts'
+import { diagnosisView, factsView, fixView, foldView, groupView, sectionContent } from './blocks.tsx'
+import { cardView, leadView } from './layout.tsx'
+import { steeringViews } from './recovery-curves.tsx'
+import { type TimelineData, timelineView } from './timeline.tsx'
+
+const maxIncidents = 200
+/** The sections that describe all cases at once. */
+export const setupSections = ['topology', 'environment', 'drill']
+const consistencySections = ['consistency', 'anomalies']
+const ruleSections = ['incident-results', 'rules']
+const shownElsewhere = ['results', 'cases', 'diagnosis', 'fixes', 'data-sets', 'loss', 'steering', 'reveal']
+
+export function fixesView(fixes: readonly Fix[]): ComponentChild {
+  return fixes.length > 0 && cardView('fix', 'What to change', fixes.map(fixView))
+}
+
+function adviceOf(whole: Journal, journal: Journal): readonly Fix[] {
+  const fixes = fixesOf(journal, caseJournals(whole))
+  if (fixes.length > 0 || journal.verdict !== 'pass') return fixes
+  const longest = diagnosesOf(journal).main[0]?.rows.find(({ isLongest }) => isLongest)
+  const hint = longest?.setting ? ` For a shorter outage, start with the setting \`${longest.setting}\`.` : ''
+  return [{ text: `No objective requires a change.${hint}` }]
+}
+
+/** Identifies an incident by its place on the chart. A lower bound gets no second duration. */
+function headingOf(journal: Journal, { topic, question, incidentId }: DiagnosisSummary): string {
+  const { t0, restoredMs, restoredRange } = journal.incidents.find(({ id }) => id === incidentId)!
+  const isLowerBound = topic === 'outage' && Boolean(restoredMs) && restoredRange?.highMs === null
+  const text = isLowerBound ? 'Why was service down?' : question
+  return journal.incidents.length === 1
+    ? text
+    : `${text} (incident at ${Math.round(clockOf(journal).secondsOf(t0.ns))} s)`
+}
+
+/** An app's recovery counts from the database's return, so the heading and the phases would give a second duration. */
+function explanationsOf(journal: Journal): readonly DiagnosisSummary[] {
+  return diagnosesOf(journal).main.map((summary) => {
+    const hasCause = summary.topic === 'outage' && summary.sentences.some(({ isCause }) => isCause)
+    const isOnlyOutage = isAppDrill(journal) && journal.incidents.length === 1
+    return hasCause && isOnlyOutage
+      ? { ...summary, heading: 'Why?', rows: [] }
+      : { ...summary, heading: headingOf(journal, summary) }
+  })
+}
+
+function doubtView(journal: Journal): ComponentChild {
+  const reason = journal.interruption ?? statementsOf(journal).problems[0]?.text
+  return journal.verdict === 'unknown' && cardView('doubt', 'Why is there no verdict?', <p class="cause">{reason}</p>)
+}
+
+/** The chart has no room for long notes. Omits those that the reveal of a blind game day lists. */
+function notesView({ exercise }: Journal, { marks }: TimelineData): ComponentChild {
+  const notes = marks.filter(
+    ({ kind, text }) => kind === 'note' && !exercise?.timeline.some((moment) => moment.text === text),
+  )
+  const facts = notes.map(({ range, text }) => ({ label: `${range[0].toFixed(1)} s`, text }))
+  return sectionCard({ id: 'notes', title: 'Notes', facts })
+}
+
+function resultsView(journal: Journal): ComponentChild {
+  const { problems, others } = statementsOf(journal)
+  const facts = [...problems, ...others].map(({ id, status, text, limit = '' }): Fact => ({
+    label: id,
+    level: status,
+    text: `${withoutImplicitRegion(text)} ${limit}`,
+  }))
+  return cardView('results', 'Results', factsView([...facts, ...passedChecksFacts(journal)]))
+}
+
+/** Omits the findings that only name something untested, or repeat a result. */
+export function remarksView(journal: Journal, further: readonly Fact[] = []): ComponentChild {
+  const routine = findingsOf(journal).filter((finding) => !doubtsOf(journal).includes(finding))
+  const warnings = warningsOf(journal, []).filter(({ label }) => routine.every(({ id }) => id !== label))
+  const command = journal.case === undefined ? journal.command : caseCommand(journal)
+  const facts = [...warnings, ...further, { label: 'Repeat', text: command ?? '', isCommand: true }]
+  const stated = facts.filter(({ text }) => text !== '')
+  return stated.length > 0 && <section class="card">{factsView(stated)}</section>
+}
+
+export function sectionCard(section: Section): ComponentChild {
+  const content = sectionContent(section)
+  return content.length > 0 && cardView(section.id, section.title, content)
+}
+
+function detailsView({ journal, losses }: CaseReport, sections: readonly Section[]): ComponentChild {
+  const elsewhere = new Set([...shownElsewhere, ...setupSections, ...consistencySections, ...ruleSections])
+  const measurements = sections.filter(({ id, isInSummary }) => !elsewhere.has(id) && !isInSummary)
+  const rules = sections.filter(({ id }) => ruleSections.includes(id))
+  const steering = sections.filter(({ id }) => id === 'steering').flatMap(sectionContent)
+  return [
+    groupView(
+      'Consistency',
+      sections.filter(({ id }) => consistencySections.includes(id)),
+    ),
+    groupView('Data loss', [{ id: 'loss', title: 'Data loss', tables: losses }]),
+    summarizeSteering(journal).length > 0 && foldView('Steering', [steering, steeringViews(journal)]),
+    groupView('Measurements', measurements),
+    groupView('Rules', rules),
+  ]
+}
+
+function withFilesIn(folder: string, { facts = [], ...section }: Section): Section {
+  return { ...section, facts: facts.map((fact) => (fact.file ? { ...fact, file: folder + fact.file } : fact)) }
+}
+
+/** @param logs the element that holds the timeline's data */
+export function drillPanelView(whole: Journal, report: CaseReport, logs: ComponentChild): ComponentChild {
+  const { journal, timeline } = report
+  const folder = whole.cases === undefined ? '' : `cases/${journal.case}/`
+  const sections = sectionsOf(journal, [], maxIncidents).map((section) => withFilesIn(folder, section))
+  const diagnoses = explanationsOf(journal)
+  const hasRoomBeside = (diagnoses[0]?.rows.length ?? 0) > 2 || journal.verdict === 'pass'
+  const untested = { label: 'Not tested', text: [...new Set(untestedIn(journal, caseJournals(whole)))].join('; ') }
+  return (
+    <>
+      {leadView(leadOf(journal), journal.verdict)}
+      <div class="beside">
+        <div class="stack answers">
+          <section class="card timeline">{timelineView(timeline, timeline.opening)}</section>
+          <div class="beside">
+            {diagnoses.length > 0 && <section class="card why">{diagnoses.map(diagnosisView)}</section>}
+            <div class="stack">
+              {doubtView(journal)}
+              {fixesView(adviceOf(whole, journal))}
+              {hasRoomBeside && resultsView(journal)}
+            </div>
+          </div>
+        </div>
+        {sections.filter(({ id }) => id === 'reveal').map(sectionCard)}
+      </div>
+      {!hasRoomBeside && resultsView(journal)}
+      {notesView(journal, timeline)}
+      {remarksView(journal, [untested, ...objectiveSourceFacts(journal.objectiveSources)])}
+      {sections.filter(({ id, isInSummary }) => isInSummary && id !== 'reveal').map(sectionCard)}
+      {logs}
+      {detailsView(report, sections)}
+    </>
+  )
+}

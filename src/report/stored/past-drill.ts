@@ -1,0 +1,147 @@
+// Loads a stored drill to print its results or regenerate its reports.
+import { existsSync } from 'node:fs'
+import { readdir, readFile, realpath, writeFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { z } from 'zod'
+import { logLine } from '#schema/journal/diagnosis.ts'
+import { evidence } from '#schema/record/evidence.ts'
+import { type Journal, journal as journalShape } from '#schema/journal/journal.ts'
+import { operation, type Operation } from '#schema/load/operation.ts'
+import { sample } from '#schema/record/sample.ts'
+import { timelineEvent } from '#schema/record/timeline.ts'
+import { EnvironmentError, firstIssue } from '#util/errors.ts'
+import { parseJson } from '#util/parse-json.ts'
+import { journalText } from '#record/drill-folder.ts'
+import { caseFolder, checkManifest, type IntegrityResult, writeManifest } from '#record/drill-manifest.ts'
+import { sortByTime } from '#schema/nanoseconds.ts'
+import type { RecordLines } from '#record/record-files.ts'
+import { importJsx } from '../html/bundle.ts'
+import { type CaseReport, reportInput } from '../report-input.ts'
+import type { SummaryOptions } from '../terminal/summary-options.ts'
+import { writeReport } from '../write-report.ts'
+import { readLines } from './read-lines.ts'
+
+export const operationsOf = (folder: string): AsyncGenerator<Operation> =>
+  readLines(join(folder, 'ops.ndjson'), operation)
+
+export async function readObservations(folder: string): Promise<Omit<RecordLines, 'operations'>> {
+  const [events, samples, logs] = await Promise.all([
+    Array.fromAsync(readLines(join(folder, 'timeline.ndjson'), timelineEvent)),
+    Array.fromAsync(readLines(join(folder, 'samples.ndjson'), sample)),
+    Array.fromAsync(readLines(join(folder, 'logs.ndjson'), logLine)),
+  ])
+  return { events: sortByTime(events), samples, logs }
+}
+
+/**
+ * @param drill a folder, a name below `drillsFolder`, or undefined for the latest
+ * @throws EnvironmentError if there is no such drill
+ */
+export async function findDrill(drillsFolder: string, drill: string | undefined): Promise<string> {
+  const candidates = drill === undefined ? [join(drillsFolder, 'latest')] : [join(drillsFolder, drill), drill]
+  const found = candidates.find((each) => existsSync(join(each, 'journal.json')))
+  if (found !== undefined) return realpath(found)
+  const unfinished = candidates.find((each) => existsSync(join(each, 'ops.ndjson')))
+  if (unfinished !== undefined)
+    throw new EnvironmentError(
+      `${unfinished} has no journal.json because the drill was killed or is still running. See its ops.ndjson and timeline.ndjson for partial results. To complete a watch, use its option --finish`,
+    )
+  throw new EnvironmentError(
+    `no drill with a journal.json was found at ${candidates.join(' or ')}. List ${drillsFolder}/ to see the available drills`,
+  )
+}
+
+/** Files that firedrill reads or writes. Other files in the folder are ignored. */
+const drillFilePattern = /^(.+\.(json|ndjson|html)|report\.md|junit\.xml|exports|cases)$/i
+
+/**
+ * The folder may be untrusted: a symbolic link could expose or overwrite any file, and reading a device may never end.
+ * @throws EnvironmentError if a drill file is not a regular file
+ */
+export async function requireRegularFiles(folder: string): Promise<void> {
+  const entries = (await readdir(folder, { withFileTypes: true })).filter(({ name }) => drillFilePattern.test(name))
+  const subfolders = entries.filter((entry) => ['exports', 'cases'].includes(entry.name) && entry.isDirectory())
+  const inside = await Promise.all(subfolders.map(({ name }) => readdir(join(folder, name), { withFileTypes: true })))
+  const cases = inside.flat().filter((entry) => basename(entry.parentPath) === 'cases' && entry.isDirectory())
+  for (const { name } of cases) await requireRegularFiles(caseFolder(folder, name))
+  const odd = [...entries, ...inside.flat()].find(
+    (entry) => ![...subfolders, ...cases].includes(entry) && !entry.isFile(),
+  )
+  if (odd === undefined) return
+  const fileType = odd.isSymbolicLink() ? 'a link' : odd.isDirectory() ? 'a folder' : 'a pipe or a device'
+  throw new EnvironmentError(
+    `${join(odd.parentPath, odd.name)} is ${fileType}, not a regular file. Remove it or replace it with a regular file`,
+  )
+}
+
+/** @throws EnvironmentError if the journal is invalid or a drill file is not a regular file */
+export async function readJournal(folder: string): Promise<Journal> {
+  await requireRegularFiles(folder)
+  const file = join(folder, 'journal.json')
+  const text = await readFile(file, 'utf8')
+  try {
+    const parsed = journalShape.safeParse(JSON.parse(text))
+    if (parsed.success) return parsed.data
+    throw new Error(firstIssue(parsed.error))
+  } catch (error) {
+    throw new EnvironmentError(`${file} is not a valid journal: ${(error as Error).message}`, {
+      cause: error,
+    })
+  }
+}
+
+/** The manifest reports a missing or damaged record.json, which costs the timeline only some detail. */
+async function readRecorded(folder: string) {
+  const record = parseJson(await readFile(join(folder, 'record.json'), 'utf8').catch(() => ''))
+  return { ...(await readObservations(folder)), ...z.object({ evidence }).safeParse(record).data }
+}
+
+/** Reads one case at a time, because a map can have hundreds. */
+async function readCases(folder: string, { cases = [] }: Journal, integrity: IntegrityResult) {
+  const { caseReport } = await importJsx(() => import('../html/timeline-data.ts'))
+  const journals = cases.flatMap(({ journal }) => journal ?? [])
+  const reports: CaseReport[] = []
+  for (const journal of journals) {
+    const source = caseFolder(folder, journal.case!)
+    const raw = { journal, integrity, operations: operationsOf(source), ...(await readRecorded(source)) }
+    reports.push(caseReport(await reportInput(raw), journals.length))
+  }
+  return reports
+}
+
+/** The report of a drill with cases describes the worst one, and embeds them all. */
+async function rewriteReports(folder: string, journal: Journal, options: SummaryOptions): Promise<IntegrityResult> {
+  const integrity = await checkManifest(folder)
+  const source = journal.cases === undefined ? folder : caseFolder(folder, journal.case!)
+  const cases = await readCases(folder, journal, integrity)
+  const data = { journal, integrity, cases, ...(await readRecorded(source)) }
+  await writeReport(folder, data, () => operationsOf(source), options)
+  return integrity
+}
+
+/** Completes the folder of a drill whose cases have been saved. */
+export async function saveCombinedResults(folder: string, journal: Journal): Promise<void> {
+  await writeFile(join(folder, 'journal.json'), journalText(journal))
+  await writeManifest(folder)
+  await rewriteReports(folder, journal, {})
+}
+
+export interface PastDrill {
+  readonly journal: Journal
+  readonly folder: string
+  readonly integrity: IntegrityResult
+}
+
+/** @throws EnvironmentError if there is no such drill, or its files can't be read */
+export async function reportDrill(
+  drillsFolder: string,
+  drill: string | undefined,
+  options: SummaryOptions = {},
+): Promise<PastDrill> {
+  const folder = await findDrill(drillsFolder, drill)
+  const journal = await readJournal(folder)
+  for (const own of journal.cases ?? [])
+    if (own.journal !== undefined && journal.map === undefined)
+      await rewriteReports(caseFolder(folder, own.name), own.journal, options)
+  return { journal, folder, integrity: await rewriteReports(folder, journal, options) }
+}

@@ -1,0 +1,47 @@
+// Renders all of a drill's results for the terminal, for `--verbose`.
+import type { Journal } from '#schema/journal/journal.ts'
+import { sanitizeLine } from '#schema/names.ts'
+import { alignColumns, wrapLine } from '#util/text-table.ts'
+import { displayPath } from '#util/files.ts'
+import { plainScreen, type Screen } from '#world/host/terminal.ts'
+import { type Fact, tableLines } from '../content/content.ts'
+import type { DiagnosisSummary } from '../content/diagnosis.ts'
+import { renderRows, renderVerdict, type Row } from '../content/rows.ts'
+import { sectionsOf } from '../content/sections.ts'
+
+const minLabelWidth = 17
+
+function factRows({ lines = [], ...fact }: Fact): readonly Row[] {
+  return [fact, ...lines.map((line): Row => ({ label: '', text: `| ${line}`, style: 'dim' }))]
+}
+
+function diagnosisLines({ heading, rows, sentences }: DiagnosisSummary, { columns }: Screen): readonly string[] {
+  const suffix = (setting: string | null): string => (setting === null ? '' : `  [setting: ${setting}]`)
+  const phases = rows.map(({ duration, phase, evidence, setting }) => [
+    duration.padStart(8),
+    phase,
+    evidence + suffix(setting),
+  ])
+  const lines = [...alignColumns(phases), ...sentences.map(({ text, setting }) => text + suffix(setting))]
+  const wrapped = lines.flatMap((line) => wrapLine(sanitizeLine(`    ${line}`), columns, 14))
+  return ['', sanitizeLine(`  ${heading}`), ...wrapped]
+}
+
+/** @param changed warnings about files that were modified after the drill */
+export function renderTerminalReport(
+  journal: Journal,
+  folder: string,
+  changed: readonly string[] = [],
+  screen = plainScreen,
+): string {
+  const { verdict, title, runbook, seed, world } = journal
+  const lines = ['', ...renderVerdict(verdict, title, `${runbook}, seed ${seed}, world ${world}`, screen)]
+  for (const { facts = [], diagnoses = [], tables = [], isAppendix } of sectionsOf(journal, changed)) {
+    if (isAppendix) continue
+    if (facts.length > 0) lines.push('', ...renderRows(facts.flatMap(factRows), screen, minLabelWidth))
+    lines.push(...diagnoses.flatMap((diagnosis) => diagnosisLines(diagnosis, screen)))
+    lines.push(...tables.flatMap((table) => tableLines(table, screen.columns)).map(sanitizeLine))
+  }
+  const report = { label: 'Report', text: `${displayPath(folder)}/report.html` }
+  return [...lines, ...renderRows([report], screen, minLabelWidth), ''].join('\n')
+}

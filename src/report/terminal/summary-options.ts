@@ -1,0 +1,45 @@
+// CI systems publish Markdown and JUnit files widely, and no list of secret patterns is complete. By default, these
+// summaries therefore quote nothing that a service or a command printed.
+import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
+import type { Journal } from '#schema/journal/journal.ts'
+import { replaceOutput } from '#util/quoted-output.ts'
+
+export interface SummaryOptions {
+  readonly quoteLogs?: true | undefined
+}
+
+const pointer = 'see report.html'
+
+/** Applies the options to the output that is quoted within messages. @param instead where to find the output */
+export function forSummary<Value>(value: Value, { quoteLogs }: SummaryOptions, instead = pointer): Value {
+  return quoteLogs ? value : replaceOutput(value, `(${instead})`)
+}
+
+function withoutEvidence(diagnosis: Diagnosis): Diagnosis {
+  const omit = (evidence: Evidence | null) => evidence && { ...evidence, text: pointer }
+  // At these ends of a phase, the text is firedrill's own.
+  const isOwn = (evidence: Evidence | null) => evidence?.service === 'runbook' || evidence?.service === 'clients'
+  return {
+    ...diagnosis,
+    phases: diagnosis.phases.map((phase) =>
+      isOwn(phase.evidence) ? phase : { ...phase, evidence: omit(phase.evidence) },
+    ),
+    causes: diagnosis.causes.map((cause) => ({ ...cause, evidence: omit(cause.evidence) })),
+    errors: [],
+  }
+}
+
+/** Also applies the options to log lines and the clients' errors. */
+export function journalForSummary(journal: Journal, options: SummaryOptions): Journal {
+  if (options.quoteLogs) return journal
+  const { incidents, containerExits, cases, ...rest } = forSummary(journal, options)
+  return {
+    ...rest,
+    cases: cases?.map((own) => ({ ...own, journal: own.journal && journalForSummary(own.journal, options) })),
+    incidents: incidents.map(({ diagnosis, ...incident }) => ({
+      ...incident,
+      diagnosis: diagnosis && withoutEvidence(diagnosis),
+    })),
+    containerExits: containerExits?.map((exit) => ({ ...exit, lastLines: [`For its last lines, ${pointer}.`] })),
+  }
+}

@@ -1,0 +1,55 @@
+// Evaluates the HTTP and Prometheus probes of `abort-when`.
+import { z } from 'zod'
+import type { ProbeSpec } from '#schema/runbook/custom-steps.ts'
+import type { Failure } from '#schema/record/evidence.ts'
+import type { WorldClock } from '#observe/world-clock.ts'
+import { checkResponse, prepareRequest, type TargetScope } from '../steps/custom-steps.ts'
+
+const timeoutMs = 3000
+
+const point = z.tuple([z.number(), z.string()]).transform(([, value]) => [value])
+const vector = z.array(z.object({ value: point })).transform((series) => series.flatMap(({ value }) => value))
+/** A scalar or an instant vector (https://prometheus.io/docs/prometheus/latest/querying/api/). */
+const queryReply = z.object({ data: z.object({ result: z.union([point, vector]) }) })
+
+/** Returns null if the probe passes. @throws Error if it cannot be evaluated */
+export async function evaluateProbe(
+  scope: TargetScope,
+  { http, prometheus }: ProbeSpec,
+  clock: Pick<WorldClock, 'failureOf'>,
+): Promise<Failure | null> {
+  const toFailure = (reason: string | null): Failure | null =>
+    reason === null ? null : { reason, isSystemAtFault: true }
+  if (http === undefined) return toFailure(await checkThresholds(scope, prometheus!))
+  const { send } = await prepareRequest(scope, http, timeoutMs)
+  return send().then(
+    (response) => toFailure(checkResponse(response, http.expect)),
+    (error: unknown) => clock.failureOf(error),
+  )
+}
+
+async function checkThresholds(
+  scope: TargetScope,
+  probe: NonNullable<ProbeSpec['prometheus']>,
+): Promise<string | null> {
+  const { query, metric, above = Infinity, below = -Infinity } = probe
+  const url = new URL(probe.url)
+  if (query !== undefined) {
+    url.pathname = url.pathname.replace(/(\/api\/v1\/query)?\/?$/, '/api/v1/query')
+    url.searchParams.set('query', query)
+  }
+  const { send } = await prepareRequest(scope, { url: url.href, method: 'GET', headers: {} }, timeoutMs)
+  const { status, body } = await send()
+  if (status !== 200) throw new Error(`the status was ${status}; check the URL and the query`)
+  const texts =
+    query === undefined
+      ? [...body.matchAll(/^([\w:]+)(?:\{.*\})?[ \t]+(\S+)/gm)].flatMap(([, name, value = '']) =>
+          name === metric ? [value] : [],
+        )
+      : (queryReply.safeParse(JSON.parse(body)).data?.data.result ?? [])
+  const values = texts.map((text) => Number(text.replace('Inf', 'Infinity')))
+  const outside = values.find((value) => value > above || value < below)
+  if (outside !== undefined) return `the value was ${outside}`
+  if (values.length === 0 || values.some(Number.isNaN)) throw new Error('it has no numeric value')
+  return null
+}

@@ -1,0 +1,147 @@
+// Keeps the record of a resumable drill on disk instead of in memory, so that another process can complete it.
+import { open, readFile, rename, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { computeJournal } from '#judge/journal/journal.ts'
+import { type DrillRecord, emptyFinalReads } from '#judge/measure/record.ts'
+import { diagnoseWithProducts } from '#explain/products/products.ts'
+import type { DrillFolder } from '#record/drill-folder.ts'
+import { describeEnvironment } from '#record/environment.ts'
+import { parseRecord, recordText } from '#record/record-files.ts'
+import { dataSetsOf, stackOf } from '#plugins/registry.ts'
+import { operationsOf, readObservations, requireRegularFiles } from '#report/stored/past-drill.ts'
+import { saveResults } from '#report/write-report.ts'
+import type { Journal, Stall } from '#schema/journal/journal.ts'
+import { repeat, type Repetition } from '#util/repeat.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import type { Progress } from '#plugins/progress.ts'
+import type { ExecutionResult } from './conduct.ts'
+import { dataSetRecordsOf, type RecordedRun } from './data-set-records.ts'
+import { readKeysBack } from './final-state/final-keys.ts'
+import { judgedSinceNs } from './growing-record.ts'
+
+const checkpointMs = 1000
+const maxLineBytes = 2 ** 20
+const noLines = { operations: [], events: [], samples: [], logs: [] }
+
+interface ResumableRun extends RecordedRun {
+  readonly options: RecordedRun['options'] & { readonly operator?: string | undefined }
+  readonly folder: DrillFolder
+}
+
+/** For a drill with one data set and one client area. */
+export class Checkpoints implements Disposable {
+  readonly #run: ResumableRun
+  readonly #readStalls: () => readonly Stall[]
+  readonly #environment: Promise<DrillRecord['environment']>
+  #timer: Repetition | undefined
+
+  constructor(run: ResumableRun, readStalls: () => readonly Stall[]) {
+    this.#run = run
+    this.#readStalls = readStalls
+    this.#environment = describeEnvironment(run.options.world, run.options.operator).catch(() => null)
+  }
+
+  /** Call it once the load has started. Resolves when the first checkpoint is on disk. */
+  async start(): Promise<void> {
+    const { collector } = this.#run
+    const [load] = collector.loads
+    const interruptions = ['firedrill was killed, so its last seconds and any later outage were not recorded']
+    // A load without areas has no known end.
+    const openLoad = { fromNs: load.fromNs, toNs: load.fromNs, areas: {} }
+    const save = () => this.#save({ evidence: {}, interruptions }, openLoad)
+    await save()
+    this.#timer = repeat({ everyMs: checkpointMs }, () => {
+      collector.forget(judgedSinceNs(load, collector.clock.estimate()!))
+      return save()
+    })
+  }
+
+  /** Call it once the load has ended. Saves all but the final reads, and gives the collector its data back. */
+  async finish(result: ExecutionResult): Promise<void> {
+    const { collector, folder } = this.#run
+    this.#timer?.stop()
+    await this.#timer?.ended
+    await folder.flush()
+    await this.#save(result, collector.loads[0].result)
+    collector.restore(await readLines(folder.path))
+  }
+
+  async #save({ evidence, interruptions }: ExecutionResult, load: DrillRecord['load']): Promise<void> {
+    const { header, clocks, collector, folder } = this.#run
+    const record: DrillRecord = {
+      ...header,
+      ...dataSetRecordsOf(this.#run, [], { ...evidence, clocks })[0]!,
+      ...noLines,
+      load,
+      environment: await this.#environment,
+      endNs: collector.clock.estimate() ?? header.originNs,
+      stalls: this.#readStalls(),
+      interruption: interruptions.join('; ') || null,
+      logSources: [],
+      wanBytes: null,
+    }
+    const file = join(folder.path, 'record.json')
+    await writeFile(`${file}.new`, recordText(record), { flush: true })
+    await rename(`${file}.new`, file)
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer?.stop()
+  }
+}
+
+async function readLines(folder: string) {
+  return { ...(await readObservations(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
+}
+
+/** Reads a record without its lines and final reads. @throws Error unless the folder is that of a resumable drill */
+export async function readCheckpoint(folder: string): Promise<DrillRecord> {
+  await requireRegularFiles(folder)
+  const text = await readFile(join(folder, 'record.json'), 'utf8')
+  const record = parseRecord(text, JSON.stringify(emptyFinalReads), noLines)
+  if (!record.runbook.isResumable) throw new Error('it belongs to another kind of drill')
+  return record
+}
+
+async function removeTornLine(path: string): Promise<void> {
+  await using file = await open(path, 'r+')
+  const position = Math.max(0, (await file.stat()).size - maxLineBytes)
+  const { buffer } = await file.read(Buffer.alloc(maxLineBytes), { position })
+  await file.truncate(position + buffer.lastIndexOf('\n') + 1)
+}
+
+/** The load of a killed drill ends before the first operation that was not recorded. */
+function withKnownEnd(record: DrillRecord): DrillRecord {
+  const area = record.runbook.load.from[0]!
+  if (record.load === null || area in record.load.areas) return record
+  const { fromNs } = record.load
+  const complete = record.operations
+    .toSorted((left, right) => left.seq - right.seq)
+    .filter(({ seq }, index) => seq === index)
+  const toNs = BigInt(complete.at(-1)?.intendedNs ?? fromNs) + 1n
+  const load = { fromNs, toNs, areas: { [area]: { planned: complete.length, sent: null, reason: null } } }
+  return { ...record, load, endNs: toNs }
+}
+
+/** Completes the record in a folder with new final reads. */
+export async function resumeRecord(world: RunningWorld, folder: string, progress: Progress): Promise<DrillRecord> {
+  const checkpoint = await readCheckpoint(folder)
+  for (const name of ['ops', 'timeline', 'samples']) await removeTornLine(join(folder, `${name}.ndjson`))
+  const record = withKnownEnd({ ...checkpoint, ...(await readLines(folder)) })
+  if (record.stack.isAvailabilityOnly) return record
+  const { finalReads, readFailures } = await readKeysBack(world, dataSetsOf(world.topology)[0], {
+    ...record,
+    operations: [...(record.markers ?? []), ...record.operations],
+    lostRegions: [],
+    progress,
+    signal: new AbortController().signal,
+  })
+  return { ...record, finalReads, evidence: { ...record.evidence, readFailures } }
+}
+
+/** Judges a resumed record, and completes its folder. */
+export async function reportRecord(world: RunningWorld, folder: string, record: DrillRecord): Promise<Journal> {
+  const journal = computeJournal(record, stackOf(record.runbook.topology), diagnoseWithProducts)
+  await saveResults(folder, record, journal, world)
+  return journal
+}

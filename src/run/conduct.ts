@@ -1,0 +1,199 @@
+// Runs the part of a drill that is under load: the method, the abort conditions, the rollback and the cleanup.
+import { lostRegionsOf } from '#chaos/affected-regions.ts'
+import { needsIdleStart } from '#plan/runbook/store-cases.ts'
+import { idleBeforeLoadMs } from '#schema/faults/database-failover.ts'
+import type { Evidence, Failure } from '#schema/record/evidence.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import type { Operation } from '#schema/load/operation.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { noOverrides } from '#schema/steering/commands.ts'
+import { messageOf } from '#util/errors.ts'
+import { createLoadPlan } from '#plan/load/load-plan.ts'
+import { Interrupted } from '#util/wait.ts'
+import type { Collector } from '#observe/collector.ts'
+import { type EffectMonitor, monitorEffects } from '#observe/services/effect-monitor.ts'
+import type { SharedCpuMonitor } from '#observe/machine/shared-cpu-monitor.ts'
+import type { Progress } from '#plugins/progress.ts'
+import type { LiveDrillFile } from './live-drill.ts'
+import { StepFailed } from './steps/branch.ts'
+import type { StepRunner } from './steps/steps.ts'
+import type { AbortMonitor } from './abort/abort-monitor.ts'
+
+/** Lead times that let every client receive the start and end times before they occur. */
+const beginsInNs = 300_000_000n
+const endsInNs = 500_000_000n
+
+/** Supplies the steps of an open method, such as those of a game day. */
+export interface StepProvider {
+  /** Called before the load begins. Each step is added to the drill's runbook and to its `copies`. */
+  attach(run: ExecutionContext, copies: readonly Runbook[]): void
+  /** Executes steps until the game day is finished. @throws StepFailed, Interrupted */
+  conduct(signal: AbortSignal): Promise<void>
+  /** Writes the steps as a runbook, and returns the command line that replays it; undefined if nothing was tested. */
+  save(folder: string): Promise<readonly string[] | undefined>
+}
+
+export interface ExecutionContext {
+  readonly options: {
+    readonly world: RunningWorld
+    readonly loaded: { readonly runbook: Runbook }
+    readonly progress: Progress
+    /** Aborted when the world lock is lost. Any faults and load may then belong to the new owner. */
+    readonly lost?: AbortSignal | undefined
+    readonly cpuMonitor?: SharedCpuMonitor | undefined
+    readonly stepProvider?: StepProvider
+    readonly case?: { readonly earlierWrites: readonly Operation[] }
+  }
+  readonly drill: string
+  readonly collector: Collector
+  /** One per data set. */
+  readonly abortMonitors: readonly AbortMonitor[]
+  readonly steps: StepRunner
+  readonly live: LiveDrillFile
+  /** Aborted on Ctrl-C, on the loss of a host, or when writing to the drill's folder fails. */
+  readonly signal: AbortSignal
+}
+
+export interface ExecutionResult {
+  readonly evidence: Evidence
+  /** The reasons why the drill ended early. */
+  readonly interruptions: readonly string[]
+}
+
+/** Runs the method. Then rolls back, heals the faults and stops the load, even on failure, unless the lock was lost. */
+export async function executeDrill(
+  run: ExecutionContext,
+  onLoadStarted?: () => Promise<void>,
+): Promise<ExecutionResult> {
+  const { options, collector, abortMonitors, steps, live } = run
+  // The lookups during the load are no final evidence.
+  const evidence: Evidence = { effects: undefined }
+  const interruptions: string[] = []
+  using effects = monitorEffects({
+    world: options.world,
+    clock: collector.clock,
+    load: collector.loads[0],
+    faults: () => steps.faults,
+    signal: run.signal,
+  })
+  if (effects !== undefined) steps.judge.observe(effects)
+  try {
+    await steps.liveFaults.start()
+    await beginLoad(run, effects)
+    await onLoadStarted?.()
+    for (const abortMonitor of abortMonitors) abortMonitor.start()
+    await steps.method(options.stepProvider)
+  } catch (error) {
+    interruptions.push(describeInterruption(error))
+  } finally {
+    await Promise.all(abortMonitors.map((abortMonitor) => abortMonitor.stop()))
+    live.rollingBack()
+    evidence.rollbackFailures = await rollBack(run)
+    await options.progress.step('Heal and end the load', async (note) => {
+      if (options.lost?.aborted === true) {
+        await leaveLoad(collector)
+        return note('skipped: another command has locked the world')
+      }
+      if (interruptions.length === 0) await steps.survivors.readNow()
+      const failover = interruptions.length === 0 ? steps.liveFaults.failover : undefined
+      const heal = async (isKept?: (fault: FaultRecord) => boolean): Promise<void> => {
+        // A heal step may have failed with the same error.
+        for (const error of await steps.liveFaults.healRest(note, isKept))
+          if (!interruptions.some((reason) => reason.endsWith(error))) interruptions.push(error)
+      }
+      await heal(({ permanent, id }) => permanent === true || id === failover?.id)
+      await steps.waitForCommands()
+      try {
+        if (interruptions.length === 0) await steps.waitForVerdict(note)
+        if (!run.signal.aborted && collector.loads[0].hasStarted) await steps.judge.completeEvidence()
+      } catch (error) {
+        interruptions.push(describeInterruption(error))
+      }
+      try {
+        await endLoad(run)
+        if (effects !== undefined && interruptions.length === 0)
+          evidence.effects = await effects
+            .finish(note)
+            .catch((error: unknown) => void interruptions.push(describeInterruption(error)))
+      } finally {
+        if (failover !== undefined) await heal()
+      }
+      // Only now, so that the returning traffic is not measured.
+      await steps.syncTraffic(note, noOverrides)
+      for (const { reason } of collector.loads.flatMap(({ result }) => Object.values(result?.areas ?? {})))
+        if (reason !== null) note(reason)
+    })
+    if (!steps.faults.some(({ permanent }) => permanent)) evidence.unmonitoredMs = await steps.liveFaults.stop()
+    live.checking()
+  }
+  return { evidence: { ...steps.judge.evidence, ...evidence }, interruptions }
+}
+
+/** Heals the permanent faults, which stayed active and monitored during the final reads. Awaits no recovery. */
+export async function returnLostRegions({ options, steps }: ExecutionContext): Promise<Evidence> {
+  if (!steps.faults.some(({ permanent }) => permanent)) return {}
+  if (options.lost?.aborted === true) return { unmonitoredMs: await steps.liveFaults.stop() }
+  const permanentHealErrors = await options.progress.step('Heal the permanent faults', (note) =>
+    steps.liveFaults.healRest(note, () => false),
+  )
+  return { permanentHealErrors, unmonitoredMs: await steps.liveFaults.stop() }
+}
+
+async function beginLoad(
+  { options, drill, collector }: ExecutionContext,
+  effects: EffectMonitor | undefined,
+): Promise<void> {
+  const { loads } = collector
+  if (needsIdleStart(options.loaded.runbook)) await options.world.sleep(idleBeforeLoadMs)
+  await Promise.all([
+    collector.cpuWait.start(options.cpuMonitor),
+    ...loads.map((load) => load.writeMarkers(drill, options.case?.earlierWrites)),
+  ])
+  await effects?.start(drill)
+  const fromNs = (await collector.clock.query()) + beginsInNs
+  await Promise.all(loads.map((load) => load.start(createLoadPlan(load.runbook, drill, load.seed, fromNs))))
+  const { rate, ramp, from } = options.loaded.runbook.load
+  const scope = loads.length > 1 && loads[0].runbook.load.rate === rate ? ' per data set' : ''
+  const rates = ramp ? `${ramp.from} ramping to ${rate}` : rate
+  await collector.note('load', `${rates} operations per second${scope} from ${from.join(', ')}, seed ${loads[0].seed}`)
+}
+
+/** Ends the load at one instant, the same for every area and data set. */
+async function endLoad({ options, collector, steps }: ExecutionContext): Promise<void> {
+  if (!collector.loads[0].hasStarted) return collector.finish()
+  const { atNs, errorNs } = await collector.clock.now()
+  if (errorNs > 0n)
+    await collector.note(
+      'clock-lost',
+      "the gateway is unreachable, so the end of the load is timed by the harness's clock",
+    )
+  await Promise.all(collector.loads.map((load) => load.end(atNs + endsInNs)))
+  await collector.finish(lostRegionsOf(options.world.topology, steps.faults))
+}
+
+async function leaveLoad(collector: Collector): Promise<void> {
+  await collector.finish()
+  if (!collector.loads[0].hasStarted) return
+  const { atNs } = await collector.clock.now()
+  for (const load of collector.loads) load.abandon(atNs, 'another command has locked the world')
+}
+
+/** Returns the failures of the rollback's steps; undefined if it did not run. */
+async function rollBack({ options, collector, steps }: ExecutionContext): Promise<readonly Failure[] | undefined> {
+  const { rollback } = options.loaded.runbook
+  if (rollback.length === 0 || options.lost?.aborted === true) return undefined
+  // An unreachable clock must not prevent the rollback.
+  await collector.note('rollback', `${rollback.length} steps`).catch(() => {})
+  const failures = await steps.rollback(options.lost)
+  const reasons = failures.map(({ reason }) => reason).join('; ')
+  if (failures.length > 0) await collector.note('rollback-failed', reasons).catch(() => {})
+  return failures
+}
+
+export function describeInterruption(error: unknown): string {
+  const message = messageOf(error)
+  return error instanceof Interrupted || error instanceof StepFailed
+    ? message
+    : `the drill failed unexpectedly: ${message}`
+}

@@ -1,0 +1,219 @@
+// Describes what a drill would do, for `run --dry-run`. Pure.
+import { describeOmission, describeProviders } from '#report/content/cases.ts'
+import { describeAppliedSources, describeUnapplied } from '#report/content/objective-sources.ts'
+import { toLogEntry } from '#schema/names.ts'
+import { hasRole, nominalTarget } from '#plan/runbook/role-targets.ts'
+import { implicitRegion, withoutImplicitRegion } from '#schema/topology/layout.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { type FaultSpec, isPermanent } from '#schema/faults/faults.ts'
+import { type AwaitedEvent, parameterValues, type Runbook, type SingleStep } from '#schema/runbook/runbook.ts'
+import { formatExactMs } from '#schema/values.ts'
+import {
+  branchesOf,
+  faultCommandsOf,
+  type LeafStep,
+  methodLeaves,
+  rollbackLeaves,
+} from '#schema/runbook/runbook-steps.ts'
+import { formatExactPercent } from '#report/format/format-metrics.ts'
+import { casesOf, type RunbookCase } from '#plan/runbook/cases.ts'
+import { durationOf } from '#plan/runbook/duration.ts'
+import { titleOf } from '#schema/runbook/titles.ts'
+import { describeTopology } from '#plan/topology/describe-topology.ts'
+import type { LoadedRunbook } from '#plan/runbook/validate.ts'
+import { faultOf, touchedBy } from '#chaos/library.ts'
+import { appsOf, describeStack } from '#plugins/registry.ts'
+import { redactRunbook, runbookRedactor } from '#record/redaction.ts'
+import { shellQuote } from '#util/shell-quote.ts'
+import { targetName } from '#schema/topology/service.ts'
+import { describeAbortConditions } from './abort/abort-conditions.ts'
+import { describeConsent } from './consent.ts'
+
+const eventDescriptions: Readonly<Record<AwaitedEvent, string>> = {
+  suspected: 'the primary is suspected to have failed',
+  'failover-complete': 'a new primary has taken over',
+  'write-acked': 'a write sent after the last fault or operator command is acked',
+  steady: 'the steady-state hypothesis is met in each area',
+  resynced: 'every replica streams from the primary and every service is running',
+  'home-primary': 'the home region is primary',
+}
+
+/** Formats 90,000 as `1 min 30 s`. */
+function formatMinutes(ms: number): string {
+  const seconds = Math.ceil(ms / 1000)
+  const [minutes, rest] = [Math.floor(seconds / 60), seconds % 60]
+  return minutes === 0 ? `${rest} s` : rest === 0 ? `${minutes} min` : `${minutes} min ${rest} s`
+}
+
+function describeFaultDuration(fault: FaultSpec): string {
+  if (isPermanent(fault)) return 'lasts until the final reads are done'
+  return fault.for === undefined
+    ? 'lasts until healed, or for at most one minute after the drill is killed'
+    : `always healed after ${formatExactMs(fault.for)}`
+}
+
+/** A shell treats these as part of a word, although they look like a space or like nothing. */
+const invisible = /(?! )[\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu
+
+function commandLines(label: string, command: string | readonly string[]): readonly string[] {
+  const script = typeof command === 'string' ? command : command.map(shellQuote).join(' ')
+  const visible = script.replaceAll(invisible, (sign) => `\\u{${sign.codePointAt(0)!.toString(16)}}`)
+  return visible.split('\n').map((line, index) => `${index === 0 ? `${label}:` : ' '.repeat(label.length + 1)} ${line}`)
+}
+
+/** The step's commands in full, unless its title already shows them exactly. */
+function commandsOf(step: SingleStep): readonly string[] {
+  if (step.exec === undefined)
+    return Object.entries(faultCommandsOf(step) ?? {}).flatMap(([label, script]) => commandLines(label, script))
+  const lines = commandLines('command', step.exec.command)
+  return lines.length === 1 && titleOf(step).endsWith(lines[0]!.slice('command'.length)) ? [] : lines
+}
+
+function describeTargets(topology: Topology, targets: readonly string[]): string {
+  return targets.map((target) => withoutImplicitRegion(topology, target)).join(', ')
+}
+
+function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
+  if (step.skipped !== undefined) return [`skipped: ${step.skipped}`]
+  const custom = step.exec ?? step.http
+  if (custom !== undefined) {
+    const required = Object.entries({ ...(step.http && { status: '2xx' }), ...custom.expect }).map(([name, value]) =>
+      name === 'output' || name === 'body' ? `${name} contains "${value}"` : `${name} ${value}`,
+    )
+    return [`requires: ${required.join(', ')}; fails after ${formatExactMs(custom.within)}`]
+  }
+  if (step.fault !== undefined) {
+    const fault = nominalTarget(topology, step.fault)
+    const handler = faultOf(topology, step.fault.kind)
+    return [
+      ...(hasRole(step.fault)
+        ? [`target: resolved at injection, for example ${withoutImplicitRegion(topology, fault.target)}`]
+        : []),
+      `effect: ${handler.describe?.(topology, fault) ?? handler.summary}`,
+      `affects: ${describeTargets(topology, touchedBy(topology, fault))}`,
+      `${describeFaultDuration(step.fault)}${step.fault.background ? '; in the background' : ''}`,
+      ...(fault.kind === 'database-failover'
+        ? [`may restart: ${describeTargets(topology, appsOf(topology).map(targetName))}`]
+        : []),
+    ]
+  }
+  if (step['wait-for'] !== undefined) {
+    const { event, within } = step['wait-for']
+    return [`until ${eventDescriptions[event]}; fails after ${formatExactMs(within)}`]
+  }
+  if (step.expect !== undefined && step.action === undefined) {
+    const { failed, acked, from } = step.expect
+    return [
+      ...(failed === undefined ? [] : [`requires: at most ${failed} operations fail during this step`]),
+      ...(acked === undefined ? [] : [`requires: at most ${acked} writes are acked during this step`]),
+      ...(from === undefined ? [] : [`counts only the clients in ${from.join(', ')}`]),
+    ]
+  }
+  if (step.action !== undefined)
+    return [
+      `an operator command moves the primary${step.action['accept-data-loss'] ? ', even if acked writes are lost' : ''}`,
+      ...(step.expect
+        ? [`requires: at most ${step.expect.failed} operations fail until the next action or fault`]
+        : []),
+    ]
+  return []
+}
+
+function stepLines(topology: Topology, leaf: LeafStep, label: string, indent: string): readonly string[] {
+  const inner = `${indent}${' '.repeat(label.length + 1)}`
+  const details = [...commandsOf(leaf.step), ...detailsOf(topology, leaf.step)]
+  if (leaf.step.notes !== undefined) details.unshift(`notes: ${leaf.step.notes}`)
+  return [`${indent}${label} ${titleOf(leaf.step)}`, ...details.map((line) => `${inner}${line}`)]
+}
+
+function methodLines({ topology, method }: Runbook): readonly string[] {
+  return method.flatMap((step, index) => {
+    const label = `${String(index + 1).padStart(2)}.`
+    const path = ['method', index]
+    if (step.parallel === undefined) return stepLines(topology, { path, at: '', step, before: null }, label, '  ')
+    const branches = branchesOf(step, path).flatMap((branch, number) =>
+      branch.flatMap((leaf, within) =>
+        stepLines(topology, leaf, branch.length === 1 ? `${number + 1})` : `${number + 1}.${within + 1})`, '      '),
+      ),
+    )
+    const notes = step.notes === undefined ? [] : [`      notes: ${step.notes}`]
+    return [`  ${label} In parallel:`, ...notes, ...branches]
+  })
+}
+
+function caseLines({ name, isSelected, provider, skipped, runbook }: RunbookCase): readonly string[] {
+  if (!isSelected) return ['', `case ${name}: ${describeOmission(provider)}`]
+  return skipped === undefined
+    ? ['', `case ${name}`, ...methodLines(runbook)]
+    : ['', `case ${name}: skipped: ${skipped}`]
+}
+
+function rollbackLines(runbook: Runbook): readonly string[] {
+  const steps = rollbackLeaves(runbook).flatMap((leaf, index) =>
+    stepLines(runbook.topology, leaf, `${String(index + 1).padStart(2)}.`, '  '),
+  )
+  return [...steps, '  then any remaining faults are healed and the load stops']
+}
+
+function describeObjectives({ objectiveSources = [], 'steady-state-hypothesis': hypothesis }: Runbook): string {
+  const limits = objectiveSources.filter(({ name, status }) => status === 'applied' && !(name in hypothesis))
+  return limits.map(({ name, limit }) => `${name} ${limit}`).join('; ') || 'none (measure only)'
+}
+
+/** @param secrets the stack's passwords, which a step may repeat */
+export function renderPlan(
+  { name, runbook: stated }: LoadedRunbook,
+  secrets: readonly string[] = [],
+  access: readonly string[] = [],
+): string {
+  const runbook = redactRunbook(stated, runbookRedactor(stated, secrets))
+  const metadata = { description: runbook.description?.trim(), owner: runbook.owner, tags: runbook.tags.join(', ') }
+  const { load, 'steady-state-hypothesis': hypothesis, 'abort-when': conditions } = runbook
+  const parameters = parameterValues(runbook)
+  const sent = stated.topology.external ? describeConsent(stated.topology, secrets, stated) : []
+  const { minMs, maxMs } = durationOf(runbook)
+  const questions = methodLeaves(runbook).filter(({ step }) => step.manual !== undefined)
+  const row = (title: string, text: string): string => `${title.padEnd(12)} ${text}`
+  const sources = [...describeAppliedSources(runbook.objectiveSources), ...describeUnapplied(runbook.objectiveSources)]
+  const parameterLines = Object.entries(runbook.parameters).map(([key, each]) => {
+    const about = typeof each === 'object' && each.description !== undefined ? `  (${each.description})` : ''
+    return `  ${key} = ${String(parameters[key])}${about}`
+  })
+  return [
+    `${runbook.title} (${name}): dry run`,
+    '',
+    ...Object.entries(metadata).flatMap(([key, text = '']) => (text === '' ? [] : [row(key, text)])),
+    row('world', describeTopology(runbook.topology, describeStack(runbook.topology).summary)),
+    row(
+      'load',
+      `${runbook.adjustable ? 'up to ' : ''}${load.rate}/s${load.ramp ? ` (ramping from ${load.ramp.from}/s over ${formatExactMs(load.ramp.over)})` : ''}, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}${load.consistency === undefined ? '' : ` at ${load.consistency}`}${load.from.join() === implicitRegion ? '' : `, from ${load.from.join(', ')}`}; timeout ${formatExactMs(load.timeout)}`,
+    ),
+    row(
+      'steady state',
+      `success >= ${formatExactPercent(hypothesis['success-rate'])}, p99 <= ${formatExactMs(hypothesis.p99)}`,
+    ),
+    ...describeProviders(runbook.cases ?? []).map((text) => row('provider', text)),
+    row('objectives', describeObjectives(runbook)),
+    ...sources.map((text) => row('', text)),
+    row(
+      'aborts when',
+      conditions === undefined
+        ? 'no abort-when: only Ctrl-C or a failed step ends it early'
+        : describeAbortConditions(conditions).join('; '),
+    ),
+    ...(parameterLines.length === 0 ? [] : ['', 'parameters (override with --set name=value)', ...parameterLines]),
+    ...(access.length === 0 ? [] : ['', 'mounts and internet access', ...access.map((line) => `  ${line}`)]),
+    ...(sent.length === 0 ? [] : ['', 'sent from this machine', ...sent.map((line) => `  ${line}`)]),
+    ...(runbook.cases === undefined ? ['', 'method', ...methodLines(runbook)] : casesOf(runbook).flatMap(caseLines)),
+    '',
+    `rollback (always runs${runbook.cases === undefined ? '' : ', after each case'})`,
+    ...rollbackLines(runbook),
+    '',
+    row(
+      'duration',
+      `at least ${formatMinutes(minMs)}, at most ${formatMinutes(maxMs)}${questions.length === 0 ? '' : `, plus the time to answer ${questions.length === 1 ? 'a question' : `${questions.length} questions`}`}; excludes starting the world`,
+    ),
+  ]
+    .map(toLogEntry)
+    .join('\n')
+}

@@ -1,0 +1,21 @@
+// Chooses the writes of one case that the next one looks up again, because it could lose them too.
+import type { DrillRecord } from '#judge/measure/record.ts'
+import { stackOf } from '#plugins/registry.ts'
+import type { Operation } from '#schema/load/operation.ts'
+
+/** Reading all of them through an app would take longer with each case. */
+const sampleSize = 40
+
+/** An even sample that includes the latest write. Empty for a stack with its own final read, which covers one drill. */
+export function sampleSurvivors({ runbook, markers = [], operations, finalReads }: DrillRecord): readonly Operation[] {
+  if (stackOf(runbook.topology).beginDrill !== undefined) return []
+  // The next case must not be blamed for these.
+  const { altered = [], duplicated = [] } = finalReads.badRows ?? {}
+  const intact = finalReads.primary?.keys.difference(new Set([...altered, ...duplicated]))
+  const sample = (writes: readonly Operation[]): readonly Operation[] => {
+    const found = writes.filter(({ kind, outcome, key }) => kind === 'write' && outcome === 'ok' && intact?.has(key))
+    const stride = Math.ceil(found.length / (sampleSize / 2))
+    return found.filter((_write, index) => (found.length - 1 - index) % stride === 0)
+  }
+  return [...sample(markers), ...sample(operations)]
+}

@@ -1,0 +1,148 @@
+// Inspects one data set after the load has ended: waits for the world to recover, and reads the stores.
+import { describeStack, stackOfWorld, waitLimitMs } from '#plugins/registry.ts'
+import type { FinalState, FinalStateContext, FinalStateReader } from '#plugins/stack.ts'
+import type { Evidence, WorldDifferences } from '#schema/record/evidence.ts'
+import { isSharedWorkload } from '#schema/load/workload.ts'
+import { waitUntil } from '#util/wait.ts'
+import { dormantTargets, findService, listServices } from '#world/registry.ts'
+import { listNonRunningContainers } from '#world/docker/world-containers.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import type { Collector } from '#observe/collector.ts'
+import type { DataSetLoad } from '#observe/requests/data-set-load.ts'
+import type { Note } from '#plugins/progress.ts'
+import { tryWorkload } from '../reset/restart-apps.ts'
+import type { StepRunner } from '../steps/steps.ts'
+import { hasSeveralWriters, readPrimaries } from '../steps/primaries.ts'
+import { readFinalDeliveries } from './final-deliveries.ts'
+import { readFinalValues } from './final-values.ts'
+import { expectsHomePrimary } from './home-again.ts'
+import { monitorExitedMembers, monitorRivalPrimaries } from './recovery-wait.ts'
+import { readKeysBack } from './final-keys.ts'
+
+const recoveryTimeoutMs = 90_000
+const minAgreementMs = 30_000
+
+interface Inspection extends Pick<FinalStateContext, 'drill' | 'progress' | 'signal' | 'lostRegions'> {
+  readonly collector: Collector
+  readonly readFinalState: FinalStateReader | undefined
+  readonly world: RunningWorld
+  readonly steps: StepRunner
+}
+
+export interface InspectedState extends Omit<FinalState, 'readFailures'>, Pick<Evidence, 'readFailures' | 'world'> {}
+
+/** @throws Interrupted, or Error if the world is unreachable */
+export async function inspectFinalState(load: DataSetLoad, context: Inspection): Promise<InspectedState> {
+  if (load.runbook.load.workload !== 'queue') return inspectStores(load, context)
+  const { topology } = load.dataSet
+  const region = topology.regions.find((name) => !context.lostRegions.includes(name))
+  const source = { ...context, clock: context.collector.clock, client: `client.${region}` }
+  const deliveries = await context.progress.step('Wait for the backlog to drain', () =>
+    readFinalDeliveries(source, load.operations, waitLimitMs(topology, 'resynced', recoveryTimeoutMs)),
+  )
+  const { finalReads, ...state } = await inspectStores(load, context)
+  // A command's read may not find a message that is still in the backlog.
+  const primary = deliveries.doubt === null ? finalReads.primary : null
+  return { ...state, finalReads: { ...finalReads, primary, deliveries } }
+}
+
+async function inspectWorld(load: DataSetLoad, context: Inspection): Promise<WorldDifferences | undefined> {
+  if (load.runbook.omittedRules?.['world-recovered'] !== undefined) return undefined
+  const subject = load.dataSet.topology.external ? 'system' : 'world'
+  return context.progress.step(`Verify that the ${subject} has recovered`, (note) =>
+    context.lostRegions.length > 0 ? inspectSurvivors(load, context) : awaitFreshWorld(load, context, note),
+  )
+}
+
+async function inspectStores(load: DataSetLoad, context: Inspection): Promise<InspectedState> {
+  const { dataSet, operations, markers = [] } = load
+  const { collector } = context
+  const world = await inspectWorld(load, context)
+  if (describeStack(dataSet.topology).isAvailabilityOnly) return { finalReads: { primary: null, derived: {} }, world }
+  const shared = await readSharedKeys(load, context, world)
+  const reading: Omit<FinalStateContext, 'readKeys'> = {
+    ...context,
+    operations: shared === null ? [...markers, ...operations] : markers,
+    events: collector.eventsOf(dataSet),
+    failureOf: (error) => collector.clock.failureOf(error),
+  }
+  const readKeys = () => readKeysBack(context.world, dataSet, reading)
+  const state = await (context.readFinalState?.({ ...reading, readKeys }) ?? readKeys())
+  if (shared === null) return { ...state, world }
+  const unread = shared.errors.map((reason) => ({ reason, isSystemAtFault: false }))
+  const readFailures = [...state.readFailures, ...unread]
+  return { ...state, finalReads: { ...state.finalReads, replicas: shared.replicas }, readFailures, world }
+}
+
+function lostServices({ world, lostRegions }: Inspection) {
+  return listServices(world.topology).filter(({ site }) => lostRegions.some((region) => region === site))
+}
+
+/** A stack without one of its regions is never healthy, so only the surviving containers and their roles are checked. */
+async function inspectSurvivors({ dataSet }: DataSetLoad, context: Inspection): Promise<WorldDifferences> {
+  const { world } = context
+  const stopped = [...(await dormantTargets(world)), ...lostServices(context)]
+  const dead = listNonRunningContainers(dataSet.topology, await world.containers(), stopped)
+  const hasSeveralPrimaries =
+    describeStack(dataSet.topology).hasPrimary && (await readPrimaries(world, dataSet)).length > 1
+  const state = hasSeveralPrimaries ? ['several surviving members claim to be primary'] : []
+  return { dead, state, left: [], hasSeveralPrimaries, isOfSurvivors: true }
+}
+
+async function readSharedKeys(
+  { runbook, dataSet, operations }: DataSetLoad,
+  context: Inspection,
+  { dead = [], state = [], left = [] }: Partial<WorldDifferences> = {},
+) {
+  const { workload } = runbook.load
+  if (!isSharedWorkload(workload)) return null
+  const keys = new Set(operations.flatMap(({ kind, key }) => (kind === 'write' ? key : [])))
+  // A world that has not recovered has already used up the stack's time limit.
+  const hasRecovered = dead.length + state.length + left.length === 0
+  const withinMs = hasRecovered ? waitLimitMs(dataSet.topology, 'resynced', minAgreementMs) : minAgreementMs
+  const dormant: string[] = (await dormantTargets(context.world)).flatMap((target) =>
+    findService(dataSet.topology, target)?.isDormant ? target.service : (target.site ?? []),
+  )
+  dormant.push(...context.lostRegions, ...lostServices(context).map(({ service }) => service))
+  const source = { ...context, workload, dormant, port: dataSet.controlPort }
+  return context.progress.step('Read every replica', (note) => readFinalValues(source, [...keys], withinMs, note))
+}
+
+/**
+ * Waits until the world equals a fresh one: all containers run, the stack is healthy and no fault remains. If the drill
+ * ended with a failback, the primary must also be in the home region.
+ */
+async function awaitFreshWorld(
+  { dataSet, runbook }: DataSetLoad,
+  { world, steps, signal }: Inspection,
+  note: Note,
+): Promise<WorldDifferences> {
+  const { topology } = dataSet
+  const atHome = expectsHomePrimary(runbook, steps.takenFor(dataSet.name))
+  let problems: Omit<WorldDifferences, 'hasSeveralPrimaries'> = { dead: [], state: [], left: [] }
+  const poll = async (): Promise<readonly string[]> => {
+    const [state, ledger, links, containers, dormant] = await Promise.all([
+      stackOfWorld(world).problems(world, dataSet, { atHome }),
+      world.wan.readLedger(),
+      world.wan.linkChanges(),
+      world.containers(),
+      dormantTargets(world),
+    ])
+    const left = [
+      ...ledger.map((entry) => `fault ${entry.id} is in the ledger`),
+      ...links.map((change) => `link change ${change.id} is still active`),
+    ]
+    problems = { dead: listNonRunningContainers(topology, containers, dormant), state, left }
+    return [...problems.dead, ...state, ...left]
+  }
+  const isHealed = steps.faults.every(({ healedNs, outside }) => outside || healedNs !== null)
+  const withinMs = isHealed ? waitLimitMs(topology, 'resynced', recoveryTimeoutMs) : 0
+  const hasRivals = monitorRivalPrimaries(world, dataSet)
+  const haveExited = monitorExitedMembers(world, dataSet)
+  // Such an app has already been restarted, and waited for.
+  const isBeyondRepair = async () => runbook.repairsServices === true && (await tryWorkload(world)).length > 0
+  const isHopeless = async () => (await hasRivals()) || (await haveExited()) || isBeyondRepair()
+  await waitUntil(poll, withinMs, signal, note, undefined, isHopeless)
+  const hasSeveralPrimaries = problems.state.length > 0 && (await hasSeveralWriters(world, dataSet))
+  return { ...problems, hasSeveralPrimaries }
+}

@@ -1,0 +1,60 @@
+// Ends the wait for a healthy stack early if nothing demotes a second primary, or if every member has exited.
+import { dataSetsOf, describeStack, readRoles, waitLimitMs } from '#plugins/registry.ts'
+import type { DataSet } from '#schema/topology/data-set.ts'
+import { includesTarget } from '#schema/topology/service.ts'
+import { waitUntil } from '#util/wait.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { readPrimaries } from '../steps/primaries.ts'
+
+/** Redis Sentinel needs 10 to 20 s to demote a primary that returns. */
+const demotionMs = 25_000
+/** Leaves time for a supervisor to start a container that Docker does not restart. */
+const restartMs = 10_000
+/** A health check makes several requests per region, and competes with the region that is starting. */
+const resyncPollMs = 750
+
+/** Returns a function to poll: whether several members have claimed to be primary for `forMs` without any active fault. */
+export function monitorRivalPrimaries(
+  world: RunningWorld,
+  dataSet = dataSetsOf(world.topology)[0],
+  forMs = demotionMs,
+) {
+  const { hasPrimary, hasEpochs } = describeStack(dataSet.topology)
+  let sinceMs = Infinity
+  return async (): Promise<boolean> => {
+    if (!hasPrimary || hasEpochs) return false
+    const ledger = await world.wan.readLedger().catch(() => null)
+    const hasRivals = ledger?.length === 0 && (await readPrimaries(world, dataSet)).length > 1
+    sinceMs = hasRivals ? Math.min(sinceMs, performance.now()) : Infinity
+    return performance.now() - sinceMs >= forMs
+  }
+}
+
+/** A container that Docker is about to restart has not exited. */
+export async function haveAllMembersExited(world: RunningWorld, dataSet: DataSet): Promise<boolean> {
+  const exited = (await world.containers().catch(() => [])).filter(({ state }) => state === 'exited')
+  if (exited.length === 0) return false
+  const { members } = await readRoles(world, dataSet)
+  return members.length > 0 && members.every((member) => includesTarget(exited, member))
+}
+
+/** Returns a function to poll: whether every member has exited, and nothing has started one again. */
+export function monitorExitedMembers(world: RunningWorld, dataSet: DataSet) {
+  let sinceMs = Infinity
+  return async (): Promise<boolean> => {
+    sinceMs = (await haveAllMembersExited(world, dataSet)) ? Math.min(sinceMs, performance.now()) : Infinity
+    return performance.now() - sinceMs >= restartMs
+  }
+}
+
+/** `waitUntil` for a step. @throws Error if two primaries persist and the step has no time limit of its own */
+export async function waitForResync(
+  world: RunningWorld,
+  ...[poll, withinMs, signal, note]: Parameters<typeof waitUntil>
+): Promise<readonly string[]> {
+  const mayGiveUp = withinMs === waitLimitMs(world.topology, 'resynced', 0)
+  const isHopeless = mayGiveUp ? monitorRivalPrimaries(world, undefined, 2 * demotionMs) : undefined
+  const missing = await waitUntil(poll, withinMs, signal, note, resyncPollMs, isHopeless)
+  if (missing.length === 0 || !(await isHopeless?.())) return missing
+  throw new Error(`nothing demoted the second primary: ${missing.join('; ')}. To wait longer, set "within"`)
+}

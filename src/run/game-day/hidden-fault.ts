@@ -1,0 +1,70 @@
+// Chooses the fault of a blind game day. Pure.
+import { describeStack } from '#plugins/registry.ts'
+import { offersFor } from '#plan/game-day/offers.ts'
+import type { Member } from '#schema/topology/data-set.ts'
+import { hiddenFaultId } from '#schema/journal/exercise.ts'
+import { type Service, targetName } from '#schema/topology/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { SeededRandom } from '#util/random.ts'
+import { listServices } from '#world/registry.ts'
+
+type Settings = Readonly<Record<string, unknown>>
+
+/** Other streams of the seed generate the load and resolve roles. */
+const stream = 101
+const maxDelayMs = 90_000
+
+/**
+ * The kinds that a team can repair, with options that make them noticeable. Docker undoes the first three, and a restart
+ * clears an app's broken connections. Nobody can repair firedrill's network, so only a failover can route around it.
+ */
+const repairable: Readonly<Record<string, Settings>> = {
+  'container-kill': {},
+  'container-pause': {},
+  'cpu-starvation': { share: 0.01 },
+  'database-failover': {},
+}
+
+export interface HiddenFaultPlan {
+  readonly delayMs: number
+  /** In the form of a runbook file. The first that the world accepts is injected. */
+  readonly candidates: readonly Settings[]
+}
+
+/** The apps, proxies and stores on which requests depend, and the primary. Without a primary, any member. */
+function servicesInUse(topology: Topology, members: readonly Member[]): readonly string[] {
+  const { hasPrimary } = describeStack(topology)
+  const isInUse = ({ service, site, isAppOrProxy, isBypassed, isDormant }: Service): boolean =>
+    (isAppOrProxy === true && site !== null && !isBypassed && !isDormant) ||
+    (topology.managedStores ?? []).some((store) => store.service === service && !store.isOptional)
+  const leaders = members.filter(({ role }) => role === 'primary' || !hasPrimary)
+  const services = listServices(topology).filter((service) => service.kind === 'stack' && isInUse(service))
+  return [...new Set([...leaders, ...services].map(targetName))]
+}
+
+function faultsOf(topology: Topology, subject: string): readonly Settings[] {
+  return offersFor(topology, subject).flatMap(({ step }) => (step.fault ? [step.fault] : []))
+}
+
+export function planHiddenFault(
+  topology: Topology,
+  members: readonly Member[],
+  { seed, durationMs }: Readonly<Record<'seed' | 'durationMs', number>>,
+): HiddenFaultPlan {
+  const random = new SeededRandom(seed, stream)
+  const latestMs = Math.min(maxDelayMs, durationMs / 4)
+  const delayMs = random.between(latestMs / 6, latestMs, 100)
+  const faults = servicesInUse(topology, members)
+    .flatMap((service) => faultsOf(topology, service))
+    .filter(({ kind }) => String(kind) in repairable)
+  const primary = members.find(({ role }) => role === 'primary')
+  if (members.some(({ site }) => primary !== undefined && site !== primary.site))
+    faults.push({ kind: 'partition', target: `region ${primary!.site}` })
+  // Every kind is equally likely, however many forms it has.
+  const kinds = random.shuffle([...Map.groupBy(faults, ({ kind }) => String(kind))])
+  const candidates = kinds.flatMap(([kind, forms]) =>
+    // The RTO includes the time that the team takes.
+    random.shuffle(forms).map((form) => ({ id: hiddenFaultId, ...form, ...repairable[kind], 'wait-out': true })),
+  )
+  return { delayMs, candidates }
+}

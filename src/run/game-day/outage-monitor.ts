@@ -1,0 +1,113 @@
+// Announces each outage as soon as the judge has measured it, long before the final reads. For display only.
+import { computeJournal } from '#judge/journal/journal.ts'
+import { policy } from '#judge/policy.ts'
+import { diagnoseWithProducts } from '#explain/products/products.ts'
+import { collectLogs } from '#record/collect-logs.ts'
+import { stackOf } from '#plugins/registry.ts'
+import { summarizeDiagnosis } from '#report/content/diagnosis.ts'
+import type { Incident, Journal } from '#schema/journal/journal.ts'
+import { formatMs } from '#schema/values.ts'
+import { repeat } from '#util/repeat.ts'
+import type { DataSetLoad } from '#observe/requests/data-set-load.ts'
+import { findUnsteadyAreas } from '#judge/measure/incidents/steady-state.ts'
+import { failoverOf, specOf } from '#judge/measure/incidents/causes.ts'
+import type { Drill } from '#judge/measure/measure.ts'
+import type { MeasuredIncident } from '#judge/measure/uncertainty/uncertainty.ts'
+import type { ObserverScope } from '#plugins/observer.ts'
+import { isBadOperation, toClientOperation } from '#judge/measure/history/operations.ts'
+import type { ExecutionContext } from '../conduct.ts'
+
+const toNs = (ms: number): bigint => BigInt(Math.ceil(ms * 1e6))
+
+const pollMs = 1000
+/** The logs are read from this long before an outage, which shows the lines of normal operation. */
+const leadMs = 40_000
+
+/** Runs until the load ends or the result is disposed. */
+export function announceOutages(run: ExecutionContext, scope: ObserverScope): Disposable {
+  const { collector, steps, options } = run
+  /** The durations that were shown, by data set and t0. A relapse can extend an outage. */
+  const shown = new Map<string, number>()
+  const { progress } = options
+  let wasUnsteady = false
+  return repeat({ everyMs: pollMs, fixedDelay: true, unref: true }, async () => {
+    const [load] = collector.loads
+    const hasAudience = (options.stepProvider ?? progress.display) !== undefined || progress.announce !== undefined
+    if (!hasAudience || !load.hasStarted || load.result !== null) return
+    if (!wasUnsteady && !collector.loads.some((own) => hadBadOperation(own, collector.clock.estimate()!))) return
+    const drills = await steps.judge.measure()
+    const steady = drills.filter(({ context }) => findUnsteadyAreas(context).length === 0)
+    wasUnsteady = steady.length < drills.length
+    progress.display?.measured(drills[0]!)
+    for (const drill of steady) {
+      for (const incident of drill.incidents.filter((own) => isWorthShowing(drill, own))) {
+        const key = `${drill.context.record.dataSet} ${incident.cause.t0Ns}`
+        const [shownMs, durationMs] = [shown.get(key), incident.restored.ms!]
+        if (shownMs !== undefined && durationMs < shownMs + policy.windowMs) continue
+        shown.set(key, durationMs)
+        // Only a game day has a page that explains its outages. It also shows those that the fault's duration decided.
+        if (options.stepProvider !== undefined) await showOutage(run, scope, drill, incident)
+        else if (isWaitedOut(drill, incident)) continue
+        // Without the cause, which a blind game day hides.
+        if (shownMs === undefined) progress.announce?.(`service is back after an outage of ${formatMs(durationMs)}`)
+      }
+    }
+  })
+}
+
+/** Spares a healthy drill the cost of measuring. */
+function hadBadOperation(load: DataSetLoad, nowNs: bigint): boolean {
+  const { p99 } = load.runbook['steady-state-hypothesis']
+  const sinceNs = nowNs - toNs(load.runbook.load.timeout + 3 * policy.windowMs)
+  const recent = load.endedSince(sinceNs)
+  const { from } = load.runbook.load
+  if (from.some((area) => load.hangingIn(area, sinceNs, nowNs - toNs(p99 + load.readAgoMs([area]))) > 0)) return true
+  return recent.some((operation) => isBadOperation(toClientOperation(operation, nowNs), p99))
+}
+
+function isWorthShowing({ context }: Drill, { cause, restored, failures }: MeasuredIncident): boolean {
+  // A planned move only delays writes, and for much less than its restored time.
+  if (failures.length === 0 && ['switchover', 'failback'].includes(cause.kind)) return false
+  // An outage that ended before the judged part of the record was shown when it was whole.
+  return Boolean(restored.ms) && cause.t0Ms + restored.lowMs > context.load.toMs - policy.stableRecoveryMs
+}
+
+/** The recovery then counts from the target's return, so that the outage would be a second duration for it. */
+function isWaitedOut({ context: { record } }: Drill, { cause }: MeasuredIncident): boolean {
+  const fault = record.faults.find(({ firstNs }) => BigInt(firstNs) === cause.t0Ns)
+  return (
+    failoverOf(record, cause) !== undefined || (fault !== undefined && specOf(record, fault)?.['wait-out'] === true)
+  )
+}
+
+async function showOutage(run: ExecutionContext, scope: ObserverScope, drill: Drill, { cause }: MeasuredIncident) {
+  const { world, redact, originWallMs } = scope
+  const { record } = drill.context
+  const fromMs = Math.max(cause.t0Ms - leadMs, 0)
+  const originNs = record.originNs + toNs(fromMs)
+  const changesNs = record.faults.map(({ firstNs }) => firstNs).filter((ns) => BigInt(ns) >= originNs)
+  const logs = await collectLogs({
+    world,
+    redact,
+    originNs,
+    originWallMs: originWallMs + fromMs,
+    endNs: record.endNs,
+    changesNs,
+  })
+  const journal = computeJournal({ ...record, ...logs }, stackOf(world.topology), diagnoseWithProducts)
+  const incident = journal.incidents.find(({ id }) => id === cause.id)!
+  const title = run.collector.loads.length === 1 ? cause.title : `${cause.title} (data set ${record.dataSet})`
+  const diagnosis = explain(journal, incident)
+  run.live.showOutage({ t0Ns: incident.t0.ns, durationMs: incident.restoredMs!, cause: title, diagnosis })
+}
+
+function explain(journal: Journal, incident: Incident): string[] {
+  const { rows = [], sentences = [] } =
+    summarizeDiagnosis(journal, incident).find(({ topic }) => topic === 'outage') ?? {}
+  const phases = rows.map(({ phase, duration }) => `${phase} ${duration}`).join(', ')
+  return [
+    ...sentences.filter(({ isCause }) => isCause).map(({ text }) => text),
+    ...(rows.length === 0 ? [] : [`Phases: ${phases}.`]),
+    ...sentences.filter(({ isCause }) => !isCause).map(({ text }) => text),
+  ]
+}

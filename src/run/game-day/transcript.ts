@@ -1,0 +1,103 @@
+// The steps of a game day in two forms: as they ran, for the record, and as a runbook file that repeats them. Pure.
+import { type GameDaySettings, parseGameDay, renderGameDay, type StepSource } from '#plan/game-day/game-day-runbook.ts'
+import type { AwaitedEvent, Runbook, SingleStep } from '#schema/runbook/runbook.ts'
+import { formatPath, type LeafStep } from '#schema/runbook/runbook-steps.ts'
+
+/** The objectives depend on the steps that exercise them. */
+type Limits = Pick<Runbook, 'objectives' | 'objectiveSources'>
+
+export interface Entry {
+  readonly step: SingleStep
+  /** Null if a replay omits the step. */
+  readonly source: StepSource | null
+  readonly limits?: Limits
+  /** The events that followed before the next step. A replay waits for them, because they may take longer then. */
+  readonly events?: readonly AwaitedEvent[]
+}
+
+const emptyEntry: Entry = { step: { hold: 0 }, source: null }
+
+/** Heals without a pause between them may depend on each other. */
+function withParallelHeals(steps: readonly StepSource[]): StepSource[] {
+  const groups: StepSource[][] = []
+  for (const step of steps) {
+    const group = groups.at(-1)
+    if (group?.[0]?.['heal'] !== undefined && step['heal'] !== undefined) group.push(step)
+    else groups.push([step])
+  }
+  return groups.map((group) => (group.length === 1 ? group[0]! : { parallel: group }))
+}
+
+export class Transcript {
+  readonly #runbooks: readonly [Runbook, ...Runbook[]]
+  readonly #settings: GameDaySettings
+  readonly #initialLimits: Limits
+  readonly #entries: Entry[] = []
+
+  /** @param runbooks the drill's copies of its runbook, whose method and objectives are kept up to date */
+  constructor(runbooks: readonly [Runbook, ...Runbook[]], settings: GameDaySettings) {
+    this.#runbooks = runbooks
+    this.#settings = settings
+    const [{ objectives, objectiveSources }] = runbooks
+    this.#initialLimits = { objectives, objectiveSources }
+    this.#updateRunbooks()
+  }
+
+  /** The method of the runbook file. */
+  get sources(): readonly StepSource[] {
+    const steps = this.#entries.flatMap(({ source, events = [] }) =>
+      source === null ? [] : [source, ...events.map((event) => ({ 'wait-for': { event } }))],
+    )
+    return withParallelHeals(steps)
+  }
+
+  /** Validates a step as the next one, without adding it. @throws RunbookInvalid */
+  parse(source: StepSource): Entry {
+    const { sources } = this
+    const { method, objectives, objectiveSources } = parseGameDay(
+      this.#runbooks[0],
+      [...sources, source],
+      this.#settings,
+    )
+    const step = method[sources.length]!
+    // These may overtake a step that is then refused, whose objectives must not remain.
+    if ((step.note ?? step.heal) !== undefined) return { step, source }
+    return { step, source, limits: { objectives, objectiveSources } }
+  }
+
+  add(entry: Entry): LeafStep {
+    const path = ['method', this.#entries.length]
+    const previous = this.#entries.at(-1)?.step ?? null
+    this.#entries.push(entry)
+    this.#updateRunbooks()
+    // A heal has no planned time, so the surviving regions must be read when it begins.
+    return { path, at: formatPath(path), step: entry.step, before: entry.step.heal === undefined ? previous : null }
+  }
+
+  /** Adds the time between two steps. @param maxMs the limit for a replay */
+  addPause(ms: number, maxMs: number): void {
+    const seconds = Math.round(Math.min(ms, maxMs) / 1000)
+    if (seconds > 0) this.add({ step: { hold: Math.round(ms) }, source: { hold: `${seconds}s` } })
+  }
+
+  amend({ path }: LeafStep, change: Partial<Entry>): void {
+    const index = Number(path[1])
+    this.#entries[index] = { ...this.#entries[index]!, ...change }
+  }
+
+  /** Leaves an empty hold, because later steps are already known by their position. */
+  remove({ path }: LeafStep): void {
+    this.#entries[Number(path[1])] = emptyEntry
+    this.#updateRunbooks()
+  }
+
+  render(): string {
+    return renderGameDay(this.#runbooks[0], this.sources)
+  }
+
+  #updateRunbooks(): void {
+    const entries = this.#entries.length > 0 ? this.#entries : [emptyEntry]
+    const limits = entries.findLast((entry) => entry.limits !== undefined)?.limits ?? this.#initialLimits
+    for (const runbook of this.#runbooks) Object.assign(runbook, limits, { method: entries.map(({ step }) => step) })
+  }
+}

@@ -1,0 +1,207 @@
+// Judges a drill while it runs, and waits for as long as a rule is pending.
+import { buildHistory } from '#judge/measure/history/history.ts'
+import type { MeasurementContext } from '#judge/measure/incidents/context.ts'
+import { findUnsteadyAreas, isHanging } from '#judge/measure/incidents/steady-state.ts'
+import { type Drill, measureHistory } from '#judge/measure/measure.ts'
+import { sampleDurationMs } from '#judge/measure/metrics/error-rate.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import { serviceRecoveryLimitMs } from '#judge/measure/services/services.ts'
+import type { Observation } from '#plugins/observer.ts'
+import { stackOf, waitLimitMs } from '#plugins/registry.ts'
+import { stableAtEnd } from '#judge/rules/observation-time.ts'
+import type { Period } from '#judge/rules/rule.ts'
+import { judgeSoFar, type InterimJudgment } from '#judge/rules/table.ts'
+import { appRecoveryLimitMs } from '#schema/runbook/runbook.ts'
+import { expectsFinalOutage, timedFaultIds } from '#schema/runbook/runbook-steps.ts'
+import type { Evidence } from '#schema/record/evidence.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { waitUntil } from '#util/wait.ts'
+import { oneAtATime } from '#observe/one-at-a-time.ts'
+import type { Note } from '#plugins/progress.ts'
+import { policy } from '#judge/policy.ts'
+import { growingRecords, type RecordSource } from './growing-record.ts'
+
+const pollMs = 300
+/** Judging competes with the world for the CPU, so the pause after a judgment is at least this many times as long. */
+const pauseRatio = 4
+const inFlight = 'requests are still in flight'
+
+interface JudgeSource extends RecordSource {
+  readonly observations: readonly Observation[]
+  /** When the last fault, command or heal was complete; null if there was none. */
+  lastChangeNs(): bigint | null
+}
+
+/** Returns the unmet conditions of a step in one data set. */
+export type Condition = (context: MeasurementContext) => readonly string[]
+
+interface Wait {
+  readonly signal: AbortSignal
+  readonly note: Note
+}
+
+interface Judgment extends InterimJudgment {
+  readonly drills: readonly Drill[]
+  /** The judged load does not reach the last change yet, so the rules have not seen its effect. */
+  readonly isBehind: boolean
+}
+
+export class LiveJudge {
+  /** The latest readings of the observers, and the times of the final wait. */
+  evidence: Evidence = {}
+  /** Measures each data set's record so far. Concurrent callers share a measurement. */
+  readonly measure: () => Promise<readonly Drill[]>
+  readonly #source: JudgeSource
+  readonly #observations: Observation[]
+  #drills: readonly Drill[] = []
+  #costMs = 0
+  #hasReadAll = false
+
+  constructor(source: JudgeSource) {
+    this.#source = source
+    this.#observations = [...source.observations]
+    const update = oneAtATime(async () => this.#measure(await this.#catchUp()))
+    this.measure = () => update().then(() => this.#drills)
+  }
+
+  /** Adds an observation that only begins with the load. */
+  observe(observation: Observation): void {
+    this.#observations.push(observation)
+  }
+
+  /** Evaluates a condition at the present. It is not met while requests hang, because the record ends before them. */
+  async check(condition: Condition): Promise<readonly string[]> {
+    const drills = await this.measure()
+    const unmet = drills.flatMap(({ context }) => condition(context))
+    const isBehind = this.#isBehind(drills) || drills.some(({ context }) => isHanging(context))
+    return unmet.length === 0 && isBehind ? [inFlight] : unmet
+  }
+
+  /** The failures after which nothing is worth waiting for. */
+  async findDecisiveFailures(): Promise<readonly string[]> {
+    return (await this.#judge('fault')).decisive
+  }
+
+  /**
+   * Waits until no rule is pending in this period and the condition is met, or until a failure is decisive.
+   * @returns the decisive failures, or what was still lacking when the wait ended
+   * @throws Interrupted
+   */
+  async waitForRules(
+    period: Period,
+    withinMs: number,
+    { signal, note }: Wait,
+    options: { readonly condition?: Condition | undefined; readonly isHopeless?: () => Promise<boolean> } = {},
+  ): Promise<readonly string[]> {
+    let isDecided = false
+    const poll = async (): Promise<readonly string[]> => {
+      const { drills, pending, decisive, isBehind } = await this.#judge(period)
+      isDecided = decisive.length > 0
+      if (isDecided) return decisive
+      const unmet = drills.flatMap(({ context }) => options.condition?.(context) ?? [])
+      const needs = [...unmet, ...pending.map(({ need }) => need)]
+      return needs.length === 0 && isBehind ? [inFlight] : needs
+    }
+    const intervalMs = () => Math.max(pollMs, pauseRatio * this.#costMs)
+    const isOver = async (): Promise<boolean> => isDecided || ((await options.isHopeless?.()) ?? false)
+    return waitUntil(poll, withinMs, signal, note, intervalMs, isOver)
+  }
+
+  /** The wait at the end of the load. The rules that are still pending afterwards are unknown. @throws Interrupted */
+  async waitForVerdict(wait: Wait): Promise<void> {
+    const { collector, steps } = this.#source
+    const [{ runbook }] = collector.loads
+    const changedNs = this.#source.lastChangeNs()
+    const { atNs: fromNs } = await collector.clock.now()
+    const needsSample =
+      changedNs !== null && !expectsFinalOutage(runbook) && (await this.findDecisiveFailures()).length === 0
+    if (needsSample) this.evidence.finalWait = { changedNs: `${changedNs}`, fromNs: `${fromNs}` }
+    const sampleMs = needsSample ? sampleDurationMs(runbook, steps.countedAreas(runbook.load.from).length) : 0
+    const appLimitMs = timedFaultIds(runbook).length > 0 ? appRecoveryLimitMs(runbook.objectives) : 0
+    const patienceMs = sampleMs + Math.max(appLimitMs, waitLimitMs(runbook.topology, 'steady', 0))
+    const isHopeless = async (): Promise<boolean> =>
+      this.#drills.some(
+        ({ context }) => sinceMs(fromNs, context.record.endNs) > patienceMs && findUnsteadyAreas(context).length > 0,
+      )
+    const withinMs = patienceMs + serviceRecoveryLimitMs(runbook) + policy.maxPendingMs
+    await this.waitForRules('recovery', withinMs, wait, { isHopeless })
+    const { finalWait } = this.evidence
+    if (finalWait) this.evidence.finalWait = { ...finalWait, toNs: `${this.#drills[0]!.context.record.load!.toNs}` }
+  }
+
+  /** Reads the observers that the last judgment omitted. Call it before the load ends. */
+  async completeEvidence(): Promise<void> {
+    if (!this.#hasReadAll) await this.#read(this.#observations, await this.#catchUp())
+  }
+
+  /** Reads the evidence that the heal of this fault would erase. */
+  async readBeforeHeal(fault: string): Promise<void> {
+    const observations = this.#source.observations.flatMap((own) =>
+      own.readBeforeHeal ? { read: (record: DrillRecord) => own.readBeforeHeal!(record, fault) } : [],
+    )
+    if (observations.length > 0) await this.#read(observations, (await this.#source.collector.clock.now()).atNs)
+  }
+
+  async #judge(period: Period): Promise<Judgment> {
+    const { collector } = this.#source
+    const { costly = [], cheap = [] } = Object.groupBy(this.#observations, ({ isCostly }) =>
+      isCostly ? 'costly' : 'cheap',
+    )
+    const nowNs = await this.#catchUp()
+    await this.#read(cheap, nowNs)
+    let judgment = this.#applyRules(period, nowNs)
+    const isSampled = !judgment.isBehind && judgment.pending.every(({ rule }) => rule !== stableAtEnd.id)
+    this.#hasReadAll = period === 'recovery' && isSampled
+    if (this.#hasReadAll && costly.length > 0) {
+      await this.#read(costly, nowNs)
+      judgment = this.#applyRules(period, nowNs)
+    }
+    if (judgment.decisive.length === 0) return judgment
+    // The latest CPU waits may still excuse the failure.
+    await collector.sampleCpuWait()
+    return this.#applyRules(period, nowNs)
+  }
+
+  #applyRules(period: Period, nowNs: bigint): Judgment {
+    const beganMs = performance.now()
+    this.#measure(nowNs)
+    const drills = this.#drills
+    const { rules = [] } = stackOf(this.#source.world.topology)
+    const judgments = drills.map((drill) => judgeSoFar(drill, rules, period))
+    this.#costMs = performance.now() - beganMs
+    return {
+      drills,
+      isBehind: this.#isBehind(drills),
+      pending: judgments.flatMap(({ pending }) => pending),
+      decisive: judgments.flatMap(({ decisive }) => decisive),
+    }
+  }
+
+  #isBehind(drills: readonly Drill[]): boolean {
+    const changedNs = this.#source.lastChangeNs()
+    return changedNs !== null && drills.some(({ context }) => context.record.load!.toNs <= changedNs)
+  }
+
+  /** Returns a time before which every operation that has ended is known. */
+  async #catchUp(): Promise<bigint> {
+    const { collector } = this.#source
+    const { atNs } = await collector.clock.now()
+    await collector.catchUp()
+    return atNs
+  }
+
+  #measure(nowNs: bigint): void {
+    const records = growingRecords(this.#source, this.evidence, nowNs)
+    this.#drills = records.map((record) => measureHistory(buildHistory(record), () => ({})))
+  }
+
+  async #read(observations: readonly Observation[], nowNs: bigint): Promise<void> {
+    if (observations.length === 0) return
+    const record = growingRecords(this.#source, this.evidence, nowNs)[0]!
+    const readings = await Promise.all(observations.map((own) => own.read(record).catch((): Evidence => ({}))))
+    for (const { custom, ...reading } of readings) {
+      this.evidence = { ...this.evidence, ...reading }
+      if (custom !== undefined) this.evidence.custom = { ...this.evidence.custom, ...custom }
+    }
+  }
+}

@@ -1,0 +1,12 @@
+// The sources of evidence that a drill reads. See "Adding a rule" in HACKING.md.
+import type { Observer } from '#plugins/observer.ts'
+import { stackOf } from '#plugins/registry.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { serviceObserver } from '#observe/services/service-monitor.ts'
+
+const coreObservers: readonly Observer[] = [serviceObserver]
+
+/** @param shared an observer that outlives the drill */
+export function listObservers(topology: Topology, shared?: Observer): readonly Observer[] {
+  return [coreObservers, stackOf(topology).observers ?? [], shared ?? []].flat()
+}

@@ -1,0 +1,104 @@
+// Measures a stored drill again, and compares the result with its journal.
+import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import type { CaseResult, Environment, Journal } from '#schema/journal/journal.ts'
+import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { journalText } from '#record/drill-folder.ts'
+import { caseFolder, checkManifest, type IntegrityResult } from '#record/drill-manifest.ts'
+import { firedrillVersion } from '#record/environment.ts'
+import { journalOfCases } from '#judge/journal/cases.ts'
+import { computeJournal } from '#judge/journal/journal.ts'
+import { withAdvice } from '#explain/advice/advice.ts'
+import { diagnoseWithProducts } from '#explain/products/products.ts'
+import { parseRecord } from '#record/record-files.ts'
+import { stackOf } from '#plugins/registry.ts'
+import { type DrillRecord, splitByDataSet } from '#judge/measure/record.ts'
+import { diffJournalResults } from '#report/stored/differences.ts'
+import {
+  findDrill,
+  operationsOf,
+  readJournal,
+  readObservations,
+  requireRegularFiles,
+} from '#report/stored/past-drill.ts'
+import { findSeedMismatches } from './seed-mismatches.ts'
+
+export interface RecomputedDrill {
+  readonly folder: string
+  readonly journal: Journal
+  readonly integrity: IntegrityResult
+  /** One message for each value that differs from journal.json, preceded by a note if the firedrill version differs. */
+  readonly different: readonly string[]
+  /** One message for each client area whose operations do not match the seed. */
+  readonly seedMismatches: readonly string[]
+}
+
+/**
+ * Recomputes a drill's journal from its raw files and compares it with the stored one.
+ * @throws EnvironmentError if there is no such drill, it was recorded without raw files, or they can't be read
+ */
+export async function recomputeDrill(drillsFolder: string, drill: string | undefined): Promise<RecomputedDrill> {
+  const folder = await findDrill(drillsFolder, drill)
+  await requireRegularFiles(folder)
+  const integrity = await checkManifest(folder)
+  const { journal, seedMismatches } = await (existsSync(join(folder, 'cases')) ? measureCases : measureRecord)(folder)
+  // Messages may be reworded between versions. The manifest still detects any edit to the stored text.
+  const mismatches = diffJournalResults(await readFile(join(folder, 'journal.json'), 'utf8'), journalText(journal))
+  const different =
+    mismatches.length === 0
+      ? []
+      : [...otherVersion(journal.environment?.firedrill, await firedrillVersion()), ...mismatches]
+  return { folder, journal, integrity, different, seedMismatches }
+}
+
+type Measured = Pick<RecomputedDrill, 'journal' | 'seedMismatches'>
+
+/** The stored journal supplies only the list of cases, their providers, and the reasons why some did not run. */
+async function measureCases(folder: string): Promise<Measured> {
+  const { drill, cases = [] } = await readJournal(folder)
+  const seedMismatches: string[] = []
+  const results = await Array.fromAsync(cases, async (stored): Promise<CaseResult> => {
+    const { name, journal: storedJournal } = stored
+    if (storedJournal === undefined && !existsSync(join(caseFolder(folder, name), 'record.json'))) return stored
+    const { journal, seedMismatches: own } = await measureRecord(caseFolder(folder, name))
+    seedMismatches.push(...own.map((text) => `${name}: ${text}`))
+    return { ...stored, status: journal.verdict, journal }
+  })
+  return { journal: journalOfCases(drill, results), seedMismatches }
+}
+
+export async function measureRecord(folder: string): Promise<Measured> {
+  const missing = ['record.json', 'final-reads.json'].filter((name) => !existsSync(join(folder, name)))
+  if (missing.length > 0)
+    throw new EnvironmentError(
+      `${basename(folder)} has no ${missing.join(' and no ')}, so it cannot be recomputed. Run the drill again`,
+    )
+  const record = await readRecord(folder)
+  const journal = withAdvice(computeJournal(record, stackOf(record.runbook.topology), diagnoseWithProducts), record)
+  const dataSets = splitByDataSet(record)
+  const seedMismatches = dataSets.flatMap((own) =>
+    findSeedMismatches(own).map((text) => (dataSets.length === 1 ? text : `${own.dataSet}: ${text}`)),
+  )
+  return { journal, seedMismatches }
+}
+
+type Version = Environment['firedrill']
+
+/** Notes a version mismatch, which can explain differences even if no file was modified. */
+function otherVersion(recorded: Version | undefined, here: Version): readonly string[] {
+  if (recorded === undefined || (recorded.version === here.version && recorded.commit === here.commit)) return []
+  const name = ({ version, commit }: Version): string => (commit === null ? version : `${version} (${commit})`)
+  return [`recorded by firedrill ${name(recorded)}, recomputed by ${name(here)}: versions may measure differently`]
+}
+
+export async function readRecord(folder: string): Promise<DrillRecord> {
+  const lines = { ...(await readObservations(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
+  const recordJson = await readFile(join(folder, 'record.json'), 'utf8')
+  const finalReadsJson = await readFile(join(folder, 'final-reads.json'), 'utf8')
+  try {
+    return parseRecord(recordJson, finalReadsJson, lines)
+  } catch (cause) {
+    throw new EnvironmentError(`${folder}: ${messageOf(cause)}. Restore the file or choose another drill`, { cause })
+  }
+}

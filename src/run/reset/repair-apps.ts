@@ -1,0 +1,139 @@
+// Readies the apps for an emulated failover, and repairs them after one. A restart is the surest way, so the others are
+// used only for apps that start slowly.
+import { faultOfWorld } from '#chaos/library.ts'
+import { exitsOf } from '#judge/measure/history/exits.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import { appsOf } from '#plugins/registry.ts'
+import { nominalTarget } from '#plan/runbook/role-targets.ts'
+import { type ConnectionCount, totalOf } from '#schema/record/connections.ts'
+import type { AppRestart } from '#schema/record/evidence.ts'
+import type { FaultRecord, Journal } from '#schema/journal/journal.ts'
+import { areasOf } from '#schema/topology/layout.ts'
+import { extraRequestsCall } from '#schema/load/operation.ts'
+import { resultOf, wasViolated } from '#schema/journal/rules.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import { emulatedFailovers } from '#schema/runbook/runbook-steps.ts'
+import { targetName } from '#schema/topology/service.ts'
+import { pause, waitUntil } from '#util/wait.ts'
+import { readClockOffset } from '#world/host-clocks.ts'
+import { hasContainers, type RunningWorld } from '#world/running-world.ts'
+import { formatCount } from '#schema/values.ts'
+import { repairServices } from './repair-services.ts'
+import { restartApps, type RestartContext, tryWorkload } from './restart-apps.ts'
+
+const slowStartMs = 25_000
+/** The JVM's default. An entry that is younger than `freshMs` outlasts a case's downtime and limit. */
+const dnsCache = { ttlMs: 30_000, freshMs: 8000 }
+const reconnectWithinMs = 15_000
+const trial = { clients: 4, forMs: 2000, timeoutMs: 3000 }
+
+const startsSlowly = ({ startup }: RestartContext): boolean => (startup?.durationMs ?? 0) > slowStartMs
+
+/** The longest time for which one of these apps has been running. */
+export async function readUptimeMs(world: RunningWorld, apps = appsOf(world.topology)): Promise<number> {
+  if (apps.length === 0 || !hasContainers(world)) return 0
+  const { wallMs } = await world.wan.readClocks()
+  const uptimesMs = apps.map(async (app) => {
+    const startMs = await world.runningSinceMs(app)
+    const { wallOffsetMs } = await readClockOffset(world, targetName(app))
+    return startMs === null ? 0 : wallMs + wallOffsetMs - startMs
+  })
+  return Math.max(...(await Promise.all(uptimesMs)))
+}
+
+/** An older entry could expire just after the database has moved, and let an app pass by chance. @throws Interrupted */
+export async function emptyDnsCaches(context: RestartContext, runbook: Runbook): Promise<readonly AppRestart[]> {
+  const { world, progress, signal } = context
+  const faults = emulatedFailovers(runbook).flatMap(({ fault, skipped }) => (skipped ? [] : fault!))
+  const found = await Array.fromAsync(faults, async (fault) =>
+    faultOfWorld(world, fault.kind).findDnsCaches?.(world, nominalTarget(world.topology, fault)),
+  )
+  const apps = appsOf(world.topology).filter(({ hostname }) => found.flat().includes(hostname))
+  if ((await readUptimeMs(world, apps)) < dnsCache.freshMs) return []
+  if (!startsSlowly(context)) return restartApps(context, 'before', 'its DNS cache must be empty', apps)
+  await progress.step('Wait for DNS caches to expire', () => pause(dnsCache.ttlMs, signal))
+  return []
+}
+
+/** Closes the apps' connections, and returns whether all of many concurrent requests then succeed. */
+async function reconnect(
+  { world, progress, signal }: RestartContext,
+  { load }: Runbook,
+  failover: FaultRecord,
+): Promise<boolean> {
+  const call = extraRequestsCall({ ...trial, reads: load.reads })
+  const poll = async (): Promise<readonly string[]> => {
+    const replies = await Promise.all(
+      areasOf(world.topology).map((area) => world.gateway.control(`client.${area}`, call)),
+    )
+    return replies.some(({ failed }) => failed > 0) ? ['requests fail'] : []
+  }
+  return progress.step('Close the broken connections', async (note) => {
+    if (!hasContainers(world) || !(await faultOfWorld(world, failover.kind).closeConnections?.(world, failover)))
+      return false
+    if ((await waitUntil(poll, reconnectWithinMs, signal, note)).length > 0) return false
+    // A worker may have exited.
+    await world.start(appsOf(world.topology), 'normal')
+    return true
+  })
+}
+
+/** Null if the apps hold no connection from before the failover. */
+function describeDamage(count: ConnectionCount | undefined): string | null {
+  if (count === undefined) return 'the connections could not be counted'
+  if (count.isServerFull) return 'the database had no free connection'
+  return count.held.length === 0 ? null : `${formatCount(totalOf(count.held), 'broken connection')} remained`
+}
+
+export interface Repair {
+  readonly restarts: readonly AppRestart[]
+  /** Set if damaged apps serve requests again without a restart. */
+  readonly hasReconnected?: true
+}
+
+/** Makes the apps fit for the final reads and another drill. Never rejects: the final checks report an app that is down. */
+export async function repairApps(
+  context: RestartContext,
+  runbook: Runbook,
+  { faults, events, evidence }: Pick<DrillRecord, 'faults' | 'events' | 'evidence'>,
+): Promise<Repair> {
+  // A permanent fault is still being monitored, so a restart would count as interference.
+  if (context.signal.aborted || faults.some(({ permanent }) => permanent)) return { restarts: [] }
+  const failover = faults.findLast(({ mode }) => mode !== undefined)
+  const repairs = await repairServices(context, runbook, faults).catch(() => [])
+  if (failover === undefined || repairs.length > 0) return { restarts: repairs }
+
+  const restart = (reason: string) => restartApps(context, 'after', reason).catch(() => [])
+  const exit = exitsOf({ events }).find(({ atNs }) => BigInt(atNs) >= BigInt(failover.firstNs))
+  if (exit !== undefined) return { restarts: await restart(`${exit.container} exited`) }
+  const count = evidence.connections?.findLast(({ fault }) => fault === failover.id)
+  const held = describeDamage(count)
+  if (held !== null) {
+    // Requests show only the state of the main database's pool, and a leak would fill the server again.
+    const mayReconnect = startsSlowly(context) && failover.store === undefined && !count?.isServerFull
+    if (mayReconnect && (await reconnect(context, runbook, failover).catch(() => false)))
+      return { restarts: [], hasReconnected: true }
+    return { restarts: await restart(held) }
+  }
+  if ((await tryWorkload(context.world)).length === 0) return { restarts: [] }
+  const restarts = await restart('requests still failed')
+  return { restarts: restarts.map((own) => ({ ...own, isUnexplained: true })) }
+}
+
+/** A case can pass in spite of a known defect. */
+export const isFlawless = ({ verdict, rules }: Journal): boolean => verdict === 'pass' && !rules.some(wasViolated)
+
+/** Whether the apps may still be damaged after this case. A failure such as a duplicate leaves no damage. */
+export function mayBeDamaged(journal: Journal, hasReconnected: boolean): boolean {
+  const { restarts, faults, staleReads, rpo } = journal
+  if (isFlawless(journal) || restarts.some(({ when }) => when === 'after')) return false
+  // Successful requests can hide these.
+  const hasLostData = Boolean(staleReads) || Object.values(rpo).some(({ lostCount }) => lostCount)
+  if (hasLostData || faults.some(({ store }) => store)) return true
+  if (['effect', 'world-recovered'].some((id) => !['pass', 'not-applicable'].includes(resultOf(journal, id).status)))
+    return true
+  if (hasReconnected) return false
+  return ['stable-at-end', 'error-rate', 'latency-after-recovery', 'service-recovery'].some(
+    (id) => resultOf(journal, id).status !== 'pass',
+  )
+}

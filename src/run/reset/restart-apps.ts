@@ -1,0 +1,87 @@
+// Restarts the services that use the managed database. This happens only outside the load, so it never counts as a recovery.
+import { edgesOf } from '#judge/measure/services/dependencies.ts'
+import { findAffectedServices } from '#judge/measure/services/services.ts'
+import type { ServiceRecord } from '#judge/measure/services/symptom.ts'
+import { appsOf, waitLimitMs, monitoredServicesOf } from '#plugins/registry.ts'
+import { verifyReply } from '#schema/load/driver.ts'
+import type { AppRestart } from '#schema/record/evidence.ts'
+import { areasOf } from '#schema/topology/layout.ts'
+import { waitUntil } from '#util/wait.ts'
+import { hasContainers, type RunningWorld } from '#world/running-world.ts'
+import type { Progress } from '#plugins/progress.ts'
+
+/** An app that ignores SIGTERM, or waits for hung requests, would take Docker's default of 10 s at every restart. */
+const graceSeconds = 2
+const readyWithinMs = 30_000
+const timeoutMs = 15_000
+
+export interface RestartContext {
+  readonly world: RunningWorld
+  readonly progress: Progress
+  readonly signal: AbortSignal
+  /** An upper bound of the time that the apps need to start. A restart of all of them updates it. */
+  readonly startup?: { durationMs: number }
+}
+
+/**
+ * Also starts an app that has crashed, and waits until the workload succeeds. If it does not, the check that follows
+ * reports why.
+ * @returns the restart; empty if the stack has no apps
+ * @throws Interrupted
+ */
+export async function restartApps(
+  { world, progress, signal, startup }: RestartContext,
+  when: AppRestart['when'],
+  reason: string,
+  apps = appsOf(world.topology),
+): Promise<readonly AppRestart[]> {
+  if (apps.length === 0 || !hasContainers(world)) return []
+  const startMs = performance.now()
+  await progress.step(`Restart ${apps.map(({ service }) => service).join(', ')}: ${reason}`, async (note) => {
+    try {
+      await world.stop(apps, graceSeconds)
+    } finally {
+      await world.start(apps, 'normal')
+    }
+    await waitUntil(() => tryWorkload(world), waitLimitMs(world.topology, 'steady', readyWithinMs), signal, note)
+  })
+  const durationMs = Math.round(performance.now() - startMs)
+  if (startup !== undefined && apps.length === appsOf(world.topology).length) startup.durationMs = durationMs
+  return [{ when, reason, durationMs }]
+}
+
+/** The next drill would take the symptoms of a service that is left broken for its normal behavior. Never rejects. */
+export async function restartAffectedServices(
+  context: RestartContext,
+  record: ServiceRecord,
+  { hasReconnected }: { readonly hasReconnected?: true },
+): Promise<readonly AppRestart[]> {
+  if (context.signal.aborted) return []
+  const { evidence } = record
+  const haveAppsRestarted = (evidence.restarts ?? []).length > 0
+  const names = findAffectedServices(record, { isServing: !haveAppsRestarted }).flatMap(({ name, isStore, hasEnded }) =>
+    isStore || hasEnded ? [] : name,
+  )
+  // Requests have shown that the services which handle them work again. Nobody calls a worker.
+  const proven = hasReconnected ? edgesOf(evidence.traffic ?? []).map(({ callee }) => callee) : []
+  const services = monitoredServicesOf(context.world.topology).filter(
+    ({ service, isApp }) => names.includes(service) && !(isApp && haveAppsRestarted) && !proven.includes(service),
+  )
+  return restartApps(context, 'after', 'its symptoms remained', services).catch(() => [])
+}
+
+/** Whether the workload keeps failing the test of a new world, which includes its effect. @throws Interrupted */
+export async function staysBroken({ world, progress, signal }: RestartContext): Promise<boolean> {
+  const poll = () => tryWorkload(world, { withSetup: true })
+  return (await progress.step('Test the workload', (note) => waitUntil(poll, readyWithinMs, signal, note))).length > 0
+}
+
+/** Sends the workload's requests once from each client area, and returns a message for each area in which they fail. */
+export async function tryWorkload(world: RunningWorld, body = { withSetup: false }): Promise<readonly string[]> {
+  const call = { method: 'POST', path: '/verify', body, reply: verifyReply, timeoutMs } as const
+  const problems = areasOf(world.topology).map(async (area) => {
+    const reply = await world.gateway.control(`client.${area}`, call).catch(() => null)
+    return reply?.problem === null ? [] : `requests from ${area} fail`
+  })
+  return (await Promise.all(problems)).flat()
+}

@@ -1,0 +1,226 @@
+// Runs the cases of a runbook one after another in one world. Each is recorded as a drill of its own, in `cases/NAME`.
+import { cp } from 'node:fs/promises'
+import { basename, resolve } from 'node:path'
+import { faultOfWorld } from '#chaos/library.ts'
+import { journalOfCases } from '#judge/journal/cases.ts'
+import { drillName, openDrillFolder, reserveDrillFolder } from '#record/drill-folder.ts'
+import { caseFolder } from '#record/drill-manifest.ts'
+import { monitoredServicesOf } from '#plugins/registry.ts'
+import { caseResultRows } from '#report/content/cases.ts'
+import { saveCombinedResults } from '#report/stored/past-drill.ts'
+import { casesOf, locationsInCase, type RunbookCase, willRun } from '#plan/runbook/cases.ts'
+import type { CaseResult, Journal } from '#schema/journal/journal.ts'
+import type { Operation } from '#schema/load/operation.ts'
+import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
+import { formatCount } from '#schema/values.ts'
+import { messageOf } from '#util/errors.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { SharedCpuMonitor } from '#observe/machine/shared-cpu-monitor.ts'
+import { monitorExits } from '#observe/services/exit-monitor.ts'
+import { calibrate } from './calibrate.ts'
+import { FreshWorld, type WithFreshWorld } from './fresh-world.ts'
+import { LiveDrillFile } from './live-drill.ts'
+import { recordLeftoverState } from './reset/leftover-state.ts'
+import { isFlawless, readUptimeMs } from './reset/repair-apps.ts'
+import { restartApps, staysBroken } from './reset/restart-apps.ts'
+import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
+import { describeUnreachedStore } from './steps/baseline.ts'
+
+export interface CasesOptions extends DrillOptions {
+  /** Returns the world in its initial configuration, or a new one. Without it, a case only waits for a healthy system. */
+  readonly resetWorld?: () => Promise<RunningWorld>
+  /** Replaces a world that a case has broken for good. @throws if it may have a user's data */
+  readonly recreateWorld?: (why: string) => Promise<RunningWorld>
+  /** Lets a rule ask for a longer healthy period. The drill's own world is not touched. */
+  readonly withFreshWorld?: WithFreshWorld | undefined
+  /** The results of an earlier run, by case. They are copied, and these cases do not run again. */
+  readonly finished?: ReadonlyMap<string, DrillResult> | undefined
+}
+
+/**
+ * A runbook without cases runs as a single drill.
+ * @throws the errors of `runDrill`, if the first case cannot start
+ */
+export async function runCases(stated: CasesOptions): Promise<DrillResult> {
+  const startup = { durationMs: await readUptimeMs(stated.world) }
+  const unreachedStore = await reportUnreachedStore(stated)
+  const loaded = await calibrate(stated)
+  const options = { ...stated, startup, unreachedStore, loaded, freshWorld: freshWorldOf({ ...stated, loaded }) }
+  const { progress } = options
+  using exits = await monitorExits(options.world)
+  if (loaded.runbook.cases === undefined) return await runDrill({ ...options, exits })
+  const cases = casesOf(loaded.runbook)
+  const kept = cases.filter(willRun).flatMap(({ name }) => options.finished?.get(name) ?? [])
+  const running = cases.filter((own) => willRun(own) && !options.finished?.has(own.name))
+  if (kept.length > 0) progress.announce?.(`keeping ${formatCount(kept.length, 'finished case')}`)
+  progress.casesPlanned?.(running.map(({ runbook }) => runbook))
+  await using cpuMonitor = new SharedCpuMonitor()
+  const runner = new CaseRunner({ ...options, exits, cpuMonitor })
+  await runner.keep(kept)
+  const results: CaseResult[] = []
+  for (const own of cases) {
+    const { name, isSelected, provider, skipped } = own
+    const journal = kept.find((earlier) => earlier.journal.case === name)?.journal
+    let result: CaseResult = { name, status: 'not-selected' }
+    if (journal !== undefined) result = { name, status: journal.verdict, journal }
+    else if (willRun(own)) result = await runner.run(own, running.indexOf(own) + 1, running.length)
+    else if (isSelected) result = { name, status: 'skipped', reason: skipped }
+    if (provider !== undefined) result = { ...result, provider }
+    results.push(result)
+    if (isSelected) progress.caseEnded?.(result)
+  }
+  return runner.finish(results)
+}
+
+function freshWorldOf({ withFreshWorld, world, loaded, seed, progress, signal }: CasesOptions): FreshWorld | undefined {
+  if (withFreshWorld === undefined) return undefined
+  return new FreshWorld({
+    create: withFreshWorld,
+    runbook: loaded.runbook,
+    runDrill: (fresh, runbook, drillsFolder) =>
+      runDrill({
+        world: fresh,
+        loaded: { name: 'fresh-world', file: loaded.file, runbook },
+        drillsFolder,
+        seed,
+        progress,
+        approve: null,
+        signal,
+      }),
+    progress,
+    redact: (text) => world.redact(text),
+  })
+}
+
+/** Applies to any fault of the managed database. Without a result, a drill can still show that requests bypass it. */
+async function reportUnreachedStore({ world, progress }: CasesOptions): Promise<CasesOptions['unreachedStore']> {
+  if (world.topology.managedStores === undefined) return undefined
+  const store = await faultOfWorld(world, 'database-failover')
+    .findUnreachedTarget?.(world)
+    .catch(() => undefined)
+  if (store !== undefined) progress.announce?.(describeUnreachedStore(store))
+  return store
+}
+
+class CaseRunner {
+  readonly #options: CasesOptions
+  #world: RunningWorld
+  /** The whole drill's folder, and the state of the world before the first case. */
+  #whole: { readonly folder: string; readonly hadLeftoverState: boolean } | undefined
+  #previous: Journal | undefined
+  #needsRestart = false
+  #earlierWrites: readonly Operation[] = []
+  /** Once set, no further case starts. */
+  #stopReason: string | null = null
+
+  constructor(options: CasesOptions) {
+    this.#options = options
+    this.#world = options.world
+  }
+
+  async keep(finished: readonly DrillResult[]): Promise<void> {
+    for (const { folder, journal } of finished)
+      await cp(folder, caseFolder((await this.#openWhole(0)).folder, journal.case!), { recursive: true })
+  }
+
+  async run(own: RunbookCase, position: number, count: number): Promise<CaseResult> {
+    const { loaded, progress, signal } = this.#options
+    const { name, runbook } = own
+    if (signal.aborted && this.#previous !== undefined) this.#stopReason ??= 'the drill was interrupted'
+    if (this.#stopReason !== null) return { name, status: 'unknown', reason: this.#stopReason }
+    progress.caseBegan?.(name, position, count)
+    try {
+      const restarts = await this.#restoreWorld()
+      const { journal, survivors, needsRestart, wasOverloaded } = await runDrill({
+        ...this.#options,
+        world: this.#world,
+        loaded: { ...loaded, runbook, ...(loaded.locations && { locations: locationsInCase(own, loaded.locations) }) },
+        case: {
+          restarts,
+          earlierWrites: this.#earlierWrites,
+          createPlace: (bytes) => this.#createPlace(name, position, bytes),
+        },
+      })
+      this.#previous = journal
+      this.#earlierWrites = survivors
+      this.#needsRestart = needsRestart
+      this.#stopReason = wasOverloaded && position === 1 ? 'the app could not carry the load' : findStopReason(journal)
+      return { name, status: journal.verdict, journal }
+    } catch (error) {
+      if (this.#previous === undefined) throw error
+      this.#stopReason = this.#world.redact(messageOf(error))
+      return { name, status: 'unknown', reason: this.#stopReason }
+    }
+  }
+
+  /** Undoes what the previous case has left. The drill then verifies that the world is healthy. */
+  async #restoreWorld(): Promise<Journal['restarts']> {
+    const previous = this.#previous
+    if (previous === undefined) return []
+    const reason = `the case ${previous.case} did not pass`
+    const { repairsServices, topology } = this.#options.loaded.runbook
+    // Such a case can also break a proxy, or a service that uses no managed store.
+    const apps =
+      repairsServices &&
+      monitoredServicesOf(topology).filter(({ isAppOrProxy, isDormant }) => isAppOrProxy && !isDormant)
+    const context = { ...this.#options, world: this.#world }
+    const restarts = this.#needsRestart ? await restartApps(context, 'before', reason, apps) : []
+    const world = (await this.#replaceIfBroken(previous)) ?? (await this.#options.resetWorld?.()) ?? this.#world
+    if (world !== this.#world) {
+      this.#earlierWrites = []
+      await recordLeftoverState(world, this.#options.loaded.runbook)
+    }
+    this.#world = world
+    // The previous verdict accounts for the crashes until now.
+    if (!isFlawless(previous)) this.#options.exits?.take()
+    return restarts
+  }
+
+  /** The containers can be healthy although the requests still fail after a restart. */
+  async #replaceIfBroken(previous: Journal): Promise<RunningWorld | undefined> {
+    const { loaded, recreateWorld } = this.#options
+    if (!loaded.runbook.repairsServices || isFlawless(previous)) return undefined
+    if (!(await staysBroken({ ...this.#options, world: this.#world }))) return undefined
+    return recreateWorld?.(`requests still fail after the case ${previous.case}`)
+  }
+
+  async #openWhole(neededBytes: number) {
+    const { drillsFolder, loaded } = this.#options
+    this.#whole ??= {
+      folder: await reserveDrillFolder(drillsFolder, drillName(loaded.name, new Date()), neededBytes),
+      hadLeftoverState: await recordLeftoverState(this.#world, loaded.runbook),
+    }
+    return this.#whole
+  }
+
+  async #createPlace(name: string, position: number, neededBytes: number): Promise<DrillPlace> {
+    const { folder, hadLeftoverState } = await this.#openWhole(neededBytes)
+    const drill = `${basename(folder)}.${position}`
+    return { folder: await openDrillFolder(caseFolder(folder, name)), drill, hadLeftoverState }
+  }
+
+  async finish(results: readonly CaseResult[]): Promise<DrillResult> {
+    const { folder } = this.#whole!
+    const { loaded } = this.#options
+    const journal = journalOfCases(basename(folder), results)
+    await saveCombinedResults(folder, journal)
+    const live = new LiveDrillFile({
+      world: journal.world,
+      drill: journal.drill,
+      folder: resolve(folder),
+      runbookName: loaded.name,
+      runbook: { ...loaded.runbook, title: journal.title, method: [], rollback: [] },
+      startedAt: journal.startedAt,
+    })
+    await live.close(journal.verdict, journal.interruption, caseResultRows(journal))
+    return { journal, folder }
+  }
+}
+
+/** A failed step ends only its own case, unless the system is real. Anything that asks the drill to stop ends all. */
+function findStopReason(journal: Journal): string | null {
+  if (journal.interruption === null) return null
+  const wasDeclined = journal.steps.some(({ kind, failed }) => kind === 'manual' && failed !== null)
+  const mustStop = journal.topology.external ?? (wasDeclined || withholdsPass(resultOf(journal, 'abort-conditions')))
+  return mustStop ? `the case ${journal.case} ended early` : null
+}

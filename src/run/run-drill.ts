@@ -1,0 +1,495 @@
+// Runs one drill from steady state to report: load, steps, heal, final reads and output files.
+import { basename, join, resolve } from 'node:path'
+import { hasContainers } from '#world/running-world.ts'
+import {
+  type DataSetRecord,
+  type DrillRecord,
+  recordOfDataSet,
+  type SharedRecord,
+  splitByDataSet,
+  wasOverloaded,
+} from '#judge/measure/record.ts'
+import type { AppSpeed } from '#schema/runbook/calibration.ts'
+import type { AppRestart, Evidence, Failure } from '#schema/record/evidence.ts'
+import { allDataSetRows } from '#report/content/data-set-rows.ts'
+import type { Journal, Stall } from '#schema/journal/journal.ts'
+import { expectedOperations } from '#schema/runbook/runbook-load.ts'
+import { lostRegionsOf } from '#chaos/affected-regions.ts'
+import { EnvironmentError, messageOf } from '#util/errors.ts'
+import type { Redact } from '#util/secrets.ts'
+import { userName } from '#world/host/checkout.ts'
+import type { Job, RunningWorld } from '#world/running-world.ts'
+import { createDrillFolder, type DrillFolder, drillName, restoreLineFiles, writeLines } from '#record/drill-folder.ts'
+import { collectLogs } from '#record/collect-logs.ts'
+import { describeEnvironment } from '#record/environment.ts'
+import { auditOperations } from '#judge/measure/history/collection.ts'
+import { buildHistory } from '#judge/measure/history/history.ts'
+import { journalOfHistories } from '#judge/journal/journal.ts'
+import { withAdvice } from '#explain/advice/advice.ts'
+import { diagnoseWithProducts } from '#explain/products/products.ts'
+import { sharedEvidence } from '#judge/measure/workloads/workloads.ts'
+import { saveResults } from '#report/write-report.ts'
+import type { LoadedRunbook } from '#plan/runbook/validate.ts'
+import { Interrupted, throwIfInterrupted } from '#util/wait.ts'
+import { stackOf } from '#plugins/registry.ts'
+import { durationOf } from '#plan/runbook/duration.ts'
+import { withClientFacts } from '#observe/services/client-facts.ts'
+import { Collector } from '#observe/collector.ts'
+import { type LoadPart, loadPartOf } from '#observe/requests/data-set-load.ts'
+import { type HostMonitor, monitorHosts } from '#observe/machine/host-monitor.ts'
+import type { SharedCpuMonitor } from '#observe/machine/shared-cpu-monitor.ts'
+import type { ExitMonitor } from '#observe/services/exit-monitor.ts'
+import type { Operation } from '#schema/load/operation.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
+import {
+  findRunbookSecrets,
+  findStepSecrets,
+  redactCommand,
+  redactRunbook,
+  runbookRedactor,
+} from '#record/redaction.ts'
+import { alsoShown, type Progress } from '#plugins/progress.ts'
+import { EndpointMonitor } from '#observe/external/endpoint-monitor.ts'
+import { StallMonitor } from '#observe/machine/stall-monitor.ts'
+import type { Observation } from '#plugins/observer.ts'
+import { type InspectedState, inspectFinalState } from './final-state/final-state.ts'
+import { DrillRefused, readWanTraffic, runPreflight } from './reset/preflight.ts'
+import { Checkpoints } from './checkpoints.ts'
+import {
+  describeInterruption,
+  executeDrill,
+  type ExecutionResult,
+  returnLostRegions,
+  type StepProvider,
+} from './conduct.ts'
+import { dataSetRecordsOf, type RecordedRun, unread } from './data-set-records.ts'
+import { announceOutages } from './game-day/outage-monitor.ts'
+import { recordLeftoverState } from './reset/leftover-state.ts'
+import { emptyDnsCaches, mayBeDamaged, type Repair, repairApps } from './reset/repair-apps.ts'
+import { restartAffectedServices, type RestartContext } from './reset/restart-apps.ts'
+import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
+import { AbortMonitor, abortMonitorOptions } from './abort/abort-monitor.ts'
+import { sampleSurvivors } from './final-state/earlier-writes.ts'
+import type { CountedAreas } from './steps/isolation.ts'
+import { checkLinearizability } from './final-state/linearizability.ts'
+import { evaluateProbe } from './abort/probes.ts'
+import { listObservers } from './observers.ts'
+import type { FreshWorld } from './fresh-world.ts'
+import { StepRunner } from './steps/steps.ts'
+
+export interface DrillOptions extends Pick<RestartContext, 'startup'> {
+  readonly world: RunningWorld
+  readonly loaded: LoadedRunbook
+  /** Parent folder of `<time>-<runbook>/` and `latest`, usually `drills`. */
+  readonly drillsFolder: string
+  readonly seed: number
+  /** Selects the candidate of an ambiguous role such as `a standby`: from 0 to `countTargetChoices` - 1. */
+  readonly targetChoice?: number | undefined
+  /** Extra time under load before the first step, 0 to 2000, which varies the fault's timing between runs. */
+  readonly leadInMs?: number | undefined
+  /** Command line that reproduces the drill, shown in the report. */
+  readonly command?: readonly string[]
+  readonly progress: Progress
+  /** Terminal prompt for `manual` steps. The dashboard can also answer them. Null skips them. */
+  readonly approve: ConfirmPrompt | null
+  /** The credentials of an external system, which a `command` fault could print. */
+  readonly secrets?: readonly string[]
+  /** Marks the `command` faults for `fault heal --job`. */
+  readonly job?: string | undefined
+  /** For the test record. Default: the login name. */
+  readonly operator?: string | undefined
+  /** Ctrl-C: the drill heals, stops its load, writes what it has, and resolves with verdict `unknown`. */
+  readonly signal: AbortSignal
+  /** Ends every `hold` without `until` at once. The drill then ends as planned, and can still pass. */
+  readonly finish?: AbortSignal | undefined
+  /** Aborted, together with `signal`, when the world lock is lost. The drill then leaves faults and load untouched. */
+  readonly lost?: AbortSignal | undefined
+  readonly cpuMonitor?: SharedCpuMonitor | undefined
+  readonly exits?: ExitMonitor
+  readonly unreachedStore?: Target | undefined
+  /** An earlier measurement, which gives this drill the same rate. */
+  readonly speed?: AppSpeed | undefined
+  readonly stepProvider?: StepProvider
+  /** Without it, a rule that needs a longer healthy period stays unknown. */
+  readonly freshWorld?: FreshWorld | undefined
+  /** Set if the drill is one case of a runbook. */
+  readonly case?: {
+    /** These have prepared the world for it. */
+    readonly restarts: readonly AppRestart[]
+    /** Writes of the earlier cases, which must survive like its own marker keys. */
+    readonly earlierWrites: readonly Operation[]
+    readonly createPlace: (neededBytes: number) => Promise<DrillPlace>
+  }
+}
+
+export interface DrillPlace {
+  readonly folder: DrillFolder
+  /** The unique prefix of the drill's keys and ledger IDs. */
+  readonly drill: string
+  readonly hadLeftoverState: boolean
+}
+
+export interface DrillResult {
+  readonly journal: Journal
+  readonly folder: string
+}
+
+interface FinishedDrill extends DrillResult {
+  /** A sample of the writes that the final read found. */
+  readonly survivors: readonly Operation[]
+  readonly needsRestart: boolean
+  readonly wasOverloaded: boolean
+  readonly evidence: Evidence
+}
+
+/** Disk space for container logs, the report and samples. */
+const recordBaseBytes = 64 * 2 ** 20
+/** One line of ops.ndjson, plus the write's entry in the final reads. */
+const operationBytes = 600
+
+interface Run extends RecordedRun {
+  readonly options: DrillOptions
+  readonly folder: DrillFolder
+  readonly hosts: HostMonitor
+  readonly observations: readonly Observation[]
+}
+
+/**
+ * @throws DrillRefused before anything was changed; later failures are in the journal
+ * @throws EnvironmentError if the drill's folder cannot be written; the message lists any unhealed faults
+ */
+export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
+  const { world, loaded, progress } = options
+  const before = await getReady(options).catch((error: unknown) => {
+    if (!(error instanceof Interrupted)) throw error
+    throw new DrillRefused(`${error.message} before the drill began: nothing was injected`, { cause: error })
+  })
+  const startedAt = new Date()
+  const redactSteps = runbookRedactor(loaded.runbook)
+  const redact: Redact = (text) => redactSteps(world.redact(text))
+  const runbook = redactRunbook(loaded.runbook, redact)
+  const parts = before.dataSets.map(({ dataSet }, index) => loadPartOf(dataSet, index, runbook, options.seed))
+  const minMs = options.finish === undefined ? durationOf(runbook).minMs : 0
+  const count = parts.reduce((sum, part) => sum + expectedOperations(part.runbook.load, minMs), 0)
+  const bytes = recordBaseBytes + Math.ceil(count) * operationBytes
+  const { folder, drill, hadLeftoverState } = await (options.case?.createPlace(bytes) ??
+    createPlace(options, startedAt, bytes))
+  if (hasContainers(world)) await world.storeSecrets(findRunbookSecrets(loaded.runbook))
+  const { atNs: originNs, wallMs: originWallMs } = await world.wan.readClocks()
+  const live = new LiveDrillFile({
+    world: world.name,
+    drill,
+    folder: resolve(folder.path),
+    runbookName: loaded.name,
+    runbook,
+    startedAt: startedAt.toISOString(),
+  })
+  await live.open()
+  const scope = { world, runbook, redact, originNs, originWallMs }
+  const observers = listObservers(world.topology, options.freshWorld)
+  const observations = (await Promise.all(observers.map((observer) => observer.start(scope)))).flatMap(
+    (own) => own ?? [],
+  )
+  const describeCommand = (argv = options.command) => (argv === undefined ? null : redactCommand(argv, redact))
+  const header = {
+    drill,
+    runbookName: loaded.name,
+    command: describeCommand(),
+    targetChoice: options.targetChoice,
+    world: world.name,
+    startedAt: startedAt.toISOString(),
+    originNs,
+    hadLeftoverState,
+  }
+  const run: Run = prepare({
+    header,
+    clocks: before.clocks,
+    options,
+    drill,
+    folder,
+    live,
+    parts,
+    baselines: before.dataSets,
+    redact,
+    originNs,
+    observations,
+  })
+  const { collector } = run
+  options.stepProvider?.attach(run, [runbook, ...parts.map((part) => part.runbook)])
+  collector.start(originNs, (runbook['abort-when'] ?? options.stepProvider ?? progress.display) !== undefined)
+  using _outages = announceOutages(run, scope)
+  const outcome = await performOnHosts(run).catch(async (error: unknown) => {
+    await live.close(null, describeInterruption(error))
+    throw error
+  })
+  const { atNs: endNs } = await collector.clock.now()
+  const changesNs = run.steps.faults.flatMap(({ firstNs, healBeganNs }) => [firstNs, healBeganNs ?? firstNs])
+  const [carried, environment, logs] = await Promise.all([
+    readWanTraffic(world).catch(() => null),
+    describeEnvironment(world, options.operator).catch(() => null),
+    collectLogs({ world, redact, originNs, originWallMs, endNs, changesNs }),
+  ])
+  const hosts = collector.hostClocks.summarize(world)
+  if (environment && hosts) environment.hosts = hosts
+  // If the folder cannot be written, saving the results reports that.
+  const command = describeCommand(await options.stepProvider?.save(folder.path).catch(() => undefined))
+  const shared: SharedRecord = {
+    ...header,
+    command,
+    environment,
+    endNs,
+    stalls: outcome.stalls,
+    // A WAN that was restarted counts from 0.
+    wanBytes: carried?.sinceNs === before.carried.sinceNs ? carried.bytes - before.carried.bytes : null,
+    interruption: outcome.interruptions.join('; ') || null,
+    operations: collector.loads.flatMap(({ operations }) => operations),
+    events: collector.events,
+    samples: collector.samples,
+    ...logs,
+  }
+  const restarts = [...before.restarts, ...(outcome.evidence.restarts ?? [])]
+  const appExits = options.exits
+    ?.take()
+    .map((exit) => ({ container: targetName(exit), atMs: exit.wallMs - originWallMs }))
+  const evidence = { ...outcome.evidence, clocks: before.clocks, restarts, appExits }
+  const recordsOf = () => dataSetRecordsOf(run, outcome.finalStates, { ...evidence, ...options.freshWorld?.evidence })
+  await options.freshWorld?.observeIfNeeded({ ...shared, ...recordsOf()[0]! })
+  const dataSets = recordsOf()
+  const journal = await progress
+    .step('Write the report', (note) => writeResults(run, shared, dataSets, before.porcupine, note))
+    .catch(async (error: unknown) => {
+      const why = messageOf(error)
+      await live.close(null, why)
+      const advice = /ENOSPC|EDQUOT/.test(why) ? '. Free some disk space (see df -h and docker system df)' : ''
+      throw new EnvironmentError(
+        `the drill's folder ${folder.path} could not be written: ${why}. ${describeRemainingFaults(run)}${advice}`,
+        { cause: error },
+      )
+    })
+  await live.close(journal.verdict, journal.interruption, allDataSetRows(journal), journal.exercise?.summary)
+  const survivors = sampleSurvivors({ ...shared, ...dataSets[0]! })
+  const needsRestart = mayBeDamaged(journal, outcome.hasReconnected === true)
+  return { journal, folder: folder.path, survivors, needsRestart, wasOverloaded: wasOverloaded(shared), evidence }
+}
+
+async function createPlace(
+  { world, loaded, drillsFolder }: DrillOptions,
+  now: Date,
+  bytes: number,
+): Promise<DrillPlace> {
+  const folder = await createDrillFolder(drillsFolder, drillName(loaded.name, now), bytes)
+  return { folder, drill: basename(folder.path), hadLeftoverState: await recordLeftoverState(world, loaded.runbook) }
+}
+
+/** Compiles Porcupine first, so that the build disturbs no measurement and cannot fail after the drill. */
+async function getReady(options: DrillOptions) {
+  const { world, loaded, progress, signal } = options
+  const needsPorcupine = loaded.runbook.load.workload === 'register' && hasContainers(world)
+  const building = needsPorcupine ? world.prepareJob('porcupine', signal) : undefined
+  const porcupine = await building?.finally(() => throwIfInterrupted(signal))
+  const title = `Check that the ${world.topology.external ? 'system' : 'world'} is healthy`
+  const baseline = await progress.step(title, (note) => runPreflight(world, loaded, note, signal))
+  const restarts = [...(options.case?.restarts ?? [])]
+  // Last, because a health check can take as long as a cached address lasts.
+  restarts.push(...(await emptyDnsCaches(options, loaded.runbook)))
+  return { porcupine, restarts, ...baseline }
+}
+
+function describeRemainingFaults({ steps, options: { world } }: Run): string {
+  const left = steps.faults.filter(({ healedNs }) => healedNs === null)
+  if (left.length === 0) return 'All faults were healed and the load was stopped'
+  return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ./firedrill fault heal --world ${world.name}`
+}
+
+interface PrepareOptions extends Pick<
+  Run,
+  'options' | 'drill' | 'live' | 'folder' | 'baselines' | 'observations' | 'header' | 'clocks'
+> {
+  readonly originNs: bigint
+  readonly parts: readonly LoadPart[]
+  readonly redact: Redact
+}
+
+/** Creates the drill's components without starting them. */
+function prepare({
+  header,
+  clocks,
+  options,
+  drill,
+  folder,
+  live,
+  parts,
+  baselines,
+  redact,
+  originNs,
+  observations,
+}: PrepareOptions): Run {
+  const { runbook } = options.loaded
+  const collector = new Collector(options.world, parts, alsoShown(folder.files, options.progress.display), redact)
+  const epochsBefore = baselines.map(({ epoch }) => epoch?.epoch ?? 0)
+  const probes = (runbook['abort-when']?.probes ?? []).map((probe) => async (): Promise<Failure | null> => {
+    const failure = await evaluateProbe(steps.scopeOf('abort-when'), probe, collector.clock).catch(
+      (error: unknown) => ({ reason: `the probe could not be evaluated: ${messageOf(error)}`, isSystemAtFault: false }),
+    )
+    return failure && { ...failure, reason: redact(failure.reason) }
+  })
+  const counted: CountedAreas = (areas, sinceNs) => steps.countedAreas(areas, sinceNs)
+  const abortMonitors = collector.loads.map((load, index) => {
+    const common = abortMonitorOptions(collector, load, epochsBefore[index]!, counted)
+    return new AbortMonitor(index === 0 ? { ...common, probes } : { ...common, of: ` of ${load.dataSet.name}` })
+  })
+  const hosts = monitorHosts(options.world, collector, options.signal)
+  // A full disk interrupts the drill like Ctrl-C, because unrecorded data cannot be measured.
+  const signal = AbortSignal.any([options.signal, hosts.signal, folder.broken])
+  const steps: StepRunner = new StepRunner({
+    ...options,
+    runbook,
+    locations: options.loaded.locations,
+    redact,
+    secrets: [...(options.secrets ?? []), ...findStepSecrets(runbook)],
+    hosts,
+    collector,
+    epochsBefore,
+    originNs,
+    observations,
+    // An abort condition stops only the method. Final reads and checks still run.
+    signal: AbortSignal.any([signal, ...abortMonitors.map((abortMonitor) => abortMonitor.signal)]),
+    drill,
+    listener: live,
+    approve: async (question, asking) => {
+      if (options.approve === null) return null
+      const { approved, from } = await live.confirmPrompt(question, options.approve, asking)
+      const place = from === 'dashboard' ? 'in the dashboard' : 'at the terminal'
+      return { approved, by: `${options.operator ?? userName()} ${place}` }
+    },
+  })
+  return {
+    header,
+    clocks,
+    options,
+    signal,
+    drill,
+    folder,
+    baselines,
+    collector,
+    abortMonitors,
+    steps,
+    live,
+    hosts,
+    observations,
+  }
+}
+
+interface Outcome extends ExecutionResult, Pick<Repair, 'hasReconnected'> {
+  readonly stalls: readonly Stall[]
+  /** One entry per data set. */
+  readonly finalStates: readonly InspectedState[]
+}
+
+async function writeResults(
+  { folder, options: { world } }: Run,
+  shared: SharedRecord,
+  dataSets: readonly DataSetRecord[],
+  porcupine: Job | undefined,
+  note: (text: string) => void,
+): Promise<Journal> {
+  const [first, ...otherDataSets] = await Array.fromAsync(dataSets, async (own, index) => {
+    if (porcupine === undefined) return own
+    note('checking linearizability')
+    const view = recordOfDataSet(shared, own)
+    const page = join(folder.path, index === 0 ? 'linearizability.html' : `linearizability-${own.dataSet}.html`)
+    const linearizability = await checkLinearizability(porcupine, sharedEvidence(view, auditOperations(view)), page)
+    return { ...own, linearizability }
+  })
+  const observed: DrillRecord = { ...shared, ...first!, otherDataSets }
+  const histories = splitByDataSet(observed).map(buildHistory)
+  const judged = journalOfHistories(histories, stackOf(world.topology), diagnoseWithProducts)
+  const record = await withClientFacts(world, observed, judged)
+  const journal = withAdvice(judged, record)
+  if (histories.some(({ anomalies }) => anomalies)) {
+    const lines = histories.flatMap(({ anomalies, record: { dataSet } }) =>
+      (anomalies ?? []).map((anomaly) => ({ ...anomaly, dataSet })),
+    )
+    await writeLines(join(folder.path, 'anomalies.ndjson'), lines)
+  }
+  const changed = await folder.close()
+  await restoreLineFiles(folder.path, changed, record)
+  for (const name of changed)
+    note(`${name} was modified during the drill and has been rewritten from the collected data`)
+  await saveResults(folder.path, record, journal, world)
+  return journal
+}
+
+/** If a host was lost, discards the state of the world and any incomplete final reads, which would look like damage. */
+async function performOnHosts(run: Run): Promise<Outcome> {
+  const [outcome, ofHosts] = await run.hosts.during(() => perform(run))
+  const evidence = { ...outcome.evidence, ...ofHosts }
+  if (!run.hosts.signal.aborted) return { ...outcome, evidence }
+  const reasons = new Set([messageOf(run.hosts.signal.reason), ...outcome.interruptions])
+  const finalStates = outcome.finalStates.map(({ world: _world, ...state }) =>
+    state.readFailures?.length === 0 ? state : unread,
+  )
+  return { ...outcome, evidence, finalStates, interruptions: [...reasons] }
+}
+
+async function perform(run: Run): Promise<Outcome> {
+  const conducted = await conductMonitored(run)
+  const context = { ...run.options, signal: run.signal }
+  const { runbook } = run.options.loaded
+  const observed = { faults: run.steps.faults, events: run.collector.events, evidence: conducted.evidence }
+  const { restarts, ...repair } = await repairApps(context, runbook, observed)
+  const outcome = await inspectDataSets(run, { ...conducted, evidence: { ...conducted.evidence, restarts } })
+  const evidence = { ...outcome.evidence, ...(await returnLostRegions(run)) }
+  const record = { ...run.header, ...dataSetRecordsOf(run, [], evidence)[0]! }
+  const later = await restartAffectedServices(context, record, repair)
+  return { ...outcome, ...repair, evidence: { ...evidence, restarts: [...restarts, ...later] } }
+}
+
+async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>): Promise<Outcome> {
+  const { loads } = run.collector
+  const { world, progress } = run.options
+  const isInterrupted = conducted.interruptions.length > 0
+  let finalStates: readonly InspectedState[] = []
+  try {
+    throwIfInterrupted(run.signal)
+    finalStates = await Array.fromAsync(loads, (load, index) => {
+      const labelled: Progress = { step: (title, work) => progress.step(`${title}: ${load.dataSet.name}`, work) }
+      return inspectFinalState(load, {
+        ...run,
+        world,
+        readFinalState: run.baselines[index]!.readFinalState,
+        lostRegions: lostRegionsOf(world.topology, run.steps.faults),
+        progress: loads.length === 1 ? progress : labelled,
+      })
+    })
+    throwIfInterrupted(run.signal)
+  } catch (error) {
+    if (!isInterrupted) return { ...conducted, finalStates, interruptions: [describeInterruption(error)] }
+  }
+  return { ...conducted, finalStates }
+}
+
+async function conductMonitored(run: Run): Promise<ExecutionResult & Pick<Outcome, 'stalls'>> {
+  const monitor = new StallMonitor(run.collector.clock)
+  monitor.start()
+  using endpoints = new EndpointMonitor(run.options.world, run.collector)
+  const { collector, folder, options } = run
+  const { world, progress, loaded } = options
+  using resources = new DisposableStack()
+  const readStalls = () => [...monitor.spans(), ...endpoints.offline]
+  const checkpoints = resources.use(loaded.runbook.isResumable && new Checkpoints(run, readStalls))
+  async function onLoadStarted(): Promise<void> {
+    await checkpoints?.start()
+    const addNote = (text: string, atNs: bigint) => void collector.note('note', world.redact(text), {}, atNs)
+    resources.use(await progress.display?.open(folder.path, addNote))
+  }
+  try {
+    const result = await executeDrill(run, onLoadStarted)
+    await monitor.stop()
+    await checkpoints?.finish(result)
+    return { ...result, stalls: readStalls() }
+  } finally {
+    await monitor.stop()
+    await Promise.allSettled(run.observations.map(async (observation) => observation.stop?.()))
+  }
+}

@@ -1,0 +1,40 @@
+// Verifies recorded operations against the sequence numbers, times and kinds that the drill's seed generates.
+import { isMix } from '#schema/load/http-template.ts'
+import { arrivals, type Arrival } from '#util/arrivals.ts'
+import { createLoadPlan } from '#plan/load/load-plan.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+
+/** Maximum time for which a client keeps sending after the load ends. */
+const stopGraceNs = 10_000_000_000n
+
+/** Returns a message for each client area whose planned count or operations do not match the seed. */
+export function findSeedMismatches({ load, runbook, drill, seed, operations }: DrillRecord): readonly string[] {
+  if (load === null) return []
+  const plan = createLoadPlan(runbook, drill, seed, load.fromNs)
+  const byArea = Map.groupBy(
+    operations.filter(({ probe }) => !probe),
+    ({ area }) => area,
+  )
+  const hasRandomKinds = !isMix(runbook.topology.requests)
+  return runbook.load.from.flatMap((area) => {
+    const generated: Arrival[] = []
+    for (const arrival of arrivals(runbook.topology, plan, area)) {
+      if (load.fromNs + arrival.offsetNs >= load.toNs + stopGraceNs) break
+      generated.push(arrival)
+    }
+    const inLoad = generated.filter(({ offsetNs }) => load.fromNs + offsetNs < load.toNs).length
+    const planned = load.areas[area]?.planned
+    const others = (byArea.get(area) ?? []).filter(({ seq, intendedNs, kind }) => {
+      const arrival = generated[seq]
+      // A client turns a read into a write if it has no key to read yet.
+      const isOther = arrival === undefined || (hasRandomKinds && arrival.kind === 'write' && kind === 'read')
+      return isOther || BigInt(intendedNs) !== load.fromNs + arrival.offsetNs
+    })
+    const mismatches: string[] = []
+    if (planned !== undefined && planned !== inLoad)
+      mismatches.push(`record.json says ${planned} operations were planned, but the seed generates ${inLoad}`)
+    if (others.length > 0)
+      mismatches.push(`${others.length} operations do not match the seed, starting with number ${others[0]?.seq}`)
+    return mismatches.map((mismatch) => `${area}: ${mismatch}`)
+  })
+}

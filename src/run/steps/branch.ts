@@ -1,0 +1,79 @@
+import type { AwaitedEvent, Runbook, SingleStep } from '#schema/runbook/runbook.ts'
+import { type LeafStep, methodLeaves } from '#schema/runbook/runbook-steps.ts'
+import { messageOf } from '#util/errors.ts'
+import { Interrupted, throwIfInterrupted } from '#util/wait.ts'
+import type { Baseline } from './awaited-events.ts'
+
+/** State of one sequence of steps. `wait-for` considers only events after the branch's latest disturbance. */
+export interface Branch {
+  signal: AbortSignal
+  /** During a rollback, a command is skipped if its target region is already primary. */
+  readonly rollingBack: boolean
+  /**
+   * The state before the latest operator command or run of consecutive faults. The first fault of a run can trigger a
+   * failover before the last one is injected.
+   */
+  before: Baseline
+  /** Time of the latest fault, operator command or custom step. */
+  disturbedNs: bigint
+  /** True if the previous step was a fault. */
+  followsFault: boolean
+  /** True from a disturbance until a heal or an awaited recovery. A custom step in that period keeps `before`. */
+  isUnsettled: boolean
+}
+
+/** Updates the main branch after its parallel copies have ended. */
+function joinBranches(main: Branch, copies: readonly Branch[]): void {
+  const disturbed = copies.filter((copy) => copy.disturbedNs > main.disturbedNs)
+  const [first] = disturbed.toSorted((left, right) => (left.before.atNs < right.before.atNs ? -1 : 1))
+  if (first !== undefined) main.before = first.before
+  for (const { disturbedNs } of disturbed) if (disturbedNs > main.disturbedNs) main.disturbedNs = disturbedNs
+  main.followsFault = copies.every((copy) => copy.followsFault)
+  main.isUnsettled = disturbed.some((copy) => copy.isUnsettled) || copies.every((copy) => copy.isUnsettled)
+}
+
+/** Skips the remaining method steps. The drill still rolls back, heals and reports. */
+export class StepFailed extends Error {
+  override readonly name = 'StepFailed'
+}
+
+/** Events that require an earlier fault or operator command. */
+export const requiresDisturbance: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
+/** Events that show that the stack has finished reacting to a disturbance. */
+export const settling: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'steady', 'resynced', 'home-primary'])
+
+/**
+ * If a branch fails, the others continue, because they may repair what it broke. A denied approval, Ctrl-C, an
+ * abort condition or a failed heal stops all branches.
+ */
+export async function runParallel(
+  branches: readonly (readonly LeafStep[])[],
+  main: Branch,
+  perform: (leaf: LeafStep, branch: Branch) => Promise<void>,
+): Promise<void> {
+  throwIfInterrupted(main.signal)
+  const failures: unknown[] = []
+  const stopping = new AbortController()
+  const signal = AbortSignal.any([main.signal, stopping.signal])
+  const copies = branches.map((): Branch => ({ ...main, signal }))
+  await Promise.all(
+    branches.map(async (leaves, index) => {
+      try {
+        for (const leaf of leaves) await perform(leaf, copies[index]!)
+      } catch (error) {
+        failures.push(error)
+        if (error instanceof Interrupted) stopping.abort(error)
+      }
+    }),
+  )
+  joinBranches(main, copies)
+  const interrupted = failures.find((each) => each instanceof Interrupted)
+  if (interrupted !== undefined) throw interrupted
+  if (failures.length > 0) throw new StepFailed(failures.map(messageOf).join('; '))
+}
+
+/** A heal is skipped together with its fault. */
+export function whySkipped({ skipped, heal }: SingleStep, runbook: Runbook): string | undefined {
+  if (skipped !== undefined || heal === undefined) return skipped
+  return methodLeaves(runbook).find(({ step }) => step.fault?.id === heal)?.step.skipped
+}

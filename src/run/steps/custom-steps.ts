@@ -1,0 +1,229 @@
+// Executes `exec`, `http` and `start` steps.
+import { spawn } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { constants } from 'node:os'
+import { stripVTControlCharacters } from 'node:util'
+import { crc32 } from 'node:zlib'
+import { getGlobalDispatcher } from 'undici'
+import { checkContainersRunning, inspectContainers } from '#chaos/proof/containers.ts'
+import { formatMs } from '#schema/values.ts'
+import { type Chooser, createChoosers, resolveService } from '#plan/runbook/role-targets.ts'
+import { readRoles } from '#plugins/registry.ts'
+import type { ExecSpec, HttpSpec, StartSpec } from '#schema/runbook/custom-steps.ts'
+import { loadHostConfig } from '#util/config.ts'
+import { quoteOutput } from '#util/quoted-output.ts'
+import { type HttpResponse, sendHttpRequest } from '#util/http.ts'
+import { maxOutputBytes } from '#util/output-limit.ts'
+import { messageOf, refuseExternal } from '#util/errors.ts'
+import { createRandom } from '#util/random.ts'
+import { pause, throwIfInterrupted } from '#util/wait.ts'
+import { killProcessGroup } from '#world/host/detached.ts'
+import { listServices } from '#world/registry.ts'
+import { type ContainerWorld, hasContainers, type RunningWorld } from '#world/running-world.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
+import type { Redact } from '#util/secrets.ts'
+import { readPrimaries } from './primaries.ts'
+
+const healthPollMs = 250
+const maxCapturedLength = 1_000_000
+const maxRecordedLength = 2000
+/** Lower streams of the seed generate the load. */
+const targetStream = 100
+
+export interface TargetScope {
+  readonly world: RunningWorld
+  readonly choose: Chooser
+}
+
+/** Each step has its own random numbers, so that the timing of parallel branches does not change the targets. */
+export function createTargetScopes({
+  world,
+  seed,
+  targetChoice,
+}: Readonly<{ world: RunningWorld; seed: number; targetChoice?: number | undefined }>): (at: string) => TargetScope {
+  const chooserOf = createChoosers(targetChoice)
+  return (at) => ({ world, choose: chooserOf(createRandom((seed ^ crc32(at)) >>> 0, targetStream)) })
+}
+
+/** A step whose target is resolved, so that the lookup does not count towards its duration. */
+export interface CustomStep {
+  readonly target: string
+  readonly withinMs: number
+  /** Resolves with the violated expectation, or null. */
+  run(setOutput: (text: string) => void, signal: AbortSignal): Promise<string | null>
+  /** Ends whatever `run` has left running. */
+  cancel?(): Promise<void>
+}
+
+/** Docker cannot stop an exec (moby/moby issue 9098), so find its processes by a variable that they all inherit. */
+const killByVariable = 'for _ in 1 2; do kill -KILL $(grep -lsxzF -- "$1" /proc/[0-9]*/environ | cut -d/ -f3); done'
+
+/** Validation refuses these steps for an external system. */
+function containersOf({ world }: TargetScope): ContainerWorld {
+  return hasContainers(world) ? world : refuseExternal('this step')
+}
+
+/** @throws TargetUnresolved */
+async function findContainer({ world, choose }: TargetScope, name: string): Promise<Target> {
+  const { topology } = world
+  // The host of a URL is always lower-case.
+  const matches = (each: string): boolean => each.toLowerCase() === name.toLowerCase()
+  // A sidecar has the host name of the service whose network it shares.
+  const named = listServices(topology)
+    .toSorted((left, right) => Number(matches(right.service)) - Number(matches(left.service)))
+    .find((each) => each.kind === 'stack' && [targetName(each), each.hostname].some(matches))
+  return named ?? resolveService(topology, name, await readRoles(world), choose)
+}
+
+/** @throws TargetUnresolved */
+export async function prepareExec(
+  scope: TargetScope,
+  { command, in: name, within, expect, restore }: ExecSpec,
+): Promise<CustomStep> {
+  const argv = typeof command === 'string' ? ['sh', '-c', command] : command
+  const container = name === undefined ? null : await findContainer(scope, name)
+  const primaries = container === null ? await readPrimaries(scope.world) : []
+  const primary = primaries.length === 1 ? primaries[0] : undefined
+  const variables = {
+    FIREDRILL_WORLD: scope.world.name,
+    FIREDRILL_PRIMARY: primary?.service ?? '',
+    FIREDRILL_PRIMARY_REGION: primary?.site ?? '',
+  }
+  const needsCopy = restore && container !== null && (await checkContainersRunning(scope.world, [container])) !== null
+  const runIn = (target: Target, signal: AbortSignal) =>
+    needsCopy
+      ? containersOf(scope).execInCopy(target, argv, within, signal)
+      : containersOf(scope).exec(target, argv, within, [marker])
+  const marker = `FIREDRILL_STEP=${randomUUID()}`
+  let hasExited = false
+  const cancel = async (): Promise<void> => {
+    if (container !== null && !needsCopy && !hasExited)
+      await containersOf(scope).execWithTools(container, ['bash', '-c', killByVariable, 'bash', marker])
+  }
+  const run: CustomStep['run'] = async (setOutput, signal) => {
+    let output = ''
+    const capture = (text: string): void => setOutput((output = (output + text).slice(-maxCapturedLength)))
+    const result = container === null ? null : await runIn(container, signal)
+    hasExited = true
+    if (result !== null) capture(result.stdout + result.stderr)
+    const exitCode = result?.exitCode ?? (await runOnHost(argv, variables, capture, signal))
+    if (exitCode !== expect['exit-code']) return `the exit code was ${exitCode} instead of ${expect['exit-code']}`
+    return output.includes(expect.output ?? '') ? null : `the output does not contain "${expect.output}"`
+  }
+  return { target: container === null ? 'the host' : targetName(container), withinMs: within, run, cancel }
+}
+
+/** @throws TargetUnresolved */
+export async function prepareStart(scope: TargetScope, { service, within }: StartSpec): Promise<CustomStep> {
+  const world = containersOf(scope)
+  const target = await findContainer(scope, service)
+  const run: CustomStep['run'] = async (setOutput, signal) => {
+    await world.start([target], 'normal')
+    for (;;) {
+      const [facts] = await inspectContainers(world, [target])
+      if (facts?.state === 'running' && (facts.health ?? 'healthy') === 'healthy') return null
+      if (facts?.state === 'exited') {
+        setOutput(await world.logs(target, 20))
+        return `the container exited with status ${facts.exitCode}`
+      }
+      await pause(healthPollMs, signal)
+    }
+  }
+  return { target: targetName(target), withinMs: within, run }
+}
+
+/** Runs the command in its own process group, which is killed when the command, the step or this process ends. */
+async function runOnHost(
+  [program = '', ...args]: readonly string[],
+  variables: Readonly<Record<string, string>>,
+  capture: (text: string) => void,
+  signal: AbortSignal,
+): Promise<number> {
+  const env = { ...loadHostConfig().environment, ...variables }
+  const child = spawn(program, args, { env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
+  const streams = [child.stdout, child.stderr].map((stream) => stream.setEncoding('utf8').on('data', capture))
+  const killGroup = (): void => killProcessGroup(child)
+  child.once('exit', killGroup)
+  process.once('exit', killGroup)
+  try {
+    await once(child, 'close', { signal })
+    return child.exitCode ?? 128 + constants.signals[child.signalCode ?? 'SIGKILL']
+  } finally {
+    killGroup()
+    process.off('exit', killGroup)
+    for (const stream of streams) stream.destroy()
+  }
+}
+
+/** @throws TargetUnresolved */
+export async function prepareRequest(
+  scope: TargetScope,
+  { url, method, headers, json }: Pick<HttpSpec, 'url' | 'method' | 'headers' | 'json'>,
+  timeoutMs: number,
+): Promise<{ readonly target: string; readonly send: () => Promise<HttpResponse> }> {
+  const { protocol, host, hostname, port, pathname, search } = new URL(url)
+  const stated = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]))
+  const request = {
+    method,
+    protocol,
+    authority: host,
+    path: pathname + search,
+    headers: { host, ...stated },
+    body: json,
+    timeoutMs,
+  }
+  if (scope.world.topology.external)
+    return { target: host, send: () => sendHttpRequest(getGlobalDispatcher(), request, timeoutMs, maxOutputBytes) }
+  const target = targetName(await findContainer(scope, hostname))
+  const authority = `${target}:${port || 80}`
+  return { target, send: () => scope.world.gateway.request({ ...request, authority, name: authority }) }
+}
+
+/** Returns the violated expectation, or null. */
+export function checkResponse({ status, body }: HttpResponse, expect: HttpSpec['expect']): string | null {
+  const isExpected = expect.status === undefined ? status >= 200 && status < 300 : status === expect.status
+  if (!isExpected) return `the status was ${status} instead of ${expect.status ?? '2xx'}`
+  return body.includes(expect.body ?? '') ? null : `the response does not contain "${expect.body}"`
+}
+
+/** @throws TargetUnresolved */
+export async function prepareHttp(scope: TargetScope, spec: HttpSpec): Promise<CustomStep> {
+  const { target, send } = await prepareRequest(scope, spec, spec.within)
+  const run: CustomStep['run'] = async (setOutput) => {
+    const response = await send()
+    setOutput(response.body)
+    return checkResponse(response, spec.expect)
+  }
+  return { target, withinMs: spec.within, run }
+}
+
+/**
+ * Runs the step until its time limit or `signal`. Returns the end of its output, and the reason if it failed.
+ * @throws Interrupted if `signal` was aborted before the step started
+ */
+export async function runCustomStep(
+  step: CustomStep,
+  redact: Redact,
+  signal: AbortSignal,
+): Promise<{ readonly output: string; readonly failed: string | null }> {
+  throwIfInterrupted(signal)
+  const finished = new AbortController()
+  const either = AbortSignal.any([signal, finished.signal])
+  let output = ''
+  const timeout = pause(step.withinMs, either).then(() => `timed out after ${formatMs(step.withinMs)}`)
+  let failed = await Promise.race([timeout, step.run((text) => (output = text), either)]).catch(messageOf)
+  finished.abort()
+  await step.cancel?.().catch((error: unknown) => {
+    failed = `${failed}; the command could not be stopped: ${messageOf(error)}`
+  })
+  // Redact first, because truncation could split a password.
+  output = redact(stripVTControlCharacters(output)).trim().slice(-maxRecordedLength)
+  return { output, failed: failed === null ? null : redact(failed) }
+}
+
+/** One line with the result of a step and the end of its output. */
+export function summarizeCustomStep(target: string, output: string, failed: string | null): string {
+  const excerpt = output.replaceAll(/[\s\p{Cc}]+/gu, ' ').slice(-200)
+  return `${failed ?? 'completed'} on ${target}${excerpt === '' ? '' : `: ${quoteOutput(excerpt)}`}`
+}

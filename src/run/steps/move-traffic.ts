@@ -1,0 +1,37 @@
+// Executes `shift-traffic`, `drain` and `undrain`, for runbook steps and for the command line.
+import { describeStack } from '#plugins/registry.ts'
+import { commandProblem } from '#plan/checks/capabilities.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { targetName } from '#schema/topology/service.ts'
+import { newestOverrides, readAgents, writeOverrides } from '#world/steering/traffic.ts'
+import { routesWrites } from '#schema/steering/settings.ts'
+import * as commands from '#schema/steering/commands.ts'
+
+/**
+ * Resolves once the agents have accepted, which is before DNS clients have moved.
+ * @param beforeSend called after validation, just before the first agent can act
+ * @returns the resulting overrides, and a summary that names any agent that missed them
+ * @throws EnvironmentError if the command is invalid or no agent accepts it
+ */
+export async function moveTraffic(
+  world: RunningWorld,
+  command: commands.TrafficCommand,
+  beforeSend?: () => Promise<unknown>,
+): Promise<{ readonly overrides: commands.Overrides; readonly summary: string }> {
+  const agents = await readAgents(world)
+  const before = newestOverrides(agents)
+  const problem = commandProblem(world.topology, before, command)
+  if (problem !== null) throw new EnvironmentError(problem)
+  const overrides = commands.applyCommand(before, command)
+  await beforeSend?.()
+  const missed = await writeOverrides(world, agents, overrides)
+  const silent = `${missed.map(targetName).join(', ')} did not respond`
+  if (missed.length === agents.length)
+    throw new EnvironmentError(`cannot move traffic: ${silent}. Run ./firedrill fault heal --world ${world.name}`)
+  const parts = [commands.describeOverrides(overrides) || 'no traffic overrides remain']
+  if (routesWrites(world.topology, describeStack(world.topology).hasEpochs))
+    parts.push('only reads move, because writes follow the primary')
+  if (missed.length > 0) parts.push(`${silent} and may keep the old overrides until the next command or heal`)
+  return { overrides, summary: parts.join('; ') }
+}

@@ -1,0 +1,59 @@
+// Live status of a running step, for display only.
+import type { WorldClock } from '#observe/world-clock.ts'
+import type { Operation } from '#schema/load/operation.ts'
+import type { SingleStep } from '#schema/runbook/runbook.ts'
+import type { DataSetLoad } from '#observe/requests/data-set-load.ts'
+import type { StepStatus } from '#plugins/progress.ts'
+import type { Sample } from '#schema/record/sample.ts'
+import type { CountedAreas } from './isolation.ts'
+
+const windowMs = 3000
+/** Operations are fetched at least every two seconds, so an area that was not read for this long is unreachable. */
+const staleAfterMs = 5000
+
+type StatusSource = Pick<
+  DataSetLoad,
+  'runbook' | 'operations' | 'fromNs' | 'endedSince' | 'areasRead' | 'readAgoMs' | 'readers'
+>
+
+/** Returns a function that reads the current status of a step that starts now. */
+export function trackStepStatus(
+  step: Pick<SingleStep, 'hold' | 'wait-for' | 'exec' | 'http' | 'start'>,
+  position: string,
+  source: StatusSource,
+  clock: Pick<WorldClock, 'estimate'>,
+  latestSample: () => Sample | undefined,
+  counted: CountedAreas,
+): () => StepStatus {
+  const startMs = performance.now()
+  const limitMs = step.hold ?? (step['wait-for'] ?? step.exec ?? step.http ?? step.start)?.within
+  return () => {
+    // For the next call. At the collector's pace, an outage would appear two seconds late.
+    for (const reader of source.readers.values()) reader.read().catch(() => {})
+    const [nowNs, agesMs] = [clock.estimate(), source.areasRead(staleAfterMs).map((area) => source.readAgoMs([area]))]
+    // The window cannot end at the latest operation, because none completes while all requests hang.
+    const readNs = nowNs === null || agesMs.length === 0 ? null : nowNs - BigInt(Math.round(Math.min(...agesMs) * 1e6))
+    const ended = readNs === null ? [] : source.endedSince(readNs - BigInt(windowMs * 1e6))
+    const areas = counted(source.runbook.load.from)
+    const recent = ended.filter(({ area }) => areas.includes(area))
+    const succeeded = recent.filter(({ outcome }) => outcome === 'ok')
+    return {
+      position,
+      remainingMs: limitMs === undefined ? null : Math.max(0, limitMs - (performance.now() - startMs)),
+      primaries: (latestSample()?.members ?? []).flatMap(({ role, service }) => (role === 'primary' ? service : [])),
+      sinceAckMs: readNs === null || source.runbook.load.reads === 1 ? null : Number(readNs - lastAckNs(source)) / 1e6,
+      successRate: recent.length === 0 ? null : succeeded.length / recent.length,
+    }
+  }
+}
+
+const isAck = ({ kind, outcome }: Operation): boolean => kind === 'write' && outcome === 'ok'
+
+/** Areas are fetched separately, so the last write in the list may not be the latest. */
+function lastAckNs(source: StatusSource): bigint {
+  const listedNs = BigInt(source.operations.findLast(isAck)?.doneNs ?? source.fromNs)
+  return source
+    .endedSince(listedNs)
+    .filter(isAck)
+    .reduce((latest, { doneNs }) => (BigInt(doneNs) > latest ? BigInt(doneNs) : latest), listedNs)
+}

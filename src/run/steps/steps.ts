@@ -1,0 +1,508 @@
+// Executes a runbook's method and rollback, and records the start and end time of each step.
+import { requireNoUnhealedFault } from '#chaos/unhealed.ts'
+import type { ExecutedStep } from '#judge/measure/record.ts'
+import {
+  branchesOf,
+  type LeafStep,
+  methodLeaves,
+  rollbackLeaves,
+  trafficCommandOf,
+} from '#schema/runbook/runbook-steps.ts'
+import { formatMs } from '#schema/values.ts'
+import { policy } from '#judge/policy.ts'
+import {
+  describeMembers,
+  hasRole,
+  resolveAction,
+  resolveTarget,
+  resolveTraffic,
+  TargetUnresolved,
+} from '#plan/runbook/role-targets.ts'
+import { backupWaitMs } from '#plan/runbook/duration.ts'
+import { kindOf, titleOf } from '#schema/runbook/titles.ts'
+import { dataSetsOf, readRoles, stackOfWorld } from '#plugins/registry.ts'
+import type { FaultSpec } from '#schema/faults/faults.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import type { ActionSpec, AwaitedEvent } from '#schema/runbook/runbook.ts'
+import type { Overrides, TrafficCommand } from '#schema/steering/commands.ts'
+import { isRegion } from '#schema/topology/layout.ts'
+import type { Failure } from '#schema/record/evidence.ts'
+import { messageOf } from '#util/errors.ts'
+import { Interrupted, pause, throwIfInterrupted } from '#util/wait.ts'
+import { convergeOverrides } from '#world/steering/traffic.ts'
+import type { OperatorCommand } from '#plugins/stack.ts'
+import { canChangeState } from '#schema/topology/external.ts'
+import { belongsTo } from '#schema/topology/data-set.ts'
+import type { Note } from '#plugins/progress.ts'
+import { redactStep } from '#record/redaction.ts'
+import { startBurst } from '#observe/requests/load.ts'
+import { LiveJudge } from '../live-judge.ts'
+import { AwaitedEvents } from './awaited-events.ts'
+import { waitForBaseline } from './baseline.ts'
+import { type Branch, requiresDisturbance, runParallel, settling, StepFailed, whySkipped } from './branch.ts'
+import { type Changes, lastChangeNs } from './changes.ts'
+import { asTakenBy, type CommandProgress, mayHaveMoved, type PendingCommand } from './command-progress.ts'
+import {
+  createTargetScopes,
+  type CustomStep,
+  prepareExec,
+  prepareHttp,
+  prepareStart,
+  runCustomStep,
+  summarizeCustomStep,
+} from './custom-steps.ts'
+import { type CountedAreas, trackIsolation } from './isolation.ts'
+import { LiveFaults } from './live-faults.ts'
+import { confirmManualStep } from './manual-step.ts'
+import { moveTraffic } from './move-traffic.ts'
+import { trackStepStatus } from './step-status.ts'
+import type { StepsContext } from './steps-context.ts'
+import { SurvivorReader } from './survivors.ts'
+import { explainRedundancy } from './primaries.ts'
+
+export class StepRunner {
+  readonly countedAreas: CountedAreas
+  readonly liveFaults: LiveFaults
+  readonly judge: LiveJudge
+  readonly survivors: SurvivorReader
+  readonly scopeOf: ReturnType<typeof createTargetScopes>
+  readonly #context: StepsContext
+  readonly #events: AwaitedEvents
+  /** When each command or custom step was sent. The steady-state check before it takes seconds. */
+  readonly #startedNs = new Map<string, bigint>()
+  readonly #commands = new Map<string, Pick<ExecutedStep, 'command' | 'traffic' | 'confirmedBy'>>()
+  readonly #taken = new Map<string, ExecutedStep>()
+  readonly #pendingCommands: PendingCommand[] = []
+  /** Progress of each operator command, by step path and then by data set. */
+  readonly #commandProgress = new Map<string, ReadonlyMap<string, CommandProgress>>()
+  #firstDisturbedNs: bigint | null = null
+  /** The result of the traffic steps so far. They queue on it, because each modifies the overrides of the last. */
+  #overrides: Promise<Overrides | null> = Promise.resolve(null)
+  /** State of the method's main branch. The rollback inherits it, so that it can wait for effects of the method. */
+  readonly #main: Branch
+
+  constructor(context: StepsContext) {
+    const { world, collector } = context
+    this.#context = context
+    this.scopeOf = createTargetScopes(context)
+    this.liveFaults = new LiveFaults({ ...this.#context, beforeHeal: (id) => this.judge.readBeforeHeal(id) })
+    this.survivors = new SurvivorReader(world, collector, () => this.faults)
+    this.countedAreas = trackIsolation(context.runbook, collector.loads[0], () => this.liveFaults.isolating)
+    this.judge = new LiveJudge({ ...context, steps: this, lastChangeNs: () => lastChangeNs(this.changes) })
+    this.#events = new AwaitedEvents(world, collector, this.countedAreas, this.judge)
+    const before = { epochs: context.epochsBefore, primaries: [], atNs: 0n }
+    const signal = AbortSignal.any([context.signal, this.liveFaults.healFailed])
+    this.#main = { signal, before, disturbedNs: 0n, isUnsettled: false, rollingBack: false, followsFault: false }
+  }
+
+  get faults(): readonly FaultRecord[] {
+    return this.liveFaults.records
+  }
+
+  /** The executed steps for one data set, by start time. A command that did not apply to it has `action: null`. */
+  takenFor(dataSet: string): readonly ExecutedStep[] {
+    const isOnlyOne = this.#context.collector.loads.length === 1
+    return [...this.#taken.values()]
+      .map((step) => (isOnlyOne ? step : asTakenBy(dataSet, step, this.#commandProgress.get(step.at))))
+      .toSorted((left, right) => (BigInt(left.fromNs) < BigInt(right.fromNs) ? -1 : 1))
+  }
+
+  /** @throws StepFailed, Interrupted */
+  async method(provider?: { conduct(signal: AbortSignal): Promise<void> }): Promise<void> {
+    const { runbook, progress, leadInMs } = this.#context
+    const { signal } = this.#main
+    if (leadInMs !== undefined) await pause(leadInMs, signal)
+    const backupMs = backupWaitMs(runbook)
+    if (backupMs > 0)
+      await progress.step(`Wait ${formatMs(backupMs)} for a backup of the marker keys`, () => pause(backupMs, signal))
+    if (provider !== undefined) return await provider.conduct(signal)
+    const leaves = methodLeaves(runbook)
+    for (const [index, step] of runbook.method.entries()) {
+      const branches = branchesOf(step, ['method', index])
+      const leaf = leaves.find((each) => each.at === `method[${index}]`)
+      if (branches.length > 0) await runParallel(branches, this.#main, this.#perform.bind(this))
+      else if (leaf !== undefined) await this.#perform(leaf, this.#main)
+    }
+    throwIfInterrupted(signal)
+  }
+
+  /** Executes a step of a game day. One that fails without any effect leaves no trace. @throws StepFailed, Interrupted */
+  async perform(leaf: LeafStep): Promise<void> {
+    const { at, step, before } = leaf
+    if (step.fault !== undefined && before?.fault === undefined) this.#main.followsFault = false
+    const earlier = { branch: { ...this.#main }, firstNs: this.#firstDisturbedNs }
+    try {
+      await this.#perform(leaf, this.#main)
+    } catch (error) {
+      if (this.#mayHaveActed(leaf, error)) throw error
+      for (const byStep of [this.#taken, this.#startedNs]) byStep.delete(at)
+      Object.assign(this.#main, earlier.branch)
+      this.#firstDisturbedNs = earlier.firstNs
+      throw error
+    }
+  }
+
+  #mayHaveActed({ at, step }: LeafStep, error: unknown): boolean {
+    if (step.fault !== undefined) return this.faults.some(({ id }) => id === step.fault?.id)
+    if (step.action === undefined) return trafficCommandOf(step) === undefined || this.#startedNs.has(at)
+    return mayHaveMoved(this.#commandProgress.get(at), error as Error)
+  }
+
+  /** Records a step that a person has taken with their own tools. */
+  observe({ at, step }: LeafStep, atNs: bigint): void {
+    const times = { fromNs: `${atNs}`, toNs: `${atNs}` }
+    this.#taken.set(at, { at, title: titleOf(step), kind: kindOf(step), ...times, failed: null, action: null })
+    if (step.fault !== undefined) this.liveFaults.adopt(step.fault, atNs)
+    if (step.heal !== undefined) this.liveFaults.acceptRepair(step.heal, atNs)
+    if ((step.fault ?? step.start) === undefined) return
+    this.#firstDisturbedNs ??= atNs
+    this.#main.disturbedNs = atNs
+  }
+
+  wasTaken({ at }: LeafStep): boolean {
+    return this.#taken.has(at)
+  }
+
+  /** Returns a function that lists the unmet conditions of an event since the latest fault or command. */
+  checkFor(event: AwaitedEvent): () => Promise<readonly string[]> {
+    return this.#events.checkFor(event, this.#main.before, this.#main.disturbedNs)
+  }
+
+  /** @throws StepFailed without a steady state; Interrupted */
+  async waitForBaseline(note: Note, signal = this.#main.signal): Promise<void> {
+    const problem = await waitForBaseline(this.#context, this.judge, signal, note)
+    if (problem !== null) throw new StepFailed(problem)
+  }
+
+  /**
+   * Attempts every rollback step, regardless of earlier failures and of Ctrl-C.
+   * @param lost aborted when the world lock is lost
+   */
+  async rollback(lost: AbortSignal = new AbortController().signal): Promise<readonly Failure[]> {
+    const { runbook, collector, hosts } = this.#context
+    const branch: Branch = { ...this.#main, signal: lost, rollingBack: true, followsFault: false }
+    const failures: Failure[] = []
+    for (const leaf of rollbackLeaves(runbook)) {
+      // After the loss of a host, skip the steps that would only wait for it.
+      const waits = (leaf.step.hold ?? leaf.step['wait-for'] ?? leaf.step.action) !== undefined
+      branch.signal = waits ? AbortSignal.any([lost, hosts.signal]) : lost
+      await this.#perform(leaf, branch).catch(async (error: unknown) => {
+        // Only the loss of the world lock or of a host interrupts a rollback.
+        if (error instanceof Interrupted) failures.push({ reason: error.message, isSystemAtFault: false })
+        else failures.push(await collector.clock.failureOf(error))
+      })
+    }
+    return failures
+  }
+
+  /** @throws StepFailed, Interrupted */
+  async #perform(leaf: LeafStep, branch: Branch): Promise<void> {
+    const { listener, collector, redact, progress, runbook } = this.#context
+    const { at } = leaf
+    const step = redactStep(leaf.step, redact)
+    const skipped = whySkipped(step, runbook)
+    throwIfInterrupted(branch.signal)
+    const title = branch.rollingBack ? `Rollback: ${titleOf(step)}` : titleOf(step)
+    const fromNs = (await collector.clock.now()).atNs
+    let failed: string | null = null
+    let action = skipped === undefined ? (step.action?.kind ?? null) : null
+    listener.began(at)
+    const [load] = collector.loads
+    const latestSample = () => collector.samples.findLast(belongsTo(load.dataSet.name))
+    const leaves = branch.rollingBack ? rollbackLeaves(runbook) : methodLeaves(runbook)
+    const number = leaves.findIndex((other) => other.at === at) + 1
+    const position = runbook.hasOpenMethod ? 'game day' : `step ${number}/${leaves.length}`
+    const readStatus = trackStepStatus(step, position, load, collector.clock, latestSample, this.countedAreas)
+    if (step.notes !== undefined && skipped === undefined) progress.announce?.(`${title}: ${step.notes}`)
+    try {
+      await progress.step(
+        skipped === undefined ? title : `${title} (skipped)`,
+        async (note) => {
+          const noteBoth: Note = (text) => {
+            note(text)
+            listener.noted(at, text)
+          }
+          if (skipped !== undefined) noteBoth(`skipped: ${skipped}`)
+          else if (await this.#isRedundant(leaf, branch, noteBoth)) action = null
+          else await this.#do(leaf, branch, noteBoth)
+        },
+        readStatus,
+      )
+      if (skipped === undefined) branch.followsFault = step.fault !== undefined
+    } catch (error) {
+      const location = error instanceof TargetUnresolved ? this.#context.locations?.[at] : undefined
+      failed = location === undefined ? messageOf(error) : `${location}: ${messageOf(error)}`
+      throw error instanceof Interrupted ? error : new StepFailed(`${title}: ${failed}`, { cause: error })
+    } finally {
+      const toNs = (await collector.clock.now()).atNs
+      this.#taken.set(at, {
+        at,
+        title: step.hold !== undefined && this.#context.finish?.aborted ? 'Hold until the user ended the drill' : title,
+        kind: step.exec?.['loses-host'] === undefined ? kindOf(step) : 'fault',
+        fromNs: (this.#startedNs.get(at) ?? fromNs).toString(),
+        toNs: toNs.toString(),
+        failed,
+        action,
+        ...this.#commands.get(at),
+        ...(skipped === undefined ? {} : { skipped }),
+      })
+      listener.ended(at, failed, skipped !== undefined)
+    }
+  }
+
+  /** Whether to skip a command whose target is already primary. Applies to rollbacks and single-region failbacks. */
+  async #isRedundant({ at, step }: LeafStep, branch: Branch, note: Note): Promise<boolean> {
+    const { action } = step
+    if (action === undefined) return false
+    const hasOneRegion = this.#context.runbook.topology.regions.length === 1
+    if (!branch.rollingBack && !(action.kind === 'failback' && hasOneRegion)) return false
+    const reason = await explainRedundancy(this.#context.world, await this.#commandOf(at, action))
+    if (reason !== null) note(`skipped: ${reason}`)
+    return reason !== null
+  }
+
+  async #commandOf(at: string, action: ActionSpec): Promise<OperatorCommand> {
+    const { world } = this.#context
+    const dataSets = dataSetsOf(world.topology)
+    const dataSet = dataSets.find(({ name }) => name === action['data-set']) ?? dataSets[0]
+    const roles = action.to === 'standby' ? await readRoles(world, dataSet) : { members: [] }
+    const { to = null } = resolveAction(dataSet.topology, action, roles, this.scopeOf(at).choose)
+    this.#commands.set(at, { command: { kind: action.kind, to } })
+    const { kind, force, outcomes } = action
+    return { kind, to, force, outcomes, acceptDataLoss: action['accept-data-loss'], dataSet: action['data-set'] }
+  }
+
+  /** Waits for all commands with `wait: false`, and extends their steps so that new epochs are attributed to them. */
+  async waitForCommands(): Promise<void> {
+    for (const { at, answered } of this.#pendingCommands) {
+      const { failed, atNs } = await answered
+      const step = this.#taken.get(at)
+      if (step !== undefined) this.#taken.set(at, { ...step, failed, toNs: atNs.toString() })
+    }
+  }
+
+  /** Keeps the load running while a rule is pending. @throws Interrupted */
+  async waitForVerdict(note: Note): Promise<void> {
+    const { signal } = this.#context
+    await this.judge.waitForVerdict({ signal, note })
+  }
+
+  get changes(): Changes {
+    const steps = [...this.#taken.values()]
+    return { faults: this.liveFaults, steps, disturbedNs: this.#main.disturbedNs }
+  }
+
+  /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */
+  async syncTraffic(note: Note, wanted?: Overrides): Promise<void> {
+    const current = await this.#overrides
+    if (current !== null)
+      (await convergeOverrides(this.#context.world, wanted ?? current)).left.forEach((line) => note(line))
+  }
+
+  async #moveTraffic(
+    { at, step }: LeafStep,
+    stated: TrafficCommand<string>,
+    branch: Branch,
+    note: Note,
+  ): Promise<void> {
+    const { world, collector } = this.#context
+    await this.#beforeDisturbance(branch, branch.isUnsettled, note)
+    const isNamed = [stated.from, stated.to ?? stated.from].every((name) => isRegion(world.topology, name))
+    const roles = isNamed ? { members: [] } : await readRoles(world)
+    const command = resolveTraffic({ ...this.scopeOf(at), topology: world.topology, roles }, stated)
+    const { kind, from: region, percent = kind === 'drain' ? 100 : 0 } = command
+    this.#commands.set(at, { traffic: { region, percent } })
+    const begin = async () => this.#startedNs.set(at, await collector.note(kind, titleOf(step), { ...command }))
+    const previous = this.#overrides
+    const moved = previous.then(() => moveTraffic(world, command, begin))
+    this.#overrides = moved.then(({ overrides }) => overrides).catch(() => previous)
+    const { summary } = await moved
+    branch.disturbedNs = await collector.note('answered', summary)
+    note(summary)
+  }
+
+  async #do(leaf: LeafStep, branch: Branch, note: Note): Promise<void> {
+    const { at, step } = leaf
+    const { exec, http, start } = step
+    const traffic = trafficCommandOf(step)
+    if (traffic !== undefined) await this.#moveTraffic(leaf, traffic, branch, note)
+    if (exec !== undefined) await this.#runCustom(leaf, () => prepareExec(this.scopeOf(at), exec), branch, note)
+    if (http !== undefined) await this.#runCustom(leaf, () => prepareHttp(this.scopeOf(at), http), branch, note)
+    if (start !== undefined) await this.#runCustom(leaf, () => prepareStart(this.scopeOf(at), start), branch, note)
+    await this.survivors.beforeStep(leaf, this.#context)
+    if (step.hold !== undefined) {
+      if (step.until === undefined) await this.#hold(step.hold, branch.signal)
+      else if (step.until === 'measured') await this.judge.waitForRules('fault', step.hold, { ...branch, note })
+      else await this.#holdUntilRecovered(step.hold, branch, note)
+    }
+    if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
+    if (step['wait-for'] !== undefined)
+      await this.#waitFor(step['wait-for'].event, step['wait-for'].within, branch, note)
+    if (step.note !== undefined) await this.#context.collector.note('note', this.#context.redact(step.note))
+    if (step.manual !== undefined) await this.#runManual(at, step.manual, branch, note)
+    if (step.action?.wait === true) await this.#runCommand(at, step.action, branch, note)
+    if (step.action?.wait === false) await this.#startCommand(at, step.action, branch, note)
+    if (step.heal !== undefined) {
+      await this.liveFaults.heal(step.heal, note)
+      await this.syncTraffic(note)
+      if (!branch.rollingBack) for (const load of this.#context.collector.loads) await load.raiseRate()
+      this.#events.expectOnset(null)
+      branch.isUnsettled = false
+      if (branch.rollingBack && !this.liveFaults.isKnown(step.heal)) note('skipped: the fault was not injected')
+    }
+  }
+
+  async #hold(ms: number, signal: AbortSignal): Promise<void> {
+    const { finish = signal } = this.#context
+    await pause(ms, AbortSignal.any([signal, finish])).catch(() => throwIfInterrupted(signal))
+  }
+
+  async #holdUntilRecovered(withinMs: number, branch: Branch, note: Note): Promise<void> {
+    const backNs = this.liveFaults.failover?.availableNs ?? undefined
+    await this.#events.holdUntilRecovered(
+      withinMs,
+      { ...branch, note },
+      backNs === undefined ? undefined : BigInt(backNs),
+    )
+  }
+
+  async #runManual(at: string, instruction: string, branch: Branch, note: Note): Promise<void> {
+    const { collector, world, redact } = this.#context
+    const { atNs } = await collector.clock.now()
+    // The person may cause a failover, unless they respond to a fault.
+    if (!branch.isUnsettled) branch.before = await this.#events.readBaseline(branch.before)
+    const confirmedBy = await confirmManualStep(this.#context, redact(instruction), branch.signal)
+    if (confirmedBy === undefined) return note('skipped by --skip-manual')
+    this.#commands.set(at, { confirmedBy })
+    branch.disturbedNs = (await collector.clock.now()).atNs
+    if (world.topology.external) this.#events.expectOnset(atNs, policy.stableRecoveryMs)
+  }
+
+  /** Waits for steady state before the first disturbance, so that results reflect it alone. Records the baseline. */
+  async #beforeDisturbance(branch: Branch, keepsBaseline: boolean, note: Note): Promise<void> {
+    const { collector } = this.#context
+    if (this.#firstDisturbedNs === null && !branch.rollingBack) {
+      await this.waitForBaseline(note, branch.signal)
+      note('')
+      this.#firstDisturbedNs ??= (await collector.clock.now()).atNs
+    }
+    if (!keepsBaseline) branch.before = await this.#events.readBaseline(branch.before)
+    branch.disturbedNs = (keepsBaseline ? await collector.clock.now() : branch.before).atNs
+    branch.isUnsettled = true
+  }
+
+  async #runCustom(
+    { at, step }: LeafStep,
+    prepare: () => Promise<CustomStep>,
+    branch: Branch,
+    note: Note,
+  ): Promise<void> {
+    const { world, collector, redact, hosts } = this.#context
+    const host = step.exec?.['loses-host']
+    await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault, note)
+    // On an external system, a script can cause an outage just like a fault. A rollback repairs, so it always runs.
+    const isLikeFault = world.topology.external !== undefined && !branch.rollingBack
+    if (isLikeFault) await requireNoUnhealedFault(world, branch.signal)
+    const custom = await prepare()
+    await startBurst(world, collector.loads, branch.followsFault)
+    const [kind, title, detail] = [kindOf(step), titleOf(redactStep(step, redact)), { at, target: custom.target }]
+    this.#startedNs.set(at, await collector.note(kind, title, detail))
+    hosts.allowReturn()
+    const verifyLoss = host === undefined ? null : hosts.expectLoss(host, this.#startedNs.get(at)!)
+    const { output, failed } = await runCustomStep(custom, redact, branch.signal)
+    const summary = summarizeCustomStep(custom.target, output, failed)
+    // Writes acked while it ran do not show recovery.
+    branch.disturbedNs = await collector.note(`${kind}-ended`, summary, { ...detail, output })
+    throwIfInterrupted(branch.signal)
+    if (failed !== null) throw new StepFailed(summary)
+    // A cloud API returns before it acts. After an earlier effect, the script may only clean up.
+    if (isLikeFault && (step.http === undefined || canChangeState(step.http)))
+      this.#events.expectOnset(this.#firstDisturbedNs, policy.stableRecoveryMs)
+    if (verifyLoss) branch.disturbedNs = await verifyLoss(branch.signal, note)
+    note(summary)
+  }
+
+  async #inject(at: string, requested: FaultSpec, branch: Branch, note: Note): Promise<void> {
+    await this.#beforeDisturbance(branch, branch.followsFault, note)
+    const { world, choose } = this.scopeOf(at)
+    const roles = hasRole(requested) ? await readRoles(world) : { members: [] }
+    const spec = resolveTarget(world.topology, requested, roles, choose)
+    if (spec.for !== undefined) this.survivors.readBefore(spec.for)
+    if (!spec.background) await startBurst(world, this.#context.collector.loads, branch.followsFault)
+    const members = describeMembers(world.topology, spec.target, roles)
+    const step = { secrets: this.#context.secrets ?? [], job: this.#context.job, signal: branch.signal }
+    const onset = await this.liveFaults.inject(spec, note, requested.target, members, step)
+    // Writes acked during the injection do not show recovery.
+    if (onset !== null) branch.disturbedNs = onset.lastNs
+    if (onset && spec.kind === 'command' && !spec.background) this.#events.expectOnset(onset.firstNs)
+  }
+
+  async #waitFor(event: AwaitedEvent, withinMs: number, branch: Branch, note: Note): Promise<void> {
+    const { collector } = this.#context
+    if (branch.rollingBack && branch.disturbedNs === 0n && requiresDisturbance.has(event))
+      return note('skipped: no fault or operator command could have caused this event')
+    const failure = await this.#events.waitFor(event, withinMs, { ...branch, note })
+    if (failure !== null) throw new StepFailed(failure)
+    if (settling.has(event)) branch.isUnsettled = false
+    note(`reached ${event}`)
+    await collector.note(event, `the harness observed ${event}`)
+  }
+
+  async #startCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
+    const { collector } = this.#context
+    await this.#beforeDisturbance(branch, false, note)
+    const commandSent = Promise.withResolvers<void>()
+    const answer = async (): Promise<{ readonly failed: string | null; readonly atNs: bigint }> => {
+      const failed = await this.#sendCommand(at, action, branch, note, commandSent.resolve)
+        .then(() => null)
+        .catch((error: unknown) => messageOf(error))
+      commandSent.resolve()
+      const atNs = await collector.note(
+        'answered',
+        failed ?? `the ${action.kind} ${action.outcomes === undefined ? 'completed' : 'ended'}`,
+      )
+      return { failed, atNs }
+    }
+    this.#pendingCommands.push({ at, answered: answer() })
+    await commandSent.promise
+  }
+
+  async #runCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
+    await this.#beforeDisturbance(branch, false, note)
+    await this.#sendCommand(at, action, branch, note)
+    branch.isUnsettled = false
+  }
+
+  /** @param onSent called when the command is sent */
+  async #sendCommand(
+    at: string,
+    action: ActionSpec,
+    branch: Branch,
+    note: Note,
+    onSent: () => void = () => {},
+  ): Promise<void> {
+    const { world, collector } = this.#context
+    const stack = stackOfWorld(world)
+    if (stack.operate === undefined)
+      throw new StepFailed(`this stack has no ${action.kind} command; use an exec or http step`)
+    if (action.kind === 'failover') await startBurst(world, collector.loads, branch.followsFault)
+    const progress = new Map<string, CommandProgress>()
+    this.#commandProgress.set(at, progress)
+    this.#startedNs.set(at, branch.disturbedNs)
+    await stack.operate(world, await this.#commandOf(at, action), {
+      signal: branch.signal,
+      report: note,
+      onSend: async (dataSet, to) => {
+        const of = collector.loads.length === 1 ? '' : ` of ${dataSet}`
+        branch.disturbedNs = await collector.note('command', `${action.kind}${of} to ${to ?? 'the best candidate'}`)
+        this.#startedNs.set(at, branch.disturbedNs)
+        progress.set(dataSet, { fromNs: branch.disturbedNs.toString() })
+        onSent()
+      },
+      ended: async (dataSet, failed) => {
+        const toNs = (await collector.clock.now()).atNs.toString()
+        progress.set(dataSet, { ...progress.get(dataSet), toNs, failed })
+      },
+    })
+  }
+}

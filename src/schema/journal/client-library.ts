@@ -1,0 +1,128 @@
+// The knowledge of a client library, the evidence that identifies it, and the resulting advice (docs/reference/diagnosis.md).
+import { z } from 'zod'
+import { lineOfText, textBlock } from '../names.ts'
+import { regularExpression } from './log-patterns.ts'
+
+export const symptom = z.enum([
+  'exited',
+  'hung',
+  'blocking',
+  'old-address',
+  'read-only',
+  'stays-down',
+  'unlimited',
+  'duplicates',
+  'not-optional',
+])
+export type Symptom = z.infer<typeof symptom>
+
+/** It becomes a link, so it may contain nothing that ends one in Markdown. */
+const link = z.string().regex(/^https?:\/\/[^\s<>]+$/, 'expected a URL that starts with https://')
+const packageName = z
+  .string()
+  .regex(
+    /^(npm|pypi|gem|maven|golang|nuget|php|native)\/\S+$/,
+    'expected KIND/NAME, where KIND is npm, pypi, gem, maven, golang, nuget, php or native',
+  )
+
+/** It is printed from the first column, where `::` would be a CI command and three backticks would end a block. */
+const code = textBlock.refine((text) => !/^\s*(::|```)/m.test(text), 'expected no line that starts with :: or ```')
+const versionError = "expected a version in quotes, such as '3.10'"
+const version = z.string(versionError).regex(/^\d+(\.\d+)*$/, versionError)
+
+/** `{{NAME}}` is a timeout in seconds, and `{{NAME_ms}}` the same one in milliseconds. */
+export const placeholder = /\{\{(\w+?)(_ms)?\}\}/g
+
+/** Settings that are safe only in combination, and therefore form one snippet. */
+const remedy = z
+  .strictObject({
+    cures: z.array(symptom).min(1),
+    /** The IDs of the lower libraries with which it works; by default, all. */
+    drivers: z.array(z.string()).min(1).optional(),
+    /** The oldest version of each package with which it works. */
+    since: z.record(packageName, version).default({}),
+    /** Completes "Paste this …". */
+    where: lineOfText,
+    snippet: code,
+    /** A statement to run once on the database. */
+    server: code.optional(),
+    /** `seconds` suits the default limit of `app-recovery`. It changes in proportion to that limit, down to `min`. */
+    timeouts: z.record(z.string(), z.strictObject({ seconds: z.int().min(1), min: z.int().min(1) })).default({}),
+    costs: z.array(textBlock).min(1),
+    docs: link,
+    /** It has passed both a drill and the test for harm under ordinary trouble. */
+    tested: z.boolean().default(false),
+  })
+  .superRefine(({ snippet, server, costs, timeouts }, context) => {
+    for (const [text, name] of [snippet, server, ...costs].join('\n').matchAll(placeholder))
+      if (!Object.hasOwn(timeouts, name!))
+        context.addIssue({ code: 'custom', message: `expected an entry in timeouts for ${text}` })
+  })
+export type Remedy = z.infer<typeof remedy>
+
+export const clientLibrary = z.strictObject({
+  name: lineOfText,
+  databases: z.array(z.string()).min(1),
+  wraps: z.array(z.string()).default([]),
+  recognize: z
+    .strictObject({
+      attributes: z.array(regularExpression).default([]),
+      errors: z.array(regularExpression).default([]),
+      packages: z.array(packageName).default([]),
+    })
+    .refine((signs) => Object.values(signs).flat().length > 0, 'expected attributes, errors or packages'),
+  remedies: z.array(remedy),
+})
+export type ClientLibrary = z.infer<typeof clientLibrary>
+
+/** By ID, which is the name of the file without its extension. */
+export type ClientLibraries = Readonly<Record<string, ClientLibrary>>
+
+/** The reply to POST /stores/SERVICE/clients of a load client. Attributes are `NAME=VALUE`. */
+export const connectedClients = z.object({
+  clients: z.array(z.object({ address: z.string(), attribute: z.string() })).readonly(),
+})
+export type ConnectionAttribute = z.infer<typeof connectedClients>['clients'][number]
+
+/** Read after a failed case, for each service that needs advice. A list that could not be read is empty. */
+export const clientFacts = z.object({
+  service: z.string(),
+  store: z.string(),
+  attributes: z.array(z.string()).readonly(),
+  /** Only those that some library lists. */
+  packages: z.array(z.string()).readonly(),
+  /** By package, if it could be read. Of several copies, the oldest counts. */
+  versions: z.record(z.string(), z.string()).optional(),
+})
+export type ClientFacts = z.infer<typeof clientFacts>
+export type InstalledPackages = Pick<ClientFacts, 'packages' | 'versions'>
+
+/** A remedy with its timeouts filled in. */
+const instructions = z.object({
+  where: z.string(),
+  snippet: code,
+  server: code.nullable(),
+  /** The costs of the settings, the origin of their values, and a warning about retries. */
+  notes: z.array(z.string()).readonly(),
+  docs: link,
+  tested: z.boolean(),
+})
+export type Instructions = z.infer<typeof instructions>
+
+const requirement = z.object({ name: z.string(), minimum: z.string(), installed: z.string().nullable() })
+export type Requirement = z.infer<typeof requirement>
+
+/** A change to a service's client that cures one symptom. It never affects the verdict. */
+export const advice = z.object({
+  services: z.array(z.string()).readonly(),
+  symptom,
+  /** Null if no library was recognized. */
+  library: z.string().nullable(),
+  /** Set if the evidence fits other libraries as well. */
+  isAmbiguous: z.boolean(),
+  /** Null if none is known for this version of the library. */
+  remedy: instructions.nullable(),
+  /** The packages that are too old for a remedy, or whose version could not be read. */
+  requirements: z.array(requirement).readonly(),
+})
+export type Advice = z.infer<typeof advice>

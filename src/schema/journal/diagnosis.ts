@@ -1,0 +1,99 @@
+// The explanation of an incident, and the service logs that it quotes. A diagnosis never affects the verdict.
+import { z } from 'zod'
+import { signedNanoseconds } from '../nanoseconds.ts'
+
+/** One line of logs.ndjson. The text is redacted, limited in length and free of control characters, but untrusted. */
+export const logLine = z.object({
+  /** Docker's timestamp, converted to the world's monotonic clock. */
+  atNs: signedNanoseconds,
+  /** The name that reports use for the container, such as `redis1` or `postgres.a`. */
+  service: z.string(),
+  text: z.string(),
+})
+export type LogLine = z.infer<typeof logLine>
+
+/** A container whose log was requested. */
+export const logSource = z.object({
+  service: z.string(),
+  site: z.string(),
+  /** True for firedrill's own containers, such as the WAN and the load clients. */
+  isTestbed: z.boolean(),
+  /** A sentence that says which lines are missing and why; null if the log is complete. */
+  omitted: z.string().nullable(),
+})
+export type LogSource = z.infer<typeof logSource>
+
+/** A member's first observed role, or a change of it. A member that does not answer is `unreachable`. */
+export const roleChange = z.object({
+  atNs: signedNanoseconds,
+  service: z.string(),
+  region: z.string(),
+  role: z.string(),
+})
+export type RoleChange = z.infer<typeof roleChange>
+
+/** The log line, role change or event on which a statement rests. */
+const evidence = z.object({ atMs: z.number(), service: z.string(), text: z.string() })
+export type Evidence = z.infer<typeof evidence>
+
+/** The event that ends a named phase, in ms from the incident's t0. */
+export interface PhaseEnd extends Evidence {
+  readonly name: string
+}
+
+const phase = z.object({
+  /** Such as `detection`. Null for a wait that no pattern names; without evidence, that time is unexplained. */
+  name: z.string().nullable(),
+  fromMs: z.number(),
+  toMs: z.number(),
+  evidence: evidence.nullable(),
+  /** The setting that determines the duration, if a pattern or the stack names one. */
+  setting: z.string().nullable(),
+})
+export type Phase = z.infer<typeof phase>
+
+/** Unsuccessful operations with the same reason, apart from numbers and addresses. */
+const errorGroup = z.object({
+  reason: z.string(),
+  count: z.int(),
+  areas: z.array(z.string()),
+  fromMs: z.number(),
+  toMs: z.number(),
+})
+
+/**
+ * `loss` includes writes that only one of two primaries has, and `return` is a region's outage after the heal. `service`
+ * is a service that did not recover. `logs` has the new errors of the other services, which need not explain anything.
+ */
+export const diagnosisTopics = ['outage', 'loss', 'corruption', 'return', 'service', 'logs'] as const
+export type DiagnosisTopic = (typeof diagnosisTopics)[number]
+
+const cause = z.object({
+  topic: z.enum(diagnosisTopics).default('outage'),
+  summary: z.string(),
+  evidence: evidence.nullable(),
+  setting: z.string().nullable(),
+})
+
+/** All times count from the incident's t0. */
+export const diagnosis = z.object({
+  /** The time to explain: the RTO, the observed part of an outage that did not end, or else until the first write. */
+  durationMs: z.number(),
+  /** Contiguous, from 0 to `durationMs`. */
+  phases: z.array(phase),
+  /** The member that took over, and the first write acknowledged after that; null if none took over. */
+  newPrimary: z
+    .object({
+      service: z.string(),
+      atMs: z.number(),
+      usedAtMs: z.number().nullable(),
+      /** It returned with the role that it had before, which does not show that the others accepted it. */
+      isResumed: z.boolean().default(false),
+    })
+    .nullable(),
+  /** Observations that explain an outage or a loss but have no duration, most important first. */
+  causes: z.array(cause),
+  /** In order of first occurrence. */
+  errors: z.array(errorGroup),
+})
+export type Diagnosis = z.infer<typeof diagnosis>

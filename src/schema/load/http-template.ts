@@ -1,0 +1,120 @@
+// The requests of an HTTP workload. docs/reference/drivers.md describes each key.
+import { z } from 'zod'
+import { regularExpression } from '../journal/log-patterns.ts'
+
+/** The values that a response's body must have, by JSON Pointer (RFC 6901). Null also matches a missing value or `[]`. */
+const bodyCondition = z
+  .record(z.string(), z.json(), {
+    error: 'expected a condition such as { /state: SAVED }. To accept a 3xx status, write "redirect: PATH" instead',
+  })
+  .refine((values) => Object.keys(values).length > 0, 'expected at least one JSON Pointer')
+  .refine((values) => Object.keys(values).every((key) => /^(\/|$)/.test(key)), 'expected JSON Pointers such as /status')
+/** A response matches if it has one of the statuses, or meets one of the conditions. */
+const responsePatterns = z.array(
+  z.union([z.int().min(100).max(599), bodyCondition], {
+    error: 'expected a status, or a condition such as { /code: BUSY }',
+  }),
+)
+export type ResponsePattern = z.infer<typeof responsePatterns>[number]
+
+export const scalar = z.union([z.string(), z.number(), z.boolean()], { error: 'expected text' }).transform(String)
+export const texts = z.record(z.string(), scalar)
+const pointer = z.string().regex(/^\//, 'expected a JSON Pointer such as /id')
+
+const valueSource = z.union(
+  [
+    pointer,
+    z.strictObject({
+      header: z.string().describe('The name of a header.'),
+      regex: regularExpression.optional().describe('Selects its first group from the header.'),
+    }),
+    z.strictObject({ cookie: z.string().describe('The name of a cookie.') }),
+    z.strictObject({ regex: regularExpression.describe('Selects its first group from the body.') }),
+  ],
+  { error: 'expected a JSON Pointer such as /id, { header: NAME }, { cookie: NAME } or { regex: PATTERN }' },
+)
+export type ValueSource = z.infer<typeof valueSource>
+
+export const requestShape = {
+  headers: texts.default({}).describe('The headers of this request.'),
+  json: z.json().optional().describe('A JSON body.'),
+  form: texts.optional().describe('The fields of a form.'),
+  body: z.string().optional().describe('A body of any other type.'),
+  ok: bodyCondition
+    .optional()
+    .describe(
+      'A 2xx response is successful if it meets this condition. By default, its body must not report an error.',
+    ),
+  contains: z.string().min(1).optional().describe('A text that the body of a 2xx response must contain.'),
+  redirect: regularExpression
+    .optional()
+    .describe('If set, the only successful response is a redirect whose whole path and query match.'),
+  capture: z.record(z.string(), valueSource).optional().describe('Defines placeholders for the later requests.'),
+}
+export const writeShape = {
+  id: valueSource.optional().describe('The place of `{id}` in the response, such as `/id`.'),
+  failed: responsePatterns.optional().describe('The responses that guarantee that this request had no effect.'),
+}
+export const readShape = {
+  absent: responsePatterns.optional().describe('The responses that mean that the key is absent.'),
+  found: bodyCondition
+    .optional()
+    .describe('The key is present if the last response meets this condition, or by default contains it.'),
+  value: pointer.optional().describe('The place of the written `{value}` in the response.'),
+}
+
+export const httpTemplate = z.object({
+  method: z.enum(['GET', 'POST', 'PUT', 'PATCH']),
+  url: z.string(),
+  ...requestShape,
+  ...writeShape,
+  ...readShape,
+  /** In ms. */
+  'max-latency': z.number().optional(),
+})
+export type HttpTemplate = z.infer<typeof httpTemplate>
+
+/** A request of an HTTP workload. */
+export interface RequestFacts {
+  readonly name: string
+  /** The limit during the faults of a map. */
+  readonly maxLatencyMs?: number | undefined
+}
+
+/** Whether a request measures availability only, as `check` and those under `requests` do. */
+export const isNamedRequest = (name: string | undefined): boolean => ![undefined, 'write', 'read'].includes(name)
+
+/** Whether several requests are sent in turn. A write and a read alone are chosen at random. */
+export function isMix(requests: readonly RequestFacts[] = []): boolean {
+  return requests.length > 1 && requests.some(({ name }) => isNamedRequest(name))
+}
+
+export const httpAccess = z.object({
+  /** The placeholders that the topology's `setup` has captured. */
+  values: texts.optional(),
+  login: z.array(httpTemplate).optional(),
+  /** Options of `tls.connect`. */
+  tls: z
+    .object({ ca: z.string(), cert: z.string(), key: z.string(), rejectUnauthorized: z.boolean() })
+    .partial({ ca: true, cert: true, key: true })
+    .optional(),
+})
+export type HttpAccess = z.infer<typeof httpAccess>
+
+export const placeholder = /\{(\w+)\}/g
+
+/** The origin ends before any placeholder, so that no response can choose the host of a request. */
+export function splitUrl(url: string): readonly [origin: string, path: string] {
+  const [origin = ''] = /^https?:\/\/(?:[^/?#\\]*@)?[^/?#\\{]*/.exec(url) ?? []
+  return [origin, url.slice(origin.length)]
+}
+
+/** The response to a request, as far as a message needs it. */
+export const responseSummary = z.object({
+  /** The method and the URL. */
+  request: z.string(),
+  status: z.int(),
+  location: z.string().optional(),
+  body: z.string(),
+})
+export type ResponseSummary = z.infer<typeof responseSummary>

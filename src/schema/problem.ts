@@ -1,0 +1,22 @@
+// A problem in a runbook or a topology, and its place in the file.
+
+export interface Located {
+  readonly path: readonly (string | number)[]
+  /** True if the problem is in the key rather than its value. */
+  readonly atKey?: boolean
+  /** Context to print after the problem. */
+  readonly note?: string
+}
+
+/** A wrong type, an unknown key or a value out of range. */
+export interface SchemaProblem extends Located {
+  readonly expected: string
+  readonly found: string
+}
+
+/** Settings that do not work together. The message says what is wrong and what to do. */
+interface SemanticProblem extends Located {
+  readonly message: string
+}
+
+export type Problem = SchemaProblem | SemanticProblem

@@ -1,0 +1,94 @@
+// The observations that need a running world, as a drill records them. They contain no status: the rules judge them.
+import { z } from 'zod'
+import { clientFacts } from '../journal/client-library.ts'
+import { effectEvidence } from '../load/effect.ts'
+import { nanoseconds } from '../nanoseconds.ts'
+import { connectionCount } from './connections.ts'
+import { healthyPeriod, serviceEvidence } from './service-recovery.ts'
+import { subscriberList } from './subscriptions.ts'
+import { callerTraffic } from './traffic.ts'
+
+const texts = z.array(z.string()).readonly()
+
+/** An attempt that failed, such as a read or a step. */
+const failure = z.object({
+  reason: z.string(),
+  /** False if the testbed may have caused it, for example because the WAN did not respond either. */
+  isSystemAtFault: z.boolean(),
+})
+export type Failure = z.infer<typeof failure>
+
+/** How a world differs from a newly created one. */
+const worldDifferences = z.object({
+  /** Containers that are not running, such as `app.a`. */
+  dead: texts,
+  /** Problems with roles and services. */
+  state: texts,
+  /** Leftover faults and link changes. */
+  left: texts,
+  hasSeveralPrimaries: z.boolean(),
+  /** Set if regions were still lost, so that only the containers and roles of the others were inspected. */
+  isOfSurvivors: z.boolean().optional(),
+})
+export type WorldDifferences = z.infer<typeof worldDifferences>
+
+/** A restart of the apps, before the load or after it. It lasted until the workload succeeded again. */
+export const appRestart = z.object({
+  when: z.enum(['before', 'after']),
+  reason: z.string(),
+  durationMs: z.number(),
+  /** Set if requests failed although the apps had neither exited nor kept a broken connection. */
+  isUnexplained: z.literal(true).optional(),
+})
+export type AppRestart = z.infer<typeof appRestart>
+
+/** A key is absent if the drill did not make that observation. */
+export const evidence = z.object({
+  /** The number of processes whose clock agreed with the WAN's, and the names of the others. */
+  clocks: z.object({ confirmed: z.int(), unconfirmed: texts }).optional(),
+  /** With several hosts, the links whose real path was longer than their delay. */
+  shortLinks: texts.optional(),
+  /** The longest time for which the world could not be monitored for external faults. */
+  unmonitoredMs: z.number().optional(),
+  abort: z
+    .object({
+      /** The condition that ended the method. */
+      trigger: failure.nullable(),
+      /** One for each probe that never passed. */
+      probeErrors: texts,
+      /** The longest time for which the conditions could not be evaluated. */
+      unmonitoredMs: z.number(),
+    })
+    .optional(),
+  rollbackFailures: z.array(failure).readonly().optional(),
+  /**
+   * When the last fault, command or heal was complete, when the wait at the end of the load began, and the time up to
+   * which it had judged the operations when it ended.
+   */
+  finalWait: z.object({ changedNs: nanoseconds, fromNs: nanoseconds, toNs: nanoseconds.optional() }).optional(),
+  /** Read under load, and before the drill restarts any service. */
+  services: serviceEvidence.optional(),
+  traffic: z.array(callerTraffic).readonly().optional(),
+  /** In chronological order. */
+  connections: z.array(connectionCount).readonly().optional(),
+  /** Observed at most once in a run, if a rule needed it. The later cases have a copy. */
+  freshWorld: healthyPeriod.optional(),
+  freshWorldError: z.string().optional(),
+  /** In chronological order. Absent if no service subscribed to a managed store. */
+  subscribers: z.array(subscriberList).readonly().optional(),
+  effects: effectEvidence.optional(),
+  clients: z.array(clientFacts).readonly().optional(),
+  /** The readings of a plug-in's observers, under names that it chooses. */
+  custom: z.record(z.string(), z.unknown()).optional(),
+  world: worldDifferences.optional(),
+  /** The final reads that failed. */
+  readFailures: z.array(failure).readonly().optional(),
+  permanentHealErrors: texts.optional(),
+  restarts: z.array(appRestart).readonly().optional(),
+  /** The apps that exited on their own, from the end of the previous case until that of this one. In ms from the origin. */
+  appExits: z
+    .array(z.object({ container: z.string(), atMs: z.number() }))
+    .readonly()
+    .optional(),
+})
+export type Evidence = z.infer<typeof evidence>

@@ -1,0 +1,50 @@
+// The evidence and the settings of the rule `service-recovery`. Times are in ms from the drill's origin.
+import { z } from 'zod'
+import { regularExpression } from '../journal/log-patterns.ts'
+import { callerTraffic } from './traffic.ts'
+
+/** The error lines of one service that differ only in numbers, addresses and IDs. */
+const loggedError = z.object({
+  /** The first such line. It is redacted, but untrusted. */
+  text: z.string(),
+  /** The time and the number of lines of each burst, in chronological order. */
+  bursts: z.array(z.tuple([z.number(), z.int()])).readonly(),
+})
+export type LoggedError = z.infer<typeof loggedError>
+
+const observedService = z.object({
+  name: z.string(),
+  /** Set for a member of the database under test. */
+  isMember: z.boolean().optional(),
+  /** The kind of store or coordinator that its name, image or command suggests, such as `redis`. */
+  product: z.string().optional(),
+  /** Set if a permanent fault kept it down. */
+  isLost: z.boolean().optional(),
+  /** From this time until the drill began, it ran without a restart and was observed. Null if it was not running. */
+  sinceMs: z.number().nullable(),
+  /** Set if it exited on its own. `restartedMs` is its latest start; null if it was not running at the end. */
+  exits: z.object({ timesMs: z.array(z.number()).readonly(), restartedMs: z.number().nullable() }).optional(),
+  /** Null if its log could not be read completely. */
+  errors: z.array(loggedError).readonly().nullable(),
+})
+export type ObservedService = z.infer<typeof observedService>
+
+export const serviceEvidence = z.object({
+  services: z.array(observedService).readonly(),
+  /** From the start of the load until the last reading. */
+  observed: z.object({ fromMs: z.number(), toMs: z.number() }),
+})
+export type ServiceEvidence = z.infer<typeof serviceEvidence>
+
+/** The same observations in a fresh world, under the same load and without a fault. Its times have their own origin. */
+export const healthyPeriod = serviceEvidence.extend({ traffic: z.array(callerTraffic).readonly() })
+export type HealthyPeriod = z.infer<typeof healthyPeriod>
+
+export const ignoreSettings = z.strictObject({
+  errors: z.array(regularExpression).default([]).describe('Regular expressions for log lines that are harmless.'),
+  dependencies: z
+    .array(z.string().regex(/^\S+ -> \S+$/, 'expected CALLER -> CALLEE, such as importer -> db'))
+    .default([])
+    .describe('Traffic that may stop, such as `importer -> db`.'),
+})
+export type IgnoreSettings = z.infer<typeof ignoreSettings>

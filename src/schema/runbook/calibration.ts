@@ -1,0 +1,34 @@
+// The load of a built-in runbook is fitted to a user's app (contributing/measuring.md#the-load-on-an-app).
+import { z } from 'zod'
+import { formatMs } from '../values.ts'
+
+export const appSpeed = z.object({
+  /** The mean, with one request at a time from each client area. */
+  latencyMs: z.number(),
+  /** Requests per second. The measurement ends once this suffices. */
+  capacity: z.number(),
+})
+export type AppSpeed = z.infer<typeof appSpeed>
+
+export const calibration = appSpeed.extend({
+  rate: z.number(),
+  builtInRate: z.number(),
+  /** Set if the latency limit was raised, and the timeout with it. */
+  p99Ms: z.number().optional(),
+})
+export type Calibration = z.infer<typeof calibration>
+
+type Calibrated = Readonly<{ calibration?: Calibration | undefined }>
+
+export function isRateLowered({ calibration: own }: Calibrated): boolean {
+  return own !== undefined && own.rate < own.builtInRate
+}
+
+/** Null unless the rate was lowered. */
+export function describeLoweredRate(drill: Calibrated): string | null {
+  if (!isRateLowered(drill)) return null
+  const { rate, builtInRate, capacity, p99Ms } = drill.calibration!
+  const limit = p99Ms === undefined ? '' : `; the p99 limit is ${formatMs(p99Ms)}`
+  const reason = `to avoid overloading the app, whose capacity is about ${Number(capacity.toPrecision(2))}/s`
+  return `${rate}/s instead of ${builtInRate}/s, ${reason} (setting: load.rate)${limit}`
+}

@@ -1,0 +1,117 @@
+// Flattens a runbook's steps, including those in parallel branches, and records their paths.
+import type { TrafficCommand } from '../steering/commands.ts'
+import type { Runbook, SingleStep, Step } from './runbook.ts'
+
+export type Path = readonly (string | number)[]
+
+/** Formats a path as `method[3].parallel[0][1]`. */
+export function formatPath(path: Path): string {
+  return path.reduce<string>(
+    (text, key) => (typeof key === 'number' ? `${text}[${key}]` : text === '' ? key : `${text}.${key}`),
+    '',
+  )
+}
+
+/** A step other than `parallel`, with its location in the runbook. */
+export interface LeafStep {
+  readonly path: Path
+  readonly at: string
+  readonly step: SingleStep
+  /** The previous step in the same branch. */
+  readonly before: Step | null
+}
+
+/** The branches of a parallel step; empty for any other. */
+export function branchesOf(step: Step, path: Path): readonly (readonly LeafStep[])[] {
+  return (step.parallel ?? []).map((branch, index) => {
+    const here: Path = [...path, 'parallel', index]
+    if (!Array.isArray(branch)) return [leaf(branch, here, null)]
+    return branch.map((each, within) => leaf(each, [...here, within], branch[within - 1] ?? null))
+  })
+}
+
+/** Transforms each step in the branches of a parallel step. */
+export function mapLeaves<From, To>(branches: readonly (From | From[])[], map: (step: From) => To): (To | To[])[] {
+  return branches.map((branch) => (Array.isArray(branch) ? branch.map((each) => map(each)) : map(branch)))
+}
+
+function leaf(step: SingleStep, path: Path, before: Step | null): LeafStep {
+  return { path, at: formatPath(path), step, before }
+}
+
+/** Every leaf of the method, in the order of the file. */
+export function methodLeaves(runbook: Runbook): readonly LeafStep[] {
+  return runbook.method.flatMap((step, index): readonly LeafStep[] => {
+    const path: Path = ['method', index]
+    if (step.parallel !== undefined) return branchesOf(step, path).flat()
+    return [leaf(step, path, runbook.method[index - 1] ?? null)]
+  })
+}
+
+export function rollbackLeaves(runbook: Runbook): readonly LeafStep[] {
+  return runbook.rollback.map((step, index) => leaf(step, ['rollback', index], runbook.rollback[index - 1] ?? null))
+}
+
+export function allLeaves(runbook: Runbook): readonly LeafStep[] {
+  return [...methodLeaves(runbook), ...rollbackLeaves(runbook)]
+}
+
+export function trafficCommandOf({
+  'shift-traffic': shift,
+  drain,
+  undrain,
+}: SingleStep): TrafficCommand<string> | undefined {
+  if (drain !== undefined) return { kind: 'drain', from: drain }
+  if (undrain !== undefined) return { kind: 'undrain', from: undrain }
+  return shift && { kind: 'shift-traffic', ...shift }
+}
+
+export function mayDisturb(step: SingleStep): boolean {
+  return (step.fault ?? step.action ?? step.exec ?? step.http ?? step.manual ?? trafficCommandOf(step)) !== undefined
+}
+
+/** The first of the method's faults and commands if all of them are skipped, so that it would test nothing. */
+export function findSkippedDisturbance(runbook: Runbook): LeafStep | undefined {
+  const disturbances = methodLeaves(runbook).filter(({ step }) => mayDisturb(step) && step.manual === undefined)
+  return disturbances.every(({ step }) => step.skipped !== undefined) ? disturbances[0] : undefined
+}
+
+/** The shell commands of a `command` fault; undefined for any other step. */
+export function faultCommandsOf({ fault }: SingleStep): Record<'inject' | 'heal', string> | undefined {
+  return fault?.kind === 'command' ? { inject: String(fault['inject']), heal: String(fault['heal']) } : undefined
+}
+
+/** Transforms every leaf of a method. */
+export function mapSteps(method: readonly Step[], map: (step: SingleStep) => SingleStep): Step[] {
+  return method.map((step) =>
+    step.parallel === undefined ? map(step) : { ...step, parallel: mapLeaves(step.parallel, map) },
+  )
+}
+
+/** Whether one step always ends before another begins. Steps in different branches of a parallel step are unordered. */
+export function precedes({ path: one }: LeafStep, { path: other }: LeafStep): boolean {
+  const fork = one.findIndex((key, depth) => key !== other[depth])
+  if (fork === 0) return one[0] === 'method'
+  return one[fork - 1] !== 'parallel' && Number(one[fork]) < Number(other[fork])
+}
+
+/** Whether the last hold expects writes to be rejected, and no heal follows it. */
+export function expectsFinalOutage(runbook: Runbook): boolean {
+  const last = methodLeaves(runbook).findLast(({ step }) => (step.hold ?? step.heal) !== undefined)
+  return last?.step.expect?.acked !== undefined && last.step.expect.from === undefined
+}
+
+/** The method's steps that emulate a failover, including those that are skipped. No other fault has a downtime. */
+export function emulatedFailovers(runbook: Runbook): readonly SingleStep[] {
+  return methodLeaves(runbook).flatMap(({ step }) =>
+    step.fault?.['downtime'] !== undefined && !step.fault.background ? step : [],
+  )
+}
+
+/** The IDs of the `wait-out` faults after which the objective `app-recovery` limits the outage, if it is stated. */
+export function timedFaultIds(runbook: Runbook): readonly string[] {
+  if (runbook.objectives['app-recovery'] === undefined) return []
+  return methodLeaves(runbook).flatMap(({ step: { fault, skipped } }) =>
+    fault?.['wait-out'] && !fault.background && !fault['permanent'] && skipped === undefined ? fault.id : [],
+  )
+}

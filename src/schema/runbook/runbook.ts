@@ -1,0 +1,521 @@
+// The runbook schema. Parsing converts durations to milliseconds. The descriptions are the source of the runbook
+// reference and of runbooks/runbook.schema.json.
+import { z } from 'zod'
+import { providerChoice } from '../faults/database-failover.ts'
+import { anomalyKinds } from '../journal/consistency.ts'
+import { messageAnomalyKinds } from '../journal/delivery.ts'
+import { type MapCase, mapPlan } from '../journal/map.ts'
+import { anyText, lineOfText, nonEmptyText, operatorCommands } from '../names.ts'
+import { regionName, regionNameRule } from '../topology/sites.ts'
+import { shiftSpec, trafficKinds, trafficRegion } from '../steering/commands.ts'
+import type { Topology } from '../topology/topology.ts'
+import {
+  clientTimeoutMs,
+  durationText as duration,
+  durationWithin,
+  positiveDurationText as someTime,
+} from '../values.ts'
+import { anyFault, type FaultSpec } from '../faults/faults.ts'
+import { calibration } from './calibration.ts'
+import { objectiveSource } from './objective-source.ts'
+import { execSpec, httpSpec, startSpec } from './custom-steps.ts'
+import { abortConditions, hypothesis } from './runbook-conditions.ts'
+import { areaList, load } from './runbook-load.ts'
+
+const parameterValue = z.union([anyText, z.number(), z.boolean()], {
+  error: 'expected text, a number, true or false',
+})
+export type ParameterValue = z.infer<typeof parameterValue>
+
+/** A value that replaces `${name}` in the runbook's other values. */
+const parameter = z.union(
+  [
+    parameterValue,
+    z.strictObject({
+      default: parameterValue.meta({ description: 'The value to use unless `--set` overrides it.' }),
+      description: nonEmptyText.optional().meta({ description: 'The purpose of the parameter, shown by `--dry-run`.' }),
+      'one-of': z.array(parameterValue).min(1).optional().meta({ description: 'The allowed values.' }),
+    }),
+  ],
+  { error: 'expected text, a number, true, false, or { default: … }' },
+)
+
+/** The event kinds that a runbook can wait for. */
+export const awaitedEvents = [
+  'suspected',
+  'failover-complete',
+  'write-acked',
+  'steady',
+  'resynced',
+  'home-primary',
+] as const
+export type AwaitedEvent = (typeof awaitedEvents)[number]
+
+const actionMapping = z.strictObject({
+  kind: z.enum(operatorCommands).meta({
+    description:
+      '`switchover` moves the primary to `to` without data loss, `failback` does the same to the home region, and `failover` forces an immediate promotion.',
+  }),
+  to: z
+    .union([regionName, z.literal('standby').brand<'region'>()], { error: `expected ${regionNameRule}` })
+    .optional()
+    .meta({ description: 'The region that becomes the primary, or `standby`. Required for `switchover`.' }),
+  'data-set': nonEmptyText.optional().meta({
+    description: 'The data set to move. By default the command applies to every data set that it would move.',
+  }),
+  'accept-data-loss': z.boolean().default(false).meta({
+    description: 'Fail over even if acknowledged writes will be lost. The stack refuses this if no write can be lost.',
+  }),
+  force: z.boolean().optional().meta({
+    description: 'Skip the checks of a switchover or failback, and continue as a failover if the drain fails.',
+  }),
+  outcomes: z
+    .array(z.enum(['completed', 'refused', 'aborted']))
+    .min(1)
+    .optional()
+    .meta({
+      description: 'The outcomes that pass the step: `completed` (the default), `refused` or `aborted`.',
+    }),
+  wait: z.boolean().default(true).meta({
+    description:
+      'Wait for the command to finish. If false, the drill continues immediately, and a rejected command is logged but does not fail the step.',
+  }),
+})
+const actionMessage = 'expected failback, failover, or a command such as { kind: switchover, to: b }'
+/** An operator command. Only `switchover` requires `to`. */
+export const actionSpec = z.union(
+  [
+    z.enum(['failback', 'failover']).transform((kind): z.infer<typeof actionMapping> => ({
+      kind,
+      to: undefined,
+      'data-set': undefined,
+      'accept-data-loss': false,
+      wait: true,
+    })),
+    actionMapping,
+  ],
+  { error: actionMessage },
+)
+export type ActionSpec = z.infer<typeof actionSpec>
+
+/** Assertions about a step. Each becomes a separate objective. */
+export const expectation = z
+  .strictObject({
+    failed: z.number().int().nonnegative().optional().meta({
+      description:
+        'Maximum number of operations that fail or have an unknown outcome. If the previous step is a fault or moves traffic, counting starts at that step. For an `action`, it lasts until the next action or fault.',
+    }),
+    acked: z
+      .number()
+      .int()
+      .nonnegative()
+      .optional()
+      .meta({ description: 'Maximum number of writes that are both sent and acknowledged during the hold.' }),
+    from: areaList.optional().meta({ description: 'Count exactly these client areas, even if a fault isolates them.' }),
+    reached: z
+      .literal(true)
+      .optional()
+      .describe('If a `wait-for` times out, the drill fails instead of being unknown.'),
+  })
+  .refine(({ failed, acked, reached }) => (failed ?? acked ?? reached) !== undefined, {
+    message: 'expected at least one of failed, acked, reached',
+  })
+
+const awaited = z.strictObject({
+  event: z.enum(awaitedEvents).meta({
+    description:
+      'The event to wait for. `suspected`: a controller suspects the primary. `failover-complete`: a new primary has taken over since the latest faults or action. `write-acked`: a write sent after the latest fault or action is acknowledged. `steady`: every client area meets the steady-state hypothesis. `resynced`: every standby is streaming. `home-primary`: the home region is the primary.',
+  }),
+  within: someTime.meta({
+    description: "Timeout, after which the step fails. By default, the topology's limit for this event.",
+  }),
+})
+
+const holdKey = duration
+  .optional()
+  .meta({ description: 'Keep the load running for this duration, such as `30s` or `1m30s`.' })
+const healKey = nonEmptyText.optional().meta({ description: 'Heal the fault with this `id`.' })
+const actionKey = actionSpec.meta({ id: 'action' }).optional().meta({
+  description:
+    'Send an operator command to the controllers: `failover`, `failback`, or a mapping such as `{ kind: switchover, to: b }`.',
+})
+const notesKey = nonEmptyText
+  .optional()
+  .meta({ description: 'Instructions for the participants. They are displayed and have no other effect.' })
+
+/** Enough for a 24-hour drill with a step every minute or two. */
+export const maxSteps = 1000
+
+export const commandKinds = ['action', 'exec', 'http', ...trafficKinds] as const
+const singleKinds = ['hold', 'fault', 'wait-for', 'manual', 'heal', 'start', 'note', ...commandKinds] as const
+export const stepKinds = [...singleKinds, 'parallel'] as const
+
+/** A rollback cannot inject faults or wait for a person. */
+const rollbackKinds = ['hold', 'wait-for', 'heal', ...commandKinds] as const
+const rollbackKeys = {
+  hold: holdKey,
+  heal: healKey,
+  action: actionKey,
+  exec: execSpec.optional().meta({ description: 'Run a command in a container or on the host.' }),
+  http: httpSpec
+    .optional()
+    .meta({ description: 'Send an HTTP request to a service of the world, or to an external system.' }),
+  'shift-traffic': shiftSpec.optional().describe("Move a percentage of a region's traffic to other regions."),
+  drain: trafficRegion.optional().describe('Steer clients away from this region, such as `a` or `region of primary`.'),
+  undrain: trafficRegion.optional().describe('Steer clients to this drained region again.'),
+  notes: notesKey,
+}
+
+const singleKeys = {
+  ...rollbackKeys,
+  fault: anyFault.optional(),
+  start: startSpec.optional().meta({ description: 'Start a stopped service, and wait until it is healthy.' }),
+  until: z.literal('recovered').optional().meta({
+    description:
+      "End a `hold` early once service has recovered, or once it is certain that an app has missed `app-recovery`. After an emulated failover, it lasts longer than stated if that limit needs it. Unless one or a cluster's `failover-complete` precedes it, it lasts at least as long as `app-recovery` allows.",
+  }),
+  note: nonEmptyText.optional().describe('Add this text to the timeline.'),
+  manual: nonEmptyText.optional().describe('An instruction or a question that a person confirms or declines.'),
+  expect: expectation
+    .optional()
+    .meta({ description: 'Assertions about a `hold`, an `action` or a `wait-for`. Each is reported as an objective.' }),
+}
+
+function exactlyOne(kinds: readonly string[]): [(value: object) => boolean, { readonly message: string }] {
+  const has = (value: object): number => kinds.filter((kind) => Reflect.get(value, kind) !== undefined).length
+  return [(value) => has(value) === 1, { message: `expected exactly one of ${kinds.join(', ')} in a step` }]
+}
+
+const kindsByAssertion = { failed: ['hold', 'action'], acked: ['hold'], reached: ['wait-for'] }
+
+function hasFittingAssertions(step: { readonly expect?: object }): boolean {
+  const stated = Object.entries(kindsByAssertion).filter(([name]) => name in (step.expect ?? {}))
+  return stated.every(([, kinds]) => kinds.some((kind) => kind in step))
+}
+
+function stepList<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {
+  return z.array(item).min(1).max(maxSteps, `expected at most ${maxSteps} steps`)
+}
+
+function stepOf<Keys extends z.ZodRawShape>(keys: Keys, kinds: readonly string[]) {
+  return z
+    .strictObject(keys)
+    .refine(...exactlyOne(kinds))
+    .refine(
+      hasFittingAssertions,
+      'expected "expect" with failed in a hold or an action, with acked in a hold, or with reached in a wait-for',
+    )
+    .refine((value) => !('until' in value) || 'hold' in value, 'expected "until" only in a hold step')
+    .refine(
+      (value) => !('until' in value && 'expect' in value),
+      'expected "expect" only in a hold of fixed length, without "until"',
+    )
+}
+
+/** `parallel` steps cannot be nested. */
+function parallelKey<Single extends z.ZodType>(single: Single) {
+  return z
+    .array(z.union([single, stepList(single)]))
+    .min(2)
+    .max(maxSteps, `expected at most ${maxSteps} branches`)
+    .optional()
+    .meta({
+      description:
+        'Run branches concurrently. Each branch is a step or a list of steps. If one fails, the others finish and then the drill ends.',
+    })
+}
+
+/** `skipped` is the reason why an optional step does not run. */
+const loadedKeys = { 'wait-for': awaited.optional(), skipped: z.string().optional() }
+/** A hold until `measured` lasts while a rule is pending under the fault, whether or not service recovers. */
+const until = z.enum(['recovered', 'measured']).optional()
+const singleStep = stepOf({ ...singleKeys, ...loadedKeys, until }, singleKinds)
+/** Any step other than `parallel`. */
+export type SingleStep = z.infer<typeof singleStep>
+const step = stepOf({ ...singleStep.shape, parallel: parallelKey(singleStep) }, stepKinds)
+export type Step = z.infer<typeof step>
+
+const fileKeys = {
+  'wait-for': awaited.partial({ within: true }).optional().meta({ description: 'Wait for an event, with a timeout.' }),
+  optional: z.boolean().optional().meta({ description: 'Skip and report the step if the stack does not support it.' }),
+  only: nonEmptyText.optional().meta({ description: 'Include the step only on this stack, such as `reference`.' }),
+  except: nonEmptyText.optional().meta({ description: 'Include the step on every stack except this one.' }),
+}
+
+function methodSchema(faultSchema: z.ZodType<FaultSpec>) {
+  const fault = faultSchema
+    .meta({ id: 'fault' })
+    .optional()
+    .meta({ description: 'Inject a fault and verify that it has taken effect.' })
+  const singleFileStep = stepOf({ ...singleKeys, fault, ...fileKeys }, singleKinds).meta({ id: 'step' })
+  const repeatedStep = stepOf({ ...singleFileStep.shape, parallel: parallelKey(singleFileStep) }, stepKinds).meta({
+    id: 'repeated-step',
+  })
+  const repeatKey = z
+    .strictObject({
+      times: z.number().int().min(1).max(maxSteps).meta({ description: 'The number of rounds.' }),
+      steps: stepList(repeatedStep).meta({ description: 'The steps of one round. They cannot include `repeat`.' }),
+    })
+    .optional()
+    .meta({ description: 'Run steps several times. The round number is appended to the id of each fault.' })
+  const fileStep = stepOf({ ...repeatedStep.shape, repeat: repeatKey }, [...stepKinds, 'repeat'])
+  return stepList(fileStep).meta({ id: 'method' })
+}
+export type FileStep = z.infer<ReturnType<typeof methodSchema>>[number]
+
+const maxCases = 1000
+export const maxCaseNameLength = 60
+const caseName = z
+  .string()
+  .regex(/^[a-z0-9][a-z0-9-]{0,59}$/, 'expected a name of up to 60 lower-case letters, digits and dashes')
+
+const caseKey = caseName.optional().describe('Run the step only after this case.')
+
+/** The keys of a runbook file that have steps. The caller supplies the schema of a fault, because stacks add kinds. */
+export function stepsShape(faultSchema: z.ZodType<FaultSpec>) {
+  const method = methodSchema(faultSchema)
+  const fileCase = z.strictObject({
+    name: caseName.meta({ description: 'The name in the results, and for `--case`.' }),
+    'for-each': z.enum(['required-store', 'optional-store']).optional().meta({
+      description: 'Repeats the case with each such store of an app as the target of its `database-failover`.',
+    }),
+    method: method.meta({ description: "The case's steps, in order." }),
+  })
+  return {
+    method: method.optional().meta({ description: 'The steps to run, in order. Required unless there are `cases`.' }),
+    cases: z.array(fileCase).min(1).max(maxCases, `expected at most ${maxCases} cases`).optional().meta({
+      description:
+        'Named lists of steps that run one after another in one world. Each starts from a healthy state, is followed by the `rollback`, and has its own verdict.',
+    }),
+  }
+}
+
+const lowerBound = z
+  .string({ error: 'expected a bound such as ">= 1"' })
+  .regex(/^>= ?\d+$/, 'expected a bound such as ">= 1"')
+  .transform((text) => Number(text.slice(2)))
+  .pipe(z.number().min(1, 'expected at least ">= 1" (a bound of 0 is always met)').max(1e9))
+
+const anomalyLimit = z.union([z.number().int().nonnegative(), lowerBound.transform((atLeast) => ({ atLeast }))], {
+  error: 'expected a maximum such as 0, or a minimum such as ">= 1"',
+})
+
+/** The drill's targets. A metric without an objective is still measured and reported. */
+export const objectives = z.strictObject({
+  rto: someTime.optional().meta({
+    description: 'Recovery time objective: maximum time from a fault until service is restored in every client area.',
+  }),
+  'rto-first-write': someTime
+    .optional()
+    .meta({ description: 'Maximum time from a fault until a write is acknowledged again.' }),
+  'app-recovery': someTime.optional().meta({
+    description:
+      'Maximum time for which the app stays down once the database is back from a `database-failover` (default: 10s), or the target of a `wait-out` fault is back (no default).',
+  }),
+  'service-recovery': someTime.optional().meta({
+    description:
+      'Maximum time from the last heal until every service is free of new errors, and uses its dependencies again. Default: the limit of `app-recovery` or `region-return`, or in one region `rto`, but at least 10s.',
+  }),
+  'region-return': someTime.optional().meta({
+    description:
+      'Maximum time from a heal until the clients that were cut off with their region are served again. Default: 60s, or `rto` if that is longer.',
+  }),
+  rpo: duration.optional().meta({
+    description:
+      'Recovery point objective: maximum age of the oldest lost write at the time of the fault. `0` means that no store may lose an acknowledged write.',
+  }),
+  'lost-writes': lowerBound.optional().meta({
+    description: 'Minimum number of lost acknowledged writes, such as `">= 1"`, for drills that demonstrate data loss.',
+  }),
+  'longest-gap': someTime.optional().meta({ description: 'Maximum time without an acknowledged write.' }),
+  'failback-gap': someTime
+    .optional()
+    .meta({ description: 'Maximum time without an acknowledged write during failback.' }),
+  'failback-failed': z
+    .number()
+    .int()
+    .nonnegative()
+    .optional()
+    .meta({ description: 'Maximum number of failed operations during failback.' }),
+  'unexplained-incidents': z.number().int().nonnegative().optional().meta({
+    description: 'Maximum number of outages that no fault, action or heal explains. By default none is allowed.',
+  }),
+  anomalies: z
+    .partialRecord(z.enum(['lost-updates', ...anomalyKinds, ...messageAnomalyKinds]), anomalyLimit)
+    .optional()
+    .meta({
+      description:
+        'Limits by kind of anomaly: a maximum such as `lost-updates: 0`, or a minimum such as `siblings: ">= 1"`.',
+    }),
+  linearizable: z.boolean().optional().meta({
+    description: 'Whether the history of the `register` workload must be linearizable, or must not be.',
+  }),
+  convergence: someTime
+    .optional()
+    .meta({ description: 'Maximum time from a heal until reads reflect all earlier writes.' }),
+  'delivery-delay': someTime
+    .optional()
+    .meta({ description: 'Maximum time from publishing a message to its delivery.' }),
+  'drain-time': someTime.optional().meta({ description: 'Maximum time from a heal until its backlog is delivered.' }),
+})
+export type Objectives = z.infer<typeof objectives>
+
+/** This objective applies to every database failover, even if the runbook omits it. */
+export const appRecoveryLimitMs = (stated: Objectives): number => stated['app-recovery'] ?? 10_000
+
+/** This objective applies to every region that returns. Its default leaves time for the region's processes to start. */
+export const regionReturnLimitMs = (stated: Objectives): number =>
+  stated['region-return'] ?? Math.max(60_000, stated.rto ?? 0)
+
+export const parameterName = /^[a-z][a-z0-9-]*$/
+
+/** The blocks in which a runbook or a topology states limits. */
+export interface StatedLimits {
+  readonly objectives?: Objectives | undefined
+  readonly 'steady-state-hypothesis'?: StatedDefaults['steady-state-hypothesis']
+}
+
+/** Values for the settings that a runbook omits. Durations are in ms. */
+export interface RunbookDefaults {
+  /** The stack's own, for runbooks with `from-topology`. */
+  readonly objectives: Objectives
+  /** The limits in the topology file, which apply to every runbook. */
+  readonly stated?: StatedLimits
+  readonly 'steady-state-hypothesis': z.infer<typeof hypothesis>
+  readonly within: Readonly<Record<AwaitedEvent, number>>
+  readonly timeout: number
+}
+
+/** The keys with which a topology file overrides its stack's defaults. */
+export const runbookDefaultsShape = {
+  objectives: objectives.optional().describe('The targets that every drill must meet to pass.'),
+  'steady-state-hypothesis': hypothesis.partial().optional().describe('The definition of normal service.'),
+  within: z.partialRecord(z.enum(awaitedEvents), someTime).optional().describe('`wait-for` timeouts by event.'),
+  timeout: durationWithin(clientTimeoutMs).optional().describe("The clients' time limit for an operation."),
+}
+export type StatedDefaults = z.infer<z.ZodObject<typeof runbookDefaultsShape>>
+
+const regionCount = z
+  .number()
+  .int()
+  .min(1)
+  .optional()
+  .meta({ description: 'The number of regions that the topology must have.' })
+
+const stackOverrides = z.strictObject({
+  topology: z.record(z.string(), z.unknown()).optional().meta({ description: 'Settings to add to `topology`.' }),
+  objectives: objectives
+    .meta({ id: 'objectives' })
+    .optional()
+    .meta({ description: 'Objectives for this stack. They replace its defaults.' }),
+  within: runbookDefaultsShape.within.meta({ description: 'Default `wait-for` timeouts by event.' }),
+  'region-count': regionCount,
+})
+
+/** A runbook as it is written. */
+export const runbookFile = z.strictObject({
+  title: lineOfText.meta({ description: 'A one-line description of the scenario.' }),
+  description: nonEmptyText.optional().meta({ description: 'The purpose of the drill.' }),
+  owner: lineOfText.optional().meta({ description: 'The person or team responsible for the runbook.' }),
+  tags: z.array(lineOfText).max(20).default([]).meta({ description: 'Labels, such as `network` or `quarterly`.' }),
+  parameters: z
+    .record(z.string().regex(parameterName, 'expected a name of lower-case letters, digits and dashes'), parameter)
+    .default({})
+    .meta({
+      description: 'Named values that replace `${name}` in the runbook. Override them with `--set name=value`.',
+    }),
+  topology: z.record(z.string(), z.unknown()).optional().meta({
+    description:
+      'The regions, replication and traffic steering of the default stack, or of the one that `stack` names.',
+  }),
+  stacks: z
+    .record(z.string(), stackOverrides)
+    .default({})
+    .meta({ description: 'Settings that apply to only one stack, such as `reference`.' }),
+  objectives: objectives
+    .extend({
+      'from-topology': z
+        .literal(true, "expected true (the topology's own objectives always apply)")
+        .optional()
+        .meta({ description: "Add the default objectives of the topology's stack, such as `rto: 120s`." }),
+    })
+    .default({})
+    .meta({ description: 'The targets that the drill must meet to pass.' }),
+  load: load.meta({ description: 'The client traffic that runs throughout the drill.' }),
+  'steady-state-hypothesis': runbookDefaultsShape['steady-state-hypothesis'].meta({
+    description:
+      'The definition of normal service. It must be met before the first step, and service counts as restored when it is met again. The topology supplies the defaults.',
+  }),
+  'abort-when': abortConditions.optional().meta({
+    description:
+      'Limits that are checked continuously. If one is exceeded, the drill stops, rolls back, heals all faults and fails.',
+  }),
+  ...stepsShape(anyFault),
+  rollback: z
+    .array(stepOf({ ...rollbackKeys, ...fileKeys, case: caseKey }, rollbackKinds))
+    .default([])
+    .meta({ description: 'Cleanup steps that always run at the end, even after an abort, a failed step or Ctrl-C.' }),
+})
+export type RunbookFile = Omit<z.infer<typeof runbookFile>, 'topology'>
+
+/** A runbook that leaves nothing for the loader to fill in or unroll. */
+export const runbook = runbookFile.omit({ stacks: true }).extend({
+  objectives: objectives.default({}),
+  /** Set if steps are added to the method while the drill runs, as in a game day. */
+  hasOpenMethod: z.literal(true).optional(),
+  /** Someone else causes the faults, at unknown times. Each outage in the history is then an incident of its own. */
+  hasUnannouncedFaults: z.literal(true).optional(),
+  /** The record is saved every second, so that another process can make the final reads and the report. */
+  isResumable: z.literal(true).optional(),
+  /** Set by `map`. */
+  map: mapPlan.optional(),
+  /** Operations per second from the first heal on, so that a load which must be light under the fault ends sooner. */
+  rateAfterHeal: z.number().positive().optional(),
+  /**
+   * Set if the cases are expected to break services. After each, the services that exited are started, the apps and
+   * proxies are restarted if necessary, and a world that stays broken is replaced.
+   */
+  repairsServices: z.literal(true).optional(),
+  /** The failures that only give a warning, by case. If it is set, the journal names the defect of each failure. */
+  knownDefects: z.record(z.string(), z.array(z.string())).optional(),
+  /** The reasons why rules do not apply, by the ID or the kind of the rule. */
+  omittedRules: z.record(z.string(), z.string()).optional(),
+  objectiveSources: z.array(objectiveSource).optional(),
+  /** The settings that a drill may fit to the app, and the result of that. */
+  adjustable: z.enum(['rate', 'rate-and-latency']).optional(),
+  calibration: calibration.optional(),
+  'steady-state-hypothesis': hypothesis,
+  /** With cases, the steps of all of them. */
+  method: stepList(step),
+  /** `skipped` is the reason why the stack cannot run a case. */
+  cases: z
+    .array(
+      z.object({
+        name: caseName,
+        firstStep: z.int(),
+        stepCount: z.int(),
+        isSelected: z.boolean(),
+        provider: providerChoice.optional(),
+        /** In addition to those of the whole runbook. */
+        omittedRules: z.record(z.string(), z.string()).optional(),
+        skipped: z.string().optional(),
+      }),
+    )
+    .optional(),
+  /** Set if this is one case of a runbook. */
+  case: z.object({ name: caseName }).optional(),
+  rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys, case: caseKey }, rollbackKinds)).default([]),
+})
+export type Runbook<T extends Topology = Topology> = Omit<z.infer<typeof runbook>, 'topology'> & { topology: T }
+
+/** Undefined unless the runbook is one case of a map. */
+export function mapCaseOf(runbook: Runbook): MapCase | undefined {
+  return runbook.map?.cases.find(({ name }) => name === runbook.case?.name)
+}
+
+/** The effective parameter values, including `--set` overrides. */
+export function parameterValues(runbook: Runbook): Record<string, ParameterValue> {
+  return Object.fromEntries(
+    Object.entries(runbook.parameters).map(([name, each]) => [name, typeof each === 'object' ? each.default : each]),
+  )
+}

@@ -1,0 +1,45 @@
+// Step titles for the terminal, the journal, the plan and the dashboard.
+import { formatMs } from '../values.ts'
+import { truncate } from '../names.ts'
+import { type SingleStep, type Step, stepKinds } from './runbook.ts'
+
+export function kindOf(step: Step): (typeof stepKinds)[number] {
+  return stepKinds.find((each) => step[each] !== undefined) ?? 'hold'
+}
+
+/** A line break separates commands and ends a comment, so it stays visible. */
+const shorten = (command: string): string =>
+  truncate(
+    command
+      .trim()
+      .replaceAll('\n', String.raw`\n`)
+      .replaceAll(/[ \t]+/g, ' '),
+  )
+
+export function titleOf(step: SingleStep): string {
+  if (step.hold !== undefined)
+    return `Hold ${step.until ? `until ${step.until}, at most` : 'for'} ${formatMs(step.hold)}`
+  if (step.fault?.kind === 'database-failover') return `Fault: database-failover (${String(step.fault['mode'])})`
+  if (step.fault?.kind === 'command') return `Fault ${step.fault.id}: ${shorten(String(step.fault['inject']))}`
+  if (step.fault !== undefined) return `Fault: ${step.fault.kind} of ${step.fault.target}`
+  if (step['wait-for'] !== undefined) return `Wait for ${step['wait-for'].event}`
+  if (step.manual !== undefined) return `Manual: ${step.manual}`
+  if (step.note !== undefined) return step.note
+  if (step.start !== undefined) return `Start ${step.start.service}`
+  if (step.heal !== undefined) return `Heal ${step.heal}`
+  if (step.exec !== undefined) {
+    const command = shorten([step.exec.command].flat().join(' '))
+    if (step.exec['loses-host'] !== undefined) return `Lose host ${step.exec['loses-host']}: ${command}`
+    const verb = step.exec.restore ? 'Restore' : 'Run'
+    return `${verb} ${step.exec.in === undefined ? 'on the host' : `in ${step.exec.in}`}: ${command}`
+  }
+  if (step.http !== undefined) return `${step.http.method} ${step.http.url}`
+  if (step.drain !== undefined) return `Drain ${step.drain}`
+  if (step.undrain !== undefined) return `Undrain ${step.undrain}`
+  const shift = step['shift-traffic']
+  if (shift) return `Shift ${shift.percent}% of the traffic from ${shift.from}${shift.to ? ` to ${shift.to}` : ''}`
+  const { kind, to } = step.action ?? { kind: 'failback', to: undefined }
+  const dataSet = step.action?.['data-set']
+  const title = `Request a ${kind}${dataSet === undefined ? '' : ` of ${dataSet}`}${to === undefined ? '' : ` to ${to}`}`
+  return step.action?.wait === false ? `${title}, not waiting` : title
+}

@@ -1,0 +1,66 @@
+// The part of a topology that every stack has. A stack extends it with its own settings.
+import { z } from 'zod'
+import { type IgnoreSettings, ignoreSettings } from '#schema/record/service-recovery.ts'
+import { type ClientLibraries, clientLibrary } from '../journal/client-library.ts'
+import type { EffectFacts } from '../load/effect.ts'
+import type { RequestFacts } from '../load/http-template.ts'
+import { type DiagnosisSettings, diagnosisSettings } from '../journal/log-patterns.ts'
+import type { StatedSteering } from '../steering/settings.ts'
+import { type ExternalSystem, externalSystem } from './external.ts'
+import { type hostSettings, type SwarmPlacement, swarmPlacement } from './hosts.ts'
+import { type Layout, layoutSchema } from './layout.ts'
+import { type Region, regionName } from './sites.ts'
+
+/** Plain JSON without secrets, because it is stored in journals and in the environment of containers. */
+export type Topology = Layout &
+  Readonly<z.infer<typeof hostSettings>> &
+  Readonly<{
+    /** The name of the system under test, such as `reference` or `compose`. */
+    stack: string
+    /** The primary region in normal operation. For a stack that has no preference, the first region. */
+    home: Region
+    /** How remote client areas find a region; see `steeringOf`. */
+    steering?: StatedSteering | undefined
+    /** The size of each real disk in bytes. Without it, volumes are folders on Docker's own disk. */
+    disks?: number | undefined
+    diagnosis?: DiagnosisSettings | undefined
+    /** The user's own advice. */
+    libraries?: ClientLibraries | undefined
+    ignore?: IgnoreSettings | undefined
+    /** The targets of `database-failover`, starting with the main database. One without a `product` has no driver. */
+    managedStores?: readonly Readonly<{ service: string; isOptional: boolean; product?: string }>[] | undefined
+    /** The providers of the managed stores that name one, by service. */
+    providers?: Readonly<Record<string, string>> | undefined
+    /** The services that receive the writes of an HTTP workload. */
+    writeHosts?: readonly string[] | undefined
+    /** The requests of a compose stack's HTTP workload, including `write` and `read`. */
+    requests?: readonly RequestFacts[] | undefined
+    /** Set if each write causes background work, which the load clients can look up. */
+    effect?: EffectFacts | undefined
+    /** For a stack with a topology file of its own: its absolute path. */
+    file?: string | undefined
+    /** The `--set` options applied to that file, as `KEY[.path]=value`. */
+    overrides?: readonly string[] | undefined
+    /** Set for a system that firedrill does not run. Its world has no containers and needs no Docker. */
+    external?: ExternalSystem | undefined
+    /** Only in the topology of an existing world that has remote hosts. It is not a setting. */
+    swarm?: SwarmPlacement | undefined
+  }>
+
+/** A topology as written in YAML, before defaults are applied, or a whole topology from `Stack.load`. */
+export type TopologySettings = Readonly<Record<string, unknown>>
+
+/** A topology that was validated earlier and then serialized. The stack's own settings pass through unchanged. */
+export const storedTopology = z.looseObject({
+  ...layoutSchema.shape,
+  stack: z.string(),
+  home: regionName,
+  diagnosis: diagnosisSettings.optional(),
+  libraries: z.record(z.string(), clientLibrary).optional(),
+  ignore: ignoreSettings.optional(),
+  external: externalSystem.optional(),
+  swarm: swarmPlacement.optional(),
+})
+
+/** Reduces the topology of a running world to its settings. */
+export const withoutSwarm = ({ swarm: _resolved, ...settings }: Topology): Topology => settings

@@ -1,0 +1,57 @@
+// The only module through which a stack may import the core. See "Adding a stack" in HACKING.md.
+
+// The stack.
+export type { Stack } from '#plugins/stack.ts'
+
+// Topologies and runbooks.
+export type { TopologyDraft } from '#plugins/stack.ts'
+export { checkLayout } from '#plan/topology/layout-problems.ts'
+export type { Problem } from '#schema/problem.ts'
+export { RunbookInvalid } from '#plan/files/problems.ts'
+export { readSourceFile, type SourceFile } from '#plan/files/source-file.ts'
+
+// Containers.
+export type { DockerAt, PrepareContext, PreparedStack, ReadyOptions, StartContext } from '#world/deployment.ts'
+export { composeCli } from '#world/docker/compose.ts'
+export { DecisionNeeded } from '#world/existing.ts'
+export type { Gateway, GatewayCall } from '#world/gateway.ts'
+export { readClockOffset } from '#world/host-clocks.ts'
+export type { ContainerWorld } from '#world/running-world.ts'
+export { readAgents, steeringProblems, waitForSteering } from '#world/steering/agents.ts'
+export { HostUnreachable } from '#world/swarm/host-client.ts'
+export { recreateCommand } from '#world/topology-environment.ts'
+
+// Drills.
+export type { CommandListener, FinalStateContext, FinalStateReader, OperatorCommand } from '#plugins/stack.ts'
+export { monitorRivalPrimaries } from '#run/final-state/recovery-wait.ts'
+
+// Faults.
+export { claimsOfOtherFaults } from '#chaos/conflicts.ts'
+export { type Fault, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
+export { clockSkew } from '#chaos/faults/clock-skew.ts'
+export { commandFault } from '#chaos/faults/command.ts'
+export { diskLoss } from '#chaos/faults/disk-faults.ts'
+export { processCrashWith } from '#chaos/faults/process-crash.ts'
+export { inspectContainers } from '#chaos/proof/containers.ts'
+export { runInside, runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
+export { ContainerProcesses } from '#chaos/proof/processes.ts'
+export { servicesOf } from '#chaos/proof/targets.ts'
+export { proveWanPath } from '#chaos/proof/wan-path.ts'
+export type { FuzzScenario } from '#plugins/fuzz-profile.ts'
+
+// Analysis.
+export type { Analysis, AnalysisInput, AnalyzedIncident } from '#judge/measure/analysis.ts'
+export type { AckedWrite } from '#judge/measure/history/operations.ts'
+export type { DrillRecord } from '#judge/measure/record.ts'
+export { promotionMsOf } from '#judge/measure/services/pools.ts'
+export type { StackDescription } from '#plugins/stack.ts'
+
+// Rules.
+export { alwaysApplies, fail, noneOf, type Outcome, pass, pending, type Rule, unknown } from '#judge/rules/rule.ts'
+export type { Observation, Observer } from '#plugins/observer.ts'
+
+// Status and fuzzing.
+export type { StatusContext } from '#plugins/stack.ts'
+
+// Commands.
+export type { CommandContext } from '#plugins/stack.ts'

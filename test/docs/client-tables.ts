@@ -1,0 +1,120 @@
+// Generates the tables of docs/clients.md and the README from the result of the experiment `clients`, and from the libraries' advice.
+import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { librariesOf } from '#explain/advice/libraries.ts'
+import { isOutage } from '#report/content/impacts.ts'
+import { type Impact, impacts } from '#schema/journal/rules.ts'
+import { instructionsOf, retryWarning } from '#explain/advice/remedies.ts'
+import { describeMinimum } from '#report/content/fixes.ts'
+import { markdownInstructions } from '#report/ci/markdown.ts'
+import type { Remedy } from '#schema/journal/client-library.ts'
+import { describeRuns } from '#experiments/content.ts'
+import type { CaseOutcome, Result, Series } from '#experiments/result.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { agreementSection } from '../reality/agreement.ts'
+
+const libraries = librariesOf({})
+
+export interface Client {
+  readonly id: string
+  /** Relative to the checkout. */
+  readonly folder: string
+  readonly defaults: Series
+  readonly advised: Series
+  /** The library's first remedy, which the advised app follows. */
+  readonly remedy: Remedy
+}
+
+export function clientsOf({ series }: Result): readonly Client[] {
+  return [...Map.groupBy(series, ({ variant }) => variant.split(',')[0]!)].map(([id, own]) => ({
+    id,
+    folder: globSync(`examples/clients/*/${id}`, { cwd: checkout })[0]!,
+    defaults: own.find(({ variant }) => variant.endsWith('=defaults'))!,
+    advised: own.find(({ variant }) => variant.endsWith('=advised'))!,
+    remedy: libraries[id]!.remedies[0]!,
+  }))
+}
+
+export function readAppFile({ folder }: Client, pattern: string): string {
+  return readFileSync(globSync(join(checkout, folder, pattern))[0]!, 'utf8')
+}
+
+export const casesOf = ({ runs }: Series): readonly CaseOutcome[] => runs.flatMap(({ cases = [] }) => cases)
+
+/** Names the advice that was printed although the advised app follows neither it nor an alternative. */
+export function findUnprovenAdvice({ defaults, remedy }: Client): readonly string[] {
+  const printed = casesOf(defaults).flatMap(({ advice }) => advice)
+  const followed = printed.filter(({ library, symptom }) => library !== null && remedy.cures.includes(symptom))
+  return printed
+    .filter(({ symptom }) => !followed.some((advice) => advice.symptom === symptom))
+    .map(({ library, symptom }) => `${library}: ${symptom}`)
+}
+
+function impactsIn(outcomes: readonly CaseOutcome[]): readonly Impact[] {
+  return impacts.filter((impact) => outcomes.some((outcome) => outcome.impacts?.includes(impact)))
+}
+
+function describeCase(outcomes: readonly CaseOutcome[]): string {
+  const hasPassed = outcomes.some(({ status }) => status === 'pass')
+  if (outcomes.every(({ status }) => status !== 'fail')) return hasPassed ? '✅' : 'unknown'
+  const found = impactsIn(outcomes)
+  assert.ok(found.length > 0, `${outcomes[0]!.name} failed without a known impact; read its report`)
+  return `${found.some(isOutage) ? '❌' : '⚠️'} ${found.join(', ')}${hasPassed ? ' (sometimes)' : ''}`
+}
+
+/** Each completes "Another 2 can …". */
+const milderImpacts: Partial<Record<Impact, string>> = {
+  slow: 'recover late',
+  'missing-data': 'lose data',
+  duplicates: 'store duplicates',
+  degraded: 'stay degraded',
+  hung: 'leave requests hanging',
+}
+
+function headlineOf(clients: readonly Client[]): string {
+  const failing = clients.map(({ defaults }) => impactsIn(casesOf(defaults))).filter(({ length }) => length > 0)
+  const milder = failing.filter((found) => found.every((impact) => impact in milderImpacts))
+  const lead = `**With their default settings, ${failing.length - milder.length} of ${clients.length} database clients crash or stay down in at least one emulated failover.**`
+  if (milder.length === 0) return lead
+  const phrases = new Set(milder.flat().map((impact) => milderImpacts[impact]!))
+  return `${lead} Another ${milder.length} can ${[...phrases].join(' or ')}.`
+}
+
+function table(columns: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
+  return [...[columns, columns.map(() => '---'), ...rows].map((cells) => `|${cells.join('|')}|`), '']
+}
+
+/** @param root the path from the page to the checkout @param shown the IDs of the rows; by default, all */
+function survivalTable(result: Result, root: string, shown?: readonly string[]): readonly string[] {
+  const clients = clientsOf(result)
+  const names = [...new Set(casesOf(clients[0]!.defaults).map(({ name }) => name))]
+  const selected = clients.filter(({ id }) => shown?.includes(id) ?? true)
+  const rows = selected.map(({ id, folder, defaults, advised }) => [
+    `[${libraries[id]!.name}](${root}${folder}) ${defaults.facts!['version']}`,
+    defaults.facts!['database']!,
+    ...names.map((name) => describeCase(casesOf(defaults).filter((outcome) => outcome.name === name))),
+    advised.runs.every(({ verdict }) => verdict === 'pass') ? '✅' : describeRuns(advised),
+  ])
+  return [headlineOf(clients), '', ...table(['Client', 'Database', ...names, 'With the fix'], rows)]
+}
+
+function describeFix({ id, remedy }: Client): readonly string[] {
+  const instructions = instructionsOf(remedy)
+  // The page states this warning once.
+  const notes = instructions.notes.filter((note) => note !== retryWarning)
+  const versions = Object.entries(remedy.since).map(
+    ([name, minimum]) => `This needs ${describeMinimum(name, minimum)}. `,
+  )
+  const introduction = `${versions.join('')}Paste this ${instructions.where}:`
+  return [`### ${libraries[id]!.name}`, '', introduction, ...markdownInstructions({ ...instructions, notes })]
+}
+
+/** By the text of their marker. */
+export const clientTables: Readonly<Record<string, (result: Result) => readonly string[]>> = {
+  'clients survival': (result) => survivalTable(result, '../'),
+  'clients excerpt': (result) =>
+    survivalTable(result, '', ['node-postgres', 'sqlalchemy', 'hikaricp', 'go-sql-driver', 'ioredis']),
+  'clients agreement': agreementSection,
+  'clients fixes': (result) => [retryWarning, '', ...clientsOf(result).flatMap(describeFix)],
+}

@@ -1,0 +1,206 @@
+// The cases and verdicts of an app with several stores, on models of the app.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { minBaselineMs } from '#judge/rules/observation-time.ts'
+import { journalOfCases } from '#judge/journal/cases.ts'
+import type { DrillRecord } from '#judge/measure/record.ts'
+import { withStackFacts } from '#record/stack-facts.ts'
+import { goodRecord } from '#test/fixtures/histories.ts'
+import { appsOf } from '#plugins/registry.ts'
+import { renderTerminalSummary } from '#report/terminal/summary.ts'
+import { casesOf, runbooksToRun } from '#plan/runbook/cases.ts'
+import { describeStoreCases } from '#plan/runbook/store-cases.ts'
+import { loadTopology } from '#plan/topology/topology-file.ts'
+import { loadRunbook } from '#plan/runbook/validate.ts'
+import { loadClients } from '#schema/record/traffic.ts'
+import { resultOf } from '#schema/journal/rules.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { stackFactsOf } from '#record/stack-facts.ts'
+import { toDrillFiles } from '../checker/as-files.ts'
+import { differences, journalFile } from '../checker/journal-metrics.ts'
+import { computeCheckerMetrics } from '../checker/metrics.ts'
+import { writeProject } from '../fixtures/compose-project.ts'
+import { measure } from '../fixtures/measure.ts'
+import { type AppModel, modelledFailover, recoversAfter } from '../fixtures/modelled-failovers.ts'
+
+async function load(context: TestContext, settings: object = {}) {
+  const services = {
+    app: { image: 'shop' },
+    worker: { image: 'shop', depends_on: ['job_queue'] },
+    db: { image: 'postgres' },
+    cache: { image: 'redis' },
+    job_queue: { image: 'rabbitmq' },
+  }
+  const topology = {
+    compose: 'docker-compose.yml',
+    database: 'postgres://db',
+    stores: { cache: { url: 'redis://cache', optional: true }, job_queue: { port: 5672 } },
+    workload: { write: { put: 'http://app/{key}' }, read: { get: 'http://app/{key}' } },
+    ...settings,
+  }
+  const files = { 'docker-compose.yml': JSON.stringify({ services }), 'topology.yaml': JSON.stringify(topology) }
+  return {
+    topology: await loadTopology(join(writeProject(context, files), 'topology.yaml')),
+    set: [],
+    canApprove: false,
+  }
+}
+
+async function builtInRunbook(context: TestContext, settings?: object) {
+  return (await loadRunbook('database-failover', await load(context, settings))).runbook
+}
+
+test('each store has its cases, the main database first', async (context) => {
+  const runbook = await builtInRunbook(context)
+  const byTarget = Map.groupBy(casesOf(runbook), (own) => own.runbook.method[0]!.fault!.target)
+  const namesFor = (target: string) => byTarget.get(target)!.map(({ name }) => name)
+  assert.deepEqual([...byTarget.keys()], ['primary', 'cache', 'job_queue'])
+  assert.deepEqual(namesFor('cache'), ['cache-refused', 'cache-silent'])
+  assert.deepEqual(
+    namesFor('job_queue'),
+    namesFor('primary').map((name) => `job-queue-${name}`),
+  )
+  assert.deepEqual(
+    casesOf(runbook).flatMap(({ name, skipped }) => (skipped ? name : [])),
+    ['job-queue-read-only'],
+  )
+  assert.deepEqual(
+    appsOf(runbook.topology).map(({ service }) => service),
+    ['app', 'worker'],
+  )
+  assert.match(describeStoreCases(runbooksToRun(runbook))!, /cases on db, then cache, then job_queue: about [4-7] min/)
+})
+
+test('the only listed store can be optional, and the others are named as untested', async (context) => {
+  const runbook = await builtInRunbook(context, { database: { url: 'redis://cache', optional: true }, stores: {} })
+  assert.deepEqual(
+    casesOf(runbook).map(({ name }) => name),
+    ['refused', 'silent'],
+  )
+  assert.match(
+    stackFactsOf(runbook.topology).notCovered.join(),
+    /^the failover of db, job_queue \(no entry in "stores"\)/,
+  )
+})
+
+for (const [settings, expected] of [
+  [{ database: undefined }, /Name that one under "database"/],
+  [{ stores: { db: { port: 5432 } } }, /db is already listed/],
+  [{ stores: { sessions: { url: 'redis://cache' } } }, /this store is the service cache/],
+  [{ stores: { cache: { optional: true } } }, /url.*port/],
+  [{ stores: { job_queue: { url: 'amqp://job_queue' } } }, /Replace "url" with "port"/],
+] as const)
+  test(`a topology is refused with ${expected.source}`, (context) => assert.rejects(load(context, settings), expected))
+
+/** Replies per second. */
+type Traffic = Readonly<{ idle: number; loaded: number; after: number }>
+const used: Traffic = { idle: 1, loaded: 10, after: 10 }
+const polled: Traffic = { idle: 14, loaded: 20, after: 20 }
+const idleMs = 4000
+
+/** Moves the origin back, to make room for the time without load. */
+function withTraffic(record: DrillRecord, { idle, loaded, after }: Traffic): DrillRecord {
+  const fault = record.faults[0]!
+  const { service } = fault.targets[0]!
+  const store = { service, port: 1, isOptional: service === 'cache' }
+  const replies = Array.from({ length: 30 }, () => after)
+    .fill(0, 0, 14)
+    .fill(loaded, 0, 8)
+    .fill(idle, 0, idleMs / 1000)
+  const flow = {
+    callee: store.service,
+    protocol: 'tcp',
+    port: 1,
+    connections: replies,
+    messages: replies,
+    replies,
+  } as const
+  const endsMs = replies.map((_, index) => (index + 1) * 1000)
+  const requests = replies.map((_, index) => (index < idleMs / 1000 ? 0 : 40))
+  const traffic = [
+    { caller: loadClients, endsMs, flows: [{ ...flow, callee: 'app', messages: requests, replies: requests }] },
+    { caller: 'app', endsMs, flows: [flow] },
+    { caller: service, endsMs, flows: [] },
+  ]
+  const services = {
+    services: ['app', service].map((name) => ({ name, sinceMs: -1000, errors: [] })),
+    observed: { fromMs: idleMs, toMs: endsMs.at(-1)! },
+  }
+  const originNs = record.originNs - BigInt(idleMs * 1e6)
+  return { ...record, originNs, faults: [{ ...fault, store }], evidence: { ...record.evidence, services, traffic } }
+}
+
+const serves: AppModel = { respond: () => 'ok' }
+const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[] = [
+  ['cache', 'keeps serving', { ...serves, connections: { hung: 1 } }, used, /^pass kept serving without cache/],
+  ['cache', 'hangs', { respond: recoversAfter(0, 'hang') }, used, /^fail .*while cache was down/],
+  ['cache', 'polls it and hangs', { respond: recoversAfter(0, 'hang') }, polled, /^fail .*The app waited for cache/],
+  [
+    'cache',
+    'fails a tenth of its requests',
+    { respond: (afterMs, chance) => (afterMs < 0 && chance < 0.1 ? 'error' : 'ok') },
+    used,
+    /^fail .*app passed on the errors of cache/,
+  ],
+  [
+    'cache',
+    'fails on its return',
+    { respond: (afterMs) => (afterMs > 100 && afterMs < 2000 ? 'error' : 'ok') },
+    used,
+    /^fail .*after cache returned/,
+  ],
+  ['cache', 'drops writes', { respond: recoversAfter(0, 'lost') }, used, /^fail .*writes lost/],
+  ['cache', 'only polls it', serves, polled, /^unknown cache was not tested/],
+  ['job-queue', 'uses it again', { ...serves, connections: { spare: 0 } }, used, /^pass .*after job_queue returned/],
+  ['job-queue', 'recovers in time', {}, used, /^pass recovered/],
+  ['job-queue', 'stays down', { respond: recoversAfter(Infinity) }, used, /^fail still down/],
+  ['job-queue', 'keeps a hung connection', { ...serves, connections: { hung: 1 } }, used, /^fail 1 connection hung/],
+  ['job-queue', 'never uses it', serves, { idle: 0, loaded: 0, after: 0 }, /^unknown job_queue was not tested/],
+]
+for (const [store, behavior, model, traffic, expected] of verdicts)
+  test(`the failover of ${store} with an app that ${behavior}`, async (context) => {
+    const record = withTraffic(
+      await modelledFailover({ ...model, case: `${store}-silent` }, await load(context)),
+      traffic,
+    )
+    const journal = measure(record)
+    const pool = resultOf(journal, 'pool-recovery')
+    const { status, reason } = pool.status === 'fail' ? pool : resultOf(journal, 'app-recovery')
+    assert.match(`${status} ${reason} ${JSON.stringify(journal.incidents[0]!.diagnosis?.causes)}`, expected)
+    assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), journalFile.parse(journal)), [])
+  })
+
+test('an app that only polls its queue after the failover has not recovered', async (context) => {
+  const record = await modelledFailover({ ...serves, case: 'job-queue-silent' }, await load(context))
+  const { status, reason } = resultOf(measure(withTraffic(record, { ...used, after: 1 })), 'service-recovery')
+  assert.match(`${status} ${reason}`, /^fail app stopped using job_queue/)
+})
+
+test('the baseline shows the use of a cache, although the load begins without reads', async () => {
+  const folder = join(checkout, 'examples/pitfalls/optional-cache')
+  const options = { topology: await loadTopology(join(folder, 'fixed.yaml')), set: [], canApprove: false }
+  const { runbook } = await loadRunbook(join(folder, 'optional-cache.yaml'), options)
+  const msWithoutReads = 2000
+  assert.ok(minBaselineMs(withStackFacts({ ...goodRecord(), runbook, faults: [] })) > 2 * msWithoutReads)
+})
+
+test('an outage that a request could wait out does not pass', async (context) => {
+  const options = await load(context, { timeout: '6s', 'steady-state-hypothesis': { p99: '<= 5s' } })
+  const record = withTraffic(await modelledFailover({ ...serves, case: 'cache-silent' }, options), used)
+  assert.match(resultOf(measure(record), 'app-recovery').reason, /^too few requests could have waited/)
+})
+
+test('a long PASS summary has one row for each store, with its slowest recovery', async (context) => {
+  const options = await load(context)
+  const results = await Array.fromAsync(
+    ['cache-silent', 'job-queue-reset', 'job-queue-silent'],
+    async (name, index) => {
+      const model = index === 0 ? serves : { respond: recoversAfter(index * 2500) }
+      const journal = measure(withTraffic(await modelledFailover({ ...model, case: name }, options), used))
+      return { name, status: journal.verdict, journal }
+    },
+  )
+  const summary = renderTerminalSummary(journalOfCases('drill', [...results, ...results]), { report: 'report' })
+  assert.match(summary, /^PASS.*\n.*cache \(2 cases\) +kept serving.*\n.*job_queue \(4 cases\) +recovered (4\.9|5\.0)/)
+})

@@ -1,0 +1,120 @@
+// A store's provider selects the cases and the long downtime of the built-in failover drill.
+import assert from 'node:assert/strict'
+import { appendFileSync, copyFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { commandOf } from '#cli/options/run-settings.ts'
+import { providers } from '#databases/providers.ts'
+import { journalOfCases } from '#judge/journal/cases.ts'
+import { renderTerminalSummary } from '#report/terminal/summary.ts'
+import { caseNamesOf, runbooksToRun } from '#plan/runbook/cases.ts'
+import { loadTopology } from '#plan/topology/topology-file.ts'
+import { type LoadedRunbook, loadRunbook, type ValidateOptions } from '#plan/runbook/validate.ts'
+import type { CaseResult } from '#schema/journal/journal.ts'
+import { topologyDifferences } from '#schema/topology/topology-difference.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { writeProject } from '../fixtures/compose-project.ts'
+import { measure } from '../fixtures/measure.ts'
+import { modelledFailover } from '../fixtures/modelled-failovers.ts'
+
+async function load(
+  context: TestContext,
+  lines: string,
+  options: Partial<ValidateOptions> = {},
+  runbook = 'database-failover',
+) {
+  const services = { app: { image: 'shop' }, db: { image: 'postgres' }, queue: { image: 'redis' } }
+  const folder = writeProject(context, {
+    'compose.yml': JSON.stringify({ services }),
+    'topology.yaml': `compose: compose.yml
+database: postgres://db
+workload: { write: { put: 'http://app/{key}' }, read: { get: 'http://app/{key}' } }
+${lines}`,
+  })
+  const topology = await loadTopology(join(folder, 'topology.yaml'))
+  return loadRunbook(runbook, { topology, set: [], canApprove: false, ...options })
+}
+
+/** Lists the cases that would run, each with its downtime in seconds. */
+function planOf({ runbook }: LoadedRunbook): string {
+  return runbooksToRun(runbook)
+    .map((own) => `${own.case!.name} ${Number(own.method[0]!.fault!['downtime']) / 1000}`)
+    .join(', ')
+}
+
+const queue = (settings: string): string => `stores: { queue: { url: redis://queue, ${settings} } }`
+
+for (const [title, lines, expected] of [
+  ['only long-outage gets the documented downtime', 'provider: rds', 'reset 5, new-address 5, long-outage 120'],
+  [
+    'each store has its own provider',
+    `provider: cloud-sql\n${queue('provider: azure-cache')}`,
+    'reset 5, long-outage 60, queue-reset 5, queue-silent 5, queue-long-outage 15',
+  ],
+  [
+    'an optional store keeps both of its cases',
+    `provider: cloud-sql\n${queue('provider: memorystore, optional: true')}`,
+    'reset 5, long-outage 60, queue-refused 5, queue-silent 5',
+  ],
+  [
+    'silent replaces a new-address that cannot run',
+    'provider: rds\nregions: { a: [app, db], b: [queue] }',
+    'reset 5, silent 5, long-outage 120',
+  ],
+  [
+    "a drill's settings override the provider, even with the default value",
+    'provider: rds\ndrills: { database-failover: { cases: [silent, long-outage], long-downtime: 30s } }',
+    'silent 5, long-outage 30',
+  ],
+] as const)
+  test(title, async (context) => assert.equal(planOf(await load(context, lines)), expected))
+
+test('--case overrides the provider, also in the command that repeats the drill', async (context) => {
+  const cases = caseNamesOf((await load(context, '')).runbook)
+  const loaded = await load(context, 'provider: cloud-sql', { cases })
+  assert.equal(runbooksToRun(loaded.runbook).length, cases.length)
+  assert.ok(commandOf(loaded, { set: [] }, 1).includes(cases.join()))
+})
+
+test("a provider does not change the user's own runbook", async (context) => {
+  const own = join(writeProject(context, {}), 'own.yaml')
+  copyFileSync(join(checkout, 'runbooks/app/database-failover.yaml'), own)
+  assert.equal(planOf(await load(context, 'provider: rds', {}, own)), planOf(await load(context, '')))
+})
+
+test('naming a provider needs no new world', async (context) => {
+  const { topology } = (await load(context, '')).runbook
+  appendFileSync(topology.file!, 'provider: rds')
+  const edited = { topology: await loadTopology(topology.file!), set: [], canApprove: false }
+  const { runbook } = await loadRunbook('database-failover', edited)
+  assert.deepEqual(runbook.topology.providers, { db: 'rds' })
+  assert.deepEqual(topologyDifferences(runbook.topology, topology), [])
+})
+
+test('the fault accepts the downtime of every provider', async (context) => {
+  for (const { downtimeMs } of Object.values(providers))
+    if (downtimeMs !== undefined) await load(context, '', { set: [`long-downtime=${downtimeMs}ms`] })
+})
+
+test('the summary states what the provider selected and omitted, and what --set replaced', async (context) => {
+  const journal = measure(await modelledFailover({ case: 'reset' }))
+  async function summarize(...set: string[]): Promise<string> {
+    const { runbook } = await load(context, 'provider: cloud-sql', { set })
+    const cases = runbook.cases!.map(({ name, isSelected, provider }): CaseResult =>
+      isSelected ? { name, provider, status: 'pass', journal } : { name, provider, status: 'not-selected' },
+    )
+    return renderTerminalSummary(journalOfCases('drill', cases), { report: '' })
+  }
+  const summary = await summarize()
+  assert.match(summary, /Provider +Cloud SQL selects reset, long-outage \(60 s\)\n/)
+  assert.match(summary, /Not tested .*silent, read-only, new-address \(not documented for Cloud SQL\)/)
+  assert.match(await summarize('long-downtime=9s'), /long-outage \(60 s, but you set 9 s\)/)
+})
+
+for (const [lines, expected] of [
+  ['provider: heroku', /topology\.yaml:4:11: .*rds.*aurora.*azure-cache/],
+  ['provider: elasticache', /topology\.yaml:4:11: .*ElastiCache does not offer Postgres\. Use one of rds, aurora, /],
+  [queue('provider: rds'), /topology\.yaml:4:50: .*RDS does not offer Redis\. Use one of elasticache, /],
+  ['stores: { queue: { port: 6379, provider: rds } }', /topology\.yaml:4:42: .*Replace "port" with "url"/],
+] as const)
+  test(`refuses ${lines}`, (context) => assert.rejects(load(context, lines), expected))

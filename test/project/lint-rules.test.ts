@@ -1,0 +1,100 @@
+// Plants violations of the project's lint rules in a temporary project, so that concurrent image builds do not see them.
+import assert from 'node:assert/strict'
+import { cp, symlink, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { checkout } from '#world/host/checkout.ts'
+import { runProcess } from '#util/child-process.ts'
+
+/** [folder, forbidden line, rule that must report it] */
+const forbidden: readonly (readonly [string, string, string?])[] = [
+  ['src/world', "export type { One } from './planted-1.ts'", 'no-cycle'],
+  ['src/world', "export type { Other } from '#world/planted-by-a-test/planted-0.ts'", 'no-cycle'],
+  ['src/schema', "import '#util/clock.ts'"],
+  ['src/util', "import '#containers/wan/tun.ts'"],
+  ['services', "import '#world/host/checkout.ts'"],
+  ['orchestrator', "import '#run/run-drill.ts'"],
+  ['orchestrator/controller/core', "import 'node:fs'"],
+  ['services/gate/core', "import '#util/clock.ts'"],
+  ['src/world', "import '#orchestrator/controller/core/step.ts'"],
+  ['chaos', "import 'dockerode'"],
+  ['src/judge/measure', "import '#judge/rules/table.ts'"],
+  ['src/judge/rules', "import '#plan/runbook/validate.ts'"],
+  ['src/plugins', "import '#plan/runbook/validate.ts'"],
+  ['src/plan', "import '#record/drill-folder.ts'"],
+  ['src/explain/diagnose', "import '#plugins/registry.ts'"],
+  ['src/observe', "import '#run/conduct.ts'"],
+  ['src/experiments', "import '#dashboard/server.ts'"],
+  ['src/judge/measure', "import '#run/run-drill.ts'"],
+  ['src/report', "import '#run/run-drill.ts'"],
+  ['src/run', "import '#services/gate/app.ts'"],
+  ['src/judge/measure', "import '../../../plugins/registry.ts'"],
+  ['src/judge/measure', "import '#world/registry.ts'"],
+  ['src/judge/measure', "import 'node:fs/promises'"],
+  ['src/record', "import '#report/html/html.tsx'"],
+  ['src/run', "import '#experiments/fuzz/schedule.ts'"],
+  ['src/run', "import '#stacks/plugin.ts'"],
+  ['src/experiments', "import '#shipped-stacks/reference/stack.ts'"],
+  ['src/cli', "import '#shipped-stacks/reference/stack.ts'"],
+  ['src/stacks/compose', "import '#services/shared/ports.ts'"],
+  ['orchestrator/agent/core', "import '#services/shared/clients/etcd.ts'"],
+  ...['src/stacks/compose', 'shipped-stacks/reference', 'shipped-stacks/multi-writer', 'shipped-stacks/new'].flatMap(
+    (folder) =>
+      ['#plugins/stack.ts', '#world/up.ts', '../../../chaos/fault.ts', '#cli/shared.ts'].map(
+        (path) => [folder, `export type { Any } from '${path}'`] as const,
+      ),
+  ),
+  ['src/cli', "import '#services/gate/app.ts'"],
+  ['orchestrator/agent/core', "import 'node:fs/promises'"],
+  ['orchestrator/controller/core', "import '#orchestrator/controller/calls.ts'"],
+  ['orchestrator/controller/core', "import '../../calls.ts'"],
+  ['services/bridge/core', "import '../../copier.ts'"],
+  ['test/simulate', "import '#orchestrator/agent/node.ts'"],
+  ['src/containers', "import '#services/gate/app.ts'"],
+  ['src/containers/client/drivers', "import '#databases/registry.ts'"],
+  ['src/judge/measure', "import '#databases/registry.ts'"],
+  ['src/databases', "import '#containers/client/create-driver.ts'"],
+  ['src/databases', "import '#world/host/checkout.ts'"],
+  ...['src/world', 'chaos', 'src/plugins', 'src/run', 'src/judge/measure/workloads'].flatMap((folder) =>
+    ['#stacks/compose/stack.ts', '../../shipped-stacks/reference/stack.ts', '#services/shared/reference/epoch.ts'].map(
+      (path) => [folder, `import '${path}'`] as const,
+    ),
+  ),
+  ['src/world', "import '../../chaos/heal.ts'"],
+  ['services', "import '#world/host/checkout.ts'"],
+  ...['src/util', 'services', 'orchestrator', 'chaos', 'src/world', 'src/judge/measure', 'src/run', 'src/cli'].map(
+    (folder) => [folder, 'export const deadline = Date.now() + 1000', 'no-restricted-properties'] as const,
+  ),
+  ...['services', 'orchestrator', 'src/world', 'src/run', 'src/cli'].map(
+    (folder) =>
+      [
+        folder,
+        `import type { Region } from '#schema/topology/sites.ts'\nexport const region: Region = 'a'`,
+        'TS2322',
+      ] as const,
+  ),
+]
+
+test('the linter rejects layering violations, wall-clock deadlines and hard-coded regions', async (context) => {
+  const planted = forbidden.map(([folder, line, rule = 'no-restricted-imports'], index) => {
+    return { folder: join(folder, 'planted-by-a-test'), line, rule, index }
+  })
+  const root = await mkdtemp(join(tmpdir(), 'firedrill-lint-rules-'))
+  context.after(() => rm(root, { recursive: true }))
+  for (const each of ['oxlint.config.ts', 'tsconfig.json', 'package.json', 'src/schema'])
+    await cp(join(checkout, each), join(root, each), { recursive: true, filter: (path) => !path.endsWith('.test.ts') })
+  await symlink(join(checkout, 'node_modules'), join(root, 'node_modules'))
+  for (const { folder, line, index } of planted) {
+    await mkdir(join(root, folder), { recursive: true })
+    await writeFile(join(root, folder, `planted-${index}.ts`), `${line}\n`)
+  }
+  const linter = join(checkout, 'node_modules', '.bin', 'oxlint')
+  const folders = new Set(planted.map(({ folder }) => folder))
+  const { exitCode, stdout } = await runProcess([linter, '--type-aware', '--type-check', '--format=unix', ...folders], {
+    cwd: root,
+  })
+  assert.notEqual(exitCode, 0)
+  for (const { folder, line, rule, index } of planted)
+    assert.match(stdout, new RegExp(`${folder}/planted-${index}\\.ts.*${rule}`), line)
+})

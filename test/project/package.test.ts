@@ -1,0 +1,143 @@
+// Runs the bundle from under node_modules, where Node refuses to load TypeScript, and without the clone's libraries.
+import assert from 'node:assert/strict'
+import {
+  chmodSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { runProcess } from '#util/child-process.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { artifactPattern, hashContext, readContext } from '#world/images/context.ts'
+import { nativeModule } from '../../src/packaging/bundle.ts'
+import { stagePackage } from '../../src/packaging/package.ts'
+
+const home = mkdtempSync(join(tmpdir(), 'firedrill-package-'))
+const installed = join(home, 'node_modules/firedrill')
+let bundled: readonly string[] = []
+
+before(async () => {
+  bundled = await stagePackage(installed)
+  symlinkSync(join(checkout, 'node_modules', nativeModule), join(home, 'node_modules', nativeModule))
+})
+after(() => rmSync(home, { recursive: true }))
+
+const read = (root: string, file: string): string => readFileSync(join(root, file), 'utf8')
+
+async function firedrill(exitCode: number, line: string, cwd = home): Promise<string> {
+  const environment = { ...process.env, HOME: cwd, XDG_CACHE_HOME: 'relative' }
+  const argv = [process.execPath, join(installed, 'firedrill'), ...line.split(' ')] as const
+  const result = await runProcess(argv, { cwd, environment })
+  assert.equal(result.exitCode, exitCode, result.stderr)
+  return result.stdout + result.stderr
+}
+
+void test('the package works in any folder, with the paths that the documentation gives', async () => {
+  const help = await firedrill(0, '--help')
+  assert.doesNotMatch(help, /\.\/firedrill/)
+  assert.match(read(help.trim().split('\n').at(-1)!, 'how-to/common-tasks.md'), /^# Common tasks/)
+  await firedrill(0, 'init')
+  await firedrill(
+    0,
+    'validate gamedays region-loss runbooks/cluster/region-loss.yaml --topology examples/topologies/standard.yaml',
+  )
+  await firedrill(0, 'run examples/lose-the-primary.yaml --dry-run')
+  assert.match(await firedrill(3, 'test'), /not available in an installed package/)
+})
+
+void test("a built-in runbook does not stand in for one that is missing from the user's folder", async () => {
+  mkdirSync(join(home, 'own/runbooks'), { recursive: true })
+  assert.match(await firedrill(3, 'validate runbooks/cluster/region-loss.yaml', join(home, 'own')), /no such file/)
+})
+
+void test('compiled code is cached only where no other user can replace it', async () => {
+  const cache = '.cache/firedrill/compile-cache'
+  await firedrill(0, 'validate --schema')
+  assert.equal(statSync(join(home, cache)).mode & 0o777, 0o700)
+  assert.notDeepEqual(globSync('*/*', { cwd: join(home, cache) }), [])
+  const shared = join(home, 'shared')
+  mkdirSync(shared)
+  chmodSync(shared, 0o777)
+  await firedrill(0, 'validate --schema', shared)
+  assert.equal(existsSync(join(shared, cache)), false)
+})
+
+void test('a program that waits forever does not exit with success', async () => {
+  writeFileSync(join(installed, 'dist/host/stalls.js'), '(() => new Promise(() => {}))')
+  const script = "require('./dist/host/load.cjs')('stalls.js', 'stalls.cjs')"
+  assert.equal((await runProcess([process.execPath, '--eval', script], { cwd: installed })).exitCode, 13)
+})
+
+void test('a Node that is older than the manifest allows is refused', async () => {
+  const { engines } = JSON.parse(read(installed, 'package.json'))
+  const script = "Object.defineProperty(process.versions, 'node', { value: '24.3.0' }); require('./dist/host/load.cjs')"
+  const { exitCode, stderr } = await runProcess([process.execPath, '--eval', script], { cwd: installed })
+  assert.equal(exitCode, 3)
+  assert.ok(stderr.includes(`install Node ${engines.node.replace('>=', '')} or newer`), stderr)
+})
+
+void test('the package builds the same images as the clone', () => {
+  const dockerfiles = globSync('{services,src/containers}/**/Dockerfile', { cwd: checkout })
+  assert.notDeepEqual(dockerfiles, [])
+  for (const dockerfile of dockerfiles) {
+    const context = readContext(checkout, dockerfile)
+    const sources = context.sources.filter((source) => !artifactPattern.test(source))
+    const hashIn = (root: string): string => hashContext(root, '', { ...context, sources }, [])
+    assert.equal(hashIn(installed), hashIn(checkout), dockerfile)
+  }
+})
+
+void test('no bundled module finds files or libraries relative to its own source', () => {
+  const own = new Set(bundled.filter((file) => !/^(node_modules\/|replaced:|<stdin>)/.test(file)))
+  const relative = [...own].filter((file) => /import\.meta|createRequire/.test(read(checkout, file)))
+  // These three are written for both layouts.
+  assert.deepEqual(relative.toSorted(), [
+    'src/cli/agent-process.ts',
+    'src/report/html/bundle.ts',
+    'src/world/host/checkout.ts',
+  ])
+})
+
+void test('the package has neither tests nor the sources of the host, and has the licenses of its libraries', () => {
+  assert.deepEqual(
+    globSync(
+      [
+        '**/*.test.ts',
+        '{src/{cli,plugins,judge,plan,explain,record,report,observe,run,experiments,dashboard,stacks,world},shipped-stacks,chaos}/**/*.{ts,tsx}',
+      ],
+      {
+        cwd: installed,
+      },
+    ),
+    [],
+  )
+  assert.doesNotMatch(bundled.join('\n'), /^test\/|\/simulation\//m)
+  const licenses = read(installed, 'THIRD-PARTY-LICENSES.txt')
+  for (const name of ['zod', 'uplot', '@fastify/helmet'])
+    assert.match(licenses, new RegExp(`^=+ ${name} .*\n\n[^=]*Permission is hereby granted`, 'm'))
+})
+
+// Somebody else may own the name on npm.
+void test('nothing tells users to install firedrill by name from npm', () => {
+  const byName = /\b(npx|bunx|(npm|pnpm|yarn|bun)( global)? (i|install|add|exec|x|dlx))( +-\S+)* +firedrill(?![\w./-])/
+  for (const line of ['npx firedrill run', 'npm i -g firedrill', 'npm install --global firedrill@latest'])
+    assert.match(line, byName)
+  const files = globSync(['**/*.{md,ts,yml,yaml,sh}', 'firedrill', '.github/**/*.yml'], {
+    cwd: checkout,
+    exclude: ['node_modules', 'drills', 'test'],
+  })
+  assert.ok(files.includes('README.md'))
+  assert.deepEqual(
+    files.filter((file) => byName.test(read(checkout, file))),
+    [],
+  )
+})
