@@ -29,7 +29,7 @@ function record({ name, runbook, script, command, environment }: Entry): void {
   rmSync(out, { recursive: true, force: true })
   mkdirSync(out, { recursive: true })
   const firedrill = (...argv: string[]) =>
-    spawnSync('./firedrill', [...argv, '--world', `corpus-${process.pid}`], {
+    spawnSync(join(checkout, 'firedrill'), [...argv, '--world', `corpus-${process.pid}`], {
       cwd: checkout,
       env: { ...process.env, ...environment },
       stdio: ['ignore', 'inherit', 'inherit'],

@@ -156,6 +156,7 @@ function drills(): Registry {
     title: 'Lose the primary region',
     pid: 1,
     startedAt: '2026-01-01T00:00:00.000Z',
+    hypothesis: { 'success-rate': 0.99, p99: 1000 },
     state: 'running',
     steps: [{ title: 'hold', kind: 'hold', state: 'running', note: null, startedMs: 0, endedMs: null }],
     approval: null,
