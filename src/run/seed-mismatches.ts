@@ -1,5 +1,6 @@
 // Verifies recorded operations against the sequence numbers, times and kinds that the drill's seed generates.
 import { isMix } from '#schema/load/http-template.ts'
+import type { LoadPlan } from '#schema/load/operation.ts'
 import { arrivals, type Arrival } from '#util/arrivals.ts'
 import { createLoadPlan } from '#plan/load/load-plan.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
@@ -17,10 +18,24 @@ export function findSeedMismatches({ load, runbook, drill, seed, operations }: D
   )
   const hasRandomKinds = !isMix(runbook.topology.requests)
   return runbook.load.from.flatMap((area) => {
-    const generated: Arrival[] = []
-    for (const arrival of arrivals(runbook.topology, plan, area)) {
-      if (load.fromNs + arrival.offsetNs >= load.toNs + stopGraceNs) break
-      generated.push(arrival)
+    const generate = (areaPlan: LoadPlan): readonly Arrival[] => {
+      const all: Arrival[] = []
+      for (const arrival of arrivals(runbook.topology, areaPlan, area)) {
+        if (load.fromNs + arrival.offsetNs >= load.toNs + stopGraceNs) break
+        all.push(arrival)
+      }
+      return all
+    }
+    let generated = generate(plan)
+    if (runbook.rateAfterHeal !== undefined) {
+      // The seed does not determine when the heal came, so the last operation at the first rate shows it.
+      const unraised = (byArea.get(area) ?? []).filter(
+        ({ seq, intendedNs }) => BigInt(intendedNs) - load.fromNs === generated[seq]?.offsetNs,
+      )
+      const afterSeq = unraised.reduce((last, { seq }) => Math.max(last, seq), -1)
+      const isRaised = (byArea.get(area) ?? []).some(({ seq }) => seq > afterSeq)
+      const rate = runbook.rateAfterHeal / runbook.load.from.length
+      if (isRaised) generated = generate({ ...plan, raised: { afterSeq, rate } })
     }
     const inLoad = generated.filter(({ offsetNs }) => load.fromNs + offsetNs < load.toNs).length
     const planned = load.areas[area]?.planned
