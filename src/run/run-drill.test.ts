@@ -22,6 +22,7 @@ import type { Progress } from '#plugins/progress.ts'
 import { renderPlan } from './dry-run.ts'
 import { type DrillOptions, runDrill } from './run-drill.ts'
 import { recomputeDrill } from './recompute.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
 
 async function drill(
   fields: object,
@@ -350,10 +351,25 @@ void describe("a plug-in's observer and rule", { concurrency: true }, () => {
   before(() => registerStack({ ...stack, observers: [observer], rules: [rule] }))
   after(() => registerStack(stack))
 
-  void test('keep the load running until the rule has its evidence', async () => {
-    const { journal } = await drill({ method: [{ hold: '1ms' }] })
-    assert.equal(statusOf(journal, rule.id), 'pass')
-  })
+  const loaded = load({ method: [{ hold: '1ms' }] })
+  const withPlan = (plan: Partial<Runbook>) => ({ ...loaded, runbook: { ...loaded.runbook, ...plan } })
+  const stepProvider = { attach: () => {}, conduct: async () => {}, save: async () => undefined }
+  const commands: Record<string, Partial<DrillOptions>> = {
+    'a runbook': { loaded },
+    'a game day': { loaded: withPlan({ hasOpenMethod: true }), stepProvider },
+    'a watch that the user has ended': {
+      loaded: withPlan({ hasUnannouncedFaults: true }),
+      finish: AbortSignal.abort(),
+    },
+    'a plan without a sample': {
+      loaded: withPlan({ omittedRules: { 'stable-at-end': 'omitted' } }),
+    },
+  }
+  for (const [name, options] of Object.entries(commands))
+    void test(`keep the load of ${name} running until the rule has its evidence`, async () => {
+      const { journal } = await drillIn(simulate(topology, ['db1']).world, loaded, options)
+      assert.equal(statusOf(journal, rule.id), 'pass')
+    })
 
   void test('leave the verdict unknown if the drill ends first', async () => {
     const ending = new AbortController()
