@@ -152,7 +152,9 @@ export function withStep(record: DrillRecord, index: number, changes: Partial<Ex
 
 /** Adds a fault that lasts from 5 s to 6 s, so that it can explain a miss until 36 s. */
 export function withOutsideFault(record: DrillRecord, fault: Pick<FaultRecord, 'kind'> & Partial<FaultRecord>) {
-  const times = { firstNs: at(5), lastNs: at(5), healedNs: at(6), healProof: null }
+  // The fault of a map's case can be over within 5 s.
+  const firstNs = record.runbook.map === undefined ? at(5) : at(1)
+  const times = { firstNs, lastNs: firstNs, healedNs: at(6), healProof: null }
   const facts = { id: fault.kind, target: 'db3.ap-southeast-2', proof: 'observed', background: false, outside: true }
   return { ...record, faults: [faultRecord.parse({ ...facts, ...times, ...fault }), ...record.faults] }
 }

@@ -99,7 +99,7 @@ for (const [drills, expected] of [
   ['\n  database-failover: { load: { workload: queue } }', /5:42: .*does not support the queue workload/],
   ['\n  database-failover: { cases: [rest] }', /5:31: .*did you mean "reset".*silent, read-only/],
   ['\n  database-failover: { modes: [reset] }', /5:24: .*did you mean "cases"/],
-  ['\n  kafka-loss:', /5:3: drills.kafka-loss: runbooks\/kafka-loss.yaml:\d+/],
+  ['\n  kafka-loss:', /5:3: drills.kafka-loss: runbooks\/reference\/kafka-loss.yaml:\d+/],
   ['\n  ours: { runbook: database-failover }', /5:3: .*gamedays\/ours.yaml has the same name/],
   ['{ database-failover: {} }\nobjectives: { rto: 1ms }', /5:20: objectives.rto: 1 ms is too short/],
 ] as const)

@@ -18,7 +18,10 @@ function operation(sentMs: number): ClientOperation {
 void test('the worked example gives the documented RTO and RPO', () => {
   const sendTimes = Array.from({ length: 59 }, (_, index) => 5500 + 500 * index)
   const { finalReads } = goodRecord(sendTimes.filter((ms) => ms !== 9500 && ms !== 10_000).map(operation))
-  const { rpo, rules } = measure({ ...goodRecord(sendTimes.map(operation)), finalReads })
+  const record = goodRecord(sendTimes.map(operation))
+  // The page's fault takes effect at one instant.
+  const faults = record.faults.map((fault) => ({ ...fault, lastNs: fault.firstNs }))
+  const { rpo, rules } = measure({ ...record, faults, finalReads })
   const measured = Object.fromEntries(rules.map(({ id, reason }) => [id, reason]))
   assert.equal(measured['rto-first-write'], '0.8-2.0 s')
   assert.equal(measured['rto'], '1.8-2.3 s')

@@ -40,7 +40,7 @@ function sampleClients(errorRate: number, seed: number): { readonly isPass: bool
   const isComplete = (nowMs: number): boolean => {
     const service = observeAvailability(history.slice(0, nowMs / intervalMs), runbook, false, [])
     const services = new Map([[areas[0], service]])
-    const context = { record: { runbook }, thresholds: thresholdsOf(runbook), services, isolations: [] }
+    const context = { record: { runbook }, thresholds: thresholdsOf(runbook), availability: services, isolations: [] }
     return findSampleNeed(context as unknown as MeasurementContext, { fromMs: 0, toMs: nowMs }) === undefined
   }
   let endMs = policy.minObservationMs

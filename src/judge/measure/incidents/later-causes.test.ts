@@ -11,8 +11,10 @@ function twoFaults(secondS: number, periods: readonly Period[], rto: string, has
   const plan = [
     [0, { hold: '10s' }],
     [10, fault('first')],
+    [10.001, { hold: '1s' }],
     [secondS - 0.01, { heal: 'first' }],
     [secondS, fault('second')],
+    [secondS + 0.001, { hold: '1s' }],
     [40, { heal: 'second' }],
     [40.5, { hold: '9s' }],
   ] as const
