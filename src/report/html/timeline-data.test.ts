@@ -7,6 +7,7 @@ import { leadOf } from '../content/lead.ts'
 import { countRequests } from '../content/request-counts.ts'
 import { importJsx } from './bundle.ts'
 import type { TimelineData } from './ui/timeline.tsx'
+import { a } from '#test/fixtures/layouts.ts'
 
 const { timelineData } = await importJsx(() => import('./timeline-data.ts'))
 
@@ -33,7 +34,7 @@ const rolesOf = (...changes: readonly (readonly [atS: number, role: string])[]) 
 void test('a primary is down from its fault on, although the probe notices later, unless it is only cut off', async () => {
   const roles = rolesOf([-1, 'primary'], [1.1, 'unreachable'], [5, 'standby'])
   const barsAfter = async (kind: string): Promise<string[]> => {
-    const faults = [{ ...journal.faults[0]!, kind, firstNs: nsAt(0), targets: [{ service: 'db1', site: 'a' }] }]
+    const faults = [{ ...journal.faults[0]!, kind, firstNs: nsAt(0), targets: [{ service: 'db1', site: a }] }]
     return barsOf(timelineData(await inputWith({ journal: { ...journal, roles, faults } })), 'db1').slice(0, 2)
   }
   assert.deepEqual(await barsAfter('power-loss'), ['primary -1 0', 'down 0 5'])
