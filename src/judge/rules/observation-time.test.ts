@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ns, recordOf, write } from '#test/fixtures/histories.ts'
-import { na } from '#test/fixtures/layouts.ts'
+import { eu, na } from '#test/fixtures/layouts.ts'
 import { buildHistory } from '../measure/history/history.ts'
 import type { ClientOperation } from '../measure/history/operations.ts'
 import { findUnconfirmedAreas, findUnsteadyAreas } from '../measure/incidents/steady-state.ts'
@@ -17,6 +17,8 @@ interface Scenario {
   /** From the fault. By default, the outage never ends. */
   readonly isDown?: (afterMs: number) => boolean
   readonly isHealed?: boolean
+  /** The fault cuts off the failing area with its region, and another area is served throughout. */
+  readonly isIsolated?: true
   readonly change?: (operation: ClientOperation, index: number) => ClientOperation
 }
 
@@ -29,15 +31,18 @@ function drillAt(afterMs: number, scenario: Scenario = {}): Drill {
     const outcome = atMs > faultMs && isDown(atMs - faultMs) ? 'failed' : 'ok'
     return change({ ...write(atMs, atMs + 20, 1), outcome }, index)
   })
+  if (scenario.isIsolated)
+    operations.push(...operations.map(({ sentMs, doneMs }) => write(sentMs, doneMs, 1, { area: eu })))
   const fault = [faultMs, { fault: { id: 'cut', kind: 'partition', target: 'region a' } }] as const
   const steps = isHealed ? [fault, [faultMs + 1000, { heal: 'cut' }] as const] : [fault]
-  const load = { rate: '10/s', from: [na], timeout: '3s' }
+  const load = { rate: '10/s', from: scenario.isIsolated ? [na, eu] : [na], timeout: '3s' }
   const record = recordOf([[0, { hold: '10s' }], ...(afterMs > 0 ? steps : [])], operations, {
     objectives,
     load,
     endMs,
   })
-  const history = buildHistory({ ...record, endNs: BigInt(ns(endMs)), finalReads: emptyFinalReads })
+  const faults = record.faults.map((own) => ({ ...own, isolatedAreas: scenario.isIsolated ? [na] : [] }))
+  const history = buildHistory({ ...record, faults, endNs: BigInt(ns(endMs)), finalReads: emptyFinalReads })
   return measureHistory(history, () => ({}))
 }
 
@@ -60,6 +65,18 @@ void test('a late failover still has a minute', () => {
 void test('a drill keeps waiting if no objective limits the outage, or if the outage has ended', () => {
   assert.equal(givesUpAfter({ isHealed: true, objectives: {} }), null)
   assert.equal(givesUpAfter({ isHealed: true, isDown: (afterMs) => afterMs < 15_000 }), null)
+})
+
+void test('a returning area has its own limit, even if it was served for a moment', () => {
+  const returning = { isHealed: true, isIsolated: true } as const
+  assert.equal(givesUpAfter(returning), 75)
+  assert.equal(givesUpAfter({ ...returning, isDown: (afterMs) => afterMs < 2000 || afterMs > 6000 }), 75)
+})
+
+void test('a single error at the end of the record is no reason to give up', () => {
+  const isDown = (afterMs: number): boolean => afterMs < 2000 || afterMs > 24_900
+  const drill = drillAt(25_050, { objectives: { rto: '3s' }, isDown, isHealed: true })
+  assert.deepEqual(judgeSoFar(drill, [], 'recovery').decisive, [])
 })
 
 void test('the first fault waits for a minimum of load and a steady state', () => {

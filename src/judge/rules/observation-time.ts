@@ -12,6 +12,7 @@ import type { Timing } from '../measure/timing.ts'
 import { policy } from '../policy.ts'
 import { passesStage, sampleSize } from '../measure/load-sample.ts'
 import { pass, pending, type Rule } from './rule.ts'
+import { endsInOutage } from '../measure/incidents/breakdowns.ts'
 
 /** If the RPO allows a lag, the marker keys need that time to replicate. */
 export function minBaselineMs({ runbook, stack }: Pick<MeasurementContext['record'], 'runbook' | 'stack'>): number {
@@ -33,13 +34,16 @@ export function findBaselineNeed(context: MeasurementContext): string | undefine
  * @param patience `marginMs` counts from the limit, and `minMs` applies while a fault is active
  */
 export function isHopelessOutage(
-  { context: { record, load } }: Drill,
+  { context }: Drill,
   { ongoingOutageMs }: Timing,
   limitMs: number,
   { marginMs, minMs } = { marginMs: policy.nearMissMs, minMs: policy.minFailoverWaitMs },
 ): boolean {
+  const { record, load, availability } = context
   // A drill of a real system is too costly to repeat for the exact time, and has abort conditions instead.
   if (ongoingOutageMs === null || ongoingOutageMs < limitMs + marginMs || record.runbook.topology.external) return false
+  // The last operation may yet prove to be a sporadic error.
+  if (![...availability.keys()].some((area) => endsInOutage(context, area))) return false
   const isFaultActive = record.faults.some(({ background, healedNs }) => !background && healedNs === null)
   const elapsedMs = ongoingOutageMs + sinceMs(record.originNs, record.endNs) - load.toMs
   return elapsedMs > Math.max(limitMs + marginMs + record.runbook.load.timeout, isFaultActive ? minMs : 0)

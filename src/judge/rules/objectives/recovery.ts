@@ -125,7 +125,11 @@ function judgeTime(drill: Drill, { timings, cutOff, misses, heldMs = 0 }: Time, 
   else if (isOpen) text += ', and writes had not resumed when the load ended'
   if (heldMs > 0) text += `, not counting ${formatMs(heldMs)} before the heal`
 
-  if (above.length > 0) return { ...fail(text, misses), isDecisive: isHopelessOutage(drill, worst, limitMs) }
+  if (above.length > 0) {
+    // The outage of a returning area is an incident only until the area is back, and then belongs to `region-return`.
+    const awaitsReturn = drill.returns.some(({ afterHeal, isUnawaited }) => afterHeal.ms === null && !isUnawaited)
+    return { ...fail(text, misses), isDecisive: !awaitsReturn && isHopelessOutage(drill, worst, limitMs) }
+  }
   if (isCutOff || isOpen) return unknown(text)
   if (undecided.length === 0) return pass(text)
   return unknown(
