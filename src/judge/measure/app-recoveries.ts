@@ -18,7 +18,7 @@ export interface AppRecovery {
   readonly incident: MeasuredIncident
   /** The later incidents under the fault or after its heal. */
   readonly followers: readonly MeasuredIncident[]
-  /** Those of them that began after the recovery had become stable. */
+  /** The followers that began after the recovery had become stable. */
   readonly relapses: readonly MeasuredIncident[]
   /** When the targets were available again, and when the limit ended, since the drill's origin. */
   readonly backMs: number

@@ -1,4 +1,4 @@
-// What the judge asks of a running drill.
+// The evidence that the judge needs from a running drill.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ns, recordOf, write } from '#test/fixtures/histories.ts'

@@ -1,4 +1,4 @@
-// What the judge asks of a watch whose hold has just ended, 50 s into the load.
+// The evidence that the judge needs from a watch whose hold has just ended, 50 s into the load.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { withStackFacts } from '#record/stack-facts.ts'
