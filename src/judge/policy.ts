@@ -87,8 +87,8 @@ export const policy = {
   jitterFactor: 3,
   /** Exponential backoff makes each gap this many times the one before. */
   backoffFactor: 2,
-  /** Something that occurred at most three times is awaited for this long, which covers a loop of 5 s with jitter. */
-  loneSilenceMs: 7500,
+  /** Something that occurred at most three times is awaited for this long, which covers a loop of 10 s with 10 % of jitter. */
+  loneSilenceMs: 11_000,
   /** A single long gap is awaited again for at most this long, which covers a loop of 10 s with jitter. */
   slowLoopMs: 15_000,
   /** Clients limit their backoff to about a minute, so a longer silence ends any series. */

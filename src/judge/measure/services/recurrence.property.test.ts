@@ -89,6 +89,14 @@ for (const [title, gapOf] of Object.entries(loops))
     assert.deepEqual(missed, [])
   })
 
+test('a job that fails every 10 s is caught, wherever in its period the fault begins', () => {
+  const missed = every(0.5, 0.1, 10).filter((phaseS) => {
+    const vary = jittered(Math.round(10 * phaseS), 0.09)
+    return play({ errors: timesFrom(faultS + phaseS, () => vary(10)) }, {}, 5).verdict !== 'fail'
+  })
+  assert.deepEqual(missed, [])
+})
+
 for (const periodS of [1, 2, 5])
   test(`a poll every ${periodS} s that stops is caught, whatever its jitter`, () => {
     const missed = every(1, 1, 20).flatMap((seed) => {
@@ -130,7 +138,7 @@ for (const [title, generate] of Object.entries(noises))
 
 for (const periodS of [0.1, 1, 2])
   test(`errors every ${periodS} s that end with the outage do not prolong the drill`, () => {
-    for (const outageS of [5, 30]) {
+    for (const outageS of [6, 30]) {
       const errors = every(periodS, faultS, faultS + outageS + 0.3)
       assert.deepEqual(play({ errors }, {}, outageS), { verdict: 'pass', watchedS: sampleS, usedFreshWorld: false })
     }
