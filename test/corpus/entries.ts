@@ -206,6 +206,11 @@ export const entries: readonly Entry[] = [
     verdict: 'pass',
     why: 'Both threads try again every second.',
   }),
+  variantOf('subscriptions-caught-up', 'subscriptions/break-both.yaml', 'RESUBSCRIBE=catch-up', {
+    verdict: 'unknown',
+    caughtBy: /^service-recovery .*send LISTEN last/,
+    why: 'The listener is sound, but Postgres shows only the query that follows its second LISTEN.',
+  }),
   // Only a heavily overloaded machine can record this one again.
   logicalSlot(
     'slow-injection',

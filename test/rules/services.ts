@@ -64,13 +64,19 @@ export function withFreshWorld(record: DrillRecord, { evidence: { services, traf
 }
 
 /** The seconds at which the database did and did not list a subscription of web. */
-function subscribed(presentS: readonly number[], absentS: readonly number[]): DrillRecord {
-  const subscribers = [...presentS, ...absentS]
+function subscribed(
+  presentS: readonly number[],
+  absentS: readonly number[],
+  possibleS: readonly number[] = [],
+): DrillRecord {
+  const subscribers = [...presentS, ...absentS, ...possibleS]
     .toSorted((left, right) => left - right)
     .map((second) => ({
       store: 'db',
       atMs: 1000 * second,
-      subscribers: presentS.includes(second) ? [{ service: 'web', kind: 'subscription' as const }] : [],
+      subscribers: absentS.includes(second)
+        ? []
+        : [{ service: 'web', kind: presentS.includes(second) ? 'subscription' : 'possible subscription' } as const],
     }))
   return withEvidence(application({}), { subscribers })
 }
@@ -114,6 +120,9 @@ export const serviceExamples: Examples = {
     sound('the subscription is made again', subscribed([0, 8, 35], [31, 41])),
     sound('the listener also sends other statements under load', subscribed([0], [8, 31, 41])),
     sound('a request subscribed for a moment', subscribed([8], [0, 31, 41])),
+    isUnknown('a listener may have caught up after its LISTEN', subscribed([0, 8], [31], [35, 41]), 'send LISTEN last'),
+    failing('a pooled session resembles a listener once', subscribed([0, 8], [31, 35, 38], [41]), 'lacked its'),
+    sound('an idle session is no subscription', subscribed([], [31, 41], [0, 8])),
     isUnknown('the drill ends while it may still be made again', subscribed([0, 8], [31, 39]), 'hold for longer'),
     failing('a restart policy hides a crash loop', exiting([31, 32, 34, 38], null), 'worker kept exiting'),
     sound('a service exits until its database is back', exiting([28, 29, 31, 35], 39_000)),
@@ -269,8 +278,13 @@ export const serviceExamples: Examples = {
     passes('the target is an idle replica', killing('web-2', application({ 'web-2>db': never })), 'standby'),
     passes(
       'a balancer only checks the target',
-      killing('green', application({ 'web>blue': steady, 'web>green': () => 1 })),
+      killing('green', application({ 'web>blue': steady, 'web>green': () => 1 }, { green: { copyOf: 'blue' } })),
       'standby',
+    ),
+    isUnknown(
+      'another program on the same port is only checked',
+      killing('mail', application({ 'web>prices': steady, 'web>mail': () => 1 })),
+      'no request used mail',
     ),
     passes(
       'the app holds a lease in the target',

@@ -1,6 +1,6 @@
 // The statements that emulate a failover (contributing/fault-injection.md#emulated-database-failover).
 import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts'
-import type { StoreSession } from '#schema/record/subscriptions.ts'
+import { possibleSubscription, type StoreSession } from '#schema/record/subscriptions.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { CommitGate, FailoverSession } from '../database.ts'
 import { connectPostgres, type Run } from './driver.ts'
@@ -14,9 +14,14 @@ const listSessions = `SELECT host(client_addr), client_port, pid, CASE wait_even
 type SessionRow = [address: string, port: number, pid: number, waitingTransaction: string | null]
 const listAttributes = `SELECT DISTINCT host(client_addr), application_name FROM pg_stat_activity
   WHERE client_port > 0 AND application_name <> ''`
-/** Postgres does not show the channels of another session, but a listener usually sends nothing after its LISTEN. */
+/**
+ * Postgres does not show the channels of another session, but a listener usually sends nothing after its LISTEN. One that
+ * first reads what it has missed falls silent soon after it connects, with a statement that its pool does not use.
+ */
 const listSubscribers = String.raw`SELECT host(client_addr), client_port, CASE
-  WHEN backend_type = 'walsender' THEN 'replication stream' WHEN query ~* '(^|;)\s*listen\s' THEN 'subscription' END
+  WHEN backend_type = 'walsender' THEN 'replication stream' WHEN query ~* '(^|;)\s*listen\s' THEN 'subscription'
+  WHEN state = 'idle' AND query_start < backend_start + interval '5s' AND query !~* '^\s*(commit|rollback|;|$)'
+    AND count(*) OVER (PARTITION BY client_addr, query) = 1 THEN '${possibleSubscription}' END
   FROM pg_stat_activity WHERE client_port > 0`
 /** The port is null in the sessions that this user may not end. */
 const endSessions = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity

@@ -57,7 +57,7 @@ function judgeUndecided(service: AffectedService, record: DrillRecord, passed: s
   const outcome =
     state === 'fading'
       ? pass(passed)
-      : { ...unknown(`${describeSymptoms(service, record)}, but ${doubt}`), neededHealthyMs }
+      : { ...unknown(`${describeSymptoms(service, record)}, but ${service.doubt ?? doubt}`), neededHealthyMs }
   return needsTime ? provisional(outcome, `watching whether ${name} recovers`) : outcome
 }
 

@@ -87,6 +87,7 @@ class ServiceMonitor {
         name: container.service,
         isMember: container.role === 'replica',
         product: container.product,
+        copyOf: container.copyOf,
         isLost: lostRegions.includes(container.site),
         sinceMs: source.sinceMs,
         exits: await this.#readExits(container, events),

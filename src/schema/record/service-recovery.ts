@@ -18,6 +18,8 @@ const observedService = z.object({
   isMember: z.boolean().optional(),
   /** The kind of store or coordinator that its name, image or command suggests, such as `redis`. */
   product: z.string().optional(),
+  /** The first service that runs the same program, if that is another one. */
+  copyOf: z.string().optional(),
   /** Set if a permanent fault kept it down. */
   isLost: z.boolean().optional(),
   /** From this time until the drill began, it ran without a restart and was observed. Null if it was not running. */

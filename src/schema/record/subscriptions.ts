@@ -1,7 +1,9 @@
 // The subscriptions of services to a managed store (contributing/measuring.md#subscriptions).
 import { z } from 'zod'
 
-const subscriptionKind = z.enum(['subscription', 'replication stream', 'blocking consumer'])
+/** The kind of a session that the store cannot tell from a subscription. */
+export const possibleSubscription = 'possible subscription'
+const subscriptionKind = z.enum(['subscription', 'replication stream', 'blocking consumer', possibleSubscription])
 
 /** The reply to POST /stores/SERVICE/sessions of a load client. */
 export const storeSessions = z.object({

@@ -93,6 +93,8 @@ export interface Service extends Target {
   readonly isWatched?: boolean
   /** The kind of store or coordinator that it appears to be, such as `redis`. */
   readonly product?: string | undefined
+  /** The first of the user's services with the same command, and the same build or image repository, if that is another. */
+  readonly copyOf?: string | undefined
   /** True for a user's service that is not known to be a store, a coordinator or a tool. */
   readonly isAppOrProxy?: boolean | undefined
   /** Set for a user's service in a region. `always` includes `unless-stopped`. */

@@ -125,6 +125,7 @@ export async function loadDefinition(
     ...resolved,
     instances: resolved.instances
       .map((instance) => withProduct(withResources(instance, outline), outline))
+      .map((instance, _, all) => withOriginal(instance, all, outline))
       .map((instance) => withLifecycle(instance, outline)),
     defaults: mergeRunbookDefaults(genericDefaults, settings),
     ...((resolved.managedStores !== undefined || members.length === 0) && {
@@ -174,6 +175,16 @@ function checkIgnoredDependencies(
 function withProduct(instance: Instance, outline: Outline): Instance {
   const product = recognize(instance.source, outline.services.get(instance.source)!)
   return product === undefined || ['tool', 'balancer'].includes(product) ? instance : { ...instance, product }
+}
+
+/** The tag of an image is disregarded, because blue and green run different versions. */
+function withOriginal(instance: Instance, all: readonly Instance[], outline: Outline): Instance {
+  const programOf = ({ source }: Instance): string => {
+    const { build, image, entrypoint, command } = outline.services.get(source)!
+    return JSON.stringify([build ?? image?.replace(/[:@][^/]*$/, ''), entrypoint, command])
+  }
+  const original = all.find((other) => programOf(other) === programOf(instance))!
+  return original === instance ? instance : { ...instance, copyOf: original.service }
 }
 
 /** A service in a region must declare both CPU and memory. In Compose, 0 means no declaration. */

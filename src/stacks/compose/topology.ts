@@ -15,7 +15,7 @@ import type { Allowed } from './permissions.ts'
 /** One container of the user's compose file. */
 export interface Instance extends Pick<
   Service,
-  'isDormant' | 'reserved' | 'product' | 'restartPolicy' | 'isAppOrProxy'
+  'isDormant' | 'reserved' | 'product' | 'copyOf' | 'restartPolicy' | 'isAppOrProxy'
 > {
   /** The service in the compose file. */
   readonly source: string
@@ -165,6 +165,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     ...serviceOf(instance),
     reserved: instance.reserved,
     product: instance.product,
+    copyOf: instance.copyOf,
     isWatched: true,
     isDormant: instance.isDormant,
     restartPolicy: instance.restartPolicy,

@@ -50,20 +50,24 @@ export function findBusyWorkers(record: ServiceRecord): readonly string[] {
 }
 
 /**
- * The unexercised services that stand by for no other. A standby is a backend on the same port as a busy one, or a
- * coordinator that is in use. The replicas of a busy service count as exercised.
+ * The unexercised services that stand by for no other. A standby is a backend with the same program, caller and
+ * port as a busy one, or a coordinator that is in use. The replicas of a busy service count as exercised.
  */
 export function findUnused(record: ServiceRecord): readonly string[] | null {
   const idle = findUnexercised(record)
   if (idle === null) return null
   const { services } = record.evidence.services!
   const edges = edgesOf(record.evidence.traffic ?? [])
+  const programOf = (name: string): string => services.find((service) => service.name === name)?.copyOf ?? name
+  const busy = edges.filter(({ callee }) => !idle.includes(callee))
   const isSpareBackend = (name: string): boolean =>
     edges.some(
       ({ caller, callee, port }) =>
         callee === name &&
         caller !== loadClients &&
-        edges.some((other) => other.caller === caller && other.port === port && !idle.includes(other.callee)),
+        busy.some(
+          (other) => other.caller === caller && other.port === port && programOf(other.callee) === programOf(name),
+        ),
     )
   return services
     .filter(({ name }) => idle.includes(name))

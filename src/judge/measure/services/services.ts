@@ -59,6 +59,7 @@ function findAffected(scene: Scene): readonly AffectedService[] {
       hasEnded: all.filter(isWorst).every(({ hasEnded }) => hasEnded),
       needsTime: state !== 'failed' && all.some(({ needsTime }) => needsTime),
       neededHealthyMs: Math.max(...all.map(({ neededHealthyMs = 0 }) => neededHealthyMs)),
+      doubt: all.filter(isWorst).find(({ doubt }) => doubt)?.doubt,
       isStore: scene.map.isStore(service.name),
       keepsExiting: loops.some(isReported),
       error: mostFrequent(errors.filter(isWorst)) ?? mostFrequent(errors.filter(isReported)),

@@ -1,8 +1,8 @@
 // A subscription is a subject of its own, because a working pool hides its loss in the service's traffic.
 import type { ObservedService } from '#schema/record/service-recovery.ts'
-import type { SubscriberList } from '#schema/record/subscriptions.ts'
+import { possibleSubscription, type SubscriberList } from '#schema/record/subscriptions.ts'
 import { policy } from '../../policy.ts'
-import type { Scene, Symptom } from './symptom.ts'
+import type { Assessment, Scene, Symptom } from './symptom.ts'
 
 export interface LostSubscription extends Symptom {
   readonly store: string
@@ -21,10 +21,18 @@ export function findLostSubscriptions({ name }: ObservedService, scene: Scene): 
     if (isLost || loaded.length === 0 || ignore.dependencies.includes(`${name} -> ${store}`)) return []
     const later = lists.filter(({ atMs }) => atMs >= disturbed.toMs && atMs <= observed.toMs)
     const isOverdue = later.length >= policy.minFailures && later.at(-1)!.atMs > dueMs
-    const state = isOverdue ? 'failed' : 'open'
+    // A pool's session resembles a listener only now and then.
+    const mayListen = later.slice(Math.floor(later.length / 2)).every((list) => isListed(list, possibleSubscription))
+    const overdue: Assessment = mayListen
+      ? {
+          state: 'lasting',
+          doubt: `one of its sessions may have sent another statement after LISTEN; send LISTEN last, or list "${name} -> ${store}" under ignore.dependencies`,
+        }
+      : { state: 'failed' }
+    const assessment: Assessment = isOverdue ? overdue : { state: 'open', needsTime: true }
     return idle!.subscribers
-      .filter(({ service, kind }) => service === name && loaded.every((list) => isListed(list, kind)))
-      .filter(({ kind }) => !later.some((list) => isListed(list, kind)))
-      .map(({ kind }) => ({ service: name, store, kind, state, needsTime: state === 'open' }))
+      .filter(({ service, kind }) => service === name && kind !== possibleSubscription)
+      .filter(({ kind }) => loaded.every((list) => isListed(list, kind)) && !later.some((list) => isListed(list, kind)))
+      .map(({ kind }) => ({ ...assessment, service: name, store, kind }))
   })
 }

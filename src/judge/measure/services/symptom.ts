@@ -60,6 +60,8 @@ export interface Assessment {
   readonly needsTime?: boolean
   /** The length of a healthy period that could decide it. */
   readonly neededHealthyMs?: number
+  /** The reason why neither more time nor a healthy period can decide it. */
+  readonly doubt?: string | undefined
 }
 
 export interface Symptom extends Assessment {

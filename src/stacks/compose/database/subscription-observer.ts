@@ -2,7 +2,7 @@
 import type { DrillRecord, Observation } from '#stacks/plugin.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { targetName } from '#schema/topology/service.ts'
-import type { StoreSession, SubscriberList } from '#schema/record/subscriptions.ts'
+import { possibleSubscription, type StoreSession, type SubscriberList } from '#schema/record/subscriptions.ts'
 import type { ComposeWorld } from '../health.ts'
 import { failoverOf, type ManagedStore } from '../topology.ts'
 import { readSessions } from './control.ts'
@@ -28,11 +28,11 @@ export async function observeSubscriptions(world: ComposeWorld, originNs: bigint
     const [sessions, { hosts }] = await Promise.all([readSessions(world, store), world.wan.readSharedNetwork()])
     const subscribers = sessions.flatMap((session) => {
       const id = `${session.address}:${session.port}`
-      const kind = session.kind ?? (isDisturbed ? knownKinds.get(id) : null)
+      const kind = (isDisturbed ? knownKinds.get(id) : null) ?? session.kind
       const host = hosts.find(({ addresses }) => addresses.includes(session.address))
       const owner = instances.find((instance) => targetName(instance) === host?.name)
       if (!kind || owner === undefined || owner.service === store.service) return []
-      knownKinds.set(id, kind)
+      if (kind !== possibleSubscription) knownKinds.set(id, kind)
       return { service: owner.service, kind }
     })
     const distinct = [...new Map(subscribers.map((own) => [`${own.service} ${own.kind}`, own])).values()]
