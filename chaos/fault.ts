@@ -99,8 +99,11 @@ export interface Fault<
   readonly examples: readonly [FaultSettings, ...FaultSettings[]]
   /** The options of each form that a game day offers, by label. Default: the kind without options, where that is valid. */
   offers?(target: string): Readonly<Record<string, Readonly<Record<string, unknown>>>>
-  /** Generates a random form for `fuzz` and `soak`, which skip a kind without it. Favors the home region. */
-  generate?(random: SeededRandom, topology: T): GeneratedFault
+  /**
+   * Generates a random form for `fuzz` and `soak`, which skip a kind without it. Favors the home region.
+   * @returns null if the random choice does not suit the topology
+   */
+  generate?(random: SeededRandom, topology: T): GeneratedFault | null
   /** Typical times on two cores, which `fuzz` subtracts from its holds. Default: those of one command in a container. */
   readonly takesMs?: { readonly inject: number; readonly heal: number }
 }

@@ -43,6 +43,7 @@ export function withNameRemoval(fault: Fault): Fault {
     },
     generate(random, topology) {
       const generated = fault.generate!(random, topology)
+      if (generated === null) return null
       if (killedInPods(fault, topology, generated.spec.target).length === 0 || random.withProbability(0.75))
         return generated
       return { ...generated, spec: { ...generated.spec, [key]: true } }

@@ -6,7 +6,6 @@ import { referenceEntries, sizedServices } from './deployment/compose-entries.ts
 import { settingsOf } from './deployment/settings.ts'
 import { describeReference } from './description.ts'
 import { referenceFaultHooks } from './faults/hooks.ts'
-import { referenceFuzzProfile } from './fuzz/fuzz-profile.ts'
 import { draftTopology, inherit } from './validation/topology-settings.ts'
 import {
   beginDrill,
@@ -47,7 +46,6 @@ export const referenceStack: Stack<ReferenceTopology> = {
   reset,
   faults: referenceFaults,
   ...referenceFaultHooks,
-  ...referenceFuzzProfile,
   async commands(program, context) {
     const { registerMoves } = await import('./cli/move-primary.ts')
     const { registerBackup } = await import('./cli/backup.ts')

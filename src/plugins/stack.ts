@@ -19,7 +19,6 @@ import type { DrillRecord } from '#judge/measure/record.ts'
 import type { Rule } from '#judge/rules/rule.ts'
 import type { Problem } from '#schema/problem.ts'
 import type { Note, Progress } from './progress.ts'
-import type { FuzzProfile } from './fuzz-profile.ts'
 import type { Observer } from './observer.ts'
 
 export interface TopologyDraft {
@@ -151,7 +150,7 @@ export interface CommandContext {
  * A system under test. It needs only the required members of `Deployment`, the first group here, and a topology.
  * @typeParam Needs `unknown` for the stack of an external system, whose world has no containers
  */
-export interface Stack<T extends Topology = Topology, Needs = Containers> extends Deployment<T>, FuzzProfile<T> {
+export interface Stack<T extends Topology = Topology, Needs = Containers> extends Deployment<T> {
   // Required.
 
   /** Pure. */

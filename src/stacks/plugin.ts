@@ -37,7 +37,6 @@ export { runInside, runningContainerNames, runningServicesOf } from '#chaos/proo
 export { ContainerProcesses } from '#chaos/proof/processes.ts'
 export { servicesOf } from '#chaos/proof/targets.ts'
 export { proveWanPath } from '#chaos/proof/wan-path.ts'
-export type { FuzzScenario } from '#plugins/fuzz-profile.ts'
 
 // Analysis.
 export type { Analysis, AnalysisInput, AnalyzedIncident } from '#judge/measure/analysis.ts'
@@ -50,7 +49,7 @@ export type { StackDescription } from '#plugins/stack.ts'
 export { alwaysApplies, fail, noneOf, type Outcome, pass, pending, type Rule, unknown } from '#judge/rules/rule.ts'
 export type { Observation, Observer } from '#plugins/observer.ts'
 
-// Status and fuzzing.
+// Status.
 export type { StatusContext } from '#plugins/stack.ts'
 
 // Commands.

@@ -23,7 +23,7 @@ const kindOf = (file: string): string => /^test\/(?:long\/)?(integration|e2e)\//
 
 /** The unit tests that generate many cases. They take most of the unit tests' time. */
 export const generatesCases = (file: string): boolean =>
-  /^test\/(property|consistency)\/|(\.property|checker\/agreement|earned-pass|\/mutations|\/simulator|fuzz\/(schedule|plan)|fuzz-profile|soak\/generate)\.test\.ts$/.test(
+  /^test\/(property|consistency)\/|(\.property|checker\/agreement|earned-pass|\/mutations|\/simulator|fuzz\/(schedule|plan)|soak\/generate)\.test\.ts$/.test(
     file,
   )
 

@@ -39,6 +39,12 @@ async function isBack(
 export const referenceDiskLoss: Fault<ReferenceTopology> = {
   ...diskLoss,
   isHealed: storeLoss(isBack).isHealed,
+  generate(random, topology) {
+    const fault = diskLoss.generate!(random, topology)
+    // Object stores and asynchronous primaries have the only copy of recent writes.
+    const hasOnlyCopy = topology.commit !== 'quorum' || fault?.spec.target.startsWith('objects.') === true
+    return hasOnlyCopy ? null : fault
+  },
   validate(topology, { target }) {
     const lost = parseOrDefault(() => servicesOf(topology, target), []).filter(({ service }) => service === 'etcd')
     if (lost.length > 1) {

@@ -8,6 +8,7 @@ import { regionTarget } from '#schema/faults/faults.ts'
 import { regionOf } from '#schema/faults/fault-target.ts'
 import { queryAgent } from '../control/view-world.ts'
 import { dataSetViewsAt } from '../control/data-set-view.ts'
+import { dormantTargets } from '../control/sizes.ts'
 import { checkPostgresRecovered } from './stores.ts'
 
 /** How long to wait for a postmaster. None runs during a rewind or base backup, or while an incomplete node has no primary. */
@@ -107,13 +108,12 @@ export const postgresCrash: Fault<ReferenceTopology, typeof options> = {
     return checkPostgresRecovered(world, crashDetail.parse(entry.detail).region)
   },
 
-  generate: (random, topology) => ({
+  generate(random, topology) {
+    const region = random.pickFavoring(topology.home, topology.regions)
+    const isDormant = dormantTargets(topology, [region]).some(({ service }) => service === 'postgres')
+    if (isDormant && region !== topology.home) return null
     // Optional, because a node with an interrupted rebuild has no postmaster to kill.
-    spec: {
-      kind: 'postgres-crash',
-      target: `region ${random.pickFavoring(topology.home, topology.regions)}`,
-      optional: true,
-    },
-    lastsMs: random.between(500, 4000, 500),
-  }),
+    const spec = { kind: 'postgres-crash', target: `region ${region}`, optional: true }
+    return { spec, lastsMs: random.between(500, 4000, 500) }
+  },
 }

@@ -84,9 +84,8 @@ async function fuzz(settings: GeneratorSettings, options: FuzzOptions): Promise<
   const result = await execute({ ...plan, ...selected }, extent, settings, options)
   if (result === undefined) return
   const finished = plan.schedules.filter((_, index) => result.journal.cases![index]!.journal !== undefined)
-  const injected = finished.flatMap(({ faults }) => faults.map(({ spec }) => spec))
-  const kinds = new Set([...fuzzProfileOf(settings.topology).generators, ...injected].map(({ kind }) => kind))
-  const lines = ['', renderCoverage(coverageOf([...kinds], finished))]
+  const kinds = fuzzProfileOf(settings.topology).generators.map(({ kind }) => kind)
+  const lines = ['', renderCoverage(coverageOf(kinds, finished))]
   if (settings.topology.disks === undefined) lines.push('To include disk faults, add --set topology.disks=1GiB.')
   lines.push('', ...formatLongestOutages(longestOutages(result.journal)))
   if (options.json !== true) print(lines.join('\n').trimEnd())

@@ -5,7 +5,7 @@ import { isWholeTopology, withoutRunbookDefaults } from '#plan/topology/topology
 import { type LoadedRunbook, parseRunbook } from '#plan/runbook/validate.ts'
 import { runbookDefaultsShape } from '#schema/runbook/runbook.ts'
 import type { Topology, TopologySettings } from '#schema/topology/topology.ts'
-import { fuzzCriteria } from './profile.ts'
+import { fuzzObjectives } from './profile.ts'
 import { type FuzzSchedule, generateSchedule } from './schedule.ts'
 
 export interface GeneratorSettings {
@@ -30,20 +30,13 @@ export interface FuzzPlan extends GeneratedRunbook {
 export function planFuzz(runs: readonly number[], settings: GeneratorSettings): FuzzPlan {
   const { seed, stated, topology } = settings
   const schedules = runs.map((run) => generateSchedule({ seed, run, topology }))
-  const rollback = schedules.flatMap(
-    ({ name, script }) => script?.rollback.map((step) => ({ ...step, case: name })) ?? [],
-  )
   const content = {
     title: `Random faults of seed ${seed}`,
-    ...fuzzCriteria(topology),
+    objectives: fuzzObjectives(topology),
     cases: schedules.map(({ name, method }) => ({ name, method })),
-    rollback: rollback.length === 0 ? undefined : rollback,
   }
   const inherited = { ...stackOf(topology).inherit?.(stated, topology), ...stated }
-  const generated = generateRunbook('fuzz', content, { ...settings, stated: inherited })
-  for (const [index, own] of generated.runbook.cases!.entries())
-    if (schedules[index]!.mayLoseData) own.omittedRules = { rpo: 'the run erases the only copy of some data' }
-  return { ...generated, schedules }
+  return { ...generateRunbook('fuzz', content, { ...settings, stated: inherited }), schedules }
 }
 
 /** Adds the topology and the load, converts the result to YAML and parses that. */

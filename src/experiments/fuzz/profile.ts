@@ -1,5 +1,5 @@
 // The settings for fuzzing and soak tests that follow from a stack's capabilities.
-import { describeStack, stackOf, supportedCommands } from '#plugins/registry.ts'
+import { describeStack, supportedCommands } from '#plugins/registry.ts'
 import { sitesOf } from '#schema/topology/layout.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { SeededRandom } from '#util/random.ts'
@@ -44,8 +44,6 @@ export function fuzzProfileOf(topology: Topology): CompleteProfile {
     (fault) => (hasLinks || fault.cuts === undefined) && canGenerate(fault, topology),
   )
   const usesRoles = commands.length === 0
-  if (stackOf(topology).fuzzScenarios !== undefined)
-    return { generators, usesRoles, commands, timeScale: 1, within: scenarioLimits(topology) }
   const { steady, resynced, 'failover-complete': failoverMs } = defaults.within
   const timeScale = Math.max(1, Math.floor(failoverMs / scheduleEndMs))
   return { generators, usesRoles, commands, timeScale, within: { steady, resynced } }
@@ -68,29 +66,16 @@ function erasesOnlyCopy(topology: Topology, { kind, target }: GeneratedFault['sp
   })
 }
 
-/** A stack that has its own scenarios fails over within an unscaled schedule, so its limits can be tight. */
-function scenarioLimits(topology: Topology): CompleteProfile['within'] {
-  return scalesStandbys(topology) ? { steady: 90_000, resynced: 120_000 } : { steady: 40_000, resynced: 60_000 }
-}
-
-/** The objectives and the hypothesis of a generated runbook. */
-export function fuzzCriteria(topology: Topology): Partial<RunbookInput> {
+/** The objectives of a generated runbook. Random faults can prolong any outage, so only a limit of no loss remains. */
+export function fuzzObjectives(topology: Topology): RunbookInput['objectives'] {
   const { defaults, stores } = describeStack(topology)
-  const criteria: Partial<RunbookInput> = {}
-  if ((defaults.stated?.objectives?.rpo ?? defaults.objectives.rpo) === 0)
-    criteria.objectives = stores[0]?.isDurable === false ? {} : { rpo: '0s' }
-  // Such a stack must also become steady while faults are still active.
-  if (stackOf(topology).mustSurvive !== undefined)
-    criteria['steady-state-hypothesis'] = { 'success-rate': '>= 95%', p99: '<= 3s' }
-  return criteria
+  if ((defaults.stated?.objectives?.rpo ?? defaults.objectives.rpo) !== 0) return undefined
+  return stores[0]?.isDurable === false ? {} : { rpo: '0s' }
 }
 
 /** Returns null if the result does not suit the topology, such as a cut between the regions of a single-region world. */
 export function generateFault(kind: Fault, random: SeededRandom, topology: Topology): GeneratedFault | null {
-  const generated = kind.generate?.(random, topology)
-  if (generated === undefined) return null
-  const stack = stackOf(topology)
-  const fault = stack.refineFault === undefined ? generated : stack.refineFault(topology, generated, random)
+  const fault = kind.generate?.(random, topology) ?? null
   if (fault === null || conflictWithStack(topology, standbyClaims(topology), fault.spec) !== null) return null
   const errors = kind.validate?.(topology, parseFault({ id: 'generated', ...fault.spec })) ?? []
   return errors.length === 0 && !erasesOnlyCopy(topology, fault.spec) ? fault : null

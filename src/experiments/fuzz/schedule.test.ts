@@ -6,8 +6,7 @@ import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { defaultTopology } from '#test/fixtures/reference-runbook.ts'
 import { standardLayout } from '#schema/topology/layout.ts'
 import type { TopologySettings } from '#schema/topology/topology.ts'
-import { commitModes, isReference, referenceTopology } from '#services/shared/reference/topology.ts'
-import { isSurvivable } from '#shipped-stacks/reference/fuzz/fuzz-profile.ts'
+import { commitModes, referenceTopology } from '#services/shared/reference/topology.ts'
 import { faultOf } from '#chaos/library.ts'
 import { regionInTarget } from '#schema/faults/fault-target.ts'
 import { claimedContainers } from './faults.ts'
@@ -33,22 +32,18 @@ const anyOptions: Arbitrary<Options> = record({
 }).map((options) => ({ ...options, topology: referenceTopology.parse(options.stated) }))
 const [quorum, async] = [referenceTopology.parse({}), referenceTopology.parse({ commit: 'async' })]
 
-/** Covers the runs with random faults. */
 function forEverySchedule(holds: (schedule: FuzzSchedule, options: ScheduleOptions) => void): void {
   // The generator validates each runbook, and throws if it is invalid.
   check(
-    property(anyOptions, (options) => {
-      const schedule = generateSchedule(options)
-      if (schedule.script === null) holds(schedule, options)
-    }),
+    property(anyOptions, (options) => holds(generateSchedule(options), options)),
     { numRuns: 100 },
   )
 }
 
 void test('the runbook is determined by the seed and the run number', () => {
   forEverySchedule((schedule, options) => assert.equal(generateSchedule(options).text, schedule.text))
-  const texts = Array.from({ length: 50 }, (_, run) => generateSchedule({ seed: 1, run, topology: quorum })).flatMap(
-    ({ text, script }) => (script === null ? text : []),
+  const texts = Array.from({ length: 50 }, (_, run) => generateSchedule({ seed: 1, run, topology: quorum })).map(
+    ({ text }) => text,
   )
   const methods = new Set(texts.map((text) => text.replace(/^title.*$|name: run-\d+/gm, '')))
   assert.equal(methods.size, texts.length)
@@ -78,20 +73,13 @@ void test('each run injects one to four faults, and heals each before it waits f
 void test('the total hold time is bounded, and no operator command blocks the drill', () => {
   forEverySchedule(({ runbook }) => {
     const holdsMs = runbook.method.reduce((sum, step) => sum + (step.hold ?? 0), 0)
-    assert.ok(holdsMs <= 1000 + 8000 + 2 * scheduleEndMs, `${holdsMs} ms`)
+    assert.ok(holdsMs <= 1000 + 8000 + fuzzProfileOf(runbook.topology).timeScale * scheduleEndMs, `${holdsMs} ms`)
     assert.ok(runbook.method.every((step) => step.action?.wait !== true))
   })
 })
 
 void test('at most two regions lose power in a run, since each takes long to come back', () => {
   forEverySchedule(({ faults }) => assert.ok(faults.filter((each) => each.spec.kind === 'power-loss').length <= 2))
-})
-
-void test('an app-only partition also cuts the clients, so that it can be verified', () => {
-  forEverySchedule(({ faults }) => {
-    for (const { spec } of faults)
-      assert.ok(spec.kind !== 'partition' || spec.class !== 'app' || spec.clients === 'cut')
-  })
 })
 
 void test('a hold is shortened by the duration of the previous step, so that the heal is on schedule', () => {
@@ -134,34 +122,18 @@ void test('no two faults claim one container at the same time', () => {
   })
 })
 
-void test('service is required during faults only if two regions are healthy, and never with commit: async', () => {
-  forEverySchedule(({ faults, requiresAvailability }, { topology }) => {
-    const specs = faults.map((each) => each.spec)
-    if (requiresAvailability)
-      assert.ok(isReference(topology) && topology.commit === 'quorum' && isSurvivable(topology, specs))
-  })
-})
-
-void test('a hundred runs include survivable and unsurvivable schedules, and commands during faults', () => {
+void test('a hundred runs include commands during faults', () => {
   const schedules = Array.from({ length: 100 }, (_, run) => generateSchedule({ seed: 7, run, topology: quorum }))
-  const survivable = schedules.filter(({ faults }) =>
-    isSurvivable(
-      defaultTopology,
-      faults.map((fault) => fault.spec),
-    ),
-  ).length
-  assert.ok(survivable > 20 && survivable < 80, String(survivable))
-  assert.ok(schedules.filter((each) => each.requiresAvailability).length > 10)
   const amid = schedules.filter((each) =>
     each.commands.some(({ atMs }) => each.faults.some((fault) => atMs > fault.fromMs && atMs < fault.toMs)),
   )
   assert.ok(amid.length > 10, String(amid.length))
 })
 
-void test('a stack without a profile gets generic faults, its own wait limits, and a role only where it is safe', () => {
+void test('a stack without commands gets generic faults, its own wait limits, and a role only where it is safe', () => {
   const schedules = Array.from({ length: 60 }, (_, run) => generateSchedule({ seed: 1, run, topology: plainTopology }))
-  for (const { runbook, faults, commands, requiresAvailability } of schedules) {
-    assert.deepEqual([runbook.topology, commands, requiresAvailability], [plainTopology, [], false])
+  for (const { runbook, faults, commands } of schedules) {
+    assert.deepEqual([runbook.topology, commands], [plainTopology, []])
     assert.deepEqual(
       runbook.method.flatMap((step) => step['wait-for']?.within ?? []),
       [120_000, 300_000],

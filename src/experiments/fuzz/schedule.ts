@@ -6,9 +6,7 @@ import { SeededRandom } from '#util/random.ts'
 import { faultOf } from '#chaos/library.ts'
 import { regionInTarget } from '#schema/faults/fault-target.ts'
 import { expandLinks, linksOf } from '#chaos/proof/targets.ts'
-import type { FaultOpening, FuzzScript, GeneratedFault, StepInput } from '#schema/runbook/fuzz.ts'
-import { stackOf } from '#plugins/registry.ts'
-import type { FuzzScenario } from '#plugins/fuzz-profile.ts'
+import type { GeneratedFault, StepInput } from '#schema/runbook/fuzz.ts'
 import { claimedContainers, withRoleTarget } from './faults.ts'
 import { type CompleteProfile, fuzzProfileOf, generateFault, scheduleEndMs, triesPerFault } from './profile.ts'
 
@@ -35,14 +33,8 @@ export interface PlannedCommand {
 export interface FuzzSchedule {
   /** The name of its case. */
   readonly name: string
-  readonly scenario: string
-  /** A run has either a script, or random faults and commands. */
-  readonly script: FuzzScript | null
   readonly faults: readonly PlannedFault[]
   readonly commands: readonly PlannedCommand[]
-  /** Whether service must come back before anything is healed. */
-  readonly requiresAvailability: boolean
-  readonly mayLoseData: boolean
   readonly method: readonly StepInput[]
 }
 
@@ -52,64 +44,27 @@ const maxPerRun: Readonly<Record<string, number>> = { 'power-loss': 2, 'disk-los
 /** The time to run one command in a container. */
 const defaultTakesMs = { inject: 500, heal: 0 }
 
-type Plan = Omit<FuzzSchedule, 'name' | 'scenario'>
-
-function planScript(script: FuzzScript, profile: CompleteProfile): Plan {
-  // Keep the load running until the last step has had its full effect.
-  const method = [...script.steps, waitFor('resynced', profile), waitFor('steady', profile)]
-  return { faults: [], commands: [], script, requiresAvailability: false, mayLoseData: false, method }
-}
-
-function planFaults(
-  random: SeededRandom,
-  opening: FaultOpening,
-  options: ScheduleOptions,
-  profile: CompleteProfile,
-): Plan {
-  const { topology } = options
-  const named = generateFaults(random, opening, options, profile)
-  const commands = profile.commands.length > 0 ? generateCommands(topology, random, named, profile) : []
-  const requiresAvailability =
-    stackOf(topology).mustSurvive?.(
-      topology,
-      named.map(({ spec }) => spec),
-    ) === true &&
-    canLastTogether(topology, named) &&
-    random.withProbability(0.7)
-  const faults = profile.usesRoles ? withLeadingRole(topology, named) : named
-  const method = methodOf(topology, faults, commands, requiresAvailability, profile)
-  return { faults, commands, script: null, requiresAvailability, mayLoseData: opening.mayLoseData === true, method }
-}
-
 export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
   const { topology } = options
   const profile = fuzzProfileOf(topology)
   const random = new SeededRandom(options.seed, options.run)
-  const stack = stackOf(topology)
-  const deck = shuffleDeck(stack.fuzzScenarios?.(topology) ?? [], options.seed)
-  const scenario = deck[options.run % deck.length]!
-  const plan =
-    'script' in scenario
-      ? planScript(scenario.script(random), profile)
-      : planFaults(random, scenario.opening(random), options, profile)
-  return { name: `run-${options.run}`, scenario: scenario.name, ...plan }
+  const named = generateFaults(random, options, profile)
+  const commands = profile.commands.length > 0 ? generateCommands(topology, random, named, profile) : []
+  const faults = profile.usesRoles ? withLeadingRole(topology, named) : named
+  return { name: `run-${options.run}`, faults, commands, method: methodOf(topology, faults, commands, profile) }
 }
 
 function generateFaults(
   random: SeededRandom,
-  opening: FaultOpening,
   { seed, run, topology }: ScheduleOptions,
   profile: CompleteProfile,
 ): readonly PlannedFault[] {
   const { generators, timeScale } = profile
-  const scenarios = stackOf(topology).fuzzScenarios?.(topology) ?? []
-  // The first random fault cycles through all kinds. Each round is shuffled, so that every kind meets every scenario.
-  const deck = shuffleDeck(scenarios, seed)
-  const earlier = Array.from({ length: run - 1 }, (_, index) => deck[(index + 1) % deck.length]!)
-  const turn = earlier.filter((each) => 'opening' in each).length
+  // The first fault cycles through all kinds, in another order in each round.
+  const turn = run - 1
   const round = Math.floor(turn / generators.length)
   const lead = new SeededRandom(seed ^ (round + 1), 0).shuffle(generators)[turn % generators.length]
-  const count = Math.max(1, random.pick([1, 2, 2, 3, 3, 4]) - opening.faults.length)
+  const count = random.pick([1, 2, 2, 3, 3, 4])
   const planned: PlannedFault[] = []
   const place = (generated: GeneratedFault, fromMs: number): PlannedFault => ({
     ...generated,
@@ -117,7 +72,6 @@ function generateFaults(
     fromMs: timeScale * fromMs,
     toMs: timeScale * Math.min(fromMs + generated.lastsMs, scheduleEndMs),
   })
-  for (const each of opening.faults) planned.push(place(each, each.fromMs))
   for (let index = 0; index < count; index += 1) {
     const allowed = generators.filter(
       ({ kind }) => planned.filter(({ spec }) => spec.kind === kind).length < (maxPerRun[kind] ?? Infinity),
@@ -172,11 +126,6 @@ function shareContainer(topology: Topology, one: PlannedFault, other: PlannedFau
   return !claimedContainers(topology, one.spec).isDisjointFrom(claimedContainers(topology, other.spec))
 }
 
-/** Whether all these faults can be active at the same time. */
-function canLastTogether(topology: Topology, faults: readonly PlannedFault[]): boolean {
-  return faults.every((one, index) => faults.slice(index + 1).every((other) => !shareContainer(topology, one, other)))
-}
-
 /** Only the first fault is certain to find a primary. Its role must not resolve to a container that another fault claims. */
 function withLeadingRole(topology: Topology, [first, ...rest]: readonly PlannedFault[]): readonly PlannedFault[] {
   if (first === undefined) return []
@@ -221,7 +170,6 @@ function methodOf(
   topology: Topology,
   faults: readonly PlannedFault[],
   commands: readonly PlannedCommand[],
-  requiresAvailability: boolean,
   profile: CompleteProfile,
 ): readonly StepInput[] {
   const takesMs = (kind: string) => faultOf(topology, kind).takesMs ?? defaultTakesMs
@@ -237,21 +185,19 @@ function methodOf(
   const heals = faults.map(({ spec, id, toMs }): TimedStep => {
     return { atMs: toMs, takesMs: takesMs(spec.kind).heal, step: { heal: id } }
   })
-  // The steady-state check examines the preceding seconds, so hold until those are free of disturbances.
-  const steady: readonly StepInput[] = [{ hold: '4s' }, waitFor('steady', profile)]
   return [
     { hold: '1s' },
-    ...(requiresAvailability
-      ? [...inOrder(begins, 0), ...steady, ...inOrder(heals, Math.min(...heals.map((each) => each.atMs)))]
-      : inOrder([...begins, ...heals], 0)),
-    ...steady,
+    ...inOrder([...begins, ...heals]),
+    // The steady-state check examines the preceding seconds, so hold until those are free of disturbances.
+    { hold: '4s' },
+    waitFor('steady', profile),
     waitFor('resynced', profile),
   ]
 }
 
 /** Sorts steps and inserts holds, so that each starts at its scheduled time or as soon as the previous step ends. */
-function inOrder(moments: readonly TimedStep[], originMs: number): readonly StepInput[] {
-  let nowMs = originMs
+function inOrder(moments: readonly TimedStep[]): readonly StepInput[] {
+  let nowMs = 0
   return moments
     .toSorted((left, right) => left.atMs - right.atMs)
     .flatMap(({ atMs, takesMs, step }) => {
@@ -259,16 +205,4 @@ function inOrder(moments: readonly TimedStep[], originMs: number): readonly Step
       nowMs = Math.max(nowMs, atMs) + takesMs
       return gapMs > 0 ? [{ hold: `${gapMs}ms` }, step] : [step]
     })
-}
-
-const deckSize = 8
-const onlyRandom: FuzzScenario = { name: 'random faults', opening: () => ({ faults: [] }) }
-
-/** The runs cycle through the deck. It has every scenario once, and is filled up with runs of only random faults. */
-export function shuffleDeck(scenarios: readonly FuzzScenario[], seed: number): readonly FuzzScenario[] {
-  const deck = Array.from(
-    { length: Math.max(deckSize, scenarios.length) },
-    (_, index) => scenarios[index] ?? onlyRandom,
-  )
-  return new SeededRandom(seed, 0).shuffle(deck)
 }

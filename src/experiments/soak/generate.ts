@@ -8,7 +8,13 @@ import { EnvironmentError } from '#util/errors.ts'
 import type { GeneratedFault, StepInput } from '#schema/runbook/fuzz.ts'
 import { scalesStandbys } from '#world/registry.ts'
 import { withRoleTarget } from '../fuzz/faults.ts'
-import { type CompleteProfile, fuzzCriteria, fuzzProfileOf, generateFault, longRunHypothesis } from '../fuzz/profile.ts'
+import {
+  type CompleteProfile,
+  fuzzObjectives,
+  fuzzProfileOf,
+  generateFault,
+  longRunHypothesis,
+} from '../fuzz/profile.ts'
 import { type GeneratedRunbook, generateRunbook, type GeneratorSettings } from '../fuzz/plan.ts'
 
 export interface SoakPlan extends GeneratorSettings {
@@ -35,7 +41,7 @@ export function generateSoak(plan: SoakPlan): GeneratedRunbook {
   const { topology } = plan
   const input = {
     title: `Soak of seed ${plan.seed}: ${formatExactMs(plan.mtbfMs)} between faults and ${formatExactMs(plan.mttrMs)} to heal, on average`,
-    objectives: fuzzCriteria(topology).objectives,
+    objectives: fuzzObjectives(topology),
     'steady-state-hypothesis': longRunHypothesis(topology),
     method: generateMethod(plan),
   }

@@ -25,9 +25,8 @@ const faultIdsIn = (leaves: readonly LeafStep[]): readonly string[] =>
 /** Empty if the runbook has no cases. */
 export function casesOf({ cases = [], ...whole }: Runbook): readonly RunbookCase[] {
   if (whole.map) whole.map = { ...whole.map, firstCase: cases.find(willRun)?.name }
-  return cases.map(({ name, firstStep, stepCount, isSelected, provider, skipped, omittedRules }) => {
+  return cases.map(({ name, firstStep, stepCount, isSelected, provider, skipped }) => {
     const own: Runbook = { ...whole, method: whole.method.slice(firstStep, firstStep + stepCount) }
-    if (omittedRules !== undefined) own.omittedRules = { ...whole.omittedRules, ...omittedRules }
     const others: Runbook = { ...whole, method: whole.method.toSpliced(firstStep, stepCount) }
     const otherFaults = new Set(faultIdsIn(allLeaves(others))).difference(new Set(faultIdsIn(allLeaves(own))))
     const rollback = whole.rollback.map((step) => {

@@ -12,16 +12,3 @@ export interface GeneratedFault {
   /** Time from injection to heal. */
   readonly lastsMs: number
 }
-
-/** The first faults of a run, to which random faults and commands are added. */
-export interface FaultOpening {
-  readonly faults: readonly (GeneratedFault & { readonly fromMs: number })[]
-  /** Omits the rule `rpo`. The safety rules still apply. */
-  readonly mayLoseData?: boolean
-}
-
-/** Fixed steps, to which no random faults are added. */
-export interface FuzzScript {
-  readonly steps: readonly StepInput[]
-  readonly rollback: NonNullable<RunbookInput['rollback']>
-}

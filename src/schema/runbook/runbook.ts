@@ -497,7 +497,6 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
         isSelected: z.boolean(),
         provider: providerChoice.optional(),
         /** In addition to those of the whole runbook. */
-        omittedRules: z.record(z.string(), z.string()).optional(),
         skipped: z.string().optional(),
       }),
     )
