@@ -14,7 +14,7 @@ import { findWorldLeftovers } from '#test/rigs/left-in-world.ts'
 import { releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
 /** With this seed, run 1 is short, and run 2 starts by freezing a region, which Ctrl-C must heal. */
-const seed = '500'
+const seed = '812'
 let world: DockerWorld
 
 before(async () => {
@@ -42,7 +42,7 @@ void test('a random drill passes, Ctrl-C heals the next one, and an existing wor
   const [exitCode] = await ended
   const output = lines.join('\n')
   assert.equal(exitCode, 2, output)
-  assert.match(output, /to reproduce: \.\/firedrill fuzz --runs 3 --seed 500 --rate 20/)
+  assert.match(output, /to reproduce: \.\/firedrill fuzz --runs 3 --seed 812 --rate 20/)
   assert.match(output, /SIGINT: healing the injected faults/)
   const recomputed = await firedrill('report', '--recompute', '--json')
   assert.equal(recomputed.exitCode, 0, recomputed.stderr)
