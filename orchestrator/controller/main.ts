@@ -81,7 +81,7 @@ async function createController(dataSet: DataSet): Promise<Controller> {
     events,
     log,
   })
-  const server = createServer({ settings, token: secrets.control, port: own.control, controller, events })
+  const server = createServer({ settings, token: secrets.control, controller, events })
   await server.listen({ host: '0.0.0.0', port: own.control })
   void calls.warm()
   onBeat(({ isDue }) => {

@@ -36,7 +36,7 @@ function serverThat(done: boolean): ReturnType<typeof createServer> {
         reason: done ? 'steered' : 'a does not stream',
       }),
   }
-  return createServer({ settings, token: 'token-of-this-world', port: 9000, controller, events })
+  return createServer({ settings, token: 'token-of-this-world', controller, events })
 }
 
 suite("the controller's API", () => {
@@ -55,11 +55,10 @@ suite("the controller's API", () => {
   })
 
   for (const [path, payload, expected] of [
-    ['/switchover', { dataSet: 'orders', to: 'd' }, /^field to: expected one of a, b, c, found "d"/],
+    ['/switchover', { dataSet: 'orders', to: 'b' }, /^field to: expected .*a, found "b"/],
     ['/switchover', { dataSet: 'invoices', to: 'a' }, /expected "orders", found "invoices"/],
     ['/failover', { dataSet: 'orders', to: 'd' }, /^field to: expected one of a, b, c, found "d"/],
     ['/failover', { to: 'b' }, /^field dataSet: /],
-    ['/failback', { dataSet: 'orders', to: 'b' }, /to/],
   ] as const)
     test(`400 for POST ${path} ${JSON.stringify(payload)}`, async () => {
       const reply = await serverThat(true).inject({ method: 'POST', url: path, headers, payload })
@@ -78,7 +77,7 @@ suite("the controller's API", () => {
   })
 
   test('200 for a move that was done, 409 with the reason for one that was refused', async () => {
-    const request = { method: 'POST', url: '/failback', headers, payload: { dataSet: 'orders' } } as const
+    const request = { method: 'POST', url: '/switchover', headers, payload: { dataSet: 'orders', to: a } } as const
     assert.equal((await serverThat(true).inject(request)).statusCode, 200)
     const refused = await serverThat(false).inject(request)
     assert.equal(refused.statusCode, 409)

@@ -32,10 +32,8 @@ export type ControllerStatus = z.infer<typeof controllerStatus>
 
 /** Skips the probes before a planned move, and continues as a failover where the move would be aborted. */
 const force = z.boolean().default(false)
-/** POST /switchover: moves the primary without data loss or failed requests. */
+/** POST /switchover, to the target's controller: moves the primary without data loss or failed requests. */
 export const switchoverRequest = z.strictObject({ dataSet: z.string(), to: regionName, force })
-/** POST /failback: a switchover to the home region. */
-export const failbackRequest = z.strictObject({ dataSet: z.string(), force })
 /**
  * POST /failover: forces a failover. `acceptDataLoss` overrides the data loss limit of `commit: async` and allows a
  * failover after disk loss. With `commit: quorum` the option is rejected unless a disk was lost.
@@ -49,7 +47,7 @@ export const failoverRequest = z.strictObject({
 })
 /** Time limit of a failover with `restore`, ms. */
 export const restoreTimeoutMs = 30 * 60_000
-/** Response to a switchover, failback or failover. The status is 409 unless it completed. */
+/** Response to a switchover or failover. The status is 409 unless it completed. */
 export const moveReply = z.object({
   /** `refused`: nothing changed. `aborted`: rolled back to the old primary. `failed`: any other or an unknown result. */
   outcome: z.enum(['completed', 'refused', 'aborted', 'failed']),
