@@ -84,8 +84,6 @@ export class Projection {
   #stopped = false
   #ended: Promise<void> = Promise.resolve()
   #close: () => void = () => {}
-  /** Number of records skipped because they are not valid order events. */
-  malformed = 0
 
   constructor(options: ProjectionOptions) {
     this.#options = options
@@ -200,16 +198,8 @@ export class Projection {
       json = null
     }
     const event = orderEvent.safeParse(json)
-    if (
-      !event.success ||
-      eventId === undefined ||
-      origin === undefined ||
-      !Number.isInteger(epoch) ||
-      epoch > maxEpoch
-    ) {
-      this.malformed += 1
+    if (!event.success || eventId === undefined || origin === undefined || !Number.isInteger(epoch) || epoch > maxEpoch)
       return null
-    }
     const { order } = event.data
     const isOwn = origin === this.#options.region && headers[bridgeHeaders.topicId] === undefined
     return [

@@ -1,5 +1,5 @@
 // Metrics of downtime, data loss and latency. With several data sets, counts are added and the worst time is taken.
-import { distribution, sum } from '#util/distribution.ts'
+import { median, sum } from '#util/distribution.ts'
 import { failbackGapResolution, storeLosses, unknownReason } from '#report/format/format-metrics.ts'
 import {
   type AreaRto,
@@ -149,8 +149,8 @@ function clientsIn(journal: Journal, areas: readonly Area[], kind: Kind) {
 function latency(kind: Kind, index?: number): Measure {
   return (journal) => {
     const areas = nearFirst(journal).filter((_area, position) => position === (index ?? position))
-    const medians = distribution(clientsIn(journal, areas, kind).map(({ healthyMedianMs }) => healthyMedianMs))
-    return medians === null ? notApplicable : measured(medians.median)
+    const medianMs = median(clientsIn(journal, areas, kind).map(({ healthyMedianMs }) => healthyMedianMs))
+    return medianMs === null ? notApplicable : measured(medianMs)
   }
 }
 

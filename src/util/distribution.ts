@@ -1,21 +1,10 @@
-// Summary statistics: n, min, median and max. There are too few runs for meaningful percentiles.
-
-export interface Distribution {
-  readonly n: number
-  readonly min: number
-  readonly median: number
-  readonly max: number
-}
+// Summary statistics.
 
 /** Ignores null values. Returns null if no value remains. */
-export function distribution(values: readonly (number | null)[]): Distribution | null {
+export function median(values: readonly (number | null)[]): number | null {
   const sorted = values.filter((value) => value !== null).toSorted((left, right) => left - right)
-  const [min] = sorted
-  const max = sorted.at(-1)
-  if (min === undefined || max === undefined) return null
-  const upper = sorted[Math.floor(sorted.length / 2)] ?? max
-  const lower = sorted[Math.ceil(sorted.length / 2) - 1] ?? min
-  return { n: sorted.length, min, median: (lower + upper) / 2, max }
+  if (sorted.length === 0) return null
+  return (sorted[Math.floor(sorted.length / 2)]! + sorted[Math.ceil(sorted.length / 2) - 1]!) / 2
 }
 
 export function sum(values: readonly number[]): number {

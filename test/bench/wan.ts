@@ -8,7 +8,7 @@ import { startLoad, stopLoad } from '#observe/requests/load.ts'
 import { createLoadPlan } from '#plan/load/load-plan.ts'
 import { percentile } from '#judge/measure/incidents/windows.ts'
 import { pause } from '#util/wait.ts'
-import { distribution } from '#util/distribution.ts'
+import { median } from '#util/distribution.ts'
 import type { DeveloperBenchOptions } from './options.ts'
 import type { BenchResult } from './bench.ts'
 import { probeLink } from './wan-capacity.ts'
@@ -103,13 +103,13 @@ export async function benchWan(options: DeveloperBenchOptions): Promise<BenchRes
   const errors = rtts.map((rtt) => Math.abs(rtt - nominalRttMs))
   const json = {
     nominalRttMs,
-    rttMs: distribution(rtts),
+    medianRttMs: median(rtts),
     rttErrorP99Ms: percentile(errors, 0.99),
     throughputMbit: bitsPerSecond / 1e6,
   }
   const link = endsOf(world).join('-')
   const screen = [
-    `round trip ${link}   ${rtts.length} handshakes, nominal ${nominalRttMs} ms, median ${json.rttMs?.median.toFixed(2)} ms, error p99 ${json.rttErrorP99Ms?.toFixed(2)} ms`,
+    `round trip ${link}   ${rtts.length} handshakes, nominal ${nominalRttMs} ms, median ${json.medianRttMs?.toFixed(2)} ms, error p99 ${json.rttErrorP99Ms?.toFixed(2)} ms`,
     `throughput ${link}   ${json.throughputMbit.toFixed(0)} Mbit/s in ${streams} streams`,
   ].join('\n')
   return { screen, json, verdict: 'pass' }

@@ -11,7 +11,7 @@ import '#cli/stacks.ts'
 void test('events that precede their cause within the clock error change only the lengths of phases', () => {
   const record = goodRecord()
   const exact = measure(record)
-  const early = { atNs: `${BigInt(exact.t0!.ns) - 200_000n}`, clockErrorMs: 0.21 }
+  const early = { atNs: `${BigInt(exact.incidents[0]!.t0.ns) - 200_000n}`, clockErrorMs: 0.21 }
   const events = record.events.map((each) =>
     ['suspect', 'epoch-taken'].includes(each.kind) && (each.epoch ?? 0) <= 2 ? { ...each, ...early } : each,
   )

@@ -181,9 +181,8 @@ function failbackOf(metrics: Drill, reasons: Reasons): Journal['failback'] {
 
 /** The descriptive fields of the journal, used by reports. */
 export function reportDetails(metrics: Drill, reasons: Reasons) {
-  const { context, losses, incidents, starvation, staleReads, analysis } = metrics
+  const { context, losses, starvation, staleReads, analysis } = metrics
   const { record, stack, missing, operations, thresholds, load } = context
-  const headline = headlineOf(incidents) ?? incidents[0]
   return {
     drill: record.drill,
     title: record.runbook.title,
@@ -198,10 +197,7 @@ export function reportDetails(metrics: Drill, reasons: Reasons) {
     parameters: parameterValues(record.runbook),
     objectiveSources: record.runbook.objectiveSources ?? [],
     thresholds: { ...thresholds, windowMs: policy.windowMs },
-    t0: headline === undefined ? null : { ns: headline.cause.t0Ns.toString(), widthMs: headline.cause.widthMs },
     loadNs: record.load === null ? null : { from: record.load.fromNs.toString(), to: record.load.toNs.toString() },
-    restoredUntilNs:
-      headline === undefined ? null : (record.originNs + BigInt(Math.round(headline.untilMs * 1e6))).toString(),
     staleReads: reasons.count('staleReads', countOrLowerBound(missing, operations.length === 0 ? null : staleReads)),
     wanBytes: record.wanBytes,
     faults: [...record.faults],

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { topologyFromOptions } from '#cli/options/topology-options.ts'
-import { offersFor, subjectsOf } from './offers.ts'
+import { targetableServices } from '#chaos/proof/targets.ts'
+import { targetName } from '#schema/topology/service.ts'
+import { offersFor } from './offers.ts'
 import '#cli/stacks.ts'
 
 test('an app, its database and their link are offered only the faults that fit', async () => {
@@ -22,7 +24,7 @@ test('an app, its database and their link are offered only the faults that fit',
 
 test('every subject of the reference stack has offers with distinct labels, and only home can be failed back to', async () => {
   const topology = await topologyFromOptions({ set: ['backups=true', 'disks=1GiB'] })
-  for (const subject of subjectsOf(topology)) {
+  for (const subject of [...targetableServices(topology).map(targetName), 'region a', 'region b', 'a <-> b']) {
     const labels = offersFor(topology, subject).map(({ label }) => label)
     assert.ok(labels.length > 0, subject)
     assert.deepEqual(labels, [...new Set(labels)])

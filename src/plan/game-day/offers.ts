@@ -1,26 +1,14 @@
 // The ready-made steps that fit a service, a link or a region. Each fault of the library is tried and validated.
 import type { Fault } from '#chaos/fault.ts'
 import { supportedFaults } from '#chaos/library.ts'
-import { targetableServices } from '#chaos/proof/targets.ts'
 import { supportedCommands } from '#plugins/registry.ts'
 import { parseFaultTarget, parseOrDefault } from '#schema/faults/fault-target.ts'
 import { sitesOf } from '#schema/topology/layout.ts'
 import type { Offer } from '#schema/runbook/offer.ts'
-import { targetName } from '#schema/topology/service.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { unsupportedBySteering } from '../checks/capabilities.ts'
 import { checkFaultSemantics, readFault } from '../runbook/manual-fault.ts'
-
-/** The services, the regions and the links between regions. Links between services must be observed. */
-export function subjectsOf(topology: Topology): readonly string[] {
-  const { regions } = topology
-  return [
-    ...targetableServices(topology).map(targetName),
-    ...regions.map((region) => `region ${region}`),
-    ...regions.flatMap((region, index) => regions.slice(index + 1).map((other) => `${region} <-> ${other}`)),
-  ]
-}
 
 /** @param subject such as `db.local`, `region a`, `app.local -> db.local` or `a <-> b` */
 export function offersFor(topology: Topology, subject: string, { mayLoseData = false } = {}): readonly Offer[] {

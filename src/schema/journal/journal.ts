@@ -479,12 +479,9 @@ const dataSetJournal = z.object({
   /** The values of the runbook's parameters. */
   parameters: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
   thresholds: z.object({ successRate: z.number(), p99Ms: z.number(), windowMs: z.number() }),
-  /** When the fault began to take effect, and how long it took to take full effect. */
-  t0: z.object({ ns: z.string(), widthMs: z.number() }).nullable(),
   loadNs: z.object({ from: z.string(), to: z.string() }).nullable(),
   /** Set if the rate of the load was derived from the app's speed. */
   calibration: calibration.optional(),
-  restoredUntilNs: z.string().nullable(),
   staleReads: count,
   wanBytes: count,
   /** Before the first fault: the world's bytes between regions, and this data set's acknowledged writes. */

@@ -146,7 +146,7 @@ void test('a background fault does not set t0, but a later command does', () => 
     journal.incidents.map(({ id }) => id),
     ['switchover'],
   )
-  assert.equal(journal.t0?.ns, ns(5000))
+  assert.equal(journal.incidents.find(({ id }) => id === journal.rto.incident)?.t0.ns, ns(5000))
   assert.ok(Math.abs((journal.rto.restoredMs ?? 0) - 1000) <= 150)
   assert.equal(statusOf(journal, 'rto'), 'fail')
 })
