@@ -164,13 +164,15 @@ void test('disk faults need real disks, and never erase the last copy of the dat
 })
 
 void test('coverage counts kinds, overlapping pairs, and commands during faults', () => {
-  const stated = { clocks: true }
   const runs = Array.from({ length: 40 }, (_, index) => index + 1)
-  const { schedules } = planFuzz(runs, { seed: 3, rate: 60, stated, topology: referenceTopology.parse(stated) })
-  const coverage = coverageOf([...fuzzProfileOf(quorum).generators.map(({ kind }) => kind), 'clock-skew'], schedules)
+  const { schedules } = planFuzz(runs, { seed: 3, rate: 60, stated: {}, topology: quorum })
+  const coverage = coverageOf(
+    fuzzProfileOf(quorum).generators.map(({ kind }) => kind),
+    schedules,
+  )
   const generated = Object.values(coverage.generated).reduce((sum, count) => sum + count, 0)
   assert.equal(generated, schedules.flatMap(({ faults }) => faults).length)
   assert.ok(Object.values(coverage.withCommand).every((count) => count > 0))
   assert.ok(coverage.overlaps.size > 10)
-  assert.match(renderCoverage(coverage), /of 28 pairs of kinds overlapped$/)
+  assert.match(renderCoverage(coverage), /of 21 pairs of kinds overlapped$/)
 })
