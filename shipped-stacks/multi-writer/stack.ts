@@ -1,5 +1,12 @@
 // The multi-writer stack: every region accepts every write, and merge rules resolve the conflicts.
-import { clockSkew, type Fault, type Stack, type StackDescription, type StartContext } from '#stacks/plugin.ts'
+import {
+  clockSkew,
+  diskLoss,
+  type Fault,
+  type Stack,
+  type StackDescription,
+  type StartContext,
+} from '#stacks/plugin.ts'
 import { type Member, type Roles, singleDataSet } from '#schema/topology/data-set.ts'
 import { areasOf, isRegion } from '#schema/topology/layout.ts'
 import { supportedWorkloads } from '#services/shared/multi-writer/rules.ts'
@@ -92,7 +99,6 @@ export const multiWriterStack: Stack<MultiWriterTopology> = {
   schema,
   draft: draftTopology,
   inherit,
-  // A region acknowledges a write while it has the only copy.
-  refineFault: (_, fault) => (fault.spec.kind === 'disk-loss' ? null : fault),
-  faults: [appClockSkew],
+  // Fuzzing erases no disk, because a region acknowledges a write while it has the only copy.
+  faults: [appClockSkew, { ...diskLoss, generate: () => null }],
 }

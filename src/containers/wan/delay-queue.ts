@@ -4,6 +4,7 @@
 export const slotBytes = 2048
 
 export class DelayQueue {
+  readonly capacity: number
   readonly memory: ArrayBuffer
   readonly view: DataView
   /** Length of the packet in each slot. */
@@ -19,6 +20,7 @@ export class DelayQueue {
   #arrivals = 0
 
   constructor(capacity: number) {
+    this.capacity = capacity
     this.memory = new ArrayBuffer(capacity * slotBytes)
     this.view = new DataView(this.memory)
     this.lengths = new Int32Array(capacity)
