@@ -9,9 +9,12 @@ import { judgeRecording } from '../fixtures/recordings.ts'
 import { assertSameWithoutNames } from '../fixtures/without-names.ts'
 import { entries, records } from './entries.ts'
 
-for (const name of readdirSync(records))
+test('each record has an entry', () => {
+  assert.deepEqual(readdirSync(records).toSorted(), entries.map(({ name }) => name).toSorted())
+})
+
+for (const { name, truth } of entries)
   test(`the record ${name} gets its true verdict`, async () => {
-    const { truth } = entries.find((entry) => entry.name === name) ?? assert.fail('entries.ts does not list it')
     using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-corpus-'))
     const journal = await judgeRecording(join(records, name), folder.path)
     const unmet = journal.rules.filter(({ status }) => status === 'fail' || status === 'unknown')
