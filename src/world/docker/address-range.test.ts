@@ -60,6 +60,15 @@ test("concurrent reservations avoid each other, Docker's pools and the stack's o
   await assert.rejects(reserve(), /1 of the 2 needed.*FIREDRILL_NETWORK_BASE/)
 })
 
+test('a reservation avoids the networks of a command that has just released its own', async () => {
+  const listings = [[], [{ IPAM: { Config: [{ Subnet: '241.20.0.0/23' }] } }]]
+  const listNetworks = async () => (listings.length > 1 ? listings.shift() : listings[0])
+  const docker = { info: async () => ({}), listNetworks } as unknown as Dockerode
+  const { prefixes, hold } = await reservePrefixes([docker], '241.20.0.0/21', stack('241.20.7.0/24'))
+  await using _hold = hold
+  assert.deepEqual(prefixes, ['241.20.2', '241.20.3'])
+})
+
 test('the range of a world that is being replaced counts as free', async () => {
   const networks = [
     { Labels: { [worldLabel]: 'old' }, IPAM: { Config: [{ Subnet: '241.18.0.0/23' }] } },

@@ -137,7 +137,12 @@ export async function reservePrefixes(
   for (;;) {
     const prefixes = choose()
     const next = prefixes.find((prefix) => !reserved.has(prefix))
-    if (next === undefined) return { prefixes, hold: locks.move() }
+    if (next === undefined) {
+      // Another command may have created its networks and released their locks since the last listing.
+      networks.push(...(await readUsedAddresses(engines)).networks)
+      if (choose().join() === prefixes.join()) return { prefixes, hold: locks.move() }
+      continue
+    }
     const subnet = parseNetwork(`${next}.0/24`)
     const attempt = await tryLock(join(rangesFolder(), String(subnet.first)), 'bring up a world')
     if (attempt.taken) {
