@@ -83,6 +83,8 @@ function subscribed(
 
 const quietWorld = application({}, {}, { endS: 304 })
 const workerLogs = (...seconds: number[]) => application({}, { worker: logs(...seconds) })
+const workerLogsLine = (line: string) =>
+  application({}, { worker: { errors: logs(...every(1, 12)).errors!.map((error) => ({ ...error, text: line })) } })
 const failing = (title: string, record: DrillRecord, reason: string) =>
   fails(title, record, reason, 'outside-fault', 'cpu')
 const sound = (title: string, record: DrillRecord) => passes(title, record, 'none of')
@@ -139,6 +141,21 @@ export const serviceExamples: Examples = {
     ),
     failing('a new error continues', complaining, 'worker kept logging a new error, for over 10.00 s'),
     failing('a slow loop fails in each round', withFreshWorld(slowLoop, quietWorld), 'worker kept logging'),
+    isUnknown(
+      'retries back off beyond the longest silence',
+      application({}, { worker: logs(28, 31, 40, 67) }, { endS: 130 }),
+      'recurred too rarely',
+    ),
+    isUnknown(
+      'a status line repeats a count of errors',
+      withFreshWorld(workerLogsLine('jobs since start: ok=41 errors=6'), quietWorld),
+      'may be a total',
+    ),
+    failing(
+      'a line with a count also reports an error',
+      withFreshWorld(workerLogsLine('cannot connect, errors=6'), quietWorld),
+      'worker kept logging',
+    ),
     isUnknown('no healthy period is long enough for a slow loop', slowLoop, 'begin the method with a hold of 80s'),
     isUnknown(
       'a fresh world did not start',

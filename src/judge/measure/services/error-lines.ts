@@ -20,6 +20,7 @@ const connectionErrors =
 /** Such as `errors=0`, `"error":null`, `0 failed`, `timeout=5s`, a transaction of etcd, and the sentences between Python's stack traces. */
 const harmlessPhrases =
   /(error|exception|fail)\w*"?[=:] ?(0(?![\w.])|null|<?nil|none|false|""|\[\])|\b(0|no|without) (error|fail)\w*|timeout\w*"?[=:] ?\d|\bfailure:<|.*the above exception.*/gi
+const errorCounts = /\b(errors|exceptions|failures)"?[=:] ?\d+|\bfailed(=|": ?)\d+|\d+ (errors|failures)|, \d+ failed/gi
 
 const reachTerms =
   /connect|reach|unavailable|refused|no route|timed? ?out|deadline exceeded|resol[uv]|no such host|not known|\b(dial|down|peer|upstreams?|unhealthy|EAI_AGAIN|ENOTFOUND|ECONN\w+)\b/i
@@ -54,6 +55,11 @@ export function isErrorLine(line: string): boolean {
   if (/^(\t| {2})/.test(line) || lowLevels.test(level)) return false
   if (infoLevels.test(level)) return reportsHandledError(line)
   return highLevels.test(level) || mentionsError(line)
+}
+
+/** Whether a line is an error only because it has a count of them, which may cover any period. */
+export function onlyCountsErrors(line: string): boolean {
+  return !isErrorLine(line.replaceAll(errorCounts, ''))
 }
 
 /** Extracts the message of a structured line, which may be truncated, or else removes a leading process ID or timestamp. */

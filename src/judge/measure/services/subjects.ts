@@ -5,7 +5,7 @@ import type { LoggedError, ObservedService } from '#schema/record/service-recove
 import { loadClients, type TrafficCounter } from '#schema/record/traffic.ts'
 import { policy } from '../../policy.ts'
 import { type Edge, edgesOf, intervalMs, readingsOf, totalOf } from './dependencies.ts'
-import { isAboutReaching, messageOfLine } from './error-lines.ts'
+import { isAboutReaching, messageOfLine, onlyCountsErrors } from './error-lines.ts'
 import { gapsOf, longestGapMs, neededAbsenceMs } from './recurrence.ts'
 import { type Assessment, assessRecurrence, type Scene, type Symptom } from './symptom.ts'
 
@@ -20,6 +20,11 @@ export interface RepeatedError extends Symptom {
 export interface StoppedUse extends Symptom {
   /** A service, or the replicas of one. */
   readonly dependency: readonly string[]
+}
+
+const possibleTotal: Assessment = {
+  state: 'lasting',
+  doubt: 'the line only counts errors, and may be a total since the start; if so, list it under ignore',
 }
 
 const ascending = (left: number, right: number): number => left - right
@@ -62,7 +67,14 @@ export function findRepeatedErrors({ name, errors }: ObservedService, scene: Sce
     const assessment = assessRecurrence(series, scene)
     if (assessment === null) return []
     const count = own.reduce((sum, [, lines]) => sum + lines, 0)
-    return { ...assessment, service: name, text: messageOfLine(error.text), count, firstMs: own[0]![0] }
+    const isAmbiguous = assessment.state === 'failed' && onlyCountsErrors(error.text)
+    return {
+      ...(isAmbiguous ? possibleTotal : assessment),
+      service: name,
+      text: messageOfLine(error.text),
+      count,
+      firstMs: own[0]![0],
+    }
   })
 }
 

@@ -60,7 +60,7 @@ export interface Assessment {
   readonly needsTime?: boolean
   /** The length of a healthy period that could decide it. */
   readonly neededHealthyMs?: number
-  /** The reason why neither more time nor a healthy period can decide it. */
+  /** The reason why no healthy period can prove it new. */
   readonly doubt?: string | undefined
 }
 
@@ -117,7 +117,7 @@ export function assessRecurrence(series: BadSeries, scene: Scene): Assessment | 
   const isProvable = neededMs <= policy.maxHealthyMs
   // The faults explain the earlier ones, so a single one after the heal is no recurrence.
   const isLasting = lastMs > dueMs && firstMs <= limitBeforeMs && timesMs.at(-2)! > disturbed.toMs
-  if (hasEnded && !(isLasting && isProvable && firstMs <= dueMs)) return null
+  if (hasEnded && !(isLasting && firstMs <= dueMs)) return null
   // A healthy period that is too short to prove it new can still show that it is normal.
   const neededHealthyMs = isProvable ? neededMs : policy.minRounds * longestGapMs(timesMs)
   if (!isLasting) return { state: 'open', needsTime: true, neededHealthyMs }
@@ -127,5 +127,8 @@ export function assessRecurrence(series: BadSeries, scene: Scene): Assessment | 
   if (healthyMs >= neededMs) return { state: 'failed', hasEnded }
   // Each further round shortens the healthy period that is needed, and a fresh world is observed only once.
   const needsTime = !hasEnded && (freshWorld !== undefined || countRounds(timesMs) < policy.minRounds)
-  return { state: 'lasting', hasEnded, needsTime, neededHealthyMs }
+  const doubt = isProvable
+    ? undefined
+    : 'it recurred too rarely to prove that the fault caused it; read the log, and list a harmless error under ignore'
+  return { state: 'lasting', hasEnded, needsTime, neededHealthyMs, doubt }
 }
