@@ -33,7 +33,7 @@ for (const [topology, defect, name, verdict, reason] of [
   ['topology.yaml', 'swallow', 'new-address', 'fail', /acknowledged writes lost/],
   ['topology.yaml', 'leak', 'read-only', 'fail', /used up the database's connections/],
   ['check.yaml', 'static', 'reset', 'unknown', /requests succeeded while the database was down/],
-  ['check.yaml', 'bypass', 'silent', 'unknown', /the workload used none of the app's 10 open connections/],
+  ['check.yaml', 'bypass', 'silent', 'unknown', /kept 10 broken connections; use requests that go through its pool/],
   ['check.yaml', 'none', 'new-address', 'pass', /^recovered/],
 ] as const)
   void test(`with ${topology}, the defect ${defect} gives ${verdict} in the case ${name}`, async () => {
