@@ -46,8 +46,9 @@ function findErrors({ context, lines, t0Ms, durationMs, availableMs }: Outage) {
  */
 export function serviceErrors(outage: Outage, known: Causes, affected: readonly AffectedService[]): Causes {
   const { context, t0Ms, durationMs, hasEnded, newPrimary, failover } = outage
-  const causes = affected.flatMap(({ name, state, error }) => {
-    if (state !== 'failed' || error === undefined) return []
+  const lasting = affected.filter(({ state }) => state === 'failed' || state === 'lasting')
+  const causes = lasting.flatMap(({ name, error }) => {
+    if (error === undefined) return []
     const evidence = { atMs: error.firstMs - t0Ms, service: name, text: error.text }
     const times = formatCount(error.count, 'time')
     const isQuoted = known.some(
@@ -57,7 +58,7 @@ export function serviceErrors(outage: Outage, known: Causes, affected: readonly 
     return isQuoted ? { ...cause, summary: `${name} logged that error ${times}`, evidence: null } : cause
   })
   for (const { line, count, lastMs, isLate } of findErrors(outage)) {
-    if (affected.some(({ name, state, error }) => name === line.service && state === 'failed' && error)) continue
+    if (lasting.some(({ name, error }) => name === line.service && error)) continue
     const quoted = [...known, ...causes].flatMap(({ topic, evidence }) =>
       topic !== 'logs' && evidence ? evidence : [],
     )
