@@ -133,6 +133,17 @@ export const entries: readonly Entry[] = [
       why: 'The job fails forever, however short the healthy period before the fault was.',
     },
   },
+  defectInRun('job-backoff', 'backoff', {
+    verdict: 'unknown',
+    caughtBy: /^service-recovery .*recurred too rarely/,
+    why: 'The job fails forever, but its four errors in two minutes could also be chance.',
+  }),
+  defectInRun('job-totals', 'totals', {
+    verdict: 'unknown',
+    caughtBy: /^service-recovery .*may be a total/,
+    cause: /since the start: errors=/,
+    why: 'The app is healthy, but a broken one that counts the errors of each second would log the same lines.',
+  }),
   defectInRun('job-transient', 'transient', {
     verdict: 'pass',
     why: 'The job fails three times, and then works again.',
