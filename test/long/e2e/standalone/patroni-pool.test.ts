@@ -29,7 +29,7 @@ function fixOf(journal: Journal) {
 void test('a pool without timeouts gets the same fix under a real and an emulated failover', async () => {
   const real = fixOf(await run(...patroni))
   await firedrill('down', '--world', world)
-  const topology = ['--topology', `${pitfall}/broken.yaml`, '--set', 'topology.environment.DB_PASSWORD=example']
+  const topology = ['--topology', `${pitfall}/broken.yaml`]
   const emulated = await run(`${pitfall}/sqlalchemy-silent.yaml`, ...topology, '--set', 'objectives.app-recovery=10s')
   assert.deepEqual(real, fixOf(emulated))
 })
