@@ -9,5 +9,6 @@ workload:
   write: { post: 'http://app:8080/jobs/{key}' }
   verify: { query: SELECT key FROM orders }
   effect:
-    within: 5s
+    # After an outage of the broker, Celery waits for up to 8 s before it reconnects.
+    within: 10s
     backlog: { url: 'redis://broker', query: [LLEN celery, HLEN unacked] }
