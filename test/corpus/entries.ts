@@ -219,7 +219,7 @@ export const entries: readonly Entry[] = [
   }),
   variantOf('subscriptions-caught-up', 'subscriptions/break-both.yaml', 'RESUBSCRIBE=catch-up', {
     verdict: 'unknown',
-    caughtBy: /^service-recovery .*send LISTEN last/,
+    caughtBy: /^service-recovery .*another statement after LISTEN/,
     why: 'The listener is sound, but Postgres shows only the query that follows its second LISTEN.',
   }),
   // Only a heavily overloaded machine can record this one again.

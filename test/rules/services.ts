@@ -122,7 +122,11 @@ export const serviceExamples: Examples = {
     sound('the subscription is made again', subscribed([0, 8, 35], [31, 41])),
     sound('the listener also sends other statements under load', subscribed([0], [8, 31, 41])),
     sound('a request subscribed for a moment', subscribed([8], [0, 31, 41])),
-    isUnknown('a listener may have caught up after its LISTEN', subscribed([0, 8], [31], [35, 41]), 'send LISTEN last'),
+    isUnknown(
+      'a listener may have caught up after its LISTEN',
+      subscribed([0, 8], [31], [35, 41]),
+      'another statement after LISTEN',
+    ),
     failing('a pooled session resembles a listener once', subscribed([0, 8], [31, 35, 38], [41]), 'lacked its'),
     sound('an idle session is no subscription', subscribed([], [31, 41], [0, 8])),
     isUnknown('the drill ends while it may still be made again', subscribed([0, 8], [31, 39]), 'hold for longer'),

@@ -26,7 +26,7 @@ export function findLostSubscriptions({ name }: ObservedService, scene: Scene): 
     const overdue: Assessment = mayListen
       ? {
           state: 'lasting',
-          doubt: `one of its sessions may have sent another statement after LISTEN; send LISTEN last, or list "${name} -> ${store}" under ignore.dependencies`,
+          doubt: `one of its sessions may have sent another statement after LISTEN; move that statement to another connection, or list "${name} -> ${store}" under ignore.dependencies`,
         }
       : { state: 'failed' }
     const assessment: Assessment = isOverdue ? overdue : { state: 'open', needsTime: true }
