@@ -30,6 +30,7 @@ import { NodeSteps } from './core/node-steps.ts'
 import { awaitEndOfReplay, awaitNoReceiver, awaitReplayOf } from './cut.ts'
 import { saveState } from './durable-state.ts'
 import { commitEpoch } from './first-commit.ts'
+import { completeForkSegments } from './fork-segments.ts'
 import type { NodeOptions } from './node-options.ts'
 import { localTarget, PostgresServer } from './postgres-server.ts'
 import type { Sample } from './probe.ts'
@@ -38,7 +39,7 @@ import { baseBackup, isReachablePrimary, rewind } from './rebuild.ts'
 import { exportTail } from './lost-tail.ts'
 import { awaitSelfConfirmationEnd, startSelfConfirmation } from './self-confirmation.ts'
 import { sourceOf, writeSettings } from './settings.ts'
-import { readForks, TimelineInstaller } from './timelines.ts'
+import { readForks, TimelineInstaller, walFolder } from './timelines.ts'
 
 export class Node {
   readonly server: PostgresServer
@@ -99,13 +100,19 @@ export class Node {
         link.setSource(source, start)
         await writeSettings(cluster, { region, commit, standbys, source })
       },
-      start: () => server.start(),
+      start: async () => {
+        await completeForkSegments(walFolder(cluster))
+        await server.start()
+      },
       stop: (mode) => server.stop(mode),
       ready: async (shouldGiveUp, signal) => {
         this.#session = await server.ready(shouldGiveUp, signal)
       },
       awaitNoReceiver: async (withinMs) => awaitNoReceiver(await this.#commandSession(), withinMs),
-      findEndOfWal: async (signal) => awaitEndOfReplay(await this.#commandSession(), signal),
+      findEndOfWal: async (signal) => {
+        await completeForkSegments(walFolder(cluster))
+        return awaitEndOfReplay(await this.#commandSession(), signal)
+      },
       readForks: () => readForks(cluster),
       promotePostgres: async (epoch, startLsn, signal) => {
         const timeline = await promotePostgres(await this.#commandSession(), cluster, startLsn, signal)

@@ -13,7 +13,7 @@ import { Refused } from './core/refused.ts'
 import type { ReplicationLink } from './replication-link.ts'
 import { awaitWithTimeout } from './waits.ts'
 
-const walFolder = ({ data }: Cluster): string => `${data}/pg_wal`
+export const walFolder = ({ data }: Cluster): string => `${data}/pg_wal`
 /** Maximum wait for the timeline notice after a follow command. Without the notice, Postgres fetches the timeline. */
 const noticeTimeoutMs = 300
 

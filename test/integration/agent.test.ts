@@ -5,6 +5,7 @@ import { after, before, test } from 'node:test'
 import { clusterOf } from '#orchestrator/agent/paths.ts'
 import { exportedTail } from '#services/shared/reference/agent.ts'
 import { type History, lsnToBigInt } from '#services/shared/reference/epoch.ts'
+import { historyFileName, segmentBytes, segmentName } from '#services/shared/reference/wal.ts'
 import { CallRefused } from '#util/errors.ts'
 import { a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
 import { ordersDataSet } from '#test/fixtures/reference-layouts.ts'
@@ -309,6 +310,31 @@ void test('a node attached to a standby before its promotion still reports its p
   await c.streams(regionB)
   assert.ok((await b.keys()).includes('before the move'))
 })
+
+for (const isRestarted of [false, true])
+  void test(`rule 1: a stream that was cut in a timeline's first segment hides no WAL from a ${isRestarted ? 'restart' : 'promotion'}`, async () => {
+    await failOver(a)
+    const key = `confirmed in epoch ${epoch}`
+    await a.order(key)
+    await eventually('c to have the order', async () => (await c.keys()).includes(key))
+    const timeline = Number.parseInt(await a.sql('SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)'), 16)
+    epoch += 1
+    const { position } = await promiseWithPosition(c, epoch)
+    await Promise.all([a.promise(epoch), b.promise(epoch)])
+    // Imitate the files of a walreceiver that has learned of a new timeline, and has written one page of it.
+    const segment = Math.floor(Number(lsnToBigInt(position.lsn)) / segmentBytes)
+    const [parent, child] = [timeline, timeline + 1].map((id) => segmentName(id, segment))
+    const script = `cd ${cluster.data}/pg_wal && head -c 8192 ${parent} >${child} && truncate -s ${segmentBytes} ${child} &&
+      (cat ${historyFileName(timeline)}; printf '${timeline}\\t${position.lsn}\\tcut\\n') >next && mv next ${historyFileName(timeline + 1)}`
+    assert.equal(await c.run('setpriv', '--reuid=postgres', '--clear-groups', 'sh', '-c', script), '')
+    if (isRestarted) {
+      await c.kill()
+      await c.start()
+    }
+    await failOver(c)
+    assert.equal(history.at(-1)?.startLsn, position.lsn)
+    assert.ok((await c.keys()).includes(key))
+  })
 
 void test('a node that lost its disk has no vote, rejects commands for the old disk, and recovers through a base backup', async () => {
   await failOver(a)

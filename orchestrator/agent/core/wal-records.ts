@@ -1,7 +1,10 @@
-// Finds record boundaries in a WAL segment (xlog_internal.h and xlogrecord.h of Postgres 17).
+// Finds pages and record boundaries in a WAL segment (xlog_internal.h and xlogrecord.h of Postgres 17).
+import { segmentBytes } from '#services/shared/reference/wal.ts'
 
 const pageBytes = 8192
 const headerBytes = { firstPage: 40, otherPage: 24 }
+/** Offset of xlp_pageaddr: the LSN of the page, which differs in an unused or recycled one. */
+const addressOffset = 8
 /** Offset of xlp_rem_len: the remaining length of a record that began on an earlier page. */
 const remainderOffset = 16
 
@@ -18,4 +21,15 @@ export function recordBoundary(segment: DataView, offset: number): number {
     }
   }
   return segment.byteLength
+}
+
+/** Whether the segment that contains `lsn` has all of its pages before that position. */
+export function hasPagesBefore(segment: Uint8Array, lsn: number): boolean {
+  const view = new DataView(segment.buffer, segment.byteOffset, segment.byteLength)
+  const firstLsn = lsn - (lsn % segmentBytes)
+  for (let page = 0; firstLsn + page < lsn; page += pageBytes) {
+    if (page + pageBytes > view.byteLength) return false
+    if (view.getBigUint64(page + addressOffset, true) !== BigInt(firstLsn + page)) return false
+  }
+  return true
 }
