@@ -1,6 +1,7 @@
 compose: [compose.yaml, databases/mysql.yaml]
 environment: { RUNTIME: node, CLIENT: mysql2 }
-database: mysql://root:${DB_PASSWORD}@db/notes
+dependencies:
+  db: { url: 'mysql://root:${DB_PASSWORD}@db/notes' }
 workload:
   write: { post: 'http://app:8080/{key}' }
   read: { get: 'http://app:8080/{key}' }

@@ -1,6 +1,7 @@
 compose: [compose.yaml, databases/postgres.yaml]
 environment: { RUNTIME: node, CLIENT: node-postgres }
-database: postgres://notes:${DB_PASSWORD}@db/notes
+dependencies:
+  db: { url: 'postgres://notes:${DB_PASSWORD}@db/notes' }
 workload:
   write: { post: 'http://app:8080/{key}' }
   read: { get: 'http://app:8080/{key}' }

@@ -1,6 +1,7 @@
 compose: [compose.yaml, databases/redis.yaml]
 environment: { RUNTIME: node, CLIENT: ioredis }
-database: redis://db
+dependencies:
+  db: { url: redis://db }
 workload:
   write: { post: 'http://app:8080/{key}' }
   read: { get: 'http://app:8080/{key}' }

@@ -36,7 +36,8 @@ test('every example of a topology matches the schema', () => {
 })
 
 const app = `compose: compose.yaml
-database: postgres://db/app
+dependencies:
+  db: { url: postgres://db/app }
 workload:
   write: [{ get: 'http://app/new' }, { put: 'http://app/{key}', id: /id }]
   read: { get: 'http://app/{id}' }
@@ -49,7 +50,7 @@ drills:
 const external = "external: { check: { get: 'https://app.example' } }\nmax-rate: 20/s\n"
 
 for (const [valid, from, to] of [
-  [app, 'database:', 'databse:'],
+  [app, 'dependencies:', 'dependences:'],
   [app, 'compose: compose.yaml', ''],
   [app, 'rpo: 0s', 'rpo: 30'],
   [app, 'read: { get', 'read: { fetch'],

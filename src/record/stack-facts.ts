@@ -25,10 +25,10 @@ function describeNotCovered(services: readonly Service[]): readonly string[] {
 }
 
 function describeUnlistedStores(topology: Topology, services: readonly Service[]): readonly string[] {
-  const listed = topology.managedStores?.map(({ service }) => service)
+  const listed = topology.dependencies?.map(({ service }) => service)
   const stores = services.filter(({ kind, product, isApp }) => kind === 'stack' && product !== undefined && !isApp)
   const unlisted = stores.map(({ service }) => service).filter((name) => listed?.includes(name) === false)
-  return unlisted.length === 0 ? [] : [`the failover of ${unlisted.join(', ')} (no entry in "stores")`]
+  return unlisted.length === 0 ? [] : [`the failover of ${unlisted.join(', ')} (no entry in "dependencies")`]
 }
 
 /** A pod would repeat the facts of its owner. */

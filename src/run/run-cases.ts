@@ -94,7 +94,7 @@ function freshWorldOf({ withFreshWorld, world, loaded, seed, progress, signal }:
 
 /** Applies to any fault of the managed database. Without a result, a drill can still show that requests bypass it. */
 async function reportUnreachedStore({ world, progress }: CasesOptions): Promise<CasesOptions['unreachedStore']> {
-  if (world.topology.managedStores === undefined) return undefined
+  if (world.topology.dependencies === undefined) return undefined
   const store = await faultOfWorld(world, 'database-failover')
     .findUnreachedTarget?.(world)
     .catch(() => undefined)

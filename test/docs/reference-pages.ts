@@ -202,8 +202,8 @@ function providersPage(): string {
   })
   return page(
     'Providers',
-    'Name the provider of your [managed database](compose-stacks.md#managed-database) in the topology, and the built-in drill `database-failover` runs the cases that match its documentation. The summary lists the others as not tested. Each further store names its own provider, or gets every case.',
-    '```yaml\nprovider: rds\nstores:\n  queue: { url: redis://queue, provider: elasticache }\n```',
+    'Name the provider of your [managed database](compose-stacks.md#managed-database) in the topology, and the built-in drill `database-failover` runs the cases that match its documentation. The summary lists the others as not tested. Each dependency names its own provider, or gets every case.',
+    '```yaml\ndependencies:\n  db: { url: postgres://db/app, provider: rds }\n  queue: { url: redis://queue, provider: elasticache }\n```',
     ['|Provider|Databases|Short cases|`long-outage`|Documented behavior|', '|---|---|---|---|---|', ...rows].join('\n'),
     'Only `long-outage` lasts for the documented downtime. The other cases stay short, because a real failover can be much quicker, and a long one lets timeouts and DNS caches expire, which hides defects. If the stack cannot run `new-address`, `silent` replaces it. An optional store keeps both of its cases, because any server can hang until its failure is detected.',
     '`--case` and `--set long-downtime=…` override the provider, as do the same settings under [`drills`](compose-stacks.md#drills). A provider does not change your own runbooks.',

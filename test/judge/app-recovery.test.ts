@@ -220,7 +220,7 @@ test('a topology that hides connections from the fault, or may lead to real data
   for (const [setting, settings, expected] of refusals) {
     const folder = writeProject(context, {
       'docker-compose.yml': `services: { app: { image: notes, depends_on: [db] }, db: { image: postgres }, worker: { image: notes, ${setting} } }`,
-      'topology.yaml': `compose: docker-compose.yml\ndatabase: postgres://db/app\n${settings}`,
+      'topology.yaml': `compose: docker-compose.yml\ndependencies: { db: { url: postgres://db/app } }\n${settings}`,
     })
     const topology = await loadTopology(`${folder}/topology.yaml`)
     await assert.rejects(loadRunbook('database-failover', { ...withWrites, topology }), expected)
@@ -338,7 +338,7 @@ test('a restart covers the app, but not the database or an unrelated service', a
 test('runbooks that could not be measured are refused', async () => {
   const refusals = [
     [{ ...withCheck, set: ['objectives.rpo=0s'] }, /rpo cannot be measured without writes\. Replace "check"/],
-    [{ set: [], canApprove: false }, /needs an app with a managed database/],
+    [{ set: [], canApprove: false }, /needs an app with a dependency/],
   ] as const
   for (const [options, expected] of refusals) await assert.rejects(loadRunbook('database-failover', options), expected)
 })

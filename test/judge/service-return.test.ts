@@ -19,7 +19,7 @@ const compose = `services:
   worker: { image: shop }
 `
 const settings =
-  "{ compose: compose.yaml, database: 'postgres://db/shop', workload: { check: { get: 'http://nginx/' } } }"
+  "{ compose: compose.yaml, dependencies: { db: { url: 'postgres://db/shop' } }, workload: { check: { get: 'http://nginx/' } } }"
 
 async function loadStack() {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-lifecycle-'))

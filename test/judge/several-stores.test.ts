@@ -34,8 +34,11 @@ async function load(context: TestContext, settings: object = {}) {
   }
   const topology = {
     compose: 'docker-compose.yml',
-    database: 'postgres://db',
-    stores: { cache: { url: 'redis://cache', optional: true }, job_queue: { port: 5672 } },
+    dependencies: {
+      db: { url: 'postgres://db' },
+      cache: { url: 'redis://cache', optional: true },
+      job_queue: { port: 5672 },
+    },
     workload: { write: { put: 'http://app/{key}' }, read: { get: 'http://app/{key}' } },
     ...settings,
   }
@@ -73,23 +76,22 @@ test('each store has its cases, the main database first', async (context) => {
 })
 
 test('the only listed store can be optional, and the others are named as untested', async (context) => {
-  const runbook = await builtInRunbook(context, { database: { url: 'redis://cache', optional: true }, stores: {} })
+  const runbook = await builtInRunbook(context, { dependencies: { cache: { url: 'redis://cache', optional: true } } })
   assert.deepEqual(
     casesOf(runbook).map(({ name }) => name),
     ['refused', 'silent'],
   )
   assert.match(
     stackFactsOf(runbook.topology).notCovered.join(),
-    /^the failover of db, job_queue \(no entry in "stores"\)/,
+    /^the failover of db, job_queue \(no entry in "dependencies"\)/,
   )
 })
 
 for (const [settings, expected] of [
-  [{ database: undefined }, /Name that one under "database"/],
-  [{ stores: { db: { port: 5432 } } }, /db is already listed/],
-  [{ stores: { sessions: { url: 'redis://cache' } } }, /this store is the service cache/],
-  [{ stores: { cache: { optional: true } } }, /url.*port/],
-  [{ stores: { job_queue: { url: 'amqp://job_queue' } } }, /Replace "url" with "port"/],
+  [{ members: ['db'] }, /describes a cluster/],
+  [{ dependencies: { sessions: { url: 'redis://cache' } } }, /this is the service cache/],
+  [{ dependencies: { cache: { optional: true } } }, /url.*port/],
+  [{ dependencies: { job_queue: { url: 'amqp://job_queue' } } }, /Replace "url" with "port"/],
 ] as const)
   test(`a topology is refused with ${expected.source}`, (context) => assert.rejects(load(context, settings), expected))
 

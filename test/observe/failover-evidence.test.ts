@@ -18,12 +18,12 @@ test("a driver command's connections count, but not those of the load client bes
   }
   world.onExec = (container) => outputs[container] ?? ''
   assert.deepEqual(
-    (await readAppSockets(world, world.topology.managedStores![0]!)).map(({ inode }) => inode),
+    (await readAppSockets(world, world.topology.dependencies![0]!)).map(({ inode }) => inode),
     ['712'],
   )
   outputs['driver.local'] += '\nls: /proc/9/fd/3: cannot read link: Permission denied'
   await assert.rejects(
-    readAppSockets(world, world.topology.managedStores![0]!),
+    readAppSockets(world, world.topology.dependencies![0]!),
     /cannot list the sockets of driver\.local/,
   )
 })

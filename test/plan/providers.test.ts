@@ -27,9 +27,11 @@ async function load(
   const folder = writeProject(context, {
     'compose.yml': JSON.stringify({ services }),
     'topology.yaml': `compose: compose.yml
-database: postgres://db
 workload: { write: { put: 'http://app/{key}' }, read: { get: 'http://app/{key}' } }
-${lines}`,
+dependencies:
+  db:
+    url: postgres://db
+    ${lines}`,
   })
   const topology = await loadTopology(join(folder, 'topology.yaml'))
   return loadRunbook(runbook, { topology, set: [], canApprove: false, ...options })
@@ -42,18 +44,18 @@ function planOf({ runbook }: LoadedRunbook): string {
     .join(', ')
 }
 
-const queue = (settings: string): string => `stores: { queue: { url: redis://queue, ${settings} } }`
+const queue = (settings: string): string => `\n  queue: { url: redis://queue, ${settings} }`
 
 for (const [title, lines, expected] of [
   ['only long-outage gets the documented downtime', 'provider: rds', 'reset 5, new-address 5, long-outage 120'],
   [
     'each store has its own provider',
-    `provider: cloud-sql\n${queue('provider: azure-cache')}`,
+    `provider: cloud-sql${queue('provider: azure-cache')}`,
     'reset 5, long-outage 60, queue-reset 5, queue-silent 5, queue-long-outage 15',
   ],
   [
     'an optional store keeps both of its cases',
-    `provider: cloud-sql\n${queue('provider: memorystore, optional: true')}`,
+    `provider: cloud-sql${queue('provider: memorystore, optional: true')}`,
     'reset 5, long-outage 60, queue-refused 5, queue-silent 5',
   ],
   [
@@ -112,9 +114,9 @@ test('the summary states what the provider selected and omitted, and what --set 
 })
 
 for (const [lines, expected] of [
-  ['provider: heroku', /topology\.yaml:4:11: .*rds.*aurora.*azure-cache/],
-  ['provider: elasticache', /topology\.yaml:4:11: .*ElastiCache does not offer Postgres\. Use one of rds, aurora, /],
-  [queue('provider: rds'), /topology\.yaml:4:50: .*RDS does not offer Redis\. Use one of elasticache, /],
-  ['stores: { queue: { port: 6379, provider: rds } }', /topology\.yaml:4:42: .*Replace "port" with "url"/],
+  ['provider: heroku', /topology\.yaml:6:15: .*rds.*aurora.*azure-cache/],
+  ['provider: elasticache', /topology\.yaml:6:15: .*ElastiCache does not offer Postgres\. Use one of rds, aurora, /],
+  [queue('provider: rds'), /topology\.yaml:7:42: .*RDS does not offer Redis\. Use one of elasticache, /],
+  ['\n  queue: { port: 6379, provider: rds }', /topology\.yaml:7:34: .*Replace "port" with "url"/],
 ] as const)
-  test(`refuses ${lines}`, (context) => assert.rejects(load(context, lines), expected))
+  test(`refuses ${lines.trim()}`, (context) => assert.rejects(load(context, lines), expected))

@@ -85,7 +85,7 @@ export class RealApp {
   /** Uses the database's own client. */
   async select(query: string): Promise<readonly string[]> {
     await using world = await openWorld(this.#world)
-    const isPostgres = world.topology.managedStores![0]!.product === 'postgres'
+    const isPostgres = world.topology.dependencies![0]!.product === 'postgres'
     const client = isPostgres
       ? 'psql -U $POSTGRES_USER -Atc'
       : 'mariadb -u$MYSQL_USER -p$MYSQL_PASSWORD $MYSQL_DATABASE -Ne'

@@ -11,7 +11,7 @@ const allOk = { ping: 'ok', product: 'ok', write: 'ok' }
 const gated = (app: App, cells: SavedMap['cases'][string] = allOk, model: MapModel = {}): DrillRecord =>
   modelledCase(app, { ...model, saved: { cases: { [`app-cache-${model.fault ?? 'silent'}`]: cells } } })
 const cannotStart: MapModel = { fault: 'startup', evidence: { startup: 'exited' } }
-const optional: MapModel = { topology: { managedStores: [{ service: 'cache', isOptional: true }] } }
+const optional: MapModel = { topology: { dependencies: [{ service: 'cache', isOptional: true }] } }
 const limited: MapModel = { minBaselineMs: 5000, topology: { requests: [{ name: 'product', maxLatencyMs: 200 }] } }
 
 function restart(app: App, changes: object = {}): DrillRecord {

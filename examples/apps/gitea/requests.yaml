@@ -1,6 +1,7 @@
 # Five requests with different dependencies, for "firedrill map".
 compose: compose.yaml
-database: postgres://gitea:${POSTGRES_PASSWORD}@db/gitea
+dependencies:
+  db: { url: 'postgres://gitea:${POSTGRES_PASSWORD}@db/gitea' }
 setup:
   - in: gitea
     command: gitea admin user create --username drill --password ${ADMIN_PASSWORD} --email drill@example.test

@@ -1,5 +1,6 @@
 compose: compose.yaml
-database: postgres://shop:${DB_PASSWORD}@db/shop
+dependencies:
+  db: { url: 'postgres://shop:${DB_PASSWORD}@db/shop' }
 workload:
   requests:
     ping: { get: 'http://app:8080/ping' }

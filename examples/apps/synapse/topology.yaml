@@ -1,5 +1,6 @@
 compose: compose.yaml
-database: postgres://synapse:${POSTGRES_PASSWORD}@db/synapse
+dependencies:
+  db: { url: 'postgres://synapse:${POSTGRES_PASSWORD}@db/synapse' }
 setup:
   - { in: synapse, command: 'register_new_matrix_user -c /data/homeserver.yaml --admin -u drill -p ${ADMIN_PASSWORD}' }
 workload:

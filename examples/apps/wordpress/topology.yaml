@@ -1,5 +1,6 @@
 compose: compose.yaml
-database: mysql://root:${FIREDRILL_ADMIN_PASSWORD}@db/blog
+dependencies:
+  db: { url: 'mysql://root:${FIREDRILL_ADMIN_PASSWORD}@db/blog' }
 setup:
   - in: wordpress
     command: >-

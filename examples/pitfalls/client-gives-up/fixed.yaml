@@ -1,5 +1,6 @@
 compose: ../node-redis/compose.yaml
-database: redis://redis
+dependencies:
+  redis: { url: redis://redis }
 workload:
   write: { put: 'http://app:8080/notes/{key}' }
   read: { get: 'http://app:8080/notes/{key}' }

@@ -1,5 +1,6 @@
 compose: compose.yaml
-database: postgres://shop:${POSTGRES_PASSWORD}@db/shop
+dependencies:
+  db: { url: 'postgres://shop:${POSTGRES_PASSWORD}@db/shop' }
 workload:
   write: { put: 'http://app:8080/charges/{key}' }
   read: { get: 'http://app:8080/charges/{key}' }

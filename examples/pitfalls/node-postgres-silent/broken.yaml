@@ -1,5 +1,6 @@
 compose: ../../apps/node-postgres/compose.yaml
-database: postgres://notes:${DB_PASSWORD}@db/notes
+dependencies:
+  db: { url: 'postgres://notes:${DB_PASSWORD}@db/notes' }
 workload:
   write: { put: 'http://app:8080/notes/{key}' }
   read: { get: 'http://app:8080/notes/{key}' }

@@ -1,6 +1,6 @@
 compose: ../../apps/redis-cache/compose.yaml
-database: postgres://notes:${DB_PASSWORD}@db/notes
-stores:
+dependencies:
+  db: { url: 'postgres://notes:${DB_PASSWORD}@db/notes' }
   cache: { port: 6379, optional: true }
 workload:
   write: { put: 'http://app:8080/notes/{key}' }

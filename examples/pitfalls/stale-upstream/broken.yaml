@@ -1,5 +1,6 @@
 compose: ./compose.yaml
-database: postgres://notes:example-password@db/notes
+dependencies:
+  db: { url: postgres://notes:example-password@db/notes }
 workload:
   write: { put: 'http://nginx/notes/{key}' }
   read: { get: 'http://nginx/notes/{key}' }

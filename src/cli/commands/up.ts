@@ -79,7 +79,7 @@ async function up(options: UpOptions): Promise<void> {
   if (interrupted.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is still running`)
   const where = formatWorldFlag(world.name)
   let first = topology.regions.length === 1 && topology.file === undefined ? 'region-restart' : 'region-loss'
-  if (topology.managedStores !== undefined) first = 'database-failover'
+  if (topology.dependencies !== undefined) first = 'database-failover'
   const isAppOnly = world.topology.requests !== undefined && first === 'region-loss' && topology.regions.length === 1
   const next = isAppOnly ? 'map' : `run ${first}`
   print(`world ${world.name} is ready; next: ./firedrill status${where}, ./firedrill ${next}${where}`)

@@ -70,22 +70,22 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
   ],
   ['a client of etcd', `${pair('etcd', '')}, test: { image: etcd-client }`, /members: \[etcd1, etcd2\]/],
   ['a common prefix', `${pair('pg-node', trusting)}, pg-etcd: {}`, /members: \[pg-node1, pg-node2\]/],
-  ['an app with a cache', `${web}, db: { ${postgres} }, cache: { image: redis }`, /^database: postgres:/m],
+  ['an app with a cache', `${web}, db: { ${postgres} }, cache: { image: redis }`, /^  db: { url: 'postgres:/m],
   [
     'stores with and without a driver, but not their clients and tools',
     `${web}, db: { ${postgres} }, cache: { image: redis }, files: { image: minio/minio }, mc: { image: minio/mc },
      kafka: {}, kafka-consumer: { depends_on: [kafka], environment: ['BROKER=kafka:29092'] }, memcached-exporter: {},
      mq: { image: 'rabbitmq:4' }, sessions: { command: redis-server --requirepass hunter22 }`,
-    /^stores:\n  cache: { url: redis:..cache, optional: false }\n  files: { port: 9000.*\n  kafka: { port: 29092.*\n  mq: { port: 5672.*\n  sessions: { port: 6379.*\n\n/m,
+    /^dependencies:\n  db: .*\n  cache: { url: redis:..cache, optional: false }\n  files: { port: 9000.*\n  kafka: { port: 29092.*\n  mq: { port: 5672.*\n  sessions: { port: 6379.*\n\n/m,
   ],
   [
     'an app with MariaDB',
     `${web}, db: { image: mariadb, environment: [MYSQL_ROOT_PASSWORD=hunter2, MARIADB_DATABASE=shop] }`,
-    /^database: mysql:.*root:hunter2@db:3306.shop/ms,
+    /^  db: { url: 'mysql:.*root:hunter2@db:3306.shop/ms,
   ],
   ['Galera', pair('db', 'image: mariadb-galera, environment: [MARIADB_ROOT_PASSWORD=$PW]'), /^primary: none/m],
   ['an empty password', pair('db', 'image: mysql, environment: [MYSQL_ALLOW_EMPTY_PASSWORD=Y]'), /root@db1,db2/],
-  ['an app with Redis', `${web}, db: { image: redis }`, /^database: redis:\/\/db$/m],
+  ['an app with Redis', `${web}, db: { image: redis }`, /^  db: { url: redis:\/\/db,/m],
   [
     'a password file',
     `${web}, db: { image: postgres, secrets: [pw], environment: [POSTGRES_PASSWORD_FILE=/run/secrets/pw] }`,
@@ -116,7 +116,7 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
     "a job that prepares a server's files, unlike a server that prepares its own",
     `${web}, db: { ${postgres}, command: 'sh -c "chown 1 /d; A=1 postgres"' },
      db-owner: { image: postgres, entrypoint: [sh, -ec, "if [ -d /d ]; then\\n# why\\nchown 1 /d && echo done; fi"] }`,
-    /^database: postgres.*^jobs: \[db-owner\]/ms,
+    /^  db: { url: 'postgres.*^jobs: \[db-owner\]/ms,
   ],
   [
     'two independent clusters',
@@ -172,7 +172,7 @@ for (const [server, user, variable] of [
     const { outline, settings, secrets } = await loadDefinition(topology, {})
     const { environment } = outline.project.services['db']!
     const password = environment[variable]!
-    assert.match(JSON.stringify(settings.database), new RegExp(`//${user}:${password}@db`))
+    assert.match(JSON.stringify(settings.dependencies), new RegExp(`//${user}:${password}@db`))
     assert.doesNotMatch(JSON.stringify(environment), /RANDOM_ROOT_PASSWORD":"\w/)
     assert.ok(secrets.includes(password) && !secrets.includes('%'))
     assert.ok(!readFileSync(topology, 'utf8').includes(password))
@@ -239,7 +239,7 @@ const openCases: readonly (readonly [string, string, readonly string[], RegExp])
   [
     'a privilege and a login at once',
     `${web}, db: { image: mysql, privileged: true }`,
-    ['allow', 'database'],
+    ['allow', 'dependencies.db.url'],
     /db: .privileged/,
   ],
   ['an unknown cluster', pair('node', 'image: x'), ['members', ...driver], /node1, node2/],
@@ -249,7 +249,12 @@ const openCases: readonly (readonly [string, string, readonly string[], RegExp])
     ['members', ...driver],
     /clients/,
   ],
-  ['a literal password', `${web}, db: { command: redis-server --requirepass hunter22 }`, ['database'], /DB_PASSWORD/],
+  [
+    'a literal password',
+    `${web}, db: { command: redis-server --requirepass hunter22 }`,
+    ['dependencies.db.url'],
+    /DB_PASSWORD/,
+  ],
   [
     'an app in front of a Redis Cluster',
     `${app('curl localhost', 'db1')}, ${pair('db', 'command: redis-server --cluster-enabled yes')}`,
@@ -262,8 +267,8 @@ const openCases: readonly (readonly [string, string, readonly string[], RegExp])
     ['workload.check.get'],
     /^primary: none/m,
   ],
-  ['two databases', `${web}, db: { ${postgres} }, test: { ${postgres} }`, ['database'], /db or test/],
-  ["MongoDB's cache", `${web}, db: { image: redis }, mongo: {}`, ['database'], /mongo or db/],
+  ['two databases', `${web}, db: { ${postgres} }, test: { ${postgres} }`, ['dependencies.db.url'], /db or test/],
+  ["MongoDB's cache", `${web}, db: { image: redis }, mongo: {}`, ['dependencies.db.url'], /mongo or db/],
   [
     'an app in front of a cluster',
     `${app('curl localhost', 'db1')}, ${pair('db', postgres)}`,

@@ -51,7 +51,7 @@ const regionNames = ['us-east-1', 'eu-central-1', 'ap-southeast-2']
 const replication = /repl(ica|set)|slave|standby|secondary|primary|master|cluster|patroni|repmgr|autoctl|shard/i
 
 const flow = (value: unknown): string =>
-  stringify(value, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim()
+  stringify(value, { collectionStyle: 'flow', flowCollectionPadding: false, singleQuote: true, lineWidth: 0 }).trim()
 const ofKind = (group: Group, kind: Candidate['kind']): Group => group.filter((other) => other.kind === kind)
 /** The sets of numbered services, such as db1 and db2. */
 const similar = (group: Group): Group[] => [...Map.groupBy(group, stemOf).values()].filter(({ length }) => length > 1)
@@ -110,26 +110,15 @@ const setupExample = `# A world starts with empty volumes. If the app needs migr
 # setup:
 #   - { in: SERVICE, command: ./manage.py migrate }`
 
-function storesEntry(context: Context, database: Candidate): string {
-  const stores = [...findOtherStores(context, database)]
-  if (stores.length === 0) return ''
-  return [
-    '# The other stores, which are drilled in turn. Set "optional: true" if the app must keep serving without one.',
-    'stores:',
-    ...stores.map(([service, settings]) => `  ${service}: { ${flow(settings).slice(1, -1)} }`),
-  ].join('\n')
+function dependencyLine([service, settings]: readonly [string, object]): string {
+  return `  ${service}: { ${flow(settings).slice(1, -1)} }`
 }
 
 function providerExample(candidate: Candidate | undefined): string {
   const database = findScheme(candidate?.kind)?.database
   const names = database === undefined ? [] : providersOf(nameOf(database))
   if (names.length === 0) return ''
-  return `# To drill the failovers that your provider documents, name it: ${names.join(', ')}.\n# provider: ${names[0]}`
-}
-
-function describeDatabase({ value }: Answer): string {
-  const purpose = 'The main database, whose failover is emulated.'
-  return value.includes(adminPasswordVariable) ? `${purpose} firedrill sets this password in its own copy.` : purpose
+  return `# To drill the failovers that your provider documents, add "provider": ${names.join(', ')}.`
 }
 
 /** @param stores in order of preference */
@@ -141,10 +130,19 @@ function planApp(context: Context, stores: Group, url: string | undefined): Plan
       value: answer?.value ?? `postgres://USER:\${DB_PASSWORD}@${stores[0]!.service}/DATABASE`,
       question: `Which is the main database (${namesOf(stores).join(' or ')})? It must be ${describeManaged('disjunction')}.`,
     }
-  const sections = [
-    entry('database', answer, describeDatabase(answer)),
+  const main = database ?? stores[0]!
+  const dependencies = [
+    '# The services that the app uses, which are drilled in turn. Set "optional: true" if it must keep serving without one.',
     providerExample(database),
-    storesEntry(context, database ?? stores[0]!),
+    answer.value.includes(adminPasswordVariable) ? `# firedrill sets ${adminPasswordVariable} in its own copy.` : '',
+    'dependencies:',
+    answer.question === undefined
+      ? dependencyLine([main.service, { url: answer.value, optional: false }])
+      : `  ${main.service}:\n${entry('    url', answer)}`,
+    ...[...findOtherStores(context, main)].map(dependencyLine),
+  ]
+  const sections = [
+    dependencies.filter(Boolean).join('\n'),
     setupExample,
     url === undefined ? '' : checkWorkload({ value: url }),
   ]

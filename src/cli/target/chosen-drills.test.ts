@@ -10,7 +10,7 @@ import { commandOf } from '../options/run-settings.ts'
 import { topologyFromOptions } from '../options/topology-options.ts'
 
 const app = `compose: docker-compose.yml
-database: postgres://postgres@db/app
+dependencies: { db: { url: postgres://postgres@db/app } }
 workload: { write: { put: 'http://app/{key}' }, read: { get: 'http://app/{key}' } }
 `
 const twoDrills = `drills:

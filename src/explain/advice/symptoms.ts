@@ -128,7 +128,7 @@ function findHungClients(record: DrillRecord, journal: Journal, fault: FaultReco
 
 /** The name of a store's database, such as `redis`. A map also reaches stores that the topology does not list. */
 export function productOf({ runbook, evidence }: DrillRecord, store: string): string | undefined {
-  const product = runbook.topology.managedStores?.find(({ service }) => service === store)?.product
+  const product = runbook.topology.dependencies?.find(({ service }) => service === store)?.product
   if (product !== undefined) return nameOf(databaseOf(product))
   return evidence.services?.services.find(({ name }) => name === store)?.product
 }

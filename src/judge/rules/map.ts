@@ -133,7 +133,7 @@ const optionalStore = mapRule({
   excusedBy: cellExcuses,
   notApplicable({ row }, { context }) {
     const isWithoutStore = row.fault === 'refused' || row.fault === 'silent'
-    const store = context.record.runbook.topology.managedStores?.find(({ service }) => service === row.callee)
+    const store = context.record.runbook.topology.dependencies?.find(({ service }) => service === row.callee)
     return isWithoutStore && store?.isOptional ? null : 'no optional store was down'
   },
   judge({ row, span }, drill) {

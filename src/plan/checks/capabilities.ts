@@ -141,7 +141,7 @@ export function capabilityProblems(
   const failover = allLeaves(runbook).find(({ step }) => step.fault?.kind === 'database-failover' && !step.skipped)
   if (failover !== undefined && appsOf(topology).length === 0) {
     const message =
-      'this runbook needs an app with a managed database. Set "database" in a compose topology, or run firedrill init beside your compose file.'
+      'this runbook needs an app with a dependency. List it under "dependencies" in a compose topology, or run firedrill init beside your compose file.'
     return [{ path: failover.path, message }]
   }
   const remedy = hasOpenMethod ? '' : ' Remove the step, or mark it "optional: true".'

@@ -50,7 +50,10 @@ export function completionProblems(file: RunbookFile, topology: Topology): reado
   const cases = expandCases(file, topology)
   if (file.cases !== undefined && cases.length === 0)
     return [
-      { path: ['cases', 0, 'for-each'], message: 'the topology has no such store. Check "optional" in its "stores".' },
+      {
+        path: ['cases', 0, 'for-each'],
+        message: 'the topology has no such store. Check "optional" in its "dependencies".',
+      },
     ]
   const repeatedNames = cases.flatMap(({ name, index }, position) =>
     cases.findIndex((other) => other.name === name) === position

@@ -12,8 +12,8 @@ export interface ExpandedCase {
 
 /** @param target of a `database-failover`. A role means the main database. */
 export function findStore(topology: Topology, target: string) {
-  const { managedStores = [] } = topology
-  return managedStores.find(({ service }) => service === target.split('.')[0]) ?? managedStores[0]
+  const { dependencies = [] } = topology
+  return dependencies.find(({ service }) => service === target.split('.')[0]) ?? dependencies[0]
 }
 
 /** The stores that the runbook fails over, in order. */
@@ -23,7 +23,7 @@ export function storesIn(runbook: Runbook) {
 
 /** Only its traffic shows whether the workload reaches an optional or a further store. */
 export function needsIdleStart(runbook: Runbook): boolean {
-  const stores = runbook.hasOpenMethod ? (runbook.topology.managedStores ?? []) : storesIn(runbook)
+  const stores = runbook.hasOpenMethod ? (runbook.topology.dependencies ?? []) : storesIn(runbook)
   return stores.some((store) => store.isOptional || store !== findStore(runbook.topology, 'primary'))
 }
 
@@ -36,7 +36,7 @@ function retarget(steps: readonly FileStep[], target: string): void {
 
 /** The cases of the main database come first and keep their names. Those of another store are named like `cache-reset`. */
 export function expandCases({ cases = [] }: RunbookFile, topology: Topology): readonly ExpandedCase[] {
-  const [main, ...others] = topology.managedStores ?? []
+  const [main, ...others] = topology.dependencies ?? []
   const kindOf = (store: typeof main) => (store?.isOptional ? 'optional-store' : 'required-store')
   const stated = cases.map(({ 'for-each': kind = null, ...own }, index) => ({ ...own, kind, index }))
   const expanded: ExpandedCase[] = stated.filter(({ kind }) => kind === null || kind === kindOf(main))

@@ -36,7 +36,7 @@ function servicesInUse(topology: Topology, members: readonly Member[]): readonly
   const { hasPrimary } = describeStack(topology)
   const isInUse = ({ service, site, isAppOrProxy, isBypassed, isDormant }: Service): boolean =>
     (isAppOrProxy === true && site !== null && !isBypassed && !isDormant) ||
-    (topology.managedStores ?? []).some((store) => store.service === service && !store.isOptional)
+    (topology.dependencies ?? []).some((store) => store.service === service && !store.isOptional)
   const leaders = members.filter(({ role }) => role === 'primary' || !hasPrimary)
   const services = listServices(topology).filter((service) => service.kind === 'stack' && isInUse(service))
   return [...new Set([...leaders, ...services].map(targetName))]

@@ -28,7 +28,7 @@ export type Topology = Layout &
     libraries?: ClientLibraries | undefined
     ignore?: IgnoreSettings | undefined
     /** The targets of `database-failover`, starting with the main database. One without a `product` has no driver. */
-    managedStores?: readonly Readonly<{ service: string; isOptional: boolean; product?: string }>[] | undefined
+    dependencies?: readonly Readonly<{ service: string; isOptional: boolean; product?: string }>[] | undefined
     /** The providers of the managed stores that name one, by service. */
     providers?: Readonly<Record<string, string>> | undefined
     /** The services that receive the writes of an HTTP workload. */

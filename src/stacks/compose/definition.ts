@@ -58,6 +58,7 @@ export async function loadDefinition(
 ): Promise<Definition> {
   const file = await readSourceFile(displayPath(resolve(path)), overrides)
   refuseOpenValues(file)
+  refuseFormerKeys(file)
   const stated = parseSettings(file, topologySchema((file.data as { readonly workload?: unknown } | null)?.workload))
   const compose = stated.compose.map((each) => resolve(dirname(file.path), each))
   for (const each of compose)
@@ -69,7 +70,7 @@ export async function loadDefinition(
   const inherited = readVariables(compose[0] ?? '', environment)
   const own = expandVariables(file, { environment: stated.environment }, inherited, usedInEnvironment)
   const explicit = { ...environment, ...own.environment }
-  const { workload, setup, primary, database, stores } = stated
+  const { workload, setup, primary, dependencies } = stated
   const complete = await readOutline(compose, explicit)
   checkOmitted(file, complete, stated.omit)
   const outline = withoutOmitted(complete, stated.omit)
@@ -83,7 +84,7 @@ export async function loadDefinition(
     ...explicit,
     PWD: inherited['PWD'],
   }
-  const expanded = expandVariables(file, { workload, setup, primary, database, stores }, variables, used)
+  const expanded = expandVariables(file, { workload, setup, primary, dependencies }, variables, used)
   const settings = { ...stated, compose, ...own, ...expanded }
   if (used[adminPasswordVariable] !== undefined) setAdminPassword(outline, used[adminPasswordVariable])
   const referenced = [...outline.variables, ...Object.keys(used)]
@@ -128,11 +129,11 @@ export async function loadDefinition(
       .map((instance, _, all) => withOriginal(instance, all, outline))
       .map((instance) => withLifecycle(instance, outline)),
     defaults: mergeRunbookDefaults(genericDefaults, settings),
-    ...((resolved.managedStores !== undefined || members.length === 0) && {
-      apps: findApps(outline, resolved.instances, resolved.managedStores ?? [], settings.workload),
+    ...((resolved.dependencies !== undefined || members.length === 0) && {
+      apps: findApps(outline, resolved.instances, resolved.dependencies ?? [], settings.workload),
     }),
     ...(settings.clocks.length > 0 && { clocks: resolveClocks(file, settings.clocks, resolved.instances) }),
-    ...resolveProviders(file, settings, resolved.managedStores),
+    ...resolveProviders(file, settings, resolved.dependencies),
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
     ...(settings.diagnosis && { diagnosis: settings.diagnosis }),
@@ -240,15 +241,25 @@ function refuseOpenValues(file: SourceFile): void {
   if (problems.length > 0) throw new RunbookInvalid(problems)
 }
 
+/** The message quotes no value, because a URL may contain a password. */
+function refuseFormerKeys(file: SourceFile): void {
+  const key = Object.keys(file.data ?? {}).find((name) => ['database', 'provider', 'stores'].includes(name))
+  if (key === undefined) return
+  const example = '{ db: { url: postgres://db/app, provider: rds }, queue: { port: 5672, optional: true } }'
+  reject(
+    file,
+    [key],
+    `"database", "provider" and "stores" are now one key. Write, for example, dependencies: ${example}`,
+  )
+}
+
 export function parseSettings<Settings>(file: SourceFile, schema: z.ZodType<Settings>): Settings {
   const parsed = schema.safeParse(file.data)
   if (parsed.success) return parsed.data
   const problems = file.schemaProblems(schema).map((problem): Problem => {
     const mayQuotePassword =
       problem.atKey !== true &&
-      ['external', 'workload', 'setup', 'primary', 'database', 'stores', 'environment'].includes(
-        String(problem.path[0]),
-      )
+      ['external', 'workload', 'setup', 'primary', 'dependencies', 'environment'].includes(String(problem.path[0]))
     return mayQuotePassword ? { path: problem.path, message: problem.expected } : problem
   })
   throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))

@@ -115,7 +115,9 @@ function workloadForms(oneOrMore: OneOrMore, named: NamedRequests) {
           'The requests that return `{key}`. Without them and `verify`, firedrill finds the column of the keys.',
         ),
       verify: verifySettings
-        .extend({ url: z.string().optional().describe('A database URL. Default: that of `database`.') })
+        .extend({
+          url: z.string().optional().describe('A database URL. Default: that of the database under `dependencies`.'),
+        })
         .optional()
         .describe(verifySettings.description!),
       effect: effect.optional(),
@@ -151,7 +153,7 @@ interface Context {
   readonly file: SourceFile
   readonly workload: z.infer<ReturnType<typeof httpWorkloadSchema>>
   readonly requireHost: (host: string, path: Path) => unknown
-  /** The URL of the topology's `database`. */
+  /** The URL of the database under `dependencies`. */
   readonly databaseUrl?: string | undefined
   /** The placeholders that the topology's `setup` defines. */
   readonly captured?: readonly string[]
@@ -221,7 +223,7 @@ function effectOf(context: Context, stated: z.infer<typeof effect>, session: str
 function verifyOf({ file, databaseUrl }: Context, stated: { url?: string | undefined; query: string } | undefined) {
   if (stated === undefined) return undefined
   const url = stated.url ?? databaseUrl
-  if (url === undefined) reject(file, ['workload', 'verify'], 'the topology has no "database". Add "url" here.')
+  if (url === undefined) reject(file, ['workload', 'verify'], 'no dependency has a URL. Add "url" here.')
   return { ...stated, url }
 }
 
@@ -254,7 +256,11 @@ export function httpDriverOf(context: Context): DriverSettings {
       '{key} ends with a number, so no digit may follow it. Put a space between them.',
     )
   if ((workload.read ?? workload.verify ?? context.databaseUrl) === undefined)
-    reject(file, ['workload'], 'the written keys can be searched only in a "database". Add "read" or "verify".')
+    reject(
+      file,
+      ['workload'],
+      'the written keys can be searched only in a dependency with a URL. Add "read" or "verify".',
+    )
   if (read.slice(0, -1).some(({ found, value }) => (found ?? value) !== undefined))
     reject(
       file,

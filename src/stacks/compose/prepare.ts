@@ -52,10 +52,10 @@ export async function prepareStack(
     copies.flatMap((own) => own.mounts),
     mounts.emptied,
   ).filter((version) => !version.startsWith(`${topologyPath} `))
-  const { database, members, primary } = definition.settings
+  const { dependencies, members, primary } = definition.settings
   context.addInputs([
     fixedWorkloadOf(definition),
-    database,
+    Object.values(dependencies).map(({ url }) => url),
     members,
     primary,
     mounts,

@@ -63,18 +63,21 @@ const roleProbe = z.union(
   { error: 'expected none, { http: ":PORT/PATH", standby: ":PORT/PATH" } or { exec: [PROGRAM, ARGUMENT...] }' },
 )
 
-const storeUrl = z.string().describe('Its URL, if firedrill can emulate the failover of this product.')
-const optional = z.boolean().default(false).describe('Whether the app must keep serving while it is down.')
-const provider = z.enum(Object.keys(providers)).optional()
-const store = z
-  .strictObject({
-    url: storeUrl.optional(),
-    port: z.int().min(1).max(65_535).optional().describe('Its TCP port, for any other product.'),
-    optional,
-    provider: provider.describe('The managed service that runs it in production.'),
-  })
+const dependency = z
+  .strictObject(
+    {
+      url: z.string().optional().describe('Its URL, if firedrill has a driver for this product.'),
+      port: z.int().min(1).max(65_535).optional().describe('Its TCP port, which is enough for any service.'),
+      optional: z.boolean().default(false).describe('Whether the app must keep serving while it is down.'),
+      provider: z
+        .enum(Object.keys(providers))
+        .optional()
+        .describe('The managed service that runs it in production. It selects the cases and their downtime.'),
+    },
+    { error: ({ code }) => (code === 'invalid_type' ? 'expected { url: URL } or { port: PORT }' : undefined) },
+  )
   .refine(...exactlyOne(['url', 'port']))
-export type StoreSettings = z.infer<typeof store>
+export type DependencySettings = z.infer<typeof dependency>
 
 const setupCommand = z.strictObject({
   in: z.string({ error: 'expected the name of a service' }).describe('The service in which it runs.'),
@@ -133,19 +136,12 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
       .array(setupCommand, { error: 'expected a list such as [{ in: app, command: ./migrate }]' })
       .default([])
       .describe('Commands that run once in each world, in this order, such as migrations or the creation of a user.'),
-    database: z
-      .union([z.string(), z.strictObject({ url: storeUrl, optional })], {
-        error: 'expected a URL such as postgres://app:${DB_PASSWORD}@db/app, or { url: URL, optional: true }',
+    dependencies: z
+      .record(z.string(), dependency, {
+        error: 'expected dependencies by service, such as { db: { url: postgres://db/app }, queue: { port: 5672 } }',
       })
-      .optional()
-      .describe('The URL of the container that stands in for a managed database, whose failover is emulated.'),
-    provider: provider.describe(
-      'The managed service that runs `database` in production. It selects the cases and their downtime.',
-    ),
-    stores: z
-      .record(z.string(), store, { error: 'expected stores by service, such as { cache: { url: redis://cache } }' })
       .default({})
-      .describe("The app's other databases, caches and brokers, by service. Each is drilled after `database`."),
+      .describe('The databases, caches, brokers and other services that the app uses. Each is drilled in turn.'),
     members: z
       .array(z.string().regex(/^[^:]+(:\d{1,5})?$/, 'expected SERVICE or SERVICE:PORT'))
       .min(1)

@@ -51,7 +51,7 @@ export function failoverOf({ product }: ManagedStore): EmulatedFailover | undefi
   return product === undefined ? undefined : databaseOf(product).failover
 }
 
-export type ComposeTopology = Omit<Topology, 'managedStores'> &
+export type ComposeTopology = Omit<Topology, 'dependencies'> &
   Readonly<{
     /** The absolute path of the topology file. Settings that may contain passwords are read from it when needed. */
     file: string
@@ -60,7 +60,7 @@ export type ComposeTopology = Omit<Topology, 'managedStores'> &
     /** A database URL's scheme, `http`, `check` or `command`. */
     driver: string
     /** The first is the main database, which is the only member. Absent for a cluster. */
-    managedStores?: readonly ManagedStore[]
+    dependencies?: readonly ManagedStore[]
     /** The proxies and apps that the workload does not pass through. */
     bypassed?: readonly string[]
     /** The services that may use a managed store. */
@@ -117,9 +117,9 @@ function withClientFeatures(topology: ComposeTopology, service: Service): Servic
 export const hasRelay = (store: ManagedStore): boolean => store.product === undefined || 'relay' in failoverOf(store)!
 
 /** The relays in the pods of the stores that need one. */
-export function relaysOf({ managedStores = [], instances }: ComposeTopology): ReadonlyMap<ManagedStore, Service> {
+export function relaysOf({ dependencies = [], instances }: ComposeTopology): ReadonlyMap<ManagedStore, Service> {
   const relays = new Map<ManagedStore, Service>()
-  for (const store of managedStores.filter(hasRelay)) {
+  for (const store of dependencies.filter(hasRelay)) {
     const owner = serviceOf(instances.find(({ service }) => service === store.service)!)
     const service = `firedrill-relay-${store.service}`
     const port = store.product === undefined ? failoverPorts.relayControl : failoverPorts.relay
@@ -128,8 +128,8 @@ export function relaysOf({ managedStores = [], instances }: ComposeTopology): Re
   return relays
 }
 
-function isStore({ managedStores = [] }: ComposeTopology, { networkOwner }: Instance): boolean {
-  return managedStores.some((store) => store.networkOwner === networkOwner)
+function isStore({ dependencies = [] }: ComposeTopology, { networkOwner }: Instance): boolean {
+  return dependencies.some((store) => store.networkOwner === networkOwner)
 }
 
 /** Steering resolves its entry points only once, and `database-failover` relies on the addresses of the stores. */

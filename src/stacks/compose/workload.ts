@@ -19,7 +19,7 @@ import { findInstances } from './placement.ts'
 import { isShard, recognize } from './recognize.ts'
 import { type Path, reject } from './source-file.ts'
 import { embedTlsFiles } from './tls-files.ts'
-import type { StoreSettings, TopologySettings } from './topology-schema.ts'
+import type { DependencySettings, TopologySettings } from './topology-schema.ts'
 import type { ComposeTopology, Instance, ManagedStore } from './topology.ts'
 
 interface Context {
@@ -90,9 +90,10 @@ function describesCluster({ regions = {}, members, primary }: TopologySettings):
 function driverFor(context: Context, region: Region): DriverSettings {
   const { file, outline } = context
   const workload = localWorkload(context, region)
-  const { database, setup } = context.settings
+  const { dependencies, setup } = context.settings
   if (workload === undefined) {
-    if (database !== undefined || !describesCluster(context.settings)) return { kind: 'check', requests: {} }
+    if (Object.keys(dependencies).length > 0 || !describesCluster(context.settings))
+      return { kind: 'check', requests: {} }
     reject(file, ['workload'], 'a cluster needs this key. Add a database URL, HTTP templates or a command.')
   }
   if (typeof workload === 'string') return { kind: 'url', url: checkDatabaseUrl(context, workload, ['workload']) }
@@ -120,12 +121,13 @@ function driverFor(context: Context, region: Region): DriverSettings {
     }
     return { kind: 'command', workloads: workload.workloads, verify: workload.verify }
   }
-  const url = typeof database === 'object' ? database.url : database
   return httpDriverOf({
     file,
     workload,
     requireHost: (host, path) => requireHost(context, host, path),
-    databaseUrl: url && checkDatabaseUrl(context, url, ['database']),
+    databaseUrl: resolveDependencies(context)
+      .map(({ endpoint }) => endpoint)
+      .find((endpoint) => typeof endpoint === 'string'),
     captured: setup.flatMap(({ capture }) => Object.keys(capture)),
   })
 }
@@ -186,44 +188,37 @@ interface ResolvedStore extends Member {
   readonly endpoint: string | DatabaseHost
 }
 
-/** Resolves the keys `database` and `stores`, in that order. */
-function findManagedStores(context: Context): readonly ResolvedStore[] {
+function resolveDependencies(context: Context): readonly ResolvedStore[] {
   const { file, settings } = context
-  const { database, stores } = settings
-  if (database === undefined) {
-    if (Object.keys(stores).length === 0) return []
-    reject(file, ['stores'], 'these are drilled after the main database. Name that one under "database".')
-  }
-  for (const key of ['members', 'primary'] as const)
-    if (settings[key] !== undefined) reject(file, [key], `"database" already names the only member. Remove "${key}".`)
-  const main = typeof database === 'string' ? { url: database, optional: false } : database
-  const found = [resolveStore(context, main, ['database'])]
-  for (const [service, stated] of Object.entries(stores)) {
-    const path = ['stores', service]
-    const resolved = resolveStore(context, stated, path, service)
-    if (found.some(({ store }) => store.networkOwner === resolved.store.networkOwner))
-      reject(file, path, `${service} is already listed, or shares the network of another store. Remove this entry.`)
+  const found: ResolvedStore[] = []
+  for (const [service, stated] of Object.entries(settings.dependencies)) {
+    const resolved = resolveDependency(context, service, stated)
+    const twin = found.find(({ store }) => store.networkOwner === resolved.store.networkOwner)
+    if (twin !== undefined)
+      reject(file, ['dependencies', service], `it shares the network of ${twin.store.service}. Remove one of the two.`)
     found.push(resolved)
   }
+  for (const key of ['members', 'primary'] as const)
+    if (found.length > 0 && settings[key] !== undefined)
+      reject(file, [key], `this key describes a cluster, and "dependencies" an app. Remove one of the two.`)
   return found
 }
 
-/** @param name the key under `stores` */
-function resolveStore(context: Context, stated: StoreSettings, path: Path, name?: string): ResolvedStore {
+function resolveDependency(context: Context, name: string, stated: DependencySettings): ResolvedStore {
   const { file, outline, instances } = context
+  const path = ['dependencies', name]
   if (stated.url !== undefined && !canEmulateFailover(stated.url)) {
     const schemes = listWithFailover().map((database) => `${nameOf(database)}://`)
     const choices = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(schemes)
-    const remedy = name === undefined ? '' : ' Replace "url" with "port".'
-    reject(file, path, `a failover can be emulated only for a ${choices} URL.${remedy}`)
+    reject(file, path, `a failover can be emulated only for a ${choices} URL. Replace "url" with "port".`)
   }
   const url = stated.url === undefined ? undefined : checkDatabaseUrl(context, stated.url, path)
-  const hosts = url === undefined ? [{ host: name!, port: stated.port! }] : parseDatabaseUrl(url).hosts
+  const hosts = url === undefined ? [{ host: name, port: stated.port! }] : parseDatabaseUrl(url).hosts
   const [instance, ...others] = hosts.flatMap(({ host }) => requireHost(context, host, path))
   if (instance === undefined || others.length > 0)
     reject(file, path, `it must name one container. For a cluster, remove "${path[0]}" and list its "members".`)
-  if (name !== undefined && name !== instance.service)
-    reject(file, path, `this store is the service ${instance.service}. Use that name as the key.`)
+  if (name !== instance.service)
+    reject(file, path, `this is the service ${instance.service}. Use that name as the key.`)
   if (instance.site === null) reject(file, path, `${instance.service} is not in a region. Place it in one.`)
   if (kindOf(outline, instance) === 'balancer')
     reject(file, path, `${instance.service} is a proxy. Name the database behind it; the app can keep using the proxy.`)
@@ -338,7 +333,7 @@ function refuseUnknownPrimary(file: SourceFile): never {
   return reject(
     file,
     ['workload'],
-    'this workload cannot identify the primary. For a single database, add "database: URL". Otherwise add "primary: { http: \':PORT/PATH\', standby: \':PORT/PATH\' }" or "primary: { exec: [COMMAND] }", or "primary: none" if several members accept writes.',
+    'this workload cannot identify the primary. For a single database, list it under "dependencies". Otherwise add "primary: { http: \':PORT/PATH\', standby: \':PORT/PATH\' }" or "primary: { exec: [COMMAND] }", or "primary: none" if several members accept writes.',
   )
 }
 
@@ -368,7 +363,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
   const { file } = context
   const drivers = layout.regions.map((region) => driverFor(context, region))
   const urls = drivers.flatMap((driver) => databaseUrlOf(driver) ?? [])
-  const stores = findManagedStores(context)
+  const stores = resolveDependencies(context)
   const [managed] = stores
   // The workload may keep its keys in another store than the managed database.
   const url = urls.find((text) => managed === undefined || parseDatabaseUrl(text).scheme === managed.store.product)
@@ -413,6 +408,6 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     ...describeRequests(first!),
     bypassed: findBypassed(context, members),
     roleProbe,
-    ...(managed && { managedStores: stores.map(({ store }) => store) }),
+    ...(managed && { dependencies: stores.map(({ store }) => store) }),
   }
 }

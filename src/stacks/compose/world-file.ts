@@ -104,7 +104,7 @@ class WorldFile {
         .filter(({ role, service, pod }) => ['client', 'steering'].includes(role) && pod === podOf(service))
         .map((each) => this.#host(each, { ...everywhere, ...lowPorts }, [targetName(each)])),
     ].filter(({ interfaces }) => interfaces.length > 0)
-    this.#storeInterfaces = (topology.managedStores ?? []).flatMap((store) => {
+    this.#storeInterfaces = (topology.dependencies ?? []).flatMap((store) => {
       const { interfaces = [] } = this.#hostOf({ hostname: store.networkOwner }) ?? {}
       return interfaces.map(({ network, address }) => ({ store, network, address, spare: network.allocate() }))
     })
@@ -280,10 +280,10 @@ class WorldFile {
         ? [`${this.#volume(`tools-${owner.site}`, owner)}:${toolsFolder}`]
         : this.#clockMounts(owner),
     }
-    const { managedStores } = this.#input.definition.topology
+    const { dependencies } = this.#input.definition.topology
     const reachable = this.#storeInterfaces.filter(({ network }) => interfaces.some((own) => own.network === network))
-    const store = managedStores?.find(({ networkOwner }) => networkOwner === owner.hostname)
-    if (managedStores !== undefined) Object.assign(entry.environment, podVariables(reachable, store))
+    const store = dependencies?.find(({ networkOwner }) => networkOwner === owner.hostname)
+    if (dependencies !== undefined) Object.assign(entry.environment, podVariables(reachable, store))
     const start = store === undefined ? 'start-peer' : 'start'
     if (reachable.length > 0) Object.assign(entry, { command: ['firedrill-database', start] })
     return [composeKey(pod), entry]

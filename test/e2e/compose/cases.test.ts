@@ -12,7 +12,7 @@ const world = testWorldName('cases')
 const stack = ['--topology', 'test/fixtures/broken-app/topology.yaml', '--set', 'topology.environment.DEFECT=crash']
 const effect = '{ within: 10s, url: "postgres://notes:${POSTGRES_PASSWORD}@db/notes", query: SELECT key FROM notes }'
 stack.push('--set', `topology.workload.effect=${effect}`, '--set', 'topology.workload.write.id=/id')
-stack.push('--set', 'topology.provider=rds')
+stack.push('--set', 'topology.dependencies.db.provider=rds')
 const run = (...options: string[]) => firedrill('run', 'database-failover', ...stack, '--world', world, ...options)
 
 // A world that `up` has started is kept for the second drill.

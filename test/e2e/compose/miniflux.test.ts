@@ -16,7 +16,10 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
 
   app.set('setup', setup)
   assert.match(await app.firedrill(0, 'map', '--dry-run'), /ran setup\[1\].*found a workload.*miniflux -> db/s)
-  assert.match(app.read('firedrill.yaml'), /# The main database.*get: http:..miniflux:8080\/ \} # reaches db/s)
+  assert.match(
+    app.read('firedrill.yaml'),
+    /# The services that the app uses.*get: http:..miniflux:8080\/ \} # reaches db/s,
+  )
   const sinceMs = await app.runningSinceMs()
 
   app.set('workload', { ...workload, headers: {}, verify: undefined })

@@ -230,7 +230,7 @@ function findTrafficDoubt({ context }: Drill, fault: FaultRecord): string | null
   const unexercised = findUnexercised(context.record)
   if (unexercised === null) return `the traffic to ${store} could not be counted`
   if (!unexercised.includes(store)) return null
-  return `${store} was not tested: the workload does not reach it; add a request that does, or remove it from "stores"`
+  return `${store} was not tested: the workload does not reach it; add a request that does, or remove it from "dependencies"`
 }
 
 /** Describes why the requests do not show that they need the main database; null if they do. */

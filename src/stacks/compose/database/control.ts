@@ -40,8 +40,8 @@ const connectionNames: Record<ProbedConnection, string> = {
 }
 
 /** @param fault with a validated target */
-export function storeOf({ managedStores = [] }: ComposeTopology, fault: { readonly target: string }): ManagedStore {
-  return managedStores.find((store) => targetName(store) === fault.target)!
+export function storeOf({ dependencies = [] }: ComposeTopology, fault: { readonly target: string }): ManagedStore {
+  return dependencies.find((store) => targetName(store) === fault.target)!
 }
 
 export const storePod = ({ site, networkOwner }: ManagedStore): Target => ({ site, service: podOf(networkOwner) })

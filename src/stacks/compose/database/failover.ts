@@ -97,20 +97,18 @@ const cuts = new Map<string, Cut>()
 export const databaseFailover: Fault<ComposeTopology, typeof options> = {
   kind: 'database-failover',
   summary: 'emulate the failover of a managed database: after a downtime, only new connections work',
-  target: servicesTarget(null, '"primary"')
-    .default('primary')
-    .describe('The managed database, or one of the `stores`.'),
+  target: servicesTarget(null, '"primary"').default('primary').describe("One of the topology's `dependencies`."),
   options,
   offers: () => Object.fromEntries(failoverModes.map((mode) => [`Fail over: ${mode}`, { mode }])),
   examples: [{ target: 'primary', mode: 'silent' }],
-  missingSetting: ({ managedStores }) =>
-    managedStores === undefined ? 'a database, such as database: redis://cache' : null,
+  missingSetting: ({ dependencies }) =>
+    dependencies === undefined ? 'a dependency, such as dependencies: { cache: { port: 6379 } }' : null,
   claims: () => ['broken:database'],
   affectedRegions: (topology) => membersOf(topology).map(({ site }) => site),
   sparesProcesses: true,
   traits: { returnsBeforeHeal: true },
   validate(topology, { target, downtime, for: durationMs = Infinity }) {
-    const { managedStores: stores, driver, apps = [], bypassed = [] } = topology
+    const { dependencies: stores, driver, apps = [], bypassed = [] } = topology
     if (stores === undefined) return []
     const names = stores.map(targetName)
     if (!names.includes(target))
@@ -258,8 +256,8 @@ export async function surveyAfterFailover(
   return { sockets, discardedBy: findDiscarding(pooled, current), isServerFull: isServerFull || undefined }
 }
 
-function describeStore({ managedStores }: ComposeTopology, { service, port, isOptional }: ManagedStore) {
-  return isOptional || service !== managedStores![0]!.service ? { store: { service, port, isOptional } } : {}
+function describeStore({ dependencies }: ComposeTopology, { service, port, isOptional }: ManagedStore) {
+  return isOptional || service !== dependencies![0]!.service ? { store: { service, port, isOptional } } : {}
 }
 
 function sequenceOf(store: ManagedStore, mode: FailoverMode): Sequence {

@@ -6,16 +6,14 @@ import { reject } from '../source-file.ts'
 import type { TopologySettings } from '../topology-schema.ts'
 import type { ManagedStore } from '../topology.ts'
 
-/** @param stores the main database first @throws RunbookInvalid */
+/** @throws RunbookInvalid */
 export function resolveProviders(file: SourceFile, settings: TopologySettings, stores: readonly ManagedStore[] = []) {
-  if (stores.length === 0 && settings.provider !== undefined)
-    reject(file, ['provider'], 'this is the provider of a managed database. Name that under "database".')
-  const entries = stores.flatMap(({ service, product }, index) => {
-    const { provider } = index === 0 ? settings : settings.stores[service]!
+  const entries = stores.flatMap(({ service, product }) => {
+    const { provider } = settings.dependencies[service]!
     if (provider === undefined) return []
-    const path = index === 0 ? ['provider'] : ['stores', service, 'provider']
+    const path = ['dependencies', service, 'provider']
     if (product === undefined)
-      reject(file, path, 'the database of this store is unknown. Replace "port" with "url", or remove "provider".')
+      reject(file, path, 'the product of this dependency is unknown. Replace "port" with "url", or remove "provider".')
     const database = databaseOf(product)
     const suitable = providersOf(nameOf(database))
     if (suitable.includes(provider)) return [[service, provider] as const]

@@ -17,8 +17,8 @@ interface Source {
 }
 
 export async function observeSubscriptions(world: ComposeWorld, originNs: bigint): Promise<Observation | undefined> {
-  const { managedStores = [], instances } = world.topology
-  const sources = managedStores
+  const { dependencies = [], instances } = world.topology
+  const sources = dependencies
     .filter(failoverOf)
     .map((store): Source => ({ store, knownKinds: new Map(), listedMs: -Infinity }))
   const lists: SubscriberList[] = []

@@ -7,7 +7,7 @@ import { calleesOf, TrafficMeter } from '../search/request-traffic.ts'
 
 /** Returns the main database if no request queries it every time. @throws if a request or a counter fails */
 export async function findUnreachedStore(world: ComposeWorld): Promise<Target | undefined> {
-  const { driver, managedStores: [store] = [], instances, requests = [] } = world.topology
+  const { driver, dependencies: [store] = [], instances, requests = [] } = world.topology
   if (driver !== 'check' || store === undefined || store.isOptional) return undefined
   const meter = new TrafficMeter(await counterReaderOf(world), (ms) => world.sleep(ms))
   const sender = new RequestSender(world)

@@ -56,7 +56,7 @@ class RequestSearch {
     this.#definition = definition
     this.#options = options
     const { topology } = world
-    this.#stores = (topology.managedStores ?? []).map((store) => nodeOf(topology, store))
+    this.#stores = (topology.dependencies ?? []).map((store) => nodeOf(topology, store))
   }
 
   get unreached(): readonly string[] {
@@ -119,8 +119,8 @@ class RequestSearch {
       reply: visitReply,
       timeoutMs: 30_000,
     } as const
-    const { managedStores, home } = this.#world.topology
-    return this.#world.gateway.control(`client.${managedStores?.[0]?.site ?? home}`, call)
+    const { dependencies, home } = this.#world.topology
+    return this.#world.gateway.control(`client.${dependencies?.[0]?.site ?? home}`, call)
   }
 
   /** An app without a health check may still be starting. After the time limit, the search uses what is there. */

@@ -13,7 +13,7 @@ const visibleWithinMs = 5000
 const searchTimeoutMs = 120_000
 const maxListed = 10
 
-/** @param statedUrl that of `database`, with its variables */
+/** @param statedUrl that of the dependency, with its variables */
 function formatVerify(
   { query, embedded, database }: KeyColumn,
   statedUrl: string,
@@ -48,7 +48,7 @@ export function chooseColumn(
   if (first === undefined)
     return {
       question:
-        'the write succeeds, but no column of "database" keeps every key. Put {key} in a field that is stored unchanged, or add "read" or "verify".',
+        'the write succeeds, but no column of the database keeps every key. Put {key} in a field that is stored unchanged, or add "read" or "verify".',
       details: columns.map(describeIncomplete),
     }
   // The record itself may have a normalized key, and only an audit log the original.
@@ -69,7 +69,7 @@ export async function addKeyColumn(
   { file, topology, clients }: Definition,
   { note, say }: ReadyOptions,
 ): Promise<void> {
-  const { service, site } = topology.managedStores![0]!
+  const { service, site } = topology.dependencies![0]!
   const locate = (message: string): string => file.describe({ path: ['workload', 'write'], message })
   note?.(`searching ${service} for the written keys`)
   const withinMs = Math.max(visibleWithinMs, topology.effect?.withinMs ?? 0)
@@ -86,8 +86,8 @@ export async function addKeyColumn(
       locate(`the search for the keys failed: ${reasonOf(error)}. Correct the write, or add "verify".`),
     )
   })
-  const { database } = file.data as { readonly database: string | { readonly url: string } }
-  const statedUrl = typeof database === 'string' ? database : database.url
+  const stated = file.data as { readonly dependencies: Readonly<Record<string, { readonly url: string }>> }
+  const statedUrl = stated.dependencies[service]!.url
   const choice = chooseColumn(columns, statedUrl)
   if ('question' in choice)
     throw new EditNeeded([locate(choice.question), ...choice.details.slice(0, maxListed)].join('\n'))

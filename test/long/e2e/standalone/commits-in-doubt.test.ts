@@ -40,7 +40,7 @@ for (const name of ['postgres', 'mysql', 'redis'] as const)
       const folder = writeProject(context, {
         'app.cjs': readFileSync(join(checkout, 'test/fixtures/retrying-app.cjs'), 'utf8'),
         'docker-compose.yml': JSON.stringify({ services: { app, db: service } }),
-        'topology.yaml': JSON.stringify({ compose: 'docker-compose.yml', database: url, workload }),
+        'topology.yaml': JSON.stringify({ compose: 'docker-compose.yml', dependencies: { db: { url } }, workload }),
         'reset.yaml': runbook,
       })
       const options = ['--topology', join(folder, 'topology.yaml'), '--world', worldName, '--no-dashboard', '--json']

@@ -52,7 +52,7 @@ for (const [name, product] of Object.entries(products))
       'topology.yaml': JSON.stringify({
         compose: 'docker-compose.yml',
         regions: { local: ['app', 'db'] },
-        database: product.url,
+        dependencies: { db: { url: product.url } },
         workload: { check: { get: 'http://app:8080/health' } },
       }),
     })

@@ -47,7 +47,8 @@ method:
 `
 const head = `compose: docker-compose.yml
 regions: { local: [app, db] }
-database: redis://db
+dependencies:
+  db: { url: redis://db }
 workload:`
 const withLogin = (pointer: string): string => `${head}
   login: { post: 'http://app:8080/login', capture: { grant: ${pointer} } }

@@ -60,7 +60,8 @@ const compose = `services:
     depends_on: { app: { condition: service_healthy } }
 `
 const head = `compose: docker-compose.yml
-database: redis://db
+dependencies:
+  db: { url: redis://db }
 setup: [{ in: app, command: [${request('migrate')}] }]
 `
 

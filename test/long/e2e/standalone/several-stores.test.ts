@@ -29,8 +29,7 @@ for (const [title, cache, workload, cases, expected, ...settings] of [
     const topology = {
       compose: [join(checkout, 'examples/apps/redis-cache/compose.yaml'), 'pool.yaml'],
       environment: { CACHE: 'fixed/cache.py' },
-      database: 'postgres://notes:${DB_PASSWORD}@db/notes',
-      stores: { cache },
+      dependencies: { db: { url: 'postgres://notes:${DB_PASSWORD}@db/notes' }, cache },
       workload,
     }
     const files = { 'topology.yaml': JSON.stringify(topology), 'pool.yaml': JSON.stringify({ services: { app } }) }
