@@ -7,6 +7,7 @@ import type { FaultRecord, FaultTraits } from '#schema/journal/journal.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import type { LedgerEntry } from '#schema/world/wan.ts'
 import { UserError } from '#util/errors.ts'
+import type { KernelCapability } from '#world/docker/kernel.ts'
 import type { Containers, RunningWorld } from '#world/running-world.ts'
 import type { Claim, ClaimOwners } from '#schema/faults/claims.ts'
 import type { FaultSnapshot, FaultStatus } from '#schema/faults/fault-status.ts'
@@ -149,6 +150,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, N
   cuts?(topology: T, spec: Spec): readonly Link[]
   /** An optional fault is skipped if its target is not running, and other heals do not wait for it. Default: false. */
   isOptional?(spec: Spec): boolean
+  /** The capability of the kernel that this form needs, or null. It is probed before the drill. */
+  kernelNeeds?(topology: T, spec: Spec): KernelCapability | null
   /** Returns the reason why this world or machine does not support the fault, or null if it does. */
   impossible?(world: RunningWorld<T> & Needs, spec: Spec): Promise<string | null>
   /** Runs before the load of a drill that has the fault. @throws UserError if the fault would end that drill */

@@ -10,6 +10,8 @@ import { repeat } from '#util/repeat.ts'
 import { messageOf } from '#util/errors.ts'
 import { faultDurationMs, leaseMs, renewIntervalMs } from '#schema/faults/fault-lease.ts'
 import { readStackClaims } from '#world/registry.ts'
+import { kernelCapabilities } from '#world/docker/kernel.ts'
+import { missingCapabilities } from './proof/pod-sockets.ts'
 import { type FaultOnset, FaultImpossible, type FaultStep, InjectionFailed, NothingToBreak } from './fault.ts'
 import { FaultMayBeActive } from './faults/command-ledger.ts'
 import { faultOfWorld, supportsFault } from './library.ts'
@@ -22,6 +24,13 @@ export interface InjectedFault {
   readonly onset: FaultOnset
 }
 
+/** Returns the reason why the kernel cannot produce the fault, or null. The fault's target need not be resolved yet. */
+export async function findKernelObstacle(world: RunningWorld, spec: FaultSpec): Promise<string | null> {
+  const needed = faultOfWorld(world, spec.kind).kernelNeeds?.(world.topology, spec) ?? null
+  if (needed === null || !hasContainers(world)) return null
+  return (await missingCapabilities(world)).includes(needed) ? kernelCapabilities[needed].obstacle : null
+}
+
 /** Returns the reason why this world or machine does not support the fault, or null if it does. */
 export async function unsupportedReason(world: RunningWorld, spec: FaultSpec): Promise<string | null> {
   if (!supportsFault(world.topology, spec.kind))
@@ -31,7 +40,9 @@ export async function unsupportedReason(world: RunningWorld, spec: FaultSpec): P
   if (setting !== null) return `this world's topology lacks a setting. Recreate the world with ${setting}`
   const ofMachine = hasContainers(world) ? await world.unsupportedFaults() : []
   const unsupported = ofMachine.find(({ kind }) => kind === spec.kind)
-  return unsupported?.reason ?? (await fault.impossible?.(world, spec)) ?? null
+  return (
+    unsupported?.reason ?? (await findKernelObstacle(world, spec)) ?? (await fault.impossible?.(world, spec)) ?? null
+  )
 }
 
 /** How long to wait for an expired fault to be healed, which normally takes seconds. */

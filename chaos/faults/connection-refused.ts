@@ -10,10 +10,11 @@ import { type Fault, FaultUnproven } from '../fault.ts'
 import { containersInState, isInForce } from '../proof/containers.ts'
 import { handshakeTimes } from '../proof/network-probes.ts'
 import { findPodRestart, packetsIn, podsOf, removeTable, runInEach, tableOf } from '../proof/pod-rules.ts'
+import { type ClosedCount, countClosed } from '../proof/pod-sockets.ts'
 import { namespaceOwner, regionsOfServices, servicesOf } from '../proof/targets.ts'
 
 const handshakeLimitS = 10
-const resetCounts = new WeakMap<LedgerEntry, number>()
+const resetCounts = new WeakMap<LedgerEntry, ClosedCount>()
 
 /** @throws RangeError unless the target has services on both sides */
 export function endsOf(topology: Topology, target: string): Record<'callers' | 'callees', readonly Service[]> {
@@ -24,8 +25,12 @@ export function endsOf(topology: Topology, target: string): Record<'callers' | '
 
 const calleePods = (topology: Topology, { target }: LedgerEntry) => podsOf(endsOf(topology, target).callees)
 
-/** Prints the connections that it closes. Those that the callee has opened to the caller are not affected. */
+/**
+ * Closes the connections before it rejects their packets, so that the caller also sees an idle one fail. Those that the
+ * callee has opened to the caller are not affected.
+ */
 function refusalScript(entry: LedgerEntry, addresses: readonly string[]): string {
+  const fromCallers = `iif != lo ip saddr { ${addresses.join(', ')} } ct direction original`
   const rules = `table ${tableOf(entry)} {
     counter probes {}
     counter refused {}
@@ -36,14 +41,14 @@ function refusalScript(entry: LedgerEntry, addresses: readonly string[]): string
     }
     chain input {
       type filter hook input priority -1
-      ip saddr { ${addresses.join(', ')} } ct direction original jump refuse
+      ${fromCallers} tcp flags syn jump refuse
     }
   }`
   const callers = addresses.map((address) => `dst ${address}`).join(' or ')
   return `echo '${rules}' | nft -f -
-    for port in $(ss -HOltn | sed 's/.*:\\([0-9][0-9]*\\) .*/\\1/' | sort -u); do
-      ss -HOtn --kill state established "( ${callers} ) and sport = :$port"
-    done`
+    ports=$(ss -HOltn | sed 's/.*:\\([0-9][0-9]*\\) .*/or sport = :\\1/' | sort -u | xargs)
+    firedrill-sockets reset "( ${callers} ) and ( sport = :0 $ports )"
+    nft 'add rule ${tableOf(entry)} input ${fromCallers} jump refuse'`
 }
 
 export async function countRejected(world: ContainerWorld, entry: LedgerEntry, counter: 'probes' | 'refused') {
@@ -62,6 +67,7 @@ export const connectionRefused: Fault = {
   offers: () => ({ 'Refuse connections': {} }),
   examples: [{ target: 'app -> cache' }],
   sparesProcesses: true,
+  kernelNeeds: () => 'close-connections',
   affectedRegions: (topology, target) => regionsOfServices(topology, target.replace(' -> ', ',')),
 
   validate(topology, { target }) {
@@ -77,7 +83,7 @@ export const connectionRefused: Fault = {
     const addresses = hosts.flatMap((host) => (callers.includes(host.name) ? host.addresses : []))
     return world.wan.time(async () => {
       const closed = await runInEach(world, calleePods(world.topology, entry), refusalScript(entry, addresses))
-      resetCounts.set(entry, closed.length)
+      resetCounts.set(entry, countClosed(closed.join('\n')))
       if (!(await isInForce(world, entry))) await connectionRefused.heal(world, entry)
     })
   },
@@ -97,7 +103,9 @@ export const connectionRefused: Fault = {
   async observe(world, entry, stage) {
     // Another process may have removed the counters.
     if (stage === 'ended') return {}
-    return { matchedPackets: (resetCounts.get(entry) ?? 0) + (await countRejected(world, entry, 'refused')) }
+    const { closed = 0, survivors } = resetCounts.get(entry) ?? {}
+    const matchedPackets = closed + (await countRejected(world, entry, 'refused'))
+    return { matchedPackets, survivingConnections: survivors || undefined }
   },
 
   endedIn: (topology, entry, snapshot) =>

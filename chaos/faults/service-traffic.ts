@@ -18,6 +18,7 @@ import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, type FaultHandler, type FaultOptionError, FaultUnproven, NothingToBreak } from '../fault.ts'
 import { handshakeTimes, runningContainerNames } from '../proof/network-probes.ts'
 import { findPodRestart, runInPod } from '../proof/pod-rules.ts'
+import { type ClosedCount, countClosed } from '../proof/pod-sockets.ts'
 import { endpointSetsOf, namespaceOwner } from '../proof/targets.ts'
 
 /** From a pod to one address of a peer. `wan` is the WAN's address on that network. */
@@ -37,7 +38,7 @@ const trafficDetail = z.object({
 const proofWithinMs = 5000
 /** Shorter than the first retransmission of a SYN. */
 const handshakeLimitS = 0.9
-const resetCounts = new WeakMap<LedgerEntry, number>()
+const resetCounts = new WeakMap<LedgerEntry, ClosedCount>()
 
 const endpointsOf = (target: string): readonly string[] => linkEndpointsOf(parseFaultTarget(target))
 const namesServices = (target: string): boolean => endpointsOf(target).some((name) => name.includes('.'))
@@ -121,25 +122,22 @@ async function runInPods(world: ContainerWorld, paths: readonly Path[], scriptOf
   return (await Promise.all(outputs)).flat()
 }
 
-/** `ss` lists only the sockets that the kernel has closed. Their peers receive a reset. */
 async function resetConnections(world: ContainerWorld, entry: LedgerEntry): Promise<void> {
   const { paths, changes } = trafficDetail.parse(entry.detail)
   const port = changes[0]?.filter?.port
   const ports = port === undefined ? '' : `and ( sport = :${port} or dport = :${port} )`
-  const closed = await runInPods(world, paths, (own) => {
+  const lines = await runInPods(world, paths, (own) => {
     const peers = own.map(({ address }) => `dst ${address}`).join(' or ')
-    return `ss -HOtn --kill state established '( ${peers} ) ${ports}'`
+    return `firedrill-sockets reset '( ${peers} ) ${ports}'`
   })
-  if (closed.length === 0)
-    throw new FaultUnproven(
-      `no connection of ${entry.target} was reset. Check that one is open, and that the kernel has CONFIG_INET_DIAG_DESTROY`,
-    )
-  resetCounts.set(entry, closed.length)
+  const count = countClosed(lines.join('\n'))
+  if (count.closed === 0) throw new FaultUnproven(`no connection of ${entry.target} was reset. Check that one is open`)
+  resetCounts.set(entry, count)
 }
 
 /** A handshake must match the filter, and be no faster than the fault allows. */
 async function prove(world: ContainerWorld, entry: LedgerEntry): Promise<string> {
-  if (resetCounts.has(entry)) return `the kernel closed ${resetCounts.get(entry)} sockets of ${entry.target}`
+  if (resetCounts.has(entry)) return `the kernel closed ${resetCounts.get(entry)!.closed} sockets of ${entry.target}`
   const { changes, detours, paths } = trafficDetail.parse(entry.detail)
   const usable = await fromRunningPods(world, [...detours, ...paths])
   const senders = [...Map.groupBy(usable, ({ pod }) => targetName(pod)).values()]
@@ -172,7 +170,10 @@ const traffic: FaultHandler = {
     return reset ? world.wan.time(() => resetConnections(world, entry)) : { firstNs: atNs, lastNs: atNs }
   },
   prove,
-  observe: async (world, entry) => ({ matchedPackets: (await world.wan.filterCounters(entry.id)).traffic }),
+  observe: async (world, entry) => ({
+    matchedPackets: (await world.wan.filterCounters(entry.id)).traffic,
+    survivingConnections: resetCounts.get(entry)?.survivors || undefined,
+  }),
   endedIn(_, entry, snapshot) {
     const { changes, detours } = trafficDetail.parse(entry.detail)
     const pods = detours.map(({ pod }) => pod)
@@ -202,6 +203,7 @@ export function withServiceTraffic(fault: Fault): Fault {
       ...fault.validate!(topology, spec),
       ...(selectsTraffic(spec) ? validate(topology, spec) : []),
     ],
+    kernelNeeds: (_, spec) => (spec['reset'] === true ? 'close-connections' : null),
     touches: (topology, spec) => (namesServices(spec.target) ? [spec.target] : fault.touches!(topology, spec)),
     // The sites stay connected, so no client area is excused as isolated.
     cuts: (topology, spec) => (selectsTraffic(spec) ? [] : fault.cuts!(topology, spec)),

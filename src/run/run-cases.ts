@@ -19,6 +19,7 @@ import { SharedCpuMonitor } from '#observe/machine/shared-cpu-monitor.ts'
 import { monitorExits } from '#observe/services/exit-monitor.ts'
 import { calibrate } from './calibrate.ts'
 import { FreshWorld, type WithFreshWorld } from './fresh-world.ts'
+import { findKernelObstacles } from './kernel-obstacles.ts'
 import { LiveDrillFile } from './live-drill.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
 import { isFlawless, readUptimeMs } from './reset/repair-apps.ts'
@@ -43,6 +44,7 @@ export interface CasesOptions extends DrillOptions {
  */
 export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   const startup = { durationMs: await readUptimeMs(stated.world) }
+  const obstacles = await findKernelObstacles(stated)
   const unreachedStore = await reportUnreachedStore(stated)
   const loaded = await calibrate(stated)
   const options = { ...stated, startup, unreachedStore, loaded, freshWorld: freshWorldOf({ ...stated, loaded }) }
@@ -51,7 +53,7 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   if (loaded.runbook.cases === undefined) return await runDrill({ ...options, exits })
   const cases = casesOf(loaded.runbook)
   const kept = cases.filter(willRun).flatMap(({ name }) => options.finished?.get(name) ?? [])
-  const running = cases.filter((own) => willRun(own) && !options.finished?.has(own.name))
+  const running = cases.filter((own) => willRun(own) && !options.finished?.has(own.name) && !obstacles.has(own.name))
   if (kept.length > 0) progress.announce?.(`keeping ${formatCount(kept.length, 'finished case')}`)
   progress.casesPlanned?.(running.map(({ runbook }) => runbook))
   await using cpuMonitor = new SharedCpuMonitor()
@@ -63,6 +65,7 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
     const journal = kept.find((earlier) => earlier.journal.case === name)?.journal
     let result: CaseResult = { name, status: 'not-selected' }
     if (journal !== undefined) result = { name, status: journal.verdict, journal }
+    else if (obstacles.has(name)) result = { name, status: 'unknown', reason: obstacles.get(name)! }
     else if (willRun(own)) result = await runner.run(own, running.indexOf(own) + 1, running.length)
     else if (isSelected) result = { name, status: 'skipped', reason: skipped }
     if (provider !== undefined) result = { ...result, provider }

@@ -9,6 +9,7 @@ import { findCompose } from './docker/compose.ts'
 import { type Engine, probeEngine } from './docker/docker-engine.ts'
 import { resizeHint } from './docker/docker-product.ts'
 import { canInstallPackages } from './docker/docker-set-up.ts'
+import { kernelCapabilities, kernelCapabilityNames, probeKernel } from './docker/kernel.ts'
 import { installHint } from './host/platform.ts'
 import { requiredImages } from './images/build-images.ts'
 import { imageId } from './images/base.ts'
@@ -154,6 +155,19 @@ export function faultFindings({ unsupportedFaults }: Engine): readonly Finding[]
   return unsupportedFaults.map(({ kind, reason }) =>
     finding('warning', `fault ${kind} is not supported: ${reason}`, fix),
   )
+}
+
+/** Empty without Docker. A drill probes the kernel of each of its hosts itself. */
+export async function kernelFindings(config: HostConfig): Promise<readonly Finding[]> {
+  const probe = await probeEngine(config)
+  if (probe.state !== 'ready') return []
+  const missing = await probeKernel(probe.engine.docker).catch(() => null)
+  if (missing === null) return [finding('warning', 'the kernel was not probed yet', './firedrill doctor --smoke')]
+  return kernelCapabilityNames.map((name) => {
+    const { ability, obstacle, fix } = kernelCapabilities[name]
+    if (!missing.includes(name)) return finding('ok', `the kernel can ${ability}`)
+    return finding('warning', `${obstacle}, so the cases that need this are not tested`, fix)
+  })
 }
 
 /** A device outlives its world only while it is frozen, or mounted outside Docker. */

@@ -109,6 +109,7 @@ const drillExamples: Examples = {
       'host-loss',
     ),
     isUnknown('it never took effect', withFault(good, { endedNs: at(10), endedBy: 'no proof' }), 'kill: no proof'),
+    isUnknown('connections survive it', withFault(good, { survivingConnections: 2 }), 'not tested: idle connections'),
     isUnknown('its heal is missing', withFault(good, { healBeganNs: null, healedNs: null }), 'no heal was recorded'),
     isUnknown('monitoring has a gap', withFault(good, { unmonitoredMs: 10_001 }), 'could not be monitored'),
   ],

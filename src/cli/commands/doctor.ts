@@ -4,7 +4,7 @@ import { redactor } from '#util/secrets.ts'
 import { findEndpoint } from '#world/docker/docker-endpoint.ts'
 import { probeEngine } from '#world/docker/docker-engine.ts'
 import { homeFolder } from '#world/host/home-folder.ts'
-import { checkPrerequisites, type Finding, finding } from '#world/prerequisites.ts'
+import { checkPrerequisites, type Finding, finding, kernelFindings } from '#world/prerequisites.ts'
 import { checkHosts } from '#world/swarm/placement.ts'
 import { createInterruptSignal, hostConfig, print } from '../shared.ts'
 import { runSmokeTest } from '../smoke-test.ts'
@@ -20,8 +20,10 @@ export function registerDoctor(program: Command): void {
       let findings = [...(await checkPrerequisites(hostConfig(), topology))]
       if (topology.hosts !== undefined)
         findings.push(...(await checkHosts(hostConfig(), topology, createInterruptSignal('removing the probe'))))
-      if (options.smoke === true)
-        findings = anonymize([finding('ok', `firedrill ${program.version()}`), ...findings, ...(await smokeFindings())])
+      // The smoke test builds the image that probes the kernel.
+      if (options.smoke === true) findings.push(...(await smokeFindings()))
+      findings.push(...(await kernelFindings(hostConfig())))
+      if (options.smoke === true) findings = anonymize([finding('ok', `firedrill ${program.version()}`), ...findings])
       if (options.json === true) print(JSON.stringify(findings, null, 2))
       else
         for (const { verdict, what, fix } of findings)

@@ -166,7 +166,7 @@ const faultsActive: Rule = {
 
 /** @param healed the IDs of the faults that have a `heal` step */
 function findFaultProblem(record: DrillRecord, fault: FaultRecord, healed: ReadonlySet<string>): Outcome | null {
-  const { id, momentary, endedNs, endedBy, healBeganNs, unmonitoredMs } = fault
+  const { id, momentary, endedNs, endedBy, healBeganNs, unmonitoredMs, survivingConnections } = fault
   if (isUnproven(fault)) return unknown(`${id}: ${endedBy}`)
   const mayEnd = momentary || (fault.expired === true && !healed.has(id))
   if (!mayEnd && endedNs !== null && (healBeganNs === null || BigInt(endedNs) < BigInt(healBeganNs))) {
@@ -174,6 +174,8 @@ function findFaultProblem(record: DrillRecord, fault: FaultRecord, healed: Reado
     const reason = `${id} had ended by ${formatMoment(record, endedNs)} (${endedBy ?? 'cause unknown'}), ${heal}`
     return fail(reason, [eventAt(sinceMs(record.originNs, endedNs))])
   }
+  if (survivingConnections !== undefined)
+    return unknown(`not tested: idle connections, because ${id} could not close ${survivingConnections} of them`)
   if (healed.has(id) && endedNs === null && healBeganNs === null) return unknown(`no heal was recorded for ${id}`)
   if (!momentary && unmonitoredMs > policy.maxUnmonitoredMs)
     return unknown(`${id} could not be monitored for ${formatMs(unmonitoredMs)}`)

@@ -158,6 +158,8 @@ export const faultRecord = z.object({
   unmonitoredMs: z.number().default(0),
   /** For a fault between services or on a port, the packets that it applied to, without its own probes. */
   matchedPackets: z.number().optional(),
+  /** The connections that the fault should have closed and could not. Absent if there were none. */
+  survivingConnections: z.number().optional(),
   /** Set if the names of the killed services still resolved. */
   keptNames: z.boolean().optional(),
   /** Set if killed services kept addresses that could have changed. */

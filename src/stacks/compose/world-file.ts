@@ -1,5 +1,6 @@
 // Derives a world's compose file from the user's project. Each service in a region joins the network namespace of a
 // pod, which takes over its network settings and routes traffic for other sites through the WAN (contributing/decisions.md#pods).
+import { podCapabilities } from '#stacks/plugin.ts'
 import { dirname } from 'node:path'
 import { pluginFolders } from '#databases/registry.ts'
 import { clockFolder, clockLibrary } from '#schema/faults/clock-skew.ts'
@@ -273,7 +274,7 @@ class WorldFile {
       ...this.#networkSettings(host),
       init: false,
       stop_signal: 'SIGKILL',
-      cap_add: ['NET_ADMIN'],
+      cap_add: podCapabilities,
       sysctls: filterKeys(settings.sysctls, (key) => key.startsWith('net.')),
       environment: { FIREDRILL_ROUTES: routes.join(' ') },
       volumes: providesTools

@@ -67,7 +67,7 @@ export async function runInCopy(docker: Dockerode, run: Omit<ToolboxRun, 'labels
   }
 }
 
-async function runToEnd(container: Dockerode.Container, what: string, limitMs: number, maxBytes?: number) {
+export async function runToEnd(container: Dockerode.Container, what: string, limitMs: number, maxBytes?: number) {
   await container.start()
   const output = await container.logs({ stdout: true, stderr: true, follow: true })
   setStreamTimeout(output, what, limitMs)

@@ -1,7 +1,7 @@
 // Emulates the failover of a managed store with one server (contributing/fault-injection.md#emulated-database-failover).
 import { randomInt } from 'node:crypto'
 import { z } from 'zod'
-import { type Fault, FaultUnproven } from '#stacks/plugin.ts'
+import { countClosed, type Fault, FaultUnproven } from '#stacks/plugin.ts'
 import { type FailoverMode, failoverModes } from '#schema/faults/database-failover.ts'
 import { servicesTarget } from '#schema/faults/faults.ts'
 import { type Target, targetName } from '#schema/topology/service.ts'
@@ -63,6 +63,13 @@ const expectedStates = {
 } as const
 /** A mode, except that `read-only` follows the database's own kind of demotion. */
 type Sequence = keyof typeof expectedStates
+/** A demotion needs neither, because the server closes its own sessions. */
+const kernelNeeds = {
+  reset: 'close-connections',
+  'new-address': 'edit-packets',
+  silent: null,
+  'read-only': null,
+} as const
 const proofMs = 5000
 /** A server that the apps have filled with connections is reachable too. */
 const reachable = ['writable', 'over the limit'] as const
@@ -76,6 +83,7 @@ interface Cut {
   readonly atNs: bigint
   readonly inDoubt: InDoubt
   readonly spare: number | undefined
+  readonly survivors: number
   /** The most connections of the apps that have left room for another. */
   tolerated: number
 }
@@ -127,6 +135,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const expected = `expected at least ${formatMs(proofMs)} more than the downtime`
     return [{ key: 'for', expected, found: formatMs(durationMs) }]
   },
+  kernelNeeds: (_, { mode }) => kernelNeeds[mode],
   async prepare(world, spec) {
     const store = storeOf(world.topology, spec)
     if (spec.mode === 'read-only') await administer(world, store, 'check')
@@ -165,13 +174,15 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     if (pausesLoad) await controlLoad(world, 'pause', { hanging: inDoubt.mutedPorts.length })
     const ports = keepsIdle && pausesLoad ? await readIntactPorts(world, store, inDoubt) : []
     let spare: number | undefined
+    let survivors = 0
     const { firstNs, lastNs } = await world.wan.time(async () => {
       const closed = await cutConnections(world, store, sequence, mark)
+      survivors = countClosed(closed).survivors
       if (ports.length > 0) spare = countSpare(parseSockets(closed), ports)
     })
     if (pausesLoad) await controlLoad(world, 'resume')
     const atNs = mode === 'read-only' ? lastNs : firstNs
-    cuts.set(mark, { atNs, inDoubt, spare, tolerated: Math.max(pooled.length, fewConnections) })
+    cuts.set(mark, { atNs, inDoubt, spare, survivors, tolerated: Math.max(pooled.length, fewConnections) })
     return { firstNs: beganNs, lastNs }
   },
   async prove(world, entry) {
@@ -205,7 +216,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const downtime = downtimes.find((own) => own.entry === entry)
     if (downtime === undefined || stage === 'ended') return {}
     const { downUntilNs, backNs, oldSockets, emptiedTables } = downtime
-    const { inDoubt, spare } = cuts.get(mark)!
+    const { inDoubt, spare, survivors } = cuts.get(mark)!
     if (stage === 'proven')
       return {
         mode,
@@ -214,6 +225,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
         availableNs: `${backNs}`,
         commitsInDoubt: inDoubt.commits,
         commitGateError: inDoubt.problem,
+        survivingConnections: survivors || undefined,
         emptiedTables,
         isMultiplexed: failoverOf(store)?.isMultiplexed,
         demotedConnections: mode === 'read-only' ? oldSockets.length : undefined,

@@ -1,4 +1,5 @@
 // Brings an app's connections into a known state, whatever the load's rate (contributing/fault-injection.md#the-state-of-the-pool).
+import { countClosed } from '#stacks/plugin.ts'
 import { areasOf } from '#schema/topology/layout.ts'
 import { type ExtraRequests, extraRequestsCall, loadStatus } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
@@ -63,7 +64,8 @@ export async function findDnsCaches(world: ComposeWorld, store: ManagedStore): P
   return (await Promise.all(hostnames)).flat()
 }
 
-/** A kernel without CONFIG_INET_DIAG_DESTROY closes none. */
+/** Returns whether there were any, and all are closed. */
 export async function closeConnections(world: ComposeWorld, store: ManagedStore): Promise<boolean> {
-  return (await runInPods(world, await appPods(world, store), 'close', store.service)) !== ''
+  const { closed, survivors } = countClosed(await runInPods(world, await appPods(world, store), 'close', store.service))
+  return closed > 0 && survivors === 0
 }
