@@ -64,7 +64,7 @@ export const connectionRefused: Fault = {
     .max(maxTargetLength, `expected a target of at most ${maxTargetLength} characters`)
     .regex(anyOf(targetPatterns['one-way']), 'expected a caller and its dependency, such as "app -> cache"')
     .describe('The caller and its dependency, such as `app -> cache` or `app-1,app-2 -> db`.'),
-  offers: () => ({ 'Refuse connections': {} }),
+  offers: () => ({}),
   examples: [{ target: 'app -> cache' }],
   sparesProcesses: true,
   kernelNeeds: () => 'close-connections',

@@ -11,7 +11,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
     'run gamedays/lose-a-region.yaml --dry-run',
     'run --all --junit junit.xml',
   ],
-  map: ['map', 'map --service db --fault slow', 'map --service worker', 'map --save'],
+  map: ['map', 'map --service db --case slow', 'map --service worker', 'map --save'],
   gameday: ['gameday', 'gameday --for 30m --rate 20', 'gameday finish --json'],
   watch: [
     'watch "$DATABASE_URL" --dry-run',

@@ -3,9 +3,10 @@ import './stacks.ts'
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { runbooksToRun } from '#plan/runbook/cases.ts'
-import { listMapCases, type MapSelection, selectMapCases } from '#plan/map/map-cases.ts'
-import { describeMapCases, loadMapRunbook } from '#plan/map/map-runbook.ts'
+import { describeDuration } from '#plan/cases/estimate.ts'
+import { type CaseSelection, runbooksToRun } from '#plan/runbook/cases.ts'
+import { listMapCases, selectMapCases } from '#plan/map/map-cases.ts'
+import { loadMapRunbook } from '#plan/map/map-runbook.ts'
 import type { Discovery } from '#schema/journal/map.ts'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
@@ -26,7 +27,7 @@ function writeApp(context: TestContext, files: Record<string, string> = {}): str
   return join(writeProject(context, { 'docker-compose.yml': compose, 'topology.yaml': app, ...files }), 'topology.yaml')
 }
 
-async function plan(context: TestContext, selection: MapSelection, settings = '') {
+async function plan(context: TestContext, selection: CaseSelection, settings = '') {
   const file = writeApp(context, { 'topology.yaml': app + settings })
   const topology = await topologyFromOptions({ topology: file, set: [] })
   const map = { discovery, cases: listMapCases(discovery) }
@@ -35,8 +36,8 @@ async function plan(context: TestContext, selection: MapSelection, settings = ''
 
 test('30 services get an estimate, and can be narrowed', async (context) => {
   const whole = runbooksToRun(await plan(context, {}))
-  assert.match(describeMapCases(whole)!, /^228 cases on 57 dependencies: about \d\d min.*--service or --fault/)
-  const narrowed = runbooksToRun(await plan(context, { service: ['s1x'], fault: ['silent'] }))
+  assert.match(describeDuration(whole)!, /^228 cases on 57 dependencies: about \d\d min.*--service or --case/)
+  const narrowed = runbooksToRun(await plan(context, { service: ['s1x'], case: ['silent'] }))
   assert.equal(narrowed.map((own) => own.case!.name).join(), 's0x-s1x-silent,s1x-s2x-silent,s1x-s3x-silent')
 })
 
@@ -46,12 +47,12 @@ test("of the topology's objectives, only the limits of the recovery apply", asyn
 })
 
 test('an impossible case is skipped, and a map of only such cases is refused', async (context) => {
-  const { cases } = await plan(context, { service: ['s0x'], fault: ['slow'] }, 'outside: [s1x]')
+  const { cases } = await plan(context, { service: ['s0x'], case: ['slow'] }, 'outside: [s1x]')
   assert.deepEqual(
     cases!.flatMap(({ name, skipped }) => (skipped ? name : [])),
     ['s0x-s1x-slow'],
   )
-  await assert.rejects(plan(context, { service: ['s1x'] }, 'outside: [s1x]'), /s0x-s1x-refused cannot run/)
+  await assert.rejects(plan(context, { service: ['s1x'] }, 'outside: [s1x]'), /s0x-s1x-reset cannot run/)
 })
 
 test('a pair has one case for each fault, with a unique and valid name', () => {
@@ -64,14 +65,14 @@ test('a pair has one case for each fault, with a unique and valid name', () => {
 
 test('a map without cases is refused', () => {
   assert.throws(() => selectMapCases({ ...discovery, edges: [] }, {}), /no dependency was found/)
-  assert.throws(() => selectMapCases(discovery, { fault: ['rolling-restart'] }), /no case matches/)
+  assert.throws(() => selectMapCases(discovery, { case: ['s0x-s1x-slow'], service: ['s9x'] }), /matches both/)
   assert.throws(() => selectMapCases(discovery, { service: ['s0x', 'cache'] }), /unknown service "cache"/)
   assert.throws(() => selectMapCases(discovery, { case: ['s0x-s1x-slo'] }), /unknown case/)
 })
 
 const withWorkload = (workload: string) => ({ 'topology.yaml': `compose: docker-compose.yml\nworkload: ${workload}` })
 for (const [options, files, expected] of [
-  [['--fault', 'silnet'], {}, /unknown fault "silnet"/],
+  [['--case', 'silnet'], {}, /unknown case "silnet"/],
   [['--set', 'load.timeout=soon'], {}, /--set load.timeout=soon: /],
   [[], { 'docker-compose.yml': threeDatabases, 'topology.yaml': threeRegions }, /several regions/],
   [[], { 'topology.yaml': 'external: redis://example.com' }, /external system of/],

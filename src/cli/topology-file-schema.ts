@@ -5,7 +5,8 @@ import { drillKeys, drillName, drillsSetting } from '#plan/runbook/chosen-drills
 import { readText } from '#plan/files/read-yaml.ts'
 import { configurableStacks } from '#plan/topology/topology-file.ts'
 import { builtInRunbooks } from '#plan/runbook/built-in.ts'
-import { type RunbookFile, runbookDefaultsShape } from '#schema/runbook/runbook.ts'
+import { caseTable } from '#plan/cases/table.ts'
+import { builtInCases, type RunbookFile, runbookDefaultsShape } from '#schema/runbook/runbook.ts'
 import { anyHttpWorkload } from '#stacks/compose/http-workload.ts'
 import { anyTopologySchema } from '#stacks/compose/topology-schema.ts'
 import { settingsSchema } from '#stacks/external/definition.ts'
@@ -13,7 +14,7 @@ import { settingsSchema } from '#stacks/external/definition.ts'
 interface BuiltInRunbook extends Partial<Pick<RunbookFile, 'parameters'>> {
   readonly title: string
   readonly topology?: object
-  readonly cases?: readonly { readonly name: string }[]
+  readonly cases?: typeof builtInCases | readonly { readonly name: string }[]
 }
 
 function parameterSchema(declared: RunbookFile['parameters'][string]): z.ZodType {
@@ -32,8 +33,9 @@ async function drillSchemas(): Promise<ReadonlyMap<string, z.ZodType>> {
     if (Object.keys(topology).some((key) => key !== 'disks')) continue
     const shape: Record<string, z.ZodType> = { objectives: drillKeys.objectives, load: drillKeys.load }
     if (cases !== undefined) {
-      const names = [...new Set(cases.map((declared) => declared.name))]
-      // The cases of an app's other stores have a prefix.
+      const declared = cases === builtInCases ? caseTable.filter(({ inRun }) => inRun !== undefined) : cases
+      const names = declared.map((own) => own.name)
+      // The full name of a case begins with its dependency.
       const caseName = z.union([z.enum(names), z.string().regex(new RegExp(`-(${names.join('|')})$`))])
       shape['cases'] = z.array(caseName).min(1).optional().meta({ description: drillKeys.cases.description })
     }

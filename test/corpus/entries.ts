@@ -56,7 +56,7 @@ function defectInRun(name: string, defect: string, truth: Truth): Entry {
 }
 
 function defectInMap(name: string, defect: string, truth: Truth): Entry {
-  const command = ['map', '--topology', `${notes}/topology.yaml`, '--case', 'app-db-refused']
+  const command = ['map', '--topology', `${notes}/topology.yaml`, '--case', 'app-db-reset']
   return { name, command, environment: { DEFECT: defect }, truth }
 }
 
@@ -176,13 +176,13 @@ export const entries: readonly Entry[] = [
   },
   {
     name: 'map-stuck-request',
-    command: ['map', '--topology', 'test/fixtures/mapped-app/topology.yaml', '--case', 'app-prices-refused'],
+    command: ['map', '--topology', 'test/fixtures/mapped-app/topology.yaml', '--case', 'app-prices-reset'],
     environment: { DEFECT: 'sticks' },
     truth: { verdict: 'fail', caughtBy: /recovery .*product/, why: 'After one error, `product` fails forever.' },
   },
   {
     name: 'map-not-found',
-    command: ['map', '--topology', `${notes}/with-reads.yaml`, '--case', 'app-db-refused'],
+    command: ['map', '--topology', `${notes}/with-reads.yaml`, '--case', 'app-db-reset'],
     truth: { verdict: 'pass', why: 'The app is healthy. A 404 is the right answer for a key whose write failed.' },
   },
   logicalSlot(

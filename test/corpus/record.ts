@@ -3,6 +3,9 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { parse, stringify } from 'yaml'
+import { topologyFromOptions } from '#cli/options/topology-options.ts'
+import { listDrillCases } from '#plan/cases/drill-cases.ts'
+import { builtInCases } from '#schema/runbook/runbook.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { packRecording } from '../fixtures/recordings.ts'
 import { entries, type Entry, records } from './entries.ts'
@@ -12,19 +15,25 @@ const holds = { before: { hold: '25s' }, after: { hold: '20s' } }
 const usageError = 3
 
 interface Steps {
-  method?: object[]
+  method?: readonly object[]
 }
 
 /** Copies a runbook into a folder, with a hold before and after its steps or those of each case. */
-function withLongHolds(file: string, folder: string): string {
-  const runbook = parse(readFileSync(join(checkout, file), 'utf8')) as Steps & { cases?: Steps[] }
+async function withLongHolds(file: string, folder: string, command: readonly string[]): Promise<string> {
+  const runbook = parse(readFileSync(join(checkout, file), 'utf8')) as Steps & {
+    cases?: readonly Steps[] | typeof builtInCases
+  }
+  if (runbook.cases === builtInCases) {
+    const topology = join(checkout, command[command.indexOf('--topology') + 1]!)
+    runbook.cases = listDrillCases(await topologyFromOptions({ topology, set: [] }))
+  }
   for (const steps of runbook.cases ?? [runbook]) steps.method = [holds.before, ...steps.method!, holds.after]
   const copy = join(folder, basename(file))
   writeFileSync(copy, stringify(runbook, { aliasDuplicateObjects: false }))
   return copy
 }
 
-function record({ name, runbook, script, command, environment }: Entry): void {
+async function record({ name, runbook, script, command, environment }: Entry): Promise<void> {
   const out = join(checkout, 'drills/corpus', name)
   rmSync(out, { recursive: true, force: true })
   mkdirSync(out, { recursive: true })
@@ -34,7 +43,7 @@ function record({ name, runbook, script, command, environment }: Entry): void {
       env: { ...process.env, ...environment },
       stdio: ['ignore', 'inherit', 'inherit'],
     })
-  const runbooks = runbook === undefined ? [] : [withLongHolds(runbook, out)]
+  const runbooks = runbook === undefined ? [] : [await withLongHolds(runbook, out, command)]
   const { status } =
     script === undefined
       ? firedrill(...command, ...runbooks, '--out', out, '--no-dashboard')
@@ -51,4 +60,4 @@ if (names.length === 0 || selected.length < names.length) {
   console.error(`Name one or more of these entries:\n${lines.join('\n')}`)
   process.exit(usageError)
 }
-for (const entry of selected) record(entry)
+for (const entry of selected) await record(entry)

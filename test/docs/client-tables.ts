@@ -1,4 +1,5 @@
 // Generates the tables of docs/clients.md and the README from the result of the experiment `clients`, and from the libraries' advice.
+import { caseTable } from '#plan/cases/table.ts'
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -88,12 +89,13 @@ function table(columns: readonly string[], rows: readonly (readonly string[])[])
 /** @param root the path from the page to the checkout @param shown the IDs of the rows; by default, all */
 function survivalTable(result: Result, root: string, shown?: readonly string[]): readonly string[] {
   const clients = clientsOf(result)
-  const names = [...new Set(casesOf(clients[0]!.defaults).map(({ name }) => name))]
+  const ran = casesOf(clients[0]!.defaults)
+  const names = caseTable.map(({ name }) => name).filter((kind) => ran.some(({ name }) => name.endsWith(kind)))
   const selected = clients.filter(({ id }) => shown?.includes(id) ?? true)
   const rows = selected.map(({ id, folder, defaults, advised }) => [
     `[${libraries[id]!.name}](${root}${folder}) ${defaults.facts!['version']}`,
     defaults.facts!['database']!,
-    ...names.map((name) => describeCase(casesOf(defaults).filter((outcome) => outcome.name === name))),
+    ...names.map((name) => describeCase(casesOf(defaults).filter((outcome) => outcome.name.endsWith(name)))),
     advised.runs.every(({ verdict }) => verdict === 'pass') ? '✅' : describeRuns(advised),
   ])
   return [headlineOf(clients), '', ...table(['Client', 'Database', ...names, 'With the fix'], rows)]

@@ -1,5 +1,6 @@
 // Generates the references from the command-line parser, the runbook's JSON Schema and the table of rules.
 import type { Command, Option } from 'commander'
+import { caseTable } from '#plan/cases/table.ts'
 import { stringify } from 'yaml'
 import { providers } from '#databases/providers.ts'
 import { createProgram } from '#cli/program.ts'
@@ -194,6 +195,20 @@ function rulesPage(): string {
   )
 }
 
+function casesPage(): string {
+  const rows = caseTable.map(({ name, summary, inRun, inMap, isInGameDay }) => {
+    const commands = Object.entries({ run: inRun, map: inMap, gameday: isInGameDay }).filter(([, selects]) => selects)
+    return `|${code(name)}|${summary}.|${commands.map(([command]) => code(command)).join(', ')}|`
+  })
+  return page(
+    'Cases',
+    '`run`, `map` and `gameday` share these cases. `run` applies each to a dependency of the topology with all of its callers, under a name such as `db-reset`. `map` applies it to one caller at a time, as in `app-db-reset`. A game day offers its fault in the menu of a dependency or a link.',
+    ['|Case|Event|Commands|', '|---|---|---|', ...rows].join('\n'),
+    'The cases run in this order, each for the most important dependency first. An optional dependency gets only `reset` and `silent` under `run`, and a [provider](providers.md) selects the cases that it documents.',
+    'Both commands take the same options. `--case reset` selects a case for every dependency, `--case db-reset` for one, and `--service db` selects every case of one dependency or caller. A case must match both options.',
+  )
+}
+
 function providersPage(): string {
   const rows = Object.entries(providers).map(([name, { databases, modes, downtimeMs, sources }]) => {
     const links = Object.entries(sources).map(([statement, url]) => `${statement} ([source](${url})).`)
@@ -217,6 +232,7 @@ export async function referencePages(): Promise<Readonly<Record<string, string>>
     'cli.md': commandsPage(await createProgram()),
     'rules.md': rulesPage(),
     'providers.md': providersPage(),
+    'cases.md': casesPage(),
     'faults.md': faultsPage(),
     'runbook-schema.md': runbookKeysPage(),
   }

@@ -88,7 +88,7 @@ void test('a cell opens the evidence, command, timeline and logs of its own case
   assert.ok(recovered.x > fault.x + 0.93 * fault.width, 'requests that waited for the heal are drawn as ok')
 
   await page.goBack()
-  await page.getByRole('link', { name: 'ping, app → cache refused: ok' }).click()
+  await page.getByRole('link', { name: 'ping, app → cache reset: ok' }).click()
   await page.reload()
   assert.match(await (await shownCase(page)).innerText(), /\b0 failed.*fault: connection-refused/s)
 })
@@ -98,9 +98,9 @@ void test('the keyboard opens a cell, and selects another case at the side', asy
   await hangingCell(page).press('Enter')
   await shownCase(page)
   await assertOnScreen(page, '.lead', '.chart', '.why', '.fix p')
-  await page.locator('nav a', { hasText: 'cache refused' }).press('Enter')
-  await page.locator('nav [aria-current=true]', { hasText: 'cache refused' }).waitFor()
-  assert.match(await (await shownCase(page)).innerText(), /^app → cache refused: every request works/)
+  await page.locator('nav a', { hasText: 'cache reset' }).press('Enter')
+  await page.locator('nav [aria-current=true]', { hasText: 'cache reset' }).waitFor()
+  assert.match(await (await shownCase(page)).innerText(), /^app → cache reset: every request works/)
 })
 
 for (const [width, colorScheme] of [
@@ -116,12 +116,12 @@ for (const [width, colorScheme] of [
   })
 
 void test('a drill that is not a map also embeds its cases', async () => {
-  const command = './firedrill run outages --case app-cache-refused,app-cache-silent --seed 1'
+  const command = './firedrill run outages --case app-cache-reset,app-cache-silent --seed 1'
   const cases = journal.cases!.map((own) => ({ ...own, journal: { ...own.journal!, command, mapRow: undefined } }))
   await using page = await open(await reportOf({ ...journal, cases, map: undefined }))
-  await page.getByRole('link', { name: 'app-cache-refused' }).click()
+  await page.getByRole('link', { name: 'app-cache-reset' }).click()
   const panel = await shownCase(page)
-  assert.match(await panel.innerText(), /run outages --seed 1 --case app-cache-refused\n.*fault: connection-refused/s)
+  assert.match(await panel.innerText(), /run outages --seed 1 --case app-cache-reset\n.*fault: connection-refused/s)
   assert.deepEqual(await auditPage(page), [])
   await page.emulateMedia({ media: 'print' })
   assert.equal(await page.locator('.chart:visible').count(), cases.length)
@@ -137,7 +137,7 @@ void test('with 30 services, the file is small, an arrow leads to its rows, and 
   await page.keyboard.press('Tab')
   await page.keyboard.press('Enter')
   const panel = await shownCase(page)
-  assert.match(await panel.innerText(), /^app9 → cache refused/)
+  assert.match(await panel.innerText(), /^app9 → cache reset/)
   assert.deepEqual(await panel.locator('.logs samp').allTextContents(), [hostileText])
   assert.equal(await page.locator('img').count(), 0)
 })

@@ -137,13 +137,13 @@ void test('an overloaded machine makes bad cells unknown, but brief waits for a 
 
 void test('a dependency is optional only if it was both refused and silent, and its work was observed', () => {
   const needs = (...records: DrillRecord[]) => mapOf(...records).map!.dependencies.map(({ need }) => need)
-  const refused = modelledCase(healthy, { fault: 'refused' })
-  assert.deepEqual(needs(refused), ['unknown', 'unknown', 'unreached'])
-  assert.equal(needs(refused, modelledCase(healthy))[0], 'optional')
-  assert.equal(needs(refused, modelledCase(hang))[0], 'optional-until-silent')
-  assert.equal(needs(modelledCase(allFail, { fault: 'refused' }))[0], 'required')
+  const reset = modelledCase(healthy, { fault: 'reset' })
+  assert.deepEqual(needs(reset), ['unknown', 'unknown', 'unreached'])
+  assert.equal(needs(reset, modelledCase(healthy))[0], 'optional')
+  assert.equal(needs(reset, modelledCase(hang))[0], 'optional-until-silent')
+  assert.equal(needs(modelledCase(allFail, { fault: 'reset' }))[0], 'required')
   assert.equal(needs(modelledCase(hang))[0], 'unknown')
-  const withoutEffect = (['refused', 'silent'] as const).map((fault) =>
+  const withoutEffect = (['reset', 'silent'] as const).map((fault) =>
     modelledCase(healthy, { fault, callee: 'broker' }),
   )
   assert.equal(needs(...withoutEffect)[1], 'unknown')
@@ -158,7 +158,7 @@ void test('the summaries state the worst weakness first, and fit the screen', ()
   const journal = mapOf(
     modelledCase(product({ ms: 1000 }), { fault: 'slow', job }),
     modelledCase(healthy, stuck),
-    modelledCase(healthy, { fault: 'refused', job }),
+    modelledCase(healthy, { fault: 'reset', job }),
     modelledCase(hang, { workers: 4, job }),
   )
   const [worst, second, third] = journal.map!.weaknesses.map(({ summary }) => summary)

@@ -43,15 +43,15 @@ async function mapRunbook(): Promise<Runbook> {
     requests: [{ name: 'write', label: 'PUT /notes', entry: 'app', latencyMs: 5, uses: [{ ...use, roundTrips: 1 }] }],
   }
   const { topology } = failover.runbook
-  const cases = listMapCases(discovery).filter(({ fault }) => fault === 'refused')
+  const cases = listMapCases(discovery).filter(({ fault }) => fault === 'reset')
   const { runbook } = await loadMapRunbook({ discovery, cases }, cases, topology, { ...settings, topology })
   return casesOf(runbook)[0]!.runbook
 }
 
 async function gameDayRunbook(): Promise<Runbook> {
   const options = { ...settings, set: [...settings.set, 'objectives.rto=10m'], durationMs: 60_000 }
-  const fault = { id: 'refused', kind: 'connection-refused', target: 'app -> db', 'wait-out': true }
-  return parseGameDay((await loadGameDay(options)).runbook, [{ fault }, { hold: '5s' }, { heal: 'refused' }], options)
+  const fault = { id: 'reset', kind: 'connection-refused', target: 'app -> db', 'wait-out': true }
+  return parseGameDay((await loadGameDay(options)).runbook, [{ fault }, { hold: '5s' }, { heal: 'reset' }], options)
 }
 
 /** The link fault is healed at the moment at which the database returns from the failover. */

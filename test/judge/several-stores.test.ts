@@ -9,8 +9,8 @@ import { withStackFacts } from '#record/stack-facts.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { appsOf } from '#plugins/registry.ts'
 import { renderTerminalSummary } from '#report/terminal/summary.ts'
-import { casesOf, runbooksToRun } from '#plan/runbook/cases.ts'
-import { describeStoreCases } from '#plan/runbook/store-cases.ts'
+import { type CaseSelection, casesOf, runbooksToRun, selectCases } from '#plan/runbook/cases.ts'
+import { describeDuration } from '#plan/cases/estimate.ts'
 import { loadTopology } from '#plan/topology/topology-file.ts'
 import { loadRunbook } from '#plan/runbook/validate.ts'
 import { loadClients } from '#schema/record/traffic.ts'
@@ -54,16 +54,22 @@ async function builtInRunbook(context: TestContext, settings?: object) {
   return (await loadRunbook('database-failover', await load(context, settings))).runbook
 }
 
-test('each store has its cases, the main database first', async (context) => {
+test('each case runs for the required stores first, and an optional one has only two', async (context) => {
   const runbook = await builtInRunbook(context)
-  const byTarget = Map.groupBy(casesOf(runbook), (own) => own.runbook.method[0]!.fault!.target)
-  const namesFor = (target: string) => byTarget.get(target)!.map(({ name }) => name)
-  assert.deepEqual([...byTarget.keys()], ['primary', 'cache', 'job_queue'])
-  assert.deepEqual(namesFor('cache'), ['cache-refused', 'cache-silent'])
-  assert.deepEqual(
-    namesFor('job_queue'),
-    namesFor('primary').map((name) => `job-queue-${name}`),
+  assert.equal(
+    casesOf(runbook)
+      .map(({ name }) => name)
+      .join(' '),
+    'db-reset job-queue-reset cache-reset db-silent job-queue-silent cache-silent db-read-only job-queue-read-only db-new-address job-queue-new-address db-long-outage job-queue-long-outage',
   )
+  const select = (selection: CaseSelection) =>
+    runbooksToRun(selectCases(runbook, selection, 'drill')).map((own) => own.case!.name)
+  assert.deepEqual(select({ case: ['reset'] }), ['db-reset', 'job-queue-reset', 'cache-reset'])
+  assert.deepEqual(select({ case: ['read-only', 'cache-silent'] }), ['cache-silent', 'db-read-only'])
+  assert.deepEqual(select({ case: ['silent'], service: ['job_queue'] }), ['job-queue-silent'])
+  assert.deepEqual(select({ service: ['cache'] }), ['cache-reset', 'cache-silent'])
+  assert.throws(() => select({ case: ['db-reset', 'job-queue-read-only'] }), /job-queue-read-only of drill cannot run/)
+  assert.throws(() => select({ service: ['cach'] }), /unknown service "cach".*did you mean "cache"/)
   assert.deepEqual(
     casesOf(runbook).flatMap(({ name, skipped }) => (skipped ? name : [])),
     ['job-queue-read-only'],
@@ -72,14 +78,14 @@ test('each store has its cases, the main database first', async (context) => {
     appsOf(runbook.topology).map(({ service }) => service),
     ['app', 'worker'],
   )
-  assert.match(describeStoreCases(runbooksToRun(runbook))!, /cases on db, then cache, then job_queue: about [4-7] min/)
+  assert.match(describeDuration(runbooksToRun(runbook))!, /cases on 3 dependencies: about [4-7] min/)
 })
 
 test('the only listed store can be optional, and the others are named as untested', async (context) => {
   const runbook = await builtInRunbook(context, { dependencies: { cache: { url: 'redis://cache', optional: true } } })
   assert.deepEqual(
     casesOf(runbook).map(({ name }) => name),
-    ['refused', 'silent'],
+    ['cache-reset', 'cache-silent'],
   )
   assert.match(
     stackFactsOf(runbook.topology).notCovered.join(),

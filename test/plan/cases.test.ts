@@ -78,17 +78,17 @@ test("a step's location is that in its case", async () => {
 test('--case selects by name, and lists the known cases otherwise', async () => {
   const loaded = await loadRunbook('database-failover', withCheck)
   const select = (...names: string[]) => applyCaseOptions([loaded], { case: names, out: '' })
-  assert.deepEqual(selectedIn(loaded), ['reset', 'silent', 'new-address', 'long-outage'])
+  assert.deepEqual(selectedIn(loaded), ['db-reset', 'db-silent', 'db-new-address', 'db-long-outage'])
   const [selected] = await select('new-address', 'reset')
-  assert.deepEqual(selectedIn(selected!), ['reset', 'new-address'])
-  assert.match(commandOf(selected!, { set: [] }, 1).join(' '), / --case reset,new-address /)
+  assert.deepEqual(selectedIn(selected!), ['db-reset', 'db-new-address'])
+  assert.match(commandOf(selected!, { set: [] }, 1).join(' '), / --case db-reset,db-new-address /)
   await assert.rejects(
     select('silnet'),
     /did you mean "silent".*are: reset, silent, read-only, new-address, long-outage\./,
   )
   await assert.rejects(select('reset', 'read-only'), /read-only of database-failover cannot run: .*a write request/)
   await assert.rejects(
-    loadRunbook('region-loss', { set: [], canApprove: false, cases: ['one'] }),
+    loadRunbook('region-loss', { set: [], canApprove: false, selection: { case: ['one'] } }),
     /no cases in region-loss/,
   )
 })
@@ -131,14 +131,15 @@ test('--failed repeats the cases that did not pass when they last ran', async (c
   const selectFailed = async () => (await applyCaseOptions([loaded], { failed: true, out })).flatMap(selectedIn)
   const store = (second: number, ...cases: CaseResult[]): void => {
     const drill = `2026-12-31T12-00-0${second}Z-database-failover`
+    const named = cases.map((own) => ({ ...own, name: `db-${own.name}` }))
     mkdirSync(join(out, drill))
-    writeFileSync(join(out, drill, 'journal.json'), JSON.stringify(journalOfCases(drill, cases)))
+    writeFileSync(join(out, drill, 'journal.json'), JSON.stringify(journalOfCases(drill, named)))
   }
   await assert.rejects(selectFailed(), /has no drill of database-failover/)
   store(1, passed, crashed, skipped, unstarted)
-  assert.deepEqual(await selectFailed(), ['silent', 'new-address'])
+  assert.deepEqual(await selectFailed(), ['db-silent', 'db-new-address'])
   store(2, passed)
-  assert.deepEqual(await selectFailed(), ['silent', 'new-address'])
+  assert.deepEqual(await selectFailed(), ['db-silent', 'db-new-address'])
   store(3, { ...passed, name: 'silent' }, { ...passed, name: 'new-address' })
   await assert.rejects(selectFailed(), /nothing is failing in database-failover/)
 })

@@ -47,33 +47,37 @@ function planOf({ runbook }: LoadedRunbook): string {
 const queue = (settings: string): string => `\n  queue: { url: redis://queue, ${settings} }`
 
 for (const [title, lines, expected] of [
-  ['only long-outage gets the documented downtime', 'provider: rds', 'reset 5, new-address 5, long-outage 120'],
+  [
+    'only long-outage gets the documented downtime',
+    'provider: rds',
+    'db-reset 5, db-new-address 5, db-long-outage 120',
+  ],
   [
     'each store has its own provider',
     `provider: cloud-sql${queue('provider: azure-cache')}`,
-    'reset 5, long-outage 60, queue-reset 5, queue-silent 5, queue-long-outage 15',
+    'db-reset 5, queue-reset 5, queue-silent 5, db-long-outage 60, queue-long-outage 15',
   ],
   [
     'an optional store keeps both of its cases',
     `provider: cloud-sql${queue('provider: memorystore, optional: true')}`,
-    'reset 5, long-outage 60, queue-refused 5, queue-silent 5',
+    'db-reset 5, queue-reset 5, queue-silent 5, db-long-outage 60',
   ],
   [
     'silent replaces a new-address that cannot run',
     'provider: rds\nregions: { a: [app, db], b: [queue] }',
-    'reset 5, silent 5, long-outage 120',
+    'db-reset 5, db-silent 5, db-long-outage 120',
   ],
   [
     "a drill's settings override the provider, even with the default value",
     'provider: rds\ndrills: { database-failover: { cases: [silent, long-outage], long-downtime: 30s } }',
-    'silent 5, long-outage 30',
+    'db-silent 5, db-long-outage 30',
   ],
 ] as const)
   test(title, async (context) => assert.equal(planOf(await load(context, lines)), expected))
 
 test('--case overrides the provider, also in the command that repeats the drill', async (context) => {
   const cases = caseNamesOf((await load(context, '')).runbook)
-  const loaded = await load(context, 'provider: cloud-sql', { cases })
+  const loaded = await load(context, 'provider: cloud-sql', { selection: { case: cases } })
   assert.equal(runbooksToRun(loaded.runbook).length, cases.length)
   assert.ok(commandOf(loaded, { set: [] }, 1).includes(cases.join()))
 })
@@ -108,8 +112,8 @@ test('the summary states what the provider selected and omitted, and what --set 
     return renderTerminalSummary(journalOfCases('drill', cases), { report: '' })
   }
   const summary = await summarize()
-  assert.match(summary, /Provider +Cloud SQL selects reset, long-outage \(60 s\)\n/)
-  assert.match(summary, /Not tested .*silent, read-only, new-address \(not documented for Cloud SQL\)/)
+  assert.match(summary, /Provider +Cloud SQL selects db-reset, db-long-outage \(60 s\)\n/)
+  assert.match(summary, /Not tested .*db-silent, db-read-only, db-new-address \(not documented for Cloud SQL\)/)
   assert.match(await summarize('long-downtime=9s'), /long-outage \(60 s, but you set 9 s\)/)
 })
 

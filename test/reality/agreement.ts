@@ -68,7 +68,7 @@ export function compare(real: RealCell, { series }: Result): Comparison {
   const withStatus = (status: string): CaseOutcome => ({ name: real.event, status, advice: [] })
   const outcomes = runs
     .flatMap(({ cases, verdict }) => cases ?? withStatus(verdict))
-    .filter(({ name }) => name === real.event)
+    .filter(({ name }) => name.endsWith(real.event))
   const find = (wanted: string) => outcomes.find(({ status }) => status === wanted)
   // As in the published table, one failure among several runs decides the cell.
   const emulated = find('fail') ?? find('pass') ?? withStatus('unknown')

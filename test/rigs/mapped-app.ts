@@ -35,7 +35,7 @@ export async function expectExit(expected: number, ...argv: readonly string[]): 
   return (stderr + stdout).replaceAll(/\s+/g, ' ')
 }
 
-/** Such as `refused: pass, ok fails`, for each case that ran. */
+/** Such as `reset: pass, ok fails`, for each case that ran. */
 export function describeRows({ cases = [] }: Journal): readonly string[] {
   return cases.flatMap(({ status, journal: own }) => {
     const row = own?.mapRow

@@ -6,12 +6,13 @@ import { redactCommand } from '#record/redaction.ts'
 import { type EarlierMap, findEarlierMap, requireSameInputs } from '#run/resume-map.ts'
 import { readSavedMap, saveMap } from '#record/saved-map.ts'
 import { describeStack, monitoredServicesOf } from '#plugins/registry.ts'
-import { runbooksToRun } from '#plan/runbook/cases.ts'
-import { listMapCases, type MapSelection, requireKnown, selectMapCases } from '#plan/map/map-cases.ts'
-import { describeMapCases, loadMapRunbook, loadProvisionalMap } from '#plan/map/map-runbook.ts'
+import { describeDuration } from '#plan/cases/estimate.ts'
+import { type CaseSelection, runbooksToRun } from '#plan/runbook/cases.ts'
+import { listMapCases, requireMappedKinds, selectMapCases } from '#plan/map/map-cases.ts'
+import { loadMapRunbook, loadProvisionalMap } from '#plan/map/map-runbook.ts'
 import { topologyName } from '#plan/runbook/project.ts'
 import { isWholeTopology, loadTopology } from '#plan/topology/topology-file.ts'
-import { type Discovery, mapFaults, type MapPlan } from '#schema/journal/map.ts'
+import type { Discovery, MapPlan } from '#schema/journal/map.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import type { ComposeWorld } from '#stacks/compose/health.ts'
@@ -21,7 +22,7 @@ import { renderTable } from '#util/text-table.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { listSteps, showStep } from '#world/host/progress.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { caseOption, listOption } from '../options/case-options.ts'
+import { caseOption, serviceOption } from '../options/case-options.ts'
 import { addOutputOptions, type OutputOptions, prepareOutput } from '../options/output-options.ts'
 import { withoutCaseSelection } from '../output/print-drill.ts'
 import { rateOption, type RunSettings, settingsOf } from '../options/run-settings.ts'
@@ -30,7 +31,7 @@ import { addTopologyFile, runbookSettingOption } from '../options/topology-optio
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../target/world-manager.ts'
 import { printResult } from './run.ts'
 
-interface MapOptions extends MapSelection, RunSettings, OutputOptions, RecreateOptions {
+interface MapOptions extends CaseSelection, RunSettings, OutputOptions, RecreateOptions {
   readonly world: string
   readonly save?: true
   readonly resume?: true
@@ -44,9 +45,8 @@ export function registerMap(program: Command): void {
   const command = program
     .command('map')
     .description('break each dependency, and show what each request does')
-    .addOption(listOption('--service <names>', 'run only the cases with one of these services as caller or callee'))
-    .addOption(listOption('--fault <names>', `run only some of these faults: ${mapFaults.join(', ')}`))
     .addOption(caseOption())
+    .addOption(serviceOption())
     .option('--save', `accept the result, and write it to ${savedMapName}; later maps fail if they are worse`)
     .option('--resume', 'keep the finished cases of the latest map, which must have the same options')
     .addOption(dryRun.conflicts(['json', 'junit', 'save', 'resume']))
@@ -58,7 +58,7 @@ export function registerMap(program: Command): void {
 
 async function map(options: MapOptions, command: Command): Promise<void> {
   using _steps = options.verbose && listSteps()
-  requireKnown('fault', options.fault ?? [], mapFaults)
+  requireMappedKinds(options)
   const settings = { topology: await loadMappableTopology(options.topology), set: settingsOf(options) }
   const provisional = await loadProvisionalMap(settings)
   const savedFile = join(dirname(options.topology!), savedMapName)
@@ -126,7 +126,7 @@ async function loadMappableTopology(file: string | undefined): Promise<Topology>
 
 /** Short, because the inputs include passwords, which a full hash could confirm. */
 async function hashInputs(manager: WorldManager, world: DockerWorld, options: MapOptions): Promise<string> {
-  const stated = [settingsOf(options), options.service, options.fault, options.case]
+  const stated = [settingsOf(options), options.service, options.case]
   const inputs = [await manager.readFingerprint(), await readFile(world.topology.file!, 'utf8'), stated]
   return hash('sha256', JSON.stringify(inputs)).slice(0, 4)
 }
@@ -160,5 +160,5 @@ function renderMapPlan(runbook: Runbook): string {
   const cases = runbook
     .cases!.filter(({ isSelected }) => isSelected)
     .map(({ name, skipped }) => (skipped === undefined ? `  ${name}` : `  ${name} (skipped: ${skipped})`))
-  return [renderDependencies(runbook.map!.discovery), '', describeMapCases(runbooksToRun(runbook)), ...cases].join('\n')
+  return [renderDependencies(runbook.map!.discovery), '', describeDuration(runbooksToRun(runbook)), ...cases].join('\n')
 }

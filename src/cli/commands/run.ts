@@ -18,6 +18,7 @@ import { renderSuiteSummary, renderResultLine } from '#report/terminal/summary.t
 import { enterScope, listSteps, printProgress } from '#world/host/progress.ts'
 import { screenOf } from '#world/host/terminal.ts'
 import type { DrillResult } from '#run/run-drill.ts'
+import { isNarrowed } from '#plan/runbook/cases.ts'
 import { type LoadedRunbook, loadRunbooks } from '#plan/runbook/validate.ts'
 import { fileOfTopology, loadTopology, reloadTopology, withCurrentDefaults } from '#plan/topology/topology-file.ts'
 import { dataSetJournals, type Journal } from '#schema/journal/journal.ts'
@@ -27,7 +28,7 @@ import { EnvironmentError } from '#util/errors.ts'
 import { RunbookInvalid } from '#plan/files/problems.ts'
 import { defaultRunbooks, topologyName } from '#plan/runbook/project.ts'
 import { printDrill, reportCommand, withoutCaseSelection } from '../output/print-drill.ts'
-import { addCaseOptions, applyCaseOptions, type CaseOptions } from '../options/case-options.ts'
+import { addCaseOptions, applyCaseOptions, type CaseOptions, serviceOption } from '../options/case-options.ts'
 import { checkIntendedStack } from '../target/intended-stack.ts'
 import { canPrompt, promptYesNo } from '../output/prompt.ts'
 import { readExistingTopology } from '../target/existing-topology.ts'
@@ -89,7 +90,7 @@ export function registerRun(program: Command): void {
     'With several runbooks, 3 takes precedence over 1, and 1 over 2, and --json prints an array.',
   )
   addObjectiveHints(command)
-  addRecreateOption(addTopologyFile(addCaseOptions(command)))
+  addRecreateOption(addTopologyFile(addCaseOptions(command).addOption(serviceOption())))
   addGateOptions(addExperimentOptions(command.optionsGroup('Experiments:'))).action(run)
 }
 
@@ -112,7 +113,7 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
   if (isExperiment(options)) {
     if ((options.all ?? options.failed ?? options.approveInDashboard) !== undefined)
       throw new EnvironmentError('an experiment does not support --all, --failed or --approve-in-dashboard; remove it')
-    const withCase = stated.length === 0 && options.case !== undefined ? await loadAll(names, options, present) : null
+    const withCase = stated.length === 0 && isNarrowed(options) ? await loadAll(names, options, present) : null
     const plan = await planFromRunOptions(withCase?.map(({ name }) => name) ?? names, options, present)
     checkIntendedStack(
       plan.trials.flatMap(({ variant, loaded }) => (variant.topology === undefined ? loaded : [])),

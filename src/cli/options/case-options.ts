@@ -4,37 +4,46 @@ import { join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { listDrillFolders } from '#record/drill-folder.ts'
 import { readJournal } from '#report/stored/past-drill.ts'
-import { caseNamesOf, requireKnownCases, selectCases } from '#plan/runbook/cases.ts'
+import {
+  caseNamesOf,
+  type CaseSelection,
+  isNarrowed,
+  matchesSelection,
+  requireMatch,
+  selectCases,
+} from '#plan/runbook/cases.ts'
 import type { LoadedRunbook } from '#plan/runbook/validate.ts'
 import { suspectOf } from '#report/content/cases.ts'
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import { EnvironmentError } from '#util/errors.ts'
 
-export interface CaseOptions {
-  readonly case?: readonly string[] | undefined
+export interface CaseOptions extends CaseSelection {
   readonly failed?: true | undefined
   readonly out: string
 }
 
 /** Takes names that are separated by commas, and can be repeated. */
-export function listOption(flags: string, description: string): Option {
+function listOption(flags: string, description: string): Option {
   const append = (text: string, names: readonly string[] = []) => [...names, ...text.split(',')]
   return new Option(flags, description).argParser(append)
 }
 
 export function caseOption(): Option {
-  return listOption('-c, --case <names>', 'run only these cases, separated by commas; can be repeated')
+  return listOption('-c, --case <names>', 'run only these cases, such as reset,silent or db-reset; can be repeated')
+}
+
+export function serviceOption(): Option {
+  return listOption('--service <names>', 'run only the cases of these dependencies or their callers, such as db,cache')
 }
 
 export function addCaseOptions(command: Command): Command {
-  return command
-    .addOption(caseOption())
-    .addOption(new Option('--failed', 'run only the cases that did not pass when they last ran').conflicts('case'))
+  const failed = new Option('--failed', 'run only the cases that did not pass when they last ran')
+  return command.addOption(caseOption()).addOption(failed.conflicts(['case', 'service']))
 }
 
-const withCases = (loaded: LoadedRunbook, names: readonly string[]): LoadedRunbook => ({
+const withCases = (loaded: LoadedRunbook, selection: CaseSelection): LoadedRunbook => ({
   ...loaded,
-  runbook: selectCases(loaded.runbook, names, loaded.name),
+  runbook: selectCases(loaded.runbook, selection, loaded.name),
 })
 
 /**
@@ -46,13 +55,17 @@ export async function applyCaseOptions(
   options: CaseOptions,
 ): Promise<readonly LoadedRunbook[]> {
   if (options.failed === true) return selectFailed(runbooks, options.out)
-  const wanted = options.case
-  if (wanted === undefined) return runbooks
-  const known = new Set(runbooks.flatMap(({ runbook }) => caseNamesOf(runbook)))
-  requireKnownCases(wanted, [...known], runbooks.map(({ name }) => name).join(', '))
+  if (!isNarrowed(options)) return runbooks
+  const all = runbooks.flatMap(({ runbook }) => runbook.cases ?? [])
+  requireMatch(all, options, runbooks.map(({ name }) => name).join(', '))
   return runbooks.flatMap((loaded) => {
-    const own = caseNamesOf(loaded.runbook).filter((name) => wanted.includes(name))
-    return own.length === 0 ? [] : withCases(loaded, own)
+    const { cases = [] } = loaded.runbook
+    if (!cases.some((own) => matchesSelection(own, options))) return []
+    // The other names belong to other runbooks.
+    return withCases(loaded, {
+      case: options.case?.filter((name) => cases.some((own) => matchesSelection(own, { case: [name] }))),
+      service: options.service?.filter((name) => cases.some(({ services }) => services?.includes(name))),
+    })
   })
 }
 
@@ -65,7 +78,7 @@ async function selectFailed(runbooks: readonly LoadedRunbook[], drillsFolder: st
     const names = findFailedCases(journals, caseNamesOf(loaded.runbook))
     const [last] = journals
     if (last === undefined) reasons.push(`${drillsFolder} has no drill of ${loaded.name}`)
-    else if (names.length > 0) selected.push(withCases(loaded, names))
+    else if (names.length > 0) selected.push(withCases(loaded, { case: names }))
     else if (last.verdict === 'pass') reasons.push(`nothing is failing in ${loaded.name}`)
     else selected.push(loaded)
   }

@@ -94,7 +94,7 @@ export function planWithOptions(
   const changed = { ...definition, runs, vary: { ...definition.vary, ...vary } }
   return planExperiment(changed, {
     set: settingsOf(options),
-    cases: options.case,
+    selection: options,
     canApprove: skipManual ?? dryRun ?? false,
     allowExec,
     world,

@@ -1,8 +1,7 @@
 // Shows the progress of a drill on standard error.
 import type { Progress } from '#plugins/progress.ts'
 import { renderResultLine } from '#report/terminal/summary.ts'
-import { describeMapCases } from '#plan/map/map-runbook.ts'
-import { describeStoreCases } from '#plan/runbook/store-cases.ts'
+import { describeDuration } from '#plan/cases/estimate.ts'
 import { enterScope, printNotice, printProgress, showStep } from '#world/host/progress.ts'
 import { screenOf } from '#world/host/terminal.ts'
 import { describeStep } from './live-line.ts'
@@ -14,7 +13,7 @@ export const drillProgress: Progress = {
     showStep(title, work, { describe: readStatus && ((name, note) => describeStep(name, note, readStatus())) }),
   announce: printNotice,
   casesPlanned(cases) {
-    const estimate = describeMapCases(cases) ?? describeStoreCases(cases)
+    const estimate = describeDuration(cases)
     if (estimate !== null) printNotice(estimate)
   },
   caseBegan(name, position, count) {

@@ -67,8 +67,8 @@ test("of a drill's objective and the topology's, the stricter applies", async (c
 test('a drill selects cases, and --case replaces that selection', async (context) => {
   enterProject(context, 'drills: { database-failover: { cases: [reset, silent] } }')
   const selected = async (line: string) => (await output(line)).match(/(?<=^case )[\w-]+$/gm)
-  assert.deepEqual(await selected('run --dry-run'), ['reset', 'silent'])
-  assert.deepEqual(await selected('run --dry-run --case read-only'), ['read-only'])
+  assert.deepEqual(await selected('run --dry-run'), ['db-reset', 'db-silent'])
+  assert.deepEqual(await selected('run --dry-run --case read-only'), ['db-read-only'])
 })
 
 test('repeating a case omits the drills that lack it', async (context) => {

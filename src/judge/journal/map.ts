@@ -24,7 +24,7 @@ function cellsOf(rows: readonly MapRow[], dependency: Dependency | MapRow, fault
 const allWork = (cells: readonly MapCell[]): boolean => cells.length > 0 && cells.every(works)
 
 function withSilentFlags(row: MapRow, rows: readonly MapRow[]): MapRow {
-  if (row.fault !== 'silent' || !allWork(cellsOf(rows, row, 'refused'))) return row
+  if (row.fault !== 'silent' || !allWork(cellsOf(rows, row, 'reset'))) return row
   const flag = (cell: MapCell): MapCell => ({ ...cell, flags: [...cell.flags, 'optional-until-silent'] })
   return { ...row, cells: row.cells.map((cell) => (fails(cell) ? flag(cell) : cell)) }
 }
@@ -34,28 +34,30 @@ function needOf(
   rows: readonly MapRow[],
   discovery: Discovery,
 ): ResilienceMap['dependencies'][number]['need'] {
-  const refused = cellsOf(rows, dependency, 'refused')
+  const reset = cellsOf(rows, dependency, 'reset')
   const silent = cellsOf(rows, dependency, 'silent')
-  if (refused.some(fails)) return 'required'
-  if (silent.some(fails)) return allWork(refused) ? 'optional-until-silent' : 'unknown'
+  if (reset.some(fails)) return 'required'
+  if (silent.some(fails)) return allWork(reset) ? 'optional-until-silent' : 'unknown'
   const uses = usesOf(discovery, dependency)
   if (uses.length === 0) return 'unreached'
   // A doubtful use may not have occurred under the fault.
   const isObserved =
     uses.some(({ isUncertain }) => !isUncertain) &&
     !rows.some((row) => isSameDependency(row, dependency) && row.hasUnobservedJobs)
-  return isObserved && allWork(refused) && allWork(silent) ? 'optional' : 'unknown'
+  return isObserved && allWork(reset) && allWork(silent) ? 'optional' : 'unknown'
 }
 
 /** Undefined unless the journals are the cases of a map. */
 export function mapOf(journals: readonly Journal[]): ResilienceMap | undefined {
   const discovery = journals.at(-1)?.mapBasis?.discovery
   if (discovery === undefined) return undefined
-  const measured = journals.map(({ mapRow }) => mapRow!)
+  // The cases ran by importance, and are shown by dependency.
+  const sorted = [...Map.groupBy(journals, ({ mapRow }) => `${mapRow!.caller} ${mapRow!.callee}`).values()].flat()
+  const measured = sorted.map(({ mapRow }) => mapRow!)
   const rows = measured.map((row) => withSilentFlags(row, measured))
   const pairs = new Map(
     discovery.edges.map(({ caller, callee }) => [formatDependency({ caller, callee }), { caller, callee }]),
   )
   const dependencies = [...pairs.values()].map((pair) => ({ ...pair, need: needOf(pair, rows, discovery) }))
-  return { discovery, rows, dependencies, weaknesses: findWeaknesses(discovery, rows, journals) }
+  return { discovery, rows, dependencies, weaknesses: findWeaknesses(discovery, rows, sorted) }
 }

@@ -190,7 +190,7 @@ const finders: readonly Finder[] = [
 ]
 
 const conditions: Readonly<Record<MapFault, string>> = {
-  refused: 'down',
+  reset: 'down',
   silent: 'silent',
   slow: `${slowRoundTripMs} ms away`,
   startup: 'down at startup',

@@ -132,7 +132,7 @@ const optionalStore = mapRule({
   remedy: "Give the store's client short timeouts and no retries, and treat a failed read as a cache miss.",
   excusedBy: cellExcuses,
   notApplicable({ row }, { context }) {
-    const isWithoutStore = row.fault === 'refused' || row.fault === 'silent'
+    const isWithoutStore = row.fault === 'reset' || row.fault === 'silent'
     const store = context.record.runbook.topology.dependencies?.find(({ service }) => service === row.callee)
     return isWithoutStore && store?.isOptional ? null : 'no optional store was down'
   },

@@ -12,11 +12,11 @@ test('an app, its database and their link are offered only the faults that fit',
     offersFor(topology, subject)
       .map(({ label }) => label)
       .join(', ')
-  assert.match(labelsOf('db.local'), /Slow by 300 ms.*Kill.*Fail over: silent/)
-  assert.doesNotMatch(labelsOf('app.local'), /Fail over|Disk/)
+  assert.match(labelsOf('db.local'), /Slow by 300 ms.*Kill.*Case: silent/)
+  assert.doesNotMatch(labelsOf('app.local'), /Case: silent|Disk/)
   assert.equal(
     labelsOf('app.local -> db.local'),
-    'Cut the network, Slow by 300 ms, Lose 10% of packets, Refuse connections',
+    'Cut the network, Slow by 300 ms, Lose 10% of packets, Case: reset, Case: silent, Case: slow',
   )
   assert.equal(labelsOf('region local'), 'Cut the power, Freeze')
   for (const subject of ['client.local', 'absent.local', 'region x', '']) assert.equal(labelsOf(subject), '')

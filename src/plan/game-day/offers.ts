@@ -1,22 +1,26 @@
-// The ready-made steps that fit a service, a link or a region. Each fault of the library is tried and validated.
+// The ready-made steps that fit a service, a link or a region. Each built-in case and each fault of the library is tried and validated.
 import type { Fault } from '#chaos/fault.ts'
-import { supportedFaults } from '#chaos/library.ts'
+import { supportedFaults, supportsFault } from '#chaos/library.ts'
 import { supportedCommands } from '#plugins/registry.ts'
 import { parseFaultTarget, parseOrDefault } from '#schema/faults/fault-target.ts'
+import type { FaultSettings } from '#schema/faults/faults.ts'
 import { sitesOf } from '#schema/topology/layout.ts'
 import type { Offer } from '#schema/runbook/offer.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import type { Topology } from '#schema/topology/topology.ts'
+import type { Subject } from '../cases/subjects.ts'
+import { type Case, caseTable } from '../cases/table.ts'
 import { unsupportedBySteering } from '../checks/capabilities.ts'
 import { checkFaultSemantics, readFault } from '../runbook/manual-fault.ts'
 
 /** @param subject such as `db.local`, `region a`, `app.local -> db.local` or `a <-> b` */
 export function offersFor(topology: Topology, subject: string, { mayLoseData = false } = {}): readonly Offer[] {
   const faults = supportedFaults(topology).filter((fault) => (fault.missingSetting?.(topology) ?? null) === null)
-  const offers = faults.flatMap((fault) => {
+  const ofFaults = faults.flatMap((fault) => {
     const byTarget = targetsOf(topology, subject).map((target) => faultOffers(topology, fault, target))
     return byTarget.find((valid) => valid.length > 0) ?? []
   })
+  const offers = [...ofFaults, ...caseTable.flatMap((own) => caseOffers(topology, own, subject))]
   const region = topology.regions.find((name) => subject === `region ${name}`)
   if (region === undefined || topology.regions.length === 1) return offers
   return [...offers, ...commandOffers(topology, region, { mayLoseData }), ...trafficOffers(topology, region)]
@@ -36,15 +40,33 @@ const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text
 function faultOffers(topology: Topology, fault: Fault, target: string): readonly Offer[] {
   const { kind } = fault
   const forms = fault.offers?.(target) ?? { [capitalize(kind.replaceAll('-', ' '))]: {} }
-  return Object.entries(forms).flatMap(([label, options]) => {
-    const settings = { kind, target, ...options }
-    const read = readFault(topology, settings)
-    if ('problems' in read) return []
-    const isValid = parseOrDefault(() => checkFaultSemantics(topology, read.spec).length === 0, false)
-    if (!isValid) return []
-    const summary = capitalize(fault.summary)
-    return { label, summary, step: { fault: settings } }
-  })
+  return Object.entries(forms).flatMap(([label, options]) =>
+    validOffer(topology, { label, summary: capitalize(fault.summary) }, { kind, target, ...options }),
+  )
+}
+
+function validOffer(topology: Topology, texts: Omit<Offer, 'step'>, settings: FaultSettings): readonly Offer[] {
+  const kind = String(settings['kind'])
+  const read = readFault(topology, settings)
+  if (!supportsFault(topology, kind) || 'problems' in read) return []
+  const isValid = parseOrDefault(() => checkFaultSemantics(topology, read.spec).length === 0, false)
+  return isValid ? [{ ...texts, step: { fault: { ...settings, kind } } }] : []
+}
+
+function subjectOfCase(topology: Topology, { inRun, inMap }: Case, name: string): Subject | undefined {
+  const parsed = parseFaultTarget(name)
+  if (parsed.form !== 'one-way') return inRun?.(topology).find(({ target }) => target.split(',').includes(name))
+  const target = parsed.to.join()
+  const isBetweenServices = [...parsed.from, ...parsed.to].every((end) => end.includes('.'))
+  return inMap && isBetweenServices ? { service: target, target, callers: parsed.from.join() } : undefined
+}
+
+/** The team decides what follows the case's fault, and when. */
+function caseOffers(topology: Topology, own: Case, name: string): readonly Offer[] {
+  const subject = own.isInGameDay && subjectOfCase(topology, own, name)
+  if (subject === undefined) return []
+  const { id: _id, downtime: _downtime, 'wait-out': _waitsOut, ...settings } = own.steps(subject)[0].fault
+  return validOffer(topology, { label: `Case: ${own.name}`, summary: own.summary }, settings)
 }
 
 function commandOffers(topology: Topology, to: Region, { mayLoseData }: { mayLoseData: boolean }): readonly Offer[] {

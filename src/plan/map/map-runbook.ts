@@ -1,11 +1,11 @@
 // Generates the runbook of a resilience map. It is validated like a built-in one, and takes the same settings.
 import { describeStack, monitoredServicesOf } from '#plugins/registry.ts'
 import type { MapCase, MapPlan } from '#schema/journal/map.ts'
-import { mapCaseOf, type Runbook, type Step } from '#schema/runbook/runbook.ts'
+import type { Runbook, Step } from '#schema/runbook/runbook.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { RunbookInvalid } from '../files/problems.ts'
 import { loadBuiltInContent, type LoadedRunbook } from '../runbook/validate.ts'
-import { estimateMap } from './map-cases.ts'
+import { labelsOf } from './map-cases.ts'
 import { stepsOfMapCase, whyImpossible } from './map-steps.ts'
 
 export const mapRunbookName = 'map'
@@ -13,8 +13,6 @@ export const mapRunbookName = 'map'
 const rate = { perRequest: 4, min: 10 }
 /** Per second, as in `database-failover`. It is lowered for a slow app, and does not replace a rate that the user states. */
 const rateAfterHeal = 40
-/** Only an upper bound. */
-const hold = { hold: '2m' }
 
 const omittedRules = {
   'steady-state': 'the cases of a map are too short before their fault',
@@ -44,7 +42,7 @@ function load(content: object, totalRate: number, settings: MapSettings): Promis
  */
 export async function loadProvisionalMap(settings: MapSettings): Promise<Runbook> {
   const { service } = monitoredServicesOf(settings.topology).find(({ site, isDormant }) => site !== null && !isDormant)!
-  const method = [{ fault: { id: 'any', kind: 'container-pause', target: service, 'wait-out': true } }, hold]
+  const method = [{ fault: { id: 'any', kind: 'container-pause', target: service, 'wait-out': true } }, { hold: '2m' }]
   return (await load({ method }, rate.min, settings)).runbook
 }
 
@@ -59,7 +57,7 @@ export async function loadMapRunbook(
   const obstacles = new Map(selected.map((own) => [own.name, whyImpossible(topology, discovery, own) ?? undefined]))
   const possible = selected
     .filter(({ name }) => obstacles.get(name) === undefined)
-    .map((own) => ({ name: own.name, method: stepsOfMapCase(topology, discovery, own, hold) }))
+    .map((own) => ({ ...labelsOf(own), method: stepsOfMapCase(topology, discovery, own) }))
   if (possible.length === 0)
     throw new RunbookInvalid([...obstacles].map(([name, reason]) => `the case ${name} cannot run: ${reason}.`))
 
@@ -85,12 +83,4 @@ export function planMap(runbook: Runbook, map: MapPlan): Runbook {
   if (runbook.adjustable !== undefined) planned.rateAfterHeal = Math.max(rateAfterHeal, runbook.load.rate)
   if (!describeStack(runbook.topology).isAvailabilityOnly) planned.objectives = { ...runbook.objectives, rpo: 0 }
   return planned
-}
-
-/** Null unless these are cases of a map. */
-export function describeMapCases(cases: readonly Runbook[]): string | null {
-  const [first] = cases
-  if (first?.map === undefined) return null
-  const own = cases.flatMap((runbook) => mapCaseOf(runbook) ?? [])
-  return estimateMap(own, first.load.rate / first.map.discovery.requests.length)
 }

@@ -16,10 +16,10 @@ const discovery: Discovery = {
 const silent: MapCase = { name: 'app-db-silent', fault: 'silent', caller: 'app', callee: 'db' }
 
 void test('a fault covers all replicas, and names a port only to spare calls in the other direction', () => {
-  const stepsWith = (...edges: Discovery['edges']) => stepsOfMapCase(plainTopology, { ...discovery, edges }, silent, {})
+  const stepsWith = (...edges: Discovery['edges']) => stepsOfMapCase(plainTopology, { ...discovery, edges }, silent)
   const [first, second, third] = plainTopology.regions
   const target = `db1.${first},db2.${second}|db3.${third}`
-  const fault = { id: 'silent', kind: 'partition', target, buffer: true, 'wait-out': true }
+  const fault = { id: 'silent', kind: 'partition', target, buffer: true, port: undefined, 'wait-out': true }
   assert.deepEqual(stepsWith(call)[0], { fault })
   const callback = { ...call, caller: 'db', callee: 'app', port: 80 }
   assert.deepEqual(stepsWith(call, callback)[0], { fault: { ...fault, port: 5432 } })

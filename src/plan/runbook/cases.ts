@@ -25,7 +25,7 @@ const faultIdsIn = (leaves: readonly LeafStep[]): readonly string[] =>
 /** Empty if the runbook has no cases. */
 export function casesOf({ cases = [], ...whole }: Runbook): readonly RunbookCase[] {
   if (whole.map) whole.map = { ...whole.map, firstCase: cases.find(willRun)?.name }
-  return cases.map(({ name, firstStep, stepCount, isSelected, provider, skipped }) => {
+  return cases.map(({ name, kind, services, firstStep, stepCount, isSelected, provider, skipped }) => {
     const own: Runbook = { ...whole, method: whole.method.slice(firstStep, firstStep + stepCount) }
     const others: Runbook = { ...whole, method: whole.method.toSpliced(firstStep, stepCount) }
     const otherFaults = new Set(faultIdsIn(allLeaves(others))).difference(new Set(faultIdsIn(allLeaves(own))))
@@ -35,7 +35,7 @@ export function casesOf({ cases = [], ...whole }: Runbook): readonly RunbookCase
     })
     const pathInWhole = (path: Path): Path =>
       path[0] === 'method' && path.length > 1 ? path.with(1, Number(path[1]) + firstStep) : path
-    const runbook = withExercisedObjectives({ ...own, rollback, case: { name } })
+    const runbook = withExercisedObjectives({ ...own, rollback, case: { name, kind, services } })
     return { name, isSelected, provider, skipped, runbook, pathInWhole }
   })
 }
@@ -71,32 +71,69 @@ export function locationsInCase({ runbook, pathInWhole }: RunbookCase, locations
 
 export const caseNamesOf = ({ cases = [] }: Runbook): readonly string[] => cases.map(({ name }) => name)
 
-/** @throws RunbookInvalid if a name is not among `known` */
-export function requireKnownCases(names: readonly string[], known: readonly string[], runbooks: string): void {
-  const unknown = names.find((name) => !known.includes(name))
+/** A case must match each list that is stated. */
+export interface CaseSelection {
+  /** The names of cases, or of their kinds. */
+  readonly case?: readonly string[] | undefined
+  readonly service?: readonly string[] | undefined
+}
+
+type CaseLabels = NonNullable<Runbook['case']>
+
+export const isNarrowed = (selection: CaseSelection): boolean => (selection.case ?? selection.service) !== undefined
+
+export function matchesSelection({ name, kind, services = [] }: CaseLabels, selection: CaseSelection): boolean {
+  const isNamed = selection.case?.some((wanted) => wanted === name || wanted === kind) ?? true
+  return isNamed && (selection.service?.some((wanted) => services.includes(wanted)) ?? true)
+}
+
+function requireKnown(
+  noun: string,
+  names: readonly string[] | undefined,
+  known: readonly string[],
+  choices: string,
+): void {
+  const unknown = names?.find((name) => !known.includes(name))
   if (unknown === undefined) return
-  if (known.length === 0)
+  throw new RunbookInvalid([`unknown ${noun} ${JSON.stringify(unknown)}${didYouMean(unknown, known)}. ${choices}.`])
+}
+
+/** @throws RunbookInvalid if a name is unknown, or no case is left */
+export function requireMatch(cases: readonly CaseLabels[], selection: CaseSelection, runbooks: string): void {
+  if (cases.length === 0)
     throw new RunbookInvalid([
       `there are no cases in ${runbooks}, so none can be selected. Name a runbook that has cases.`,
     ])
-  const hint = didYouMean(unknown, known)
-  throw new RunbookInvalid([
-    `unknown case ${JSON.stringify(unknown)}${hint}. The cases of ${runbooks} are: ${known.join(', ')}.`,
-  ])
+  const kinds = [...new Set(cases.map(({ name, kind }) => kind ?? name))]
+  const services = [...new Set(cases.flatMap((own) => own.services ?? []))]
+  const example = cases.find(({ kind }) => kind !== undefined)?.name
+  let choices = `The cases of ${runbooks} are: ${kinds.join(', ')}`
+  if (example !== undefined) choices += `. A full name, such as ${example}, selects only one`
+  requireKnown('case', selection.case, [...kinds, ...cases.map(({ name }) => name)], choices)
+  const tested = services.length === 0 ? 'name no service' : `test ${services.join(', ')}`
+  requireKnown('service', selection.service, services, `The cases of ${runbooks} ${tested}`)
+  if (!cases.some((own) => matchesSelection(own, selection)))
+    throw new RunbookInvalid([`no case of ${runbooks} matches both --case and --service. To list them, use --dry-run.`])
 }
 
 /**
- * Replaces any earlier selection.
+ * `case` replaces any earlier selection, and `service` alone narrows it.
  * @param runbookName for error messages
- * @throws RunbookInvalid if a name is unknown, or the stack cannot run one of these cases
+ * @throws RunbookInvalid if a name is unknown, or the stack can run none of the cases that it selects
  */
-export function selectCases(runbook: Runbook, names: readonly string[], runbookName: string): Runbook {
-  requireKnownCases(names, caseNamesOf(runbook), runbookName)
-  const cases = (runbook.cases ?? []).map((own) => ({ ...own, isSelected: names.includes(own.name) }))
+export function selectCases(runbook: Runbook, selection: CaseSelection, runbookName: string): Runbook {
+  if (!isNarrowed(selection)) return runbook
+  requireMatch(runbook.cases ?? [], selection, runbookName)
+  const cases = runbook.cases!.map((own) => {
+    const isCandidate = selection.case !== undefined || own.isSelected
+    return { ...own, isSelected: isCandidate && matchesSelection(own, selection) }
+  })
   const selected = cases.filter(({ isSelected }) => isSelected)
-  const reasons = selected.flatMap(({ name, skipped }) =>
-    skipped === undefined ? [] : `the case ${name} of ${runbookName} cannot run: ${skipped}.`,
+  if (selected.length === 0) throw new RunbookInvalid([`no case of ${runbookName} is selected. Name one with --case.`])
+  const groups = selection.case?.map((name) => selected.filter((own) => matchesSelection(own, { case: [name] })))
+  const impossible = new Set((groups ?? [selected]).filter((group) => !group.some(willRun)).flat())
+  if (impossible.size === 0) return { ...runbook, cases }
+  throw new RunbookInvalid(
+    [...impossible].map(({ name, skipped }) => `the case ${name} of ${runbookName} cannot run: ${skipped}.`),
   )
-  if (selected.length > 0 && reasons.length === 0) return { ...runbook, cases }
-  throw new RunbookInvalid(reasons.length > 0 ? reasons : [`no case of ${runbookName} is selected.`])
 }

@@ -31,7 +31,7 @@ export const drillKeys = {
     .meta({ id: 'drill-load' })
     .optional()
     .describe("Changes to the runbook's load, such as `{ rate: 20/s }`."),
-  cases: z.array(z.string()).min(1).optional().describe('The cases to run. By default, all.'),
+  cases: z.array(z.string()).min(1).optional().describe('The cases to run, as for `--case`. By default, all.'),
 }
 
 export const drillName = z
@@ -134,7 +134,7 @@ export function applyDrill(document: Document, drill: ChosenDrill, origins: Limi
 export function withCasesOf(drill: ChosenDrill | undefined, runbook: Runbook): Runbook {
   if (drill?.cases === undefined) return runbook
   try {
-    return selectCases(runbook, drill.cases, drill.runbook)
+    return selectCases(runbook, { case: drill.cases }, drill.runbook)
   } catch (error) {
     if (!(error instanceof RunbookInvalid)) throw error
     throw new RunbookInvalid(error.problems.map((message) => drill.describe({ path: ['cases'], message })))

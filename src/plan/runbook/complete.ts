@@ -18,7 +18,6 @@ import { unsupportedInStep } from '../checks/capabilities.ts'
 import { withAdjustableLoad } from '../load/fit-load.ts'
 import { applyLimits, type LimitContext, type LimitedRunbook } from './objectives.ts'
 import { applyProviders } from './provider-cases.ts'
-import { expandCases } from './store-cases.ts'
 
 const leavesOf = (steps: readonly FileStep[]): readonly FileStep[] =>
   steps.flatMap((step) => step.parallel?.flat() ?? [step])
@@ -47,16 +46,9 @@ export function completionProblems(file: RunbookFile, topology: Topology): reado
         message: 'a runbook has either cases or a method. Move these steps into a case.',
       },
     ]
-  const cases = expandCases(file, topology)
-  if (file.cases !== undefined && cases.length === 0)
-    return [
-      {
-        path: ['cases', 0, 'for-each'],
-        message: 'the topology has no such store. Check "optional" in its "dependencies".',
-      },
-    ]
-  const repeatedNames = cases.flatMap(({ name, index }, position) =>
-    cases.findIndex((other) => other.name === name) === position
+  const { cases = [] } = file
+  const repeatedNames = cases.flatMap(({ name }, index) =>
+    cases.findIndex((other) => other.name === name) === index
       ? []
       : { path: ['cases', index, 'name'], message: `another case already has the name ${name}. Choose a unique name.` },
   )
@@ -68,25 +60,19 @@ export function completionProblems(file: RunbookFile, topology: Topology): reado
   return [
     ...repeatedNames,
     ...unknownCases,
-    ...methodsOf(file, topology).flatMap((method) => repeatProblems(method, file.rollback)),
+    ...methodsOf(file).flatMap((method) => repeatProblems(method, file.rollback)),
   ]
 }
 
 interface StepList {
-  /** Set for a case. */
-  readonly name?: string
   readonly path: Path
   readonly steps: readonly FileStep[]
 }
 
 /** The method of each case, or else the runbook's own. */
-function methodsOf(file: RunbookFile, topology: Topology): readonly StepList[] {
+function methodsOf(file: RunbookFile): readonly StepList[] {
   if (file.cases === undefined) return [{ path: ['method'], steps: file.method ?? [] }]
-  return expandCases(file, topology).map(({ name, index, method }) => ({
-    name,
-    path: ['cases', index, 'method'],
-    steps: method,
-  }))
+  return file.cases.map(({ method }, index) => ({ path: ['cases', index, 'method'], steps: method }))
 }
 
 function repeatProblems(
@@ -186,7 +172,7 @@ export function completeRunbook(
     if (step.fault !== undefined) skippedFaults.set(step.fault.id, skipped)
     return { ...full, skipped }
   }
-  const lists = methodsOf(file, topology)
+  const lists = methodsOf(file)
   const methods = lists.map((list) => unroll(list, list.steps))
   const allSteps = lists.flatMap(({ steps }) => steps)
   const unrolled = { method: methods.flat(), rollback: unroll({ path: ['rollback'], steps: file.rollback }, allSteps) }
@@ -206,7 +192,9 @@ export function completeRunbook(
   }
   if (cases !== undefined)
     runbook.cases = completed.map((method, index) => ({
-      name: lists[index]!.name!,
+      name: cases[index]!.name,
+      kind: cases[index]!.kind,
+      services: cases[index]!.services,
       firstStep: completed.slice(0, index).flat().length,
       stepCount: method.length,
       isSelected: true,

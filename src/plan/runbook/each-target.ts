@@ -19,7 +19,11 @@ function faultsOnEach(runbookCase: YAMLMap): readonly YAMLMap[] {
 function copyFor(template: YAMLMap, group: readonly Service[]): YAMLMap {
   const copy = template.clone() as YAMLMap
   const suffix = group[0]!.hostname.toLowerCase().replaceAll('_', '-')
-  if (template.has('name')) copy.set('name', `${String(template.get('name'))}-${suffix}`)
+  if (template.has('name')) {
+    copy.set('kind', template.get('kind') ?? template.get('name'))
+    copy.set('name', `${String(template.get('name'))}-${suffix}`)
+  }
+  copy.set('services', [group[0]!.hostname])
   for (const fault of faultsOnEach(copy)) fault.set('target', group.map(({ service }) => service).join(', '))
   return copy
 }

@@ -43,7 +43,7 @@ async function validRunbooks(): Promise<readonly RunbookSource[]> {
   }))
   // Runbooks with approvals would be rejected anyway, because `canApprove` is false. An emulated failover needs an app.
   const silent = (await Promise.all(shipped)).filter(
-    ({ text }) => !/^ +- manual: |kind: database-failover|reboot: |new-address: /m.test(text),
+    ({ text }) => !/^ +- manual: |cases: built-in|reboot: |new-address: /m.test(text),
   )
   return [...silent, own]
 }

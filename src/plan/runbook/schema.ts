@@ -1,6 +1,6 @@
 // Generates the runbook JSON Schema for editors from the zod schema.
 import { z } from 'zod'
-import { runbookFile, stepsShape } from '#schema/runbook/runbook.ts'
+import { builtInCases, runbookFile, stepsShape } from '#schema/runbook/runbook.ts'
 import { faultSchema } from '#chaos/fault-schema.ts'
 import { configurableStacks } from '../topology/topology-file.ts'
 import { isMapping } from '../files/read-yaml.ts'
@@ -41,7 +41,13 @@ function isDeclaration(key: string, value: unknown): boolean {
 export function runbookSchema(): string {
   const topologies = [...configurableStacks().values()]
   const topology = z.union(topologies).optional().meta({ description: runbookFile.shape.topology.description })
-  const plain = z.toJSONSchema(runbookFile.extend({ topology, ...stepsShape(faultSchema()) }), {
+  const steps = stepsShape(faultSchema())
+  // The loader has replaced this word before it applies the schema.
+  const cases = z
+    .union([steps.cases.unwrap(), z.literal(builtInCases)])
+    .optional()
+    .describe(steps.cases.description!)
+  const plain = z.toJSONSchema(runbookFile.extend({ topology, ...steps, cases }), {
     io: 'input',
     target: 'draft-7',
   })

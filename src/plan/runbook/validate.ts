@@ -47,7 +47,9 @@ import {
   setParameter,
   substituteParameters,
 } from './parameters.ts'
-import { selectCases } from './cases.ts'
+import { expandBuiltInCases, hasBuiltInCases } from '../cases/drill-cases.ts'
+import { caseParameters } from '../cases/table.ts'
+import { type CaseSelection, selectCases } from './cases.ts'
 import { completeRunbook, completionProblems } from './complete.ts'
 import { refuseOtherStacks, selectStack } from './stack-variants.ts'
 import { expandEachTarget } from './each-target.ts'
@@ -73,8 +75,8 @@ export interface ValidateOptions {
   readonly canApprove: boolean
   /** `--allow-exec`: permit commands on the host, and requests that can change an external system. */
   readonly allowExec?: boolean | undefined
-  /** The names of the cases to run. Default: all. */
-  readonly cases?: readonly string[] | undefined
+  /** The cases to run. Default: all. */
+  readonly selection?: CaseSelection | undefined
   /** The command that generated the runbook. */
   readonly generatedBy?: string
   /** The reason why the topology's objectives apply only if the runbook has them too. */
@@ -199,7 +201,7 @@ async function parseSource(source: Source, options: ValidateOptions): Promise<Lo
   const implied = findImpliedSetting(parsed.runbook)
   if (implied !== undefined) return parseSource(source, { ...options, set: [...options.set, `topology.${implied}`] })
   const chosen = withCasesOf(drill, parsed.runbook)
-  const runbook = options.cases === undefined ? chosen : selectCases(chosen, options.cases, name)
+  const runbook = selectCases(chosen, options.selection ?? {}, name)
   return { name, file: drill?.label ?? toPrintable(file), isNamed, ...parsed, runbook }
 }
 
@@ -265,7 +267,7 @@ function parseWithLocations(
   const lineCounter = new LineCounter()
   const document = readYaml(file, text, lineCounter)
   refuseOtherFile(file, document, 'runbook')
-  const used = referencedParameters(document)
+  const used = referencedParameters(document).union(new Set(hasBuiltInCases(document) ? caseParameters : []))
   const { topology = {} } = options
   const whole = isWholeTopology(topology) ? withoutSwarm(topology) : null
   const set = options.set.map((option) => option.replace(/^environment\./, 'topology.$&'))
@@ -282,7 +284,7 @@ function parseWithLocations(
     optionBehind(problem, inherited) ??
     optionBehind(problem, changed) ??
     formatLocation(file, document, lineCounter, problem)
-  const fatal = expandEachTarget(document, whole) ?? expansionProblem(document)
+  const fatal = expandBuiltInCases(document, whole) ?? expandEachTarget(document, whole) ?? expansionProblem(document)
   if (fatal !== null) throw new RunbookInvalid([`${placeOf(fatal)}: ${formatProblem(fatal)}`])
   const { problems: parameterProblems, templates, skipped } = substituteParameters(document, used)
   const {

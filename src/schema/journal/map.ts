@@ -3,7 +3,8 @@ import { z } from 'zod'
 import { entryName } from '../names.ts'
 import { symptom } from './client-library.ts'
 
-export const mapFaults = ['refused', 'silent', 'slow', 'startup', 'rolling-restart'] as const
+/** The cases of src/plan/cases/table.ts that a map can show. */
+const mapFaults = ['reset', 'silent', 'slow', 'startup', 'rolling-restart'] as const
 export type MapFault = (typeof mapFaults)[number]
 
 /** The round-trip time that the fault `slow` adds, which is also the assumed distance to another region. */
@@ -145,7 +146,7 @@ export const resilienceMap = z.object({
 })
 export type ResilienceMap = z.infer<typeof resilienceMap>
 
-type Ends = Pick<MapCase, 'caller' | 'callee'>
+export type Ends = Pick<MapCase, 'caller' | 'callee'>
 
 export const formatDependency = ({ caller, callee }: Dependency): string => `${caller} -> ${callee}`
 export const isSameDependency = (left: Ends, right: Ends): boolean =>

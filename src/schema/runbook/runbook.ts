@@ -269,6 +269,14 @@ const caseName = z
   .string()
   .regex(/^[a-z0-9][a-z0-9-]{0,59}$/, 'expected a name of up to 60 lower-case letters, digits and dashes')
 
+/** The value of `cases` that stands for those of src/plan/cases/table.ts. */
+export const builtInCases = 'built-in'
+
+const caseLabels = {
+  kind: caseName.optional().describe('A name that several cases share, such as `reset`. `--case` selects all of them.'),
+  services: z.array(nonEmptyText).optional().describe('The services that the case tests, for `--service`.'),
+}
+
 const caseKey = caseName.optional().describe('Run the step only after this case.')
 
 /** The keys of a runbook file that have steps. The caller supplies the schema of a fault, because stacks add kinds. */
@@ -276,16 +284,14 @@ export function stepsShape(faultSchema: z.ZodType<FaultSpec>) {
   const method = methodSchema(faultSchema)
   const fileCase = z.strictObject({
     name: caseName.meta({ description: 'The name in the results, and for `--case`.' }),
-    'for-each': z.enum(['required-store', 'optional-store']).optional().meta({
-      description: 'Repeats the case with each such store of an app as the target of its `database-failover`.',
-    }),
+    ...caseLabels,
     method: method.meta({ description: "The case's steps, in order." }),
   })
   return {
     method: method.optional().meta({ description: 'The steps to run, in order. Required unless there are `cases`.' }),
     cases: z.array(fileCase).min(1).max(maxCases, `expected at most ${maxCases} cases`).optional().meta({
       description:
-        'Named lists of steps that run one after another in one world. Each starts from a healthy state, is followed by the `rollback`, and has its own verdict.',
+        'Named lists of steps that run one after another in one world. Each starts from a healthy state, is followed by the `rollback`, and has its own verdict. Instead of a list, `built-in` stands for the [cases of an app](cases.md).',
     }),
   }
 }
@@ -492,6 +498,7 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
     .array(
       z.object({
         name: caseName,
+        ...caseLabels,
         firstStep: z.int(),
         stepCount: z.int(),
         isSelected: z.boolean(),
@@ -502,7 +509,7 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
     )
     .optional(),
   /** Set if this is one case of a runbook. */
-  case: z.object({ name: caseName }).optional(),
+  case: z.object({ name: caseName, ...caseLabels }).optional(),
   rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys, case: caseKey }, rollbackKinds)).default([]),
 })
 export type Runbook<T extends Topology = Topology> = Omit<z.infer<typeof runbook>, 'topology'> & { topology: T }

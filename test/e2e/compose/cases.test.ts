@@ -51,11 +51,14 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
   const markers = (own = reset) => Number(/all (\d+) marker/.exec(resultOf(own!, 'earlier-data-survives').reason)![1])
   assert.ok(markers(silent) > 2 * markers(reset), "the second case must look up the first one's writes")
 
-  assert.match(readFileSync(join('drills', drill, 'junit.xml'), 'utf8'), /name="reset"[^>]*><failure /)
+  assert.match(readFileSync(join('drills', drill, 'junit.xml'), 'utf8'), /name="db-reset"[^>]*><failure /)
   assert.equal((await firedrill('report', drill, '--recompute')).exitCode, 0)
   const summary = (await firedrill('report', drill)).stdout.replaceAll(/\s+/g, ' ')
-  assert.match(summary, /RDS selects reset, new-address, long-outage \(120 s\).* long-outage \(not selected\)/)
-  assert.match((await run('--failed', '--dry-run')).stdout, /case reset\n.*case silent: not documented for RDS/s)
+  assert.match(
+    summary,
+    /RDS selects db-reset, db-new-address, db-long-outage \(120 s\).* db-long-outage \(not selected\)/,
+  )
+  assert.match((await run('--failed', '--dry-run')).stdout, /case db-reset\n.*case db-silent: not documented for RDS/s)
 })
 
 void test('repeated effects and reused IDs fail a drill', async () => {

@@ -34,7 +34,7 @@ async function slowDatabaseByMouse(page: Page): Promise<void> {
 
 async function failOverByKeyboard(page: Page): Promise<void> {
   await enter(button(page, /^db/))
-  await enter(offer(page, /^Fail over: reset/))
+  await enter(offer(page, /^Case: reset/))
   await headline(page, /^Down for/).waitFor()
   await enter(page.getByLabel('Write a note'), 'Nobody was paged')
   await measuredOutage(page, 'failover').waitFor()

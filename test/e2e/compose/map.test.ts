@@ -11,15 +11,15 @@ void test('a map is interrupted, resumed and saved, and then fails a worse app',
   assert.equal(exitCode, 2, stderr)
   assert.match(stderr, /4 cases: about 2 min.*Fault:.*nothing was saved.*--save .*--resume/s)
   assert.ok(stderr.includes(`--out ${out} `), stderr)
-  const [refused, silent] = readLatest().cases!
+  const [reset, silent] = readLatest().cases!
   assert.ok(silent!.journal!.faults[0]!.healedNs)
 
   await expectExit(0, ...map, '--save', '--resume')
   const whole = readLatest()
-  assert.deepEqual(whole.cases![0], refused)
+  assert.deepEqual(whole.cases![0], reset)
   assert.deepEqual(whole.map!.discovery.edges, [{ caller: 'app', callee: 'prices', protocol: 'tcp', port: 8080 }])
   assert.deepEqual(describeRows(whole), [
-    'refused: pass, ok ok',
+    'reset: pass, ok ok',
     'silent: pass, ok hangs',
     'slow: pass, ok ok',
     'startup: pass, ok ok',
@@ -27,6 +27,6 @@ void test('a map is interrupted, resumed and saved, and then fails a worse app',
   await expectExit(0, 'report', '--out', out, '--recompute')
 
   await inApp('touch /tmp/fails')
-  await expectExit(1, ...map, '--fault', 'refused')
-  assert.deepEqual(describeRows(readLatest()), ['refused: fail, ok fails'])
+  await expectExit(1, ...map, '--case', 'reset')
+  assert.deepEqual(describeRows(readLatest()), ['reset: fail, ok fails'])
 })

@@ -23,7 +23,7 @@ import { dependencyAnchor, describePorts, needs } from './map-picture.tsx'
 
 const marks = { ok: '✓', slow: '!', fails: '✕', hangs: '✕', unknown: '?', untested: '–' } as const
 const faultLabels: Readonly<Record<MapFault, string>> = {
-  refused: 'refused',
+  reset: 'reset',
   silent: 'silent',
   slow: 'slow',
   startup: 'down at startup',

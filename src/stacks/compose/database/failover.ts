@@ -107,7 +107,8 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
   summary: 'emulate the failover of a managed database: after a downtime, only new connections work',
   target: servicesTarget(null, '"primary"').default('primary').describe("One of the topology's `dependencies`."),
   options,
-  offers: () => Object.fromEntries(failoverModes.map((mode) => [`Fail over: ${mode}`, { mode }])),
+  // A game day offers the built-in cases instead.
+  offers: () => ({}),
   examples: [{ target: 'primary', mode: 'silent' }],
   missingSetting: ({ dependencies }) =>
     dependencies === undefined ? 'a dependency, such as dependencies: { cache: { port: 6379 } }' : null,

@@ -5,11 +5,11 @@ import { copyMappedApp, expectExit } from '#test/rigs/mapped-app.ts'
 
 /** The columns are explore, repo-page, git-fetch, api-read and new-issue. */
 const table = {
-  'gitea-cache-refused': 'ok ok ok ok ok',
+  'gitea-cache-reset': 'ok ok ok ok ok',
   'gitea-cache-silent': 'ok hangs ok ok ok',
   'gitea-sessions-silent': 'hangs hangs hangs ok ok',
   'gitea-queue-silent': 'ok ok ok ok hangs',
-  'gitea-db-refused': '500 500 500 401 401',
+  'gitea-db-reset': '500 500 500 401 401',
 }
 const callees = ['db sessions', 'cache db sessions', 'db sessions', 'db', 'db queue']
 /** From Postgres's log, in which a statement with parameters takes two. A new issue causes 52 more after its response. */

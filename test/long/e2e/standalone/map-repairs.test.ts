@@ -5,8 +5,8 @@ import { copyMappedApp, describeRows, expectExit } from '#test/rigs/mapped-app.t
 import { runAndInterrupt } from '#test/rigs/run-and-interrupt.ts'
 
 const twoCases = [
-  '--fault',
-  'refused,slow',
+  '--case',
+  'reset,slow',
   '--set',
   'objectives.service-recovery=5s',
   '--set',
@@ -19,7 +19,7 @@ for (const [defect, cells] of Object.entries({ sticks: 'ok fails', crashes: 'fai
   void test(`an app that ${defect} fails only its own case`, async (context) => {
     const { map, readLatest } = copyMappedApp(context)
     const output = await expectExit(1, ...map, ...twoCases, '--set', `environment.DEFECT=${defect}`)
-    assert.deepEqual(describeRows(readLatest()), [`refused: fail, ${cells}`, 'slow: pass, ok ok'], output)
+    assert.deepEqual(describeRows(readLatest()), [`reset: fail, ${cells}`, 'slow: pass, ok ok'], output)
     assert.equal(output.includes('recreating world'), defect === 'corrupts', output)
   })
 
@@ -28,7 +28,7 @@ void test('a killed map can be resumed in a new world, but only with the same se
   await runAndInterrupt([...map, ...twoCases], { at: /• Fault: link-degrade/, by: 'SIGKILL' })
   assert.match(await expectExit(3, ...map, ...twoCases, '--rate', '8', '--resume'), /cannot resume .* has changed/)
   assert.match(await expectExit(0, ...map, ...twoCases, '--resume'), /keeping 1 finished case/)
-  assert.deepEqual(describeRows(readLatest()), ['refused: pass, ok ok', 'slow: pass, ok ok'])
+  assert.deepEqual(describeRows(readLatest()), ['reset: pass, ok ok', 'slow: pass, ok ok'])
 })
 
 void test('a stack without any dependency says so', async (context) => {

@@ -8,7 +8,7 @@ void test("the shop's timeouts improve its map, and removing them fails the gate
   const timeouts = ['--set', 'environment.TIMEOUTS=yes', '--recreate', '--yes']
   await expectExit(0, 'up', ...stack)
 
-  const first = await expectExit(0, ...map, ...silent, '--case', 'app-cache-refused,worker-broker-silent', '--save')
+  const first = await expectExit(0, ...map, ...silent, '--case', 'app-cache-reset,worker-broker-silent', '--save')
   assert.deepEqual(
     readLatest()
       .map!.discovery.edges.map(({ caller, callee, port }) => `${caller} ${callee}:${port}`)

@@ -51,7 +51,7 @@ for (const name of ['gitea', 'miniflux'])
     assert.equal(requirements.length, name === 'gitea' ? 0 : 1)
     append(app, 'Dockerfile', snippetFor(app, 'lib/pq', 'old-address').replaceAll(/^/gm, 'ENV '))
     await app.firedrill(1, 'run', ...rate)
-    assert.deepEqual(unpassedCases(app), ['silent', 'new-address'])
+    assert.deepEqual(unpassedCases(app), ['db-silent', 'db-new-address'])
     assert.ok(
       app
         .latestCases()

@@ -11,7 +11,7 @@ test('a map has the same dependencies and cells as on one host', async () => {
   const journal = await drill({ app: 'lab-3', prices: 'lab-3' }, 'map', ...options)
   assert.deepEqual(journal.map!.discovery.edges, [{ caller: 'app', callee: 'prices', protocol: 'tcp', port: 8080 }])
   assert.deepEqual(describeRows(journal), [
-    'refused: pass, ok ok',
+    'reset: pass, ok ok',
     'silent: pass, ok hangs',
     'slow: pass, ok ok',
     'startup: pass, ok ok',

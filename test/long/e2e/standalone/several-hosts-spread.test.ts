@@ -14,6 +14,6 @@ for (const [reconnects, verdict, problems] of [
   test(`the verdict is ${verdict} with RECONNECT=${reconnects}, as on one host`, async () => {
     const selection = ['--case', 'reset', '--set', `environment.RECONNECT=${reconnects}`]
     const journal = await drill(hosts, 'run', 'database-failover', ...options, ...selection)
-    assert.match(describeProblems(journal.cases!.find(({ name }) => name === 'reset')!.journal!), problems)
+    assert.match(describeProblems(journal.cases!.find(({ name }) => name === 'db-reset')!.journal!), problems)
     assert.equal(journal.verdict, verdict)
   })

@@ -1,0 +1,26 @@
+// The time that the built-in cases of a drill or a map will take. Pure.
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import { formatCount } from '#schema/values.ts'
+import { findCase } from './table.ts'
+
+/** The operations of each request that a map's case needs. At a low rate, they determine its duration. */
+const operationsPerCell = 15
+const longDrillMs = 10 * 60_000
+
+function typicalDurationMs({ case: own, method, map, load }: Runbook): number {
+  const downtimeMs = map === undefined ? Number(method[0]?.fault?.['downtime'] ?? 0) : 0
+  const samplingMs = (1000 * operationsPerCell * (map?.discovery.requests.length ?? 0)) / load.rate
+  return Math.max(samplingMs, findCase(own!.kind)!.typicalMs + downtimeMs)
+}
+
+/** Such as `24 cases on 6 dependencies: about 7 min, or more if some fail`. Null unless all are built-in cases. */
+export function describeDuration(cases: readonly Runbook[]): string | null {
+  if (cases.length === 0 || cases.some((runbook) => findCase(runbook.case?.kind) === undefined)) return null
+  const totalMs = cases.reduce((sum, runbook) => sum + typicalDurationMs(runbook), 0)
+  const { size } = new Set(cases.map((runbook) => runbook.case!.services?.join()))
+  let scope = formatCount(cases.length, 'case')
+  if (size > 1) scope += ` on ${size} dependencies`
+  const estimate = `${scope}: about ${Math.ceil(totalMs / 60_000)} min, or more if some fail`
+  if (totalMs < longDrillMs) return estimate
+  return `${estimate}. The most important run first. Select fewer with --service or --case, or interrupt them and continue with --resume`
+}

@@ -1,0 +1,59 @@
+// The parts of a stack to which a built-in case applies, and the names of the resulting cases.
+import { type Discovery, type Ends, formatDependency, usesOf } from '#schema/journal/map.ts'
+import { maxCaseNameLength } from '#schema/runbook/runbook.ts'
+import { targetName } from '#schema/topology/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { listServices } from '#world/registry.ts'
+
+/** A service with all of its callers, or with one of them. */
+export interface Subject {
+  /** The name in the case's name, and for `--service`. */
+  readonly service: string
+  /** Its containers as the target of a fault, such as `worker-1.local,worker-2.local`. */
+  readonly target: string
+  /** The containers of the only caller that is affected, in the same form. */
+  readonly callers?: string | undefined
+  /** Set if a fault of the link must spare the calls in the other direction. */
+  readonly port?: number | undefined
+  readonly isOptional?: boolean
+}
+
+/** The required ones first, and otherwise in the topology's order. */
+export function dependencies(topology: Topology): readonly Subject[] {
+  const subjects = (topology.dependencies ?? []).map(({ service, isOptional }) => {
+    // With its site, a service cannot be mistaken for a region or a role of the same name.
+    const target = targetName(listServices(topology).find((candidate) => candidate.service === service)!)
+    return { service, target, isOptional }
+  })
+  return subjects.toSorted((left, right) => Number(left.isOptional) - Number(right.isOptional))
+}
+
+export function requiredDependencies(topology: Topology): readonly Subject[] {
+  return dependencies(topology).filter(({ isOptional }) => !isOptional)
+}
+
+/** Those that most requests use come first. */
+export function edges(discovery: Discovery): readonly Ends[] {
+  const pairs = new Map(discovery.edges.map((edge) => [formatDependency(edge), edge]))
+  return [...pairs.keys()]
+    .toSorted()
+    .map((key) => ({ caller: pairs.get(key)!.caller, callee: pairs.get(key)!.callee }))
+    .toSorted((left, right) => usesOf(discovery, right).length - usesOf(discovery, left).length)
+}
+
+export function replicatedServices({ services }: Discovery): readonly Ends[] {
+  return services.flatMap(({ name, replicas }) => (replicas.length > 1 ? { caller: null, callee: name } : []))
+}
+
+/** Such as `app-db-reset`. Names can collide, as those of `a -> b-c` and `a-b -> c` do. */
+export function uniqueCaseName(services: readonly string[], kind: string, taken: readonly { name: string }[]): string {
+  const words = services
+    .join(' ')
+    .toLowerCase()
+    .match(/[a-z0-9]+/g) ?? ['service']
+  for (let count = 1; ; count += 1) {
+    const suffix = count === 1 ? `-${kind}` : `-${count}-${kind}`
+    const name = words.join('-').slice(0, maxCaseNameLength - suffix.length) + suffix
+    if (!taken.some((other) => other.name === name)) return name
+  }
+}

@@ -1,0 +1,137 @@
+// The built-in cases of an app. `run`, `map` and `gameday` differ only in which they select. See "Adding a case" in HACKING.md.
+import type { FaultSettings } from '#schema/faults/faults.ts'
+import type { FailoverMode } from '#schema/faults/database-failover.ts'
+import { type Discovery, type Ends, type MapFault, slowRoundTripMs } from '#schema/journal/map.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { dependencies, edges, replicatedServices, requiredDependencies, type Subject } from './subjects.ts'
+
+/** In the syntax of a runbook file. The first step injects the case's fault. */
+export type CaseSteps = readonly [{ readonly fault: FaultSettings; readonly optional?: true }, ...object[]]
+
+interface CaseBase {
+  /** One sentence, for menus and the reference. */
+  readonly summary: string
+  /** The subjects for which `run` selects it, the most important first. */
+  readonly inRun?: (topology: Topology) => readonly Subject[]
+  /** Set if a game day offers its fault, for the subjects of `run` and for any link that the fault accepts. */
+  readonly isInGameDay?: true
+  readonly steps: (subject: Subject) => CaseSteps
+  /** For an app that recovers at once, without a fixed downtime, as measured on two cores. */
+  readonly typicalMs: number
+}
+
+interface MappedCase extends CaseBase {
+  readonly name: MapFault
+  /** The subjects for which `map` selects it, the most important first. */
+  readonly inMap: (discovery: Discovery) => readonly Ends[]
+}
+
+export type Case = MappedCase | (CaseBase & { readonly name: string; readonly inMap?: undefined })
+
+/** The parameters that the steps use. A runbook with `cases: built-in` declares them. */
+export const caseParameters = ['downtime', 'long-downtime']
+
+/** A map ends this hold once its cells are measured, so the duration is only an upper bound. */
+const holdForCells = { hold: '2m' }
+const holdForRecovery = { hold: '20s', until: 'recovered' }
+
+/** Holds a fault until the requests under it are measured. */
+function heldFault(id: string, fault: FaultSettings): CaseSteps {
+  return [{ fault: { id, ...fault, 'wait-out': true } }, holdForCells, { heal: id }]
+}
+
+/** An optional dependency is judged while it is down, and needs no recovery. */
+function failover(id: string, mode: FailoverMode, { target, isOptional }: Subject, downtime = 'downtime'): CaseSteps {
+  const fault = { id, kind: 'database-failover', target, mode, downtime: `\${${downtime}}` }
+  return [{ fault }, isOptional ? { heal: id } : holdForRecovery]
+}
+
+/** The case is skipped where the stack does not support its fault. */
+function ifSupported([first, ...others]: CaseSteps): CaseSteps {
+  return [{ ...first, optional: true }, ...others]
+}
+
+const refusal = ({ callers, target }: Subject) => ({ kind: 'connection-refused', target: `${callers} -> ${target}` })
+
+/** The most important first: a drill runs one case for all of its subjects before the next. */
+export const caseTable: readonly Case[] = [
+  {
+    name: 'reset',
+    summary: 'The dependency closes its connections and refuses new ones, as a stopped server does',
+    inRun: dependencies,
+    inMap: edges,
+    isInGameDay: true,
+    steps: (subject) => (subject.callers ? heldFault('reset', refusal(subject)) : failover('reset', 'reset', subject)),
+    typicalMs: 18_000,
+  },
+  {
+    name: 'silent',
+    summary: 'The dependency stops answering, as a lost host does, and its old connections stay dead',
+    inRun: dependencies,
+    inMap: edges,
+    isInGameDay: true,
+    steps(subject) {
+      const { callers, target, port } = subject
+      if (callers === undefined) return failover('silent', 'silent', subject)
+      return heldFault('silent', { kind: 'partition', target: `${callers}|${target}`, buffer: true, port })
+    },
+    typicalMs: 21_000,
+  },
+  {
+    name: 'read-only',
+    summary: 'The database is demoted, and the open connections lead to a standby',
+    inRun: requiredDependencies,
+    isInGameDay: true,
+    steps: (subject) => ifSupported(failover('read-only', 'read-only', subject)),
+    typicalMs: 22_000,
+  },
+  {
+    name: 'new-address',
+    summary: 'The dependency returns at another address, and the old one stays silent',
+    inRun: requiredDependencies,
+    isInGameDay: true,
+    steps: (subject) => ifSupported(failover('new-address', 'new-address', subject)),
+    typicalMs: 22_000,
+  },
+  // The other cases are short, so that timeouts and DNS caches do not expire.
+  {
+    name: 'long-outage',
+    summary: "A reset that lasts as long as a provider's failover",
+    inRun: requiredDependencies,
+    steps: (subject) => failover('long-outage', 'reset', subject, 'long-downtime'),
+    typicalMs: 22_000,
+  },
+  {
+    name: 'slow',
+    summary: `Each round trip to the dependency takes ${slowRoundTripMs} ms longer`,
+    inMap: edges,
+    isInGameDay: true,
+    steps: ({ callers, target, port }) =>
+      heldFault('slow', {
+        kind: 'link-degrade',
+        target: `${callers} <-> ${target}`,
+        delay: `${slowRoundTripMs / 2}ms`,
+        port,
+      }),
+    typicalMs: 14_000,
+  },
+  {
+    name: 'startup',
+    summary: 'The caller starts while its dependency refuses connections',
+    inMap: edges,
+    steps: (subject) => heldFault('startup', { ...refusal(subject), 'restart-caller': true }),
+    typicalMs: 19_000,
+  },
+  {
+    name: 'rolling-restart',
+    summary: "A service's replicas get their stop signal, one at a time",
+    inMap: replicatedServices,
+    steps: ({ target }) => [
+      { fault: { id: 'rolling-restart', kind: 'rolling-restart', target, 'wait-out': true } },
+      { heal: 'rolling-restart' },
+    ],
+    typicalMs: 35_000,
+  },
+]
+
+export const findCase = (kind: string | undefined): Case | undefined => caseTable.find(({ name }) => name === kind)
