@@ -109,10 +109,10 @@ test('the drill has the worst verdict of its cases, and the metrics of the worst
     const journal = journalShape.parse(journalOfCases('drill', cases))
     return [journal.verdict, journal.exitCode, journal.case]
   }
-  assert.deepEqual(outcomeOf(passed, skipped, slow), ['pass', 0, 'new-address'])
-  assert.deepEqual(outcomeOf(passed, crashed, slow), ['fail', 1, 'silent'])
-  assert.deepEqual(outcomeOf(passed, unstarted), ['unknown', 2, 'reset'])
-  assert.match(resultOf(journalOfCases('drill', [passed, crashed]), 'app-recovery').reason, /^silent: .* exited; /)
+  assert.deepEqual(outcomeOf(passed, skipped, slow), ['pass', 0, 'db-new-address'])
+  assert.deepEqual(outcomeOf(passed, crashed, slow), ['fail', 1, 'db-silent'])
+  assert.deepEqual(outcomeOf(passed, unstarted), ['unknown', 2, 'db-reset'])
+  assert.match(resultOf(journalOfCases('drill', [passed, crashed]), 'app-recovery').reason, /^db-silent: .* exited; /)
 })
 
 test('each case is a JUnit test case and a row of the report, and neither quotes a log', () => {
@@ -121,7 +121,7 @@ test('each case is a JUnit test case and a row of the report, and neither quotes
   assert.match(junit, /name="reset" time="[\d.]+"\/>.*name="silent"[^>]*><failure message="app-recovery: .*exited/s)
   assert.match(junit, /name="read-only"><skipped .*name="new-address"><error message="not run: the world/s)
   assert.match(markdown, /\| reset \| ✅ pass .*\| silent \| ❌ fail .*\| read-only \| not tested .*it needs a write/s)
-  assert.match(markdown, /\*\*silent: Why/)
+  assert.match(markdown, /\*\*db-silent: Why/)
   assert.doesNotMatch(junit + markdown, /ECONNRESET/)
 })
 
