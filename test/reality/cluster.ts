@@ -1,4 +1,4 @@
-// Two hosts with asynchronous replication, and a gateway that serves the name `db` and a virtual address.
+// Two hosts with asynchronous replication, and a gateway that serves the names `db` and `redis`, and a virtual address.
 import assert from 'node:assert/strict'
 import { type ImageName, type Rig, type RigContainer, type StartedRigContainer } from '#test/rigs/rig.ts'
 import { buildImage } from './images.ts'
@@ -28,6 +28,12 @@ async function waitFor(container: StartedRigContainer, script: string): Promise<
     throw new Error(`A server did not start: ${await container.log()}`, { cause: error })
   }
 }
+
+/** A lost host. ARP still succeeds, as in a cloud network. */
+export const dropAllPackets = `table ip lost {
+  chain inbound { type filter hook input priority 0; policy drop; }
+  chain outbound { type filter hook output priority 0; policy drop; }
+}`
 
 /** Docker assigns the apps' addresses from the start of the network. */
 const lastOctets = { gateway: 200, first: 201, second: 202 }
@@ -63,7 +69,7 @@ export async function startCluster(rig: Rig, databases: readonly DatabaseName[],
       chain outbound { type nat hook postrouting priority 100; tcp dport { ${ports} } masquerade; }
     }`
     if (endpoint === 'nat') await shell(gateway.machine, 'nft "$1"', rules)
-    else await shell(gateway.machine, 'echo "$1 db" >/names; kill -HUP $(</run/dnsmasq.pid)', primary.address)
+    else await shell(gateway.machine, 'echo "$1 db redis" >/names; kill -HUP $(</run/dnsmasq.pid)', primary.address)
   }
 
   async function startPair(name: DatabaseName): Promise<void> {
@@ -90,7 +96,7 @@ export async function startCluster(rig: Rig, databases: readonly DatabaseName[],
 
   // RDS and Aurora publish a TTL of 5 s.
   const dnsmasq = 'dnsmasq --no-resolv --no-hosts --addn-hosts=/names --local=/#/ --local-ttl=5'
-  await shell(gateway.machine, `echo "$1 db" >/names; ${dnsmasq}`, gateway.address)
+  await shell(gateway.machine, `echo "$1 db redis" >/names; ${dnsmasq}`, gateway.address)
   await redirect()
   await Promise.all(databases.map(startPair))
 
@@ -104,13 +110,8 @@ export async function startCluster(rig: Rig, databases: readonly DatabaseName[],
       await Promise.all([...primary.servers.values()].map((server) => server.kill()))
     },
 
-    /** ARP still succeeds, as in a cloud network. */
     async disconnectHost(): Promise<void> {
-      const rules = `table ip lost {
-        chain inbound { type filter hook input priority 0; policy drop; }
-        chain outbound { type filter hook output priority 0; policy drop; }
-      }`
-      await shell(primary.machine, 'nft "$1"', rules)
+      await shell(primary.machine, 'nft "$1"', dropAllPackets)
     },
 
     demote: (): Promise<void> => runOn(primary, 'demote'),

@@ -3,14 +3,13 @@ import { type Journal, journal } from '#schema/journal/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
-/** Runs one case of `database-failover` in a world of its own. */
-export async function emulate(name: string, topology: string, settings: readonly string[]): Promise<Journal> {
+/** Runs one case in a world of its own. */
+export async function emulate(name: string, topology: string, settings: readonly string[], command: 'run' | 'map' = 'run'): Promise<Journal> {
   const world = testWorldName('failover')
   const options = ['--topology', topology, '--case', name, '--world', world, '--no-dashboard', '--json']
   try {
     const { stdout, stderr } = await firedrill(
-      'run',
-      'database-failover',
+      ...(command === 'run' ? ['run', 'database-failover'] : ['map']),
       ...options,
       ...settings.map((text) => `--set=${text}`),
     )

@@ -1,7 +1,8 @@
-// The real counterpart of each case of `database-failover`.
+// The real events: failovers of a replicated database, and events that affect one service of any stack.
 import type { Answer, Cluster, Endpoint } from './cluster.ts'
+import type { Project } from './project.ts'
 
-export interface RealEvent {
+export interface Failover {
   /** One sentence for docs/clients.md. */
   readonly summary: string
   readonly endpoint: Endpoint
@@ -16,7 +17,7 @@ export interface RealEvent {
 
 const promotion = { repair: (cluster: Cluster) => cluster.promote(), downtimeMs: 5000 }
 
-const reset: RealEvent = {
+const reset: Failover = {
   ...promotion,
   summary: 'The primary is killed, and a virtual address moves to the promoted replica.',
   endpoint: 'nat',
@@ -24,7 +25,7 @@ const reset: RealEvent = {
   answer: 'refused',
 }
 
-const silent: RealEvent = {
+const silent: Failover = {
   ...promotion,
   summary: "The primary's host drops off the network, and a virtual address moves, as in a Kubernetes Service.",
   endpoint: 'nat',
@@ -48,4 +49,58 @@ export const events = {
     summary: 'The primary is killed, and the address moves after 30 s instead of 5 s.',
     downtimeMs: 30_000,
   },
-} satisfies Record<string, RealEvent>
+} satisfies Record<string, Failover>
+
+export interface ServiceEvent {
+  readonly fail: (project: Project, target: string) => Promise<unknown>
+  readonly downtimeMs: number
+  readonly repair?: (project: Project, target: string) => Promise<unknown>
+  /** Set if requests must succeed during the downtime too. */
+  readonly mustKeepServing?: true
+}
+
+const crash: ServiceEvent = {
+  fail: (project, target) => project.each(target, 'kill'),
+  downtimeMs: 3000,
+  repair: (project, target) => project.each(target, 'start'),
+}
+
+/** As with a Deployment, the replacement has another address. */
+const lostHost: ServiceEvent = {
+  fail: (project, target) => project.disconnectHost(target),
+  downtimeMs: 5000,
+  repair: (project, target) => project.replace(target),
+}
+
+export const serviceEvents = {
+  crash,
+  lostHost,
+  lostOptionalHost: { ...lostHost, downtimeMs: 10_000, mustKeepServing: true },
+  /** Its kernel still accepts connections. */
+  frozenServer: {
+    fail: (project, target) => project.each(target, 'pause'),
+    downtimeMs: 10_000,
+    repair: (project, target) => project.each(target, 'unpause'),
+    mustKeepServing: true,
+  },
+  /** The app restarts while the target is stopped. */
+  lateDependency: {
+    ...crash,
+    async fail(project, target) {
+      await project.each(target, 'stop')
+      await project.each(project.entryService, 'restart')
+    },
+    downtimeMs: 15_000,
+  },
+  /** For 10 s, Redis answers only once in 80 ms, as it does when another client sends slow commands. */
+  slowRedis: {
+    fail: (project, target) => project.shell(target, 'redis-cli -e -r 125 client pause 80'),
+    downtimeMs: 0,
+    mustKeepServing: true,
+  },
+  rollingRestart: {
+    fail: (project, target) => project.restartInTurn(target),
+    downtimeMs: 0,
+    mustKeepServing: true,
+  },
+} satisfies Record<string, ServiceEvent>

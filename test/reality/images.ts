@@ -13,6 +13,7 @@ export async function buildImage(
   name: string,
   folder: string,
   buildArguments: readonly string[] = [],
+  dockerfile = resolve(checkout, folder, 'Dockerfile'),
 ): Promise<ImageName> {
   parents ??= buildImages(await connectEngine(hostConfig(), printNotice), hostConfig(), [
     'downloader',
@@ -26,6 +27,7 @@ export async function buildImage(
     'build',
     '--network=host',
     `--tag=firedrill-test-${name}`,
+    `--file=${dockerfile}`,
     ...options,
     resolve(checkout, folder),
   ])

@@ -31,5 +31,15 @@ const examples: readonly (readonly [string, Partial<Observation>, Outcome])[] = 
 
 for (const [title, change, expected] of examples)
   void test(`the outcome of ${title} is ${expected}`, () => {
-    assert.equal(classify({ ...sound, ...change }).outcome, expected)
+    assert.equal(classify({ ...sound, ...change }, { isAsynchronous: true }).outcome, expected)
   })
+
+void test('without replication, the last write before the failure counts as lost', () => {
+  assert.equal(classify({ ...sound, calls: write(4900), rows: [] }, {}).outcome, 'lost')
+})
+
+void test('an error during the downtime counts only if the app must keep serving', () => {
+  const observation = { ...sound, calls: write(6000, { isOk: false }) }
+  assert.equal(classify(observation, {}).outcome, 'pass')
+  assert.equal(classify(observation, { mustKeepServing: true }).outcome, 'interrupted')
+})

@@ -1,5 +1,5 @@
 // Classifies what an app's callers saw. It is the control for firedrill's rules, and must share no code with them.
-export type Outcome = 'pass' | 'crash' | 'lost' | 'down' | 'hung' | 'duplicates'
+export type Outcome = 'pass' | 'crash' | 'lost' | 'down' | 'hung' | 'duplicates' | 'interrupted'
 
 export interface Call {
   /** The key that it wrote, or null for a read. */
@@ -12,14 +12,22 @@ export interface Call {
 
 export interface Observation {
   readonly calls: readonly Call[]
-  /** The keys in the final primary. */
+  /** The keys that are stored at the end, or whose jobs are done. */
   readonly rows: readonly string[]
   readonly hasExited: boolean
-  /** The old primary failed between these two times. */
+  /** The failure began between these two times. */
   readonly failingMs: number
   readonly failedMs: number
-  /** From this time, a new connection reaches a primary. */
+  /** From this time, a new connection reaches a working server. */
   readonly backMs: number
+}
+
+/** The ways in which events differ in what they demand of an app. */
+export interface Promises {
+  /** Set if the last writes before the failure may be lost. */
+  readonly isAsynchronous?: boolean
+  /** Set if requests must succeed during the downtime too. */
+  readonly mustKeepServing?: boolean | undefined
 }
 
 export interface Finding {
@@ -35,14 +43,14 @@ const replicationLagMs = 1000
 
 export const isServed = ({ isOk, sentMs, answeredMs }: Call): boolean => isOk && answeredMs - sentMs <= timeoutMs
 
-export function classify({ calls, rows, hasExited, failingMs, failedMs, backMs }: Observation): Finding {
+export function classify({ calls, rows, hasExited, failingMs, failedMs, backMs }: Observation, { isAsynchronous = false, mustKeepServing = false }: Promises): Finding {
   const dueMs = backMs + recoveryLimitMs
   const stored = Map.groupBy(rows, (key) => key)
   const writes = calls.flatMap((call) =>
     call.key === null ? [] : { ...call, copies: stored.get(call.key)?.length ?? 0 },
   )
   const isAtFailure = ({ answeredMs }: Call): boolean =>
-    answeredMs > failingMs - replicationLagMs && answeredMs <= failedMs
+    isAsynchronous && answeredMs > failingMs - replicationLagMs && answeredMs <= failedMs
   const unserved = calls.filter((call) => !isServed(call))
   // The worst outcome comes first.
   const counts: readonly (readonly [Outcome, number])[] = [
@@ -51,6 +59,7 @@ export function classify({ calls, rows, hasExited, failingMs, failedMs, backMs }
     ['down', unserved.filter(({ sentMs }) => sentMs > dueMs).length],
     ['hung', unserved.filter(({ sentMs, answeredMs }) => sentMs <= dueMs && answeredMs > dueMs + timeoutMs).length],
     ['duplicates', writes.filter(({ copies }) => copies > 1).length],
+    ['interrupted', unserved.filter(({ answeredMs }) => mustKeepServing && answeredMs > failingMs).length],
   ]
   const found = counts.filter(([, count]) => count > 0)
   const lastedMs = (failed: readonly Call[]): number => Math.max(0, ...failed.map(({ sentMs }) => sentMs - backMs))

@@ -1,0 +1,5 @@
+// See "Real events" in HACKING.md.
+import { comparePair } from '#test/reality/compare-pair.ts'
+import { failoverPairs } from '#test/reality/pairs.ts'
+
+for (const pair of failoverPairs) comparePair(pair)
