@@ -4,7 +4,12 @@ import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
 /** Runs one case in a world of its own. */
-export async function emulate(name: string, topology: string, settings: readonly string[], command: 'run' | 'map' = 'run'): Promise<Journal> {
+export async function emulate(
+  name: string,
+  topology: string,
+  settings: readonly string[],
+  command: 'run' | 'map' = 'run',
+): Promise<Journal> {
   const world = testWorldName('failover')
   const options = ['--topology', topology, '--case', name, '--world', world, '--no-dashboard', '--json']
   try {

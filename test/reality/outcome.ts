@@ -43,7 +43,10 @@ const replicationLagMs = 1000
 
 export const isServed = ({ isOk, sentMs, answeredMs }: Call): boolean => isOk && answeredMs - sentMs <= timeoutMs
 
-export function classify({ calls, rows, hasExited, failingMs, failedMs, backMs }: Observation, { isAsynchronous = false, mustKeepServing = false }: Promises): Finding {
+export function classify(
+  { calls, rows, hasExited, failingMs, failedMs, backMs }: Observation,
+  { isAsynchronous = false, mustKeepServing = false }: Promises,
+): Finding {
   const dueMs = backMs + recoveryLimitMs
   const stored = Map.groupBy(rows, (key) => key)
   const writes = calls.flatMap((call) =>

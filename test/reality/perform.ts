@@ -75,8 +75,8 @@ export async function performOnStack(
     name,
     address: async () => project.address,
     readRows: async () => (rows === undefined ? [] : (await project.shell(...rows)).split('\n')),
-    hasExited: project.hasExited,
-    log: project.log,
+    hasExited: () => project.hasExited(),
+    log: () => project.log(),
   }
   const sequence = {
     mustKeepServing: event.mustKeepServing,

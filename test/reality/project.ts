@@ -33,8 +33,8 @@ export interface ComposeModel {
 /** As `minReadySeconds` of a Deployment. nginx avoids a replica for 10 s after a failure. */
 const minReadyMs = 15_000
 
-async function run(argv: readonly string[], variables: Variables = {}): Promise<string> {
-  const { exitCode, stdout, stderr } = await runProcess([...argv], { environment: { ...process.env, ...variables } })
+async function run(argv: readonly [string, ...string[]], variables: Variables = {}): Promise<string> {
+  const { exitCode, stdout, stderr } = await runProcess(argv, { environment: { ...process.env, ...variables } })
   assert.equal(exitCode, 0, `${argv.join(' ')} failed: ${stderr}`)
   return stdout.trim()
 }
@@ -43,7 +43,7 @@ const docker = (...argv: readonly string[]): Promise<string> => run(['docker', .
 const findCompose = async () => (await ensureCompose(hostConfig(), printNotice)).command
 
 export async function readModel(files: readonly string[], variables: Variables): Promise<ComposeModel> {
-  const argv = [...(await findCompose()), ...files.flatMap((file) => ['-f', file]), 'config']
+  const argv = [...(await findCompose()), ...files.flatMap((file) => ['-f', file]), 'config'] as const
   return parse(await run(argv, { ...variables, DB_PASSWORD: password })) as ComposeModel
 }
 
@@ -77,7 +77,7 @@ export async function startProject(rig: Rig, model: ComposeModel, entry: string)
   const networks = { default: { name: network, external: true } }
   // Compose 1.29 reads YAML 1.1, in which an unquoted `no` is a boolean.
   await writeFile(file, stringify({ ...model, name: undefined, services, networks }, { version: '1.1' }))
-  const program = [...(await findCompose()), '-p', rig.name, '-f', file]
+  const program = [...(await findCompose()), '-p', rig.name, '-f', file] as const
   const compose = (...argv: readonly string[]): Promise<string> => run([...program, ...argv])
   resources.defer(async () => void (await compose('down', '--volumes', '--timeout', '0')))
   await compose('up', '--detach')
@@ -90,7 +90,15 @@ export async function startProject(rig: Rig, model: ComposeModel, entry: string)
   /** Runs in the service's network namespace. Its own image may lack the program and the capability. */
   async function nft(service: string, rules: string): Promise<void> {
     for (const container of await containersOf(service))
-      await docker('run', '--rm', '--cap-add=NET_ADMIN', `--network=container:${container}`, `firedrill-${hostImage}`, 'nft', rules)
+      await docker(
+        'run',
+        '--rm',
+        '--cap-add=NET_ADMIN',
+        `--network=container:${container}`,
+        `firedrill-${hostImage}`,
+        'nft',
+        rules,
+      )
   }
 
   const started = resources.move()
