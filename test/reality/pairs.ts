@@ -66,7 +66,7 @@ export const failoverPairs: readonly FailoverPair[] = [
   },
   {
     title: 'queries without a timeout',
-    cases: { run: 'db-silent' },
+    cases: { run: 'db-silent', map: 'app-db-silent' },
     ...pitfall('node-postgres-silent'),
     event: events.silent,
     workload: postgresNotes,

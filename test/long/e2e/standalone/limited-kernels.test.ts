@@ -51,7 +51,7 @@ test('without CONFIG_INET_DIAG_DESTROY, a reset still reaches idle connections',
 
 test('connections that survive a reset withhold the PASS of a map', async () => {
   await limitPods(withoutForgedSegments)
-  const result = await drill('map', '--case', 'app-db-refused')
+  const result = await drill('map', '--case', 'app-db-reset')
   assert.notEqual(result.verdict, 'pass')
   assert.match(resultOf(result, 'faults-active').reason, /not tested: idle connections/)
 })
