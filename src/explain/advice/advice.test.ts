@@ -154,7 +154,7 @@ test('an unknown library gets the general remedy, and the same result', async ()
 })
 
 test('an ambiguous library is not stated as a fact', async () => {
-  const journal = await drill(hangs, 'pypi/acme', 'golang/github.com/lib/pq')
+  const journal = await drill(hangs, 'pypi/acme', 'process/python3', 'golang/github.com/lib/pq')
   assert.equal(textOf(journal).match(/if used directly/g)?.length, 2)
 })
 

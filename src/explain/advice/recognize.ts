@@ -20,11 +20,30 @@ export function includesPackage(installed: readonly string[], wanted: string): b
   return installed.some((name) => normalize(name).startsWith(normalize(wanted)))
 }
 
+/** By the kind of its packages, the lines of a listing that show a running program in a language. */
+const runtimes: Readonly<Record<string, RegExp>> = {
+  npm: /^(process\/(node|nodejs|bun|deno)|native\/libnode)$/,
+  pypi: /^(process\/(python|pypy)[\d.]*|native\/libpython\d*)$/,
+  gem: /^(process\/j?ruby[\d.]*|native\/libruby)$/,
+  maven: /^native\/libjvm$/,
+  nuget: /^native\/libcoreclr$/,
+  php: /^(process|native)\/(lib)?php/,
+  golang: /^golang\//,
+}
+
+/** An image may contain several languages. If none is running, as between two crashes, any may be the service's. */
+function withoutIdleLanguages(lines: readonly string[]): readonly string[] {
+  const kinds = Object.keys(runtimes)
+  const idle = kinds.filter((kind) => !lines.some((line) => runtimes[kind]!.test(line)))
+  return idle.length === kinds.length ? lines : lines.filter((line) => !idle.includes(line.split('/')[0]!))
+}
+
 /** @param listing the output of `firedrill-packages` */
 export function findPackages(libraries: ClientLibraries, listing: string): InstalledPackages {
-  const installed = listing.split('\n').map((line) => line.split(' '))
+  const installed = withoutIdleLanguages(listing.split('\n')).map((line) => line.split(' '))
   const wanted = Object.values(libraries).flatMap(({ recognize, remedies }) => [
     ...recognize.packages,
+    ...recognize.processes.map((name) => `process/${name}`),
     ...remedies.flatMap(({ since }) => Object.keys(since)),
   ])
   const packages: string[] = []
@@ -43,9 +62,10 @@ export function prefer<Item>(candidates: readonly Item[], condition: (candidate:
   return candidates.some(condition) ? candidates.filter(condition) : candidates
 }
 
-/** An attribute or an error shows that a library is used, and a package only that it is installed. */
+/** An attribute, an error or a process shows that a library is used, and a package only that it is installed. */
 export function showsUse(signs: Signs, { recognize }: ClientLibrary): boolean {
-  return matches(recognize.attributes, signs.attributes) || matches(recognize.errors, signs.errors)
+  const isRunning = recognize.processes.some((name) => signs.packages.includes(`process/${name}`))
+  return isRunning || matches(recognize.attributes, signs.attributes) || matches(recognize.errors, signs.errors)
 }
 
 /**

@@ -34,14 +34,22 @@ function explainTimeouts(remedy: Remedy, goal: TimeoutGoal): string {
 }
 
 export function instructionsOf(remedy: Remedy, goal: TimeoutGoal = defaultLimitMs): Instructions {
-  const { cures, where, snippet, server, costs, docs, tested } = remedy
+  const { cures, limitation, where, snippet, server, costs, docs, tested } = remedy
   const timeouts = timeoutsOf(remedy, goal)
   const fill = (text: string): string =>
     text.replaceAll(placeholder, (_, name: string, inMs?: string) => String(timeouts[name]! * (inMs ? 1000 : 1)))
   const notes = costs.map(fill)
   if (Object.keys(timeouts).length > 0) notes.push(explainTimeouts(remedy, goal))
   if (cures.some((symptom) => ['hung', 'blocking', 'duplicates'].includes(symptom))) notes.push(retryWarning)
-  return { where, snippet: fill(snippet), server: server === undefined ? null : fill(server), notes, docs, tested }
+  const filled = {
+    where,
+    snippet: fill(snippet),
+    server: server === undefined ? null : fill(server),
+    notes,
+    docs,
+    tested,
+  }
+  return limitation === undefined ? filled : { limitation, ...filled }
 }
 
 export const compareVersions = new Intl.Collator('en', { numeric: true }).compare

@@ -7,6 +7,7 @@ import { edgesOf } from '#judge/measure/services/dependencies.ts'
 import { clientsBehindError, findAffectedServices } from '#judge/measure/services/services.ts'
 import { hasBacklog } from '#judge/measure/services/backlog.ts'
 import type { Symptom } from '#schema/journal/client-library.ts'
+import { blamesOf } from '#schema/journal/diagnosis.ts'
 import { heldIn, type HeldState } from '#schema/record/connections.ts'
 import type { FailoverMode } from '#schema/faults/database-failover.ts'
 import type { FaultRecord, Journal } from '#schema/journal/journal.ts'
@@ -96,6 +97,11 @@ function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultR
   const failed = findAffectedServices(record, { isServing }).filter(({ state }) => state === 'failed')
   return failed.flatMap((affected): readonly Finding[] => {
     const { name, hasEnded: hasRecovered = false } = affected
+    // A worker has nothing to do while its jobs are lost before they reach it.
+    const isStarved = blamesOf(journal).some(
+      ({ symptom, services }) => symptom === 'unconfirmed' && !services.includes(name),
+    )
+    if (isStarved && affected.error === undefined && !affected.keepsExiting) return []
     // No setting of a pool makes a subscription again.
     if (affected.lostSubscriptions.length > 0 && affected.error === undefined) return []
     if (!callers.includes(name))
@@ -112,7 +118,9 @@ function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecor
   if (hasFailed(journal, 'service-recovery'))
     for (const finding of findFailedServices(record, journal, fault))
       if (!findings.some(({ service }) => service === finding.service)) findings.push(finding)
-  if (hasFailed(journal, 'no-duplicate-rows'))
+  // The diagnosis may show that a worker made the duplicates.
+  const isRepeatedJob = blamesOf(journal).some(({ symptom }) => symptom === 'repeated' || symptom === 'two-leaders')
+  if (hasFailed(journal, 'no-duplicate-rows') && !isRepeatedJob)
     for (const service of requestHandlers(record, store)) findings.push({ service, symptoms: ['duplicates'] })
   return [...Map.groupBy(findings, ({ service }) => service)].map(([service, own]) => ({
     service,
@@ -126,7 +134,7 @@ function findHungClients(record: DrillRecord, journal: Journal, fault: FaultReco
   return hung.map(({ service, store }) => ({ service, store, symptoms: ['hung'] }))
 }
 
-/** The name of a store's database, such as `redis`. A map also reaches stores that the topology does not list. */
+/** The name of a store's database, such as `redis`; undefined for another service. A map also reaches stores that the topology does not list. */
 export function productOf({ runbook, evidence }: DrillRecord, store: string): string | undefined {
   const product = runbook.topology.dependencies?.find(({ service }) => service === store)?.product
   if (product !== undefined) return nameOf(databaseOf(product))
@@ -145,7 +153,23 @@ function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly
   return symptoms.length === 0 ? [] : [{ service: replicas[0]!, store: row.callee, symptoms }]
 }
 
+/** The library of any store that a service uses may be the one that handles its jobs. */
+function findBlamedClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {
+  const edges = edgesOf(record.evidence.traffic ?? []).filter(({ callee }) => productOf(record, callee) !== undefined)
+  return blamesOf(journal).flatMap(({ symptom, services, store }) =>
+    services.flatMap((service) => {
+      const stores =
+        store === undefined ? edges.flatMap(({ caller, callee }) => (caller === service ? callee : [])) : [store]
+      return [...new Set(stores)].map((name) => ({ service, store: name, symptoms: [symptom] }))
+    }),
+  )
+}
+
 export function findFailedClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {
+  return [...findBlamedClients(record, journal), ...findUnrecoveredClients(record, journal)]
+}
+
+function findUnrecoveredClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {
   if (journal.mapRow) return findInMap(record, journal, journal.mapRow)
   return record.faults.flatMap((fault) =>
     (fault.mode === undefined ? findHungClients : findInFailover)(record, journal, fault),

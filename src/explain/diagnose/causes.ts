@@ -1,6 +1,6 @@
 // Observations that explain an outage or a loss, but have no duration.
 import { findLateErrors } from '#judge/measure/app-recoveries.ts'
-import { isErrorLine } from '#judge/measure/services/error-lines.ts'
+import { isErrorLine, isStackFrame } from '#judge/measure/services/error-lines.ts'
 import type { AckedWrite } from '#judge/measure/history/operations.ts'
 import type { Diagnosis, DiagnosisTopic } from '#schema/journal/diagnosis.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
@@ -13,6 +13,7 @@ import type { FaultRecord } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook/runbook.ts'
 import { connectionsOf } from '#judge/measure/services/pools.ts'
+import { asCauses, explainLoss } from './damage.ts'
 import { evidenceOf, findMatches, type Line } from './logs.ts'
 import { linesFor, type Outage, pollLagMs, relevantLines } from './outage.ts'
 
@@ -27,7 +28,7 @@ const slowReturnMs = 10_000
 /** A request that was sent, and that the client or a proxy gave up waiting for. */
 const unanswered = /^(?!not sent).*(timed? ?out|deadline exceeded|status 504)/i
 
-const isError = ({ isNew, raw }: Line): boolean => isNew && isErrorLine(raw)
+const isError = ({ isNew, raw }: Line): boolean => isNew && isErrorLine(raw) && !isStackFrame(raw)
 const observed = (summary: string): Causes => [{ summary, evidence: null, setting: null }]
 
 const about = (topic: DiagnosisTopic, causes: Causes): Diagnosis['causes'] =>
@@ -237,7 +238,8 @@ function appExits({ context, incident }: Outage, failover: FaultRecord): Causes 
   const [exit] = exitsDuring(context.record, failover)
   if (exit === undefined) return []
   const { container: service, exitCode, lastLines, atNs } = exit
-  const text = lastLines.findLast((line) => /(error|exception|panic)(:|$)/i.test(line)) ?? lastLines.at(-1)
+  const messages = lastLines.filter((line) => !isStackFrame(line))
+  const text = messages.findLast((line) => /(error|exception|panic)(:|$)/i.test(line)) ?? messages.at(-1)
   const evidence = text === undefined ? null : { atMs: sinceMs(incident.cause.t0Ns, atNs), service, text }
   return [{ summary: `The app exited with code ${exitCode ?? 'unknown'}`, evidence, setting: null }]
 }
@@ -301,11 +303,13 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
     return [
       ...about('outage', specific.length > 0 ? specific : failingApp(outage)),
       ...about('loss', lostWrites(outage, lost)),
+      ...asCauses('loss', explainLoss(outage, lost)),
     ]
   }
   const generic = known.length > 0 || hasRestore(outage) ? [] : genericCauses(outage, failures)
   return [
     ...about('loss', [...rivalries.flatMap(({ summary }) => observed(summary)), ...lostWrites(outage, otherLost)]),
+    ...asCauses('loss', explainLoss(outage, otherLost)),
     ...about('outage', [...known, ...generic]),
     ...about('return', slowReturns(outage)),
   ]

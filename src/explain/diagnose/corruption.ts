@@ -40,13 +40,6 @@ function duplicateRows(outage: Outage, service: string): readonly string[] {
   return [wereInterrupted ? `${summary}, which suggests a retry after the reply to a commit was lost` : summary]
 }
 
-function repeatedEffects(outage: Outage): readonly string[] {
-  const writes = ownWrites(outage, outage.context.effects?.repeated ?? [])
-  if (writes.length === 0) return []
-  const cause = outage.failover?.commitsInDoubt ? 'a retry after the reply to a commit was lost' : 'a redelivery'
-  return [`The background work of ${formatCount(writes.length, 'write')} was repeated, which suggests ${cause}`]
-}
-
 function wrongValues(outage: Outage, service: string): readonly string[] {
   const writes = ownWrites(outage, outage.context.record.finalReads.badRows?.altered)
   if (writes[0] === undefined) return []
@@ -59,7 +52,7 @@ function wrongValues(outage: Outage, service: string): readonly string[] {
 
 export function corruptionCauses(outage: Outage): Diagnosis['causes'] {
   const service = outage.context.stack.writeHosts?.join(' or ') ?? 'the service'
-  return [reusedIds, duplicateRows, repeatedEffects, wrongValues]
+  return [reusedIds, duplicateRows, wrongValues]
     .flatMap((describe) => describe(outage, service))
     .map((summary) => ({ topic: 'corruption', summary, evidence: null, setting: null }))
 }

@@ -7,6 +7,7 @@ import type { LogPattern } from '#schema/journal/log-patterns.ts'
 import { templateOf } from '#schema/record/log-template.ts'
 import { causesOf, withoutRepeats } from './causes.ts'
 import { corruptionCauses } from './corruption.ts'
+import { jobCauses } from './jobs.ts'
 import { classifyLogs, type Line } from './logs.ts'
 import { observeOutage, type Outage } from './outage.ts'
 import { phasesOf } from './phases.ts'
@@ -63,7 +64,7 @@ export function diagnose(metrics: Drill, builtIn: readonly LogPattern[]): readon
     const outage = observeOutage(observations, incident)
     const { durationMs, newPrimary } = outage
     const failures = failuresOf(outage)
-    const known = [...corruptionCauses(outage), ...causesOf(outage, failures, split ?? [])]
+    const known = [...corruptionCauses(outage), ...causesOf(outage, failures, split ?? []), ...jobCauses(outage)]
     const affected = incident === incidents.at(-1) ? metrics.affectedServices : []
     const causes = [...known, ...serviceErrors(outage, known, affected)]
     if (durationMs === 0 && causes.length === 0 && newPrimary === null) return null

@@ -1,6 +1,6 @@
 // Quotes the most frequent new error of each service, whatever the fault was.
 import { faultSpans } from '#judge/measure/history/fault-spans.ts'
-import { isErrorLine, mostFrequent } from '#judge/measure/services/error-lines.ts'
+import { isErrorLine, isStackFrame, mostFrequent } from '#judge/measure/services/error-lines.ts'
 import type { AffectedService } from '#judge/measure/services/services.ts'
 import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
 import { templateOf } from '#schema/record/log-template.ts'
@@ -28,7 +28,7 @@ function findErrors({ context, lines, t0Ms, durationMs, availableMs }: Outage) {
   const healsMs = faultSpans(context.record).map(({ toMs }) => toMs - t0Ms)
   const backMs = Math.min(availableMs || Infinity, ...healsMs.filter((atMs) => atMs > 0))
   const lateMs = Math.max(backMs + pollLagMs, (backMs + durationMs) / 2)
-  const errors = lines.filter(({ isRoutine, raw }) => !isRoutine && isErrorLine(raw))
+  const errors = lines.filter(({ isRoutine, raw }) => !isRoutine && isErrorLine(raw) && !isStackFrame(raw))
   const found = [...Map.groupBy(errors, ({ service }) => service).values()].map((own) => {
     const afterwards = own.filter(({ atMs }) => atMs > backMs && atMs <= durationMs)
     const lateKinds = new Set(afterwards.flatMap(({ atMs, template }) => (atMs > lateMs ? template : [])))
@@ -48,7 +48,7 @@ export function serviceErrors(outage: Outage, known: Causes, affected: readonly 
   const { context, t0Ms, durationMs, hasEnded, newPrimary, failover } = outage
   const lasting = affected.filter(({ state }) => state === 'failed' || state === 'lasting')
   const causes = lasting.flatMap(({ name, error }) => {
-    if (error === undefined) return []
+    if (error === undefined || isStackFrame(error.text)) return []
     const evidence = { atMs: error.firstMs - t0Ms, service: name, text: error.text }
     const times = formatCount(error.count, 'time')
     const isQuoted = known.some(
@@ -58,7 +58,7 @@ export function serviceErrors(outage: Outage, known: Causes, affected: readonly 
     return isQuoted ? { ...cause, summary: `${name} logged that error ${times}`, evidence: null } : cause
   })
   for (const { line, count, lastMs, isLate } of findErrors(outage)) {
-    if (lasting.some(({ name, error }) => name === line.service && error)) continue
+    if (lasting.some(({ name, error }) => name === line.service && error && !isStackFrame(error.text))) continue
     const quoted = [...known, ...causes].flatMap(({ topic, evidence }) =>
       topic !== 'logs' && evidence ? evidence : [],
     )

@@ -1,4 +1,5 @@
 // States the weaknesses of a map in plain sentences, the worst first. They never affect the verdict.
+import { blamesOf } from '#schema/journal/diagnosis.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import {
   type Discovery,
@@ -68,8 +69,13 @@ export const recoveryRules = ['app-recovery', 'error-rate', 'latency-after-recov
 
 const noRecovery: Finder = (own) => recoveryRules.map((id) => failed(id, 'stays-down')(own)).find(Boolean) ?? null
 
+/** The diagnosis may know the cause, which has its own fix. */
+function damage(id: string): Finder {
+  return (own) => failed(id, blamesOf(own.journal)[0]?.symptom)(own)
+}
+
 /** A loss with defects is that of jobs, which `effect` describes. */
-const loss: Finder = (own) => (resultOf(own.journal, 'rpo').defects ? null : failed('rpo')(own))
+const loss: Finder = (own) => (resultOf(own.journal, 'rpo').defects ? null : damage('rpo')(own))
 
 const crash: Finder = ({ row: { exited } }) =>
   exited
@@ -175,8 +181,8 @@ const manyRoundTrips: Finder = ({ row, requests, discovery }) => {
 /** From the worst to the mildest. A prompt error without a required dependency is no weakness. */
 const finders: readonly Finder[] = [
   loss,
+  damage('effect'),
   noRecovery,
-  failed('effect'),
   crash,
   failed('graceful-restart'),
   hang,

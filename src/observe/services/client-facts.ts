@@ -4,6 +4,7 @@ import { librariesOf } from '#explain/advice/libraries.ts'
 import { findPackages } from '#explain/advice/recognize.ts'
 import { callersOf, findFailedClients } from '#explain/advice/symptoms.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
+import { findBusyWorkers } from '#judge/measure/services/exercised.ts'
 import { type ClientFacts, connectedClients, type InstalledPackages } from '#schema/journal/client-library.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import type { Service } from '#schema/topology/service.ts'
@@ -44,7 +45,13 @@ export async function withClientFacts(
   const failed = findFailedClients(record, journal)
   if (failed.length === 0 || !hasContainers(world)) return record
   const find = (name: string): Service => listServices(world.topology).find(({ service }) => service === name)!
-  const readings = failed.map(async ({ service, store }): Promise<ClientFacts> => {
+  const workers = findBusyWorkers(record)
+  // The program of a worker shows which job library its publishers use.
+  const clients = [...Map.groupBy(failed, ({ store }) => store)].flatMap(([store, own]) => {
+    const consumers = callersOf(record, store).filter((name) => workers.includes(name))
+    return [...new Set([...own.map(({ service }) => service), ...consumers])].map((service) => ({ service, store }))
+  })
+  const readings = clients.map(async ({ service, store }): Promise<ClientFacts> => {
     const [attributes, installed] = await Promise.all([
       readAttributes(world, record, find(service), find(store)).catch(() => []),
       readPackages(world, find(service)).catch(() => ({ packages: [] })),

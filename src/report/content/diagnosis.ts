@@ -20,7 +20,8 @@ const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
   'region-return': 'return',
   'one-id-per-write': 'corruption',
   'no-duplicate-rows': 'corruption',
-  effect: 'corruption',
+  effect: 'jobs',
+  'drain-time': 'jobs',
   'no-wrong-values': 'corruption',
   'service-recovery': 'service',
 }
@@ -149,6 +150,7 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
     outage: headingOf(incident),
     loss: 'Why were writes lost?',
     corruption: 'Why is the data wrong?',
+    jobs: 'What happened to the jobs?',
     return: 'What happened after the heal?',
     service: 'Why did a service not recover?',
     logs: 'What else did the services log?',

@@ -3,8 +3,17 @@ import { isDeepStrictEqual } from 'node:util'
 import { prefer } from '#explain/advice/recognize.ts'
 import { retryWarning } from '#explain/advice/remedies.ts'
 import { registeredStacks } from '#plugins/registry.ts'
+import { rpo } from '#judge/rules/objectives/loss.ts'
 import { coreRules } from '#judge/rules/table.ts'
-import type { Advice, Instructions, Requirement, Symptom } from '#schema/journal/client-library.ts'
+import {
+  type Advice,
+  type DamageSymptom,
+  type Instructions,
+  isDamage,
+  type Requirement,
+  type Symptom,
+} from '#schema/journal/client-library.ts'
+import { type Blame, blamesOf } from '#schema/journal/diagnosis.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import type { RuleResult } from '#schema/journal/rules.ts'
 import { storeLosses } from '../format/format-metrics.ts'
@@ -19,7 +28,24 @@ export interface Fix {
   readonly instructions?: Instructions
 }
 
-const generalRemedies: Record<Symptom, string> = {
+/** Each completes "In SERVICE, …". */
+const damageRemedies: Record<DamageSymptom, (store: string) => string> = {
+  unconfirmed: (store) =>
+    `acknowledge a request only after ${store} has confirmed its write or job, and fail it otherwise`,
+  'acknowledged-early': () =>
+    'leave each job in the queue until it is done, so that it is delivered again after a crash. Make the jobs idempotent first',
+  'not-queued': () => 'consume from a durable queue or subscription, and acknowledge each job when it is done',
+  dropped: () => 'retry a job after an error, instead of dropping it. Make the jobs idempotent first',
+  'two-leaders': () =>
+    'stop working as soon as the lock or its connection is lost. No timeout closes the gap completely, so also claim each job in the transaction that records its result',
+  repeated: () =>
+    'make the jobs idempotent, for example with a unique key. No setting helps, because work that is never lost is sometimes repeated',
+  stopped: () => 'notice a lost connection, reconnect and consume again, or exit so that a restart policy takes over',
+  'redelivered-late': () =>
+    'shorten the time for which a dead worker keeps its jobs, but not below that of the longest job',
+}
+
+const generalRemedies: Record<Exclude<Symptom, DamageSymptom>, string> = {
   exited: 'Handle the errors of idle connections, and let the pool reconnect',
   hung: 'Set a socket timeout that closes its connection and resends nothing, and on Postgres a shorter lock_timeout',
   blocking: 'Set connect and socket timeouts that close their connection and resend nothing',
@@ -48,12 +74,16 @@ function fixForClient({ services, symptom, library, isAmbiguous, remedy, require
   const users = services.join(', ')
   const versions = requirements.map(describeRequirement)
   if (remedy === null) {
+    if (isDamage(symptom)) return { text: [`${library} in ${users}:`, ...versions].join(' ') }
     const reason = library === null ? `the client library of ${users} was not recognized` : `${library} in ${users}`
     const warnings = symptom === 'hung' ? [retryWarning] : []
     return { text: [`${generalRemedies[symptom]} (general advice; ${reason}).`, ...warnings, ...versions].join(' ') }
   }
   const subject = `${library} in ${users}${isAmbiguous ? ', if used directly' : ''}${remedy.tested ? '' : ' (untested)'}`
-  return { text: [`${subject}:`, ...versions, `Paste this ${remedy.where}:`].join(' '), instructions: remedy }
+  return {
+    text: [`${subject}:`, remedy.limitation ?? [], versions, `Paste this ${remedy.where}:`].flat().join(' '),
+    instructions: remedy,
+  }
 }
 
 const snippetKey = ({ library, remedy }: Advice): string => `${library} ${remedy?.snippet}`
@@ -87,18 +117,48 @@ export function distinctFixes(fixes: readonly Fix[]): readonly Fix[] {
   return [...new Map(fixes.map((fix) => [JSON.stringify(fix), fix])).values()]
 }
 
-function fixForLoss({ faults }: Journal): string {
-  return faults.some(({ emptiedTables }) => emptiedTables?.length)
-    ? 'Store writes in durable tables, and return database errors instead of a success.'
-    : 'Return database errors instead of a success.'
+function fixForBlame({ symptom, services, store = 'a store' }: Blame): Fix {
+  return { text: `In ${services.join(', ')}, ${damageRemedies[symptom](store)}.` }
+}
+
+/** The fixes for the causes of lost, repeated and late work, in that order, each followed by its snippets. */
+export function fixesForDamage(journal: Journal, drill: readonly Journal[]): readonly Fix[] {
+  const { advice = [] } = journal
+  return blamesOf(journal).flatMap((blame) => {
+    const own = advice.filter(({ services }) => services.some((name) => blame.services.includes(name)))
+    // The advice for its client says why a worker stopped.
+    if (blame.symptom === 'stopped' && own.some(({ symptom }) => !isDamage(symptom))) return []
+    const specific = own.filter(({ symptom }) => symptom === blame.symptom)
+    const hasSetting = specific.every(({ remedy }) => remedy?.limitation === undefined)
+    return [...(hasSetting ? [fixForBlame(blame)] : []), ...fixesForClients(specific, drill)]
+  })
+}
+
+function settingsBehindLoss({ incidents }: Journal): readonly string[] {
+  const causes = incidents.flatMap(({ diagnosis }) => diagnosis?.causes ?? [])
+  return [...new Set(causes.flatMap(({ topic, setting }) => (topic === 'loss' ? (setting ?? []) : [])))]
+}
+
+/** Replication is to blame only if another member took over. */
+function fixForLoss(journal: Journal): string | undefined {
+  const { faults, incidents } = journal
+  if (blamesOf(journal).some(({ symptom }) => symptom === 'unconfirmed')) return undefined
+  if (faults.some(({ emptiedTables }) => emptiedTables?.length)) return 'Store writes in durable tables.'
+  if (incidents.some(({ diagnosis }) => diagnosis?.newPrimary?.isResumed === false))
+    return 'Replicate synchronously, and promote only a replica that has every acknowledged write.'
+  return settingsBehindLoss(journal).length > 0 ? undefined : rpo.remedy
 }
 
 /** Whether the advice for the clients replaces the rule's own remedy. */
-function hasAdvice({ advice = [] }: Journal, rule: string): boolean {
-  if (rule === 'no-duplicate-rows') return advice.some(({ symptom }) => symptom === 'duplicates')
+function hasAdvice(journal: Journal, rule: string): boolean {
+  const symptoms = [...(journal.advice ?? []), ...blamesOf(journal)].map(({ symptom }) => symptom)
+  const hasAny = (...wanted: Symptom[]): boolean => wanted.some((name) => symptoms.includes(name))
+  if (rule === 'no-duplicate-rows') return hasAny('duplicates', 'repeated', 'two-leaders')
+  if (rule === 'effect' || rule === 'drain-time') return symptoms.some(isDamage)
+  if (rule === 'service-recovery' && hasAny('stopped', 'unconfirmed')) return true
   return (
     ['app-recovery', 'pool-recovery', 'service-recovery'].includes(rule) &&
-    advice.some(({ symptom }) => symptom !== 'duplicates')
+    symptoms.some((name) => name !== 'duplicates' && !isDamage(name))
   )
 }
 
@@ -116,6 +176,8 @@ function fixFor(journal: Journal, { id, defects }: RuleResult): string | undefin
   // Such writes are missing only because their jobs are.
   if (id === 'rpo' && defects !== undefined) return undefined
   if (id === 'rto') return fixForOutage(journal)
+  if (id === 'rpo') return fixForLoss(journal)
+  if (id === 'earlier-data-survives' && settingsBehindLoss(journal).length > 0) return undefined
   if (id === 'app-recovery' && storeLosses(journal).some(({ lostCount }) => lostCount)) return fixForLoss(journal)
   if (hasAdvice(journal, id)) return undefined
   const emptied = journal.faults.flatMap(({ emptiedTables = [] }) => emptiedTables)
@@ -137,13 +199,17 @@ function fixesForTeam({ exercise }: Journal): readonly Fix[] {
     : []
 }
 
-/** The clients' changes, one fix for the data and one for the objectives. The reason of an undecided objective has its own. */
+/** Apart from the safety rules, these concern data and not time. */
+const dataObjectives = ['rpo', 'effect']
+
+/** The fixes for the data, followed by those for the clients and one for the other objectives. The reason of an undecided objective has its own. */
 export function fixesOf(journal: Journal, drill: readonly Journal[] = [journal]): readonly Fix[] {
   const problems = rootProblemsOf(journal)
   const failed = problems.filter(({ status }) => status === 'fail')
   const safety = failed.find(({ kind }) => kind === 'safety')
-  const objective = failed.find(({ kind, id }) => kind === 'objective' && !(safety && id === 'rpo'))
-  const main = [safety ?? [], objective ?? []].flat()
+  const data = failed.filter(({ id }) => dataObjectives.includes(id) && !(safety && id === 'rpo'))
+  const objective = failed.find(({ kind, id }) => kind === 'objective' && !dataObjectives.includes(id))
+  const main = [safety ?? [], data, objective ?? []].flat()
   // After an interruption, the other doubts follow from it.
   const doubt = problems.find(({ kind }) => kind === 'validity' && journal.interruption === null)
   // Lost data needs a fix even if the drill could not tell whether an objective allows it.
@@ -151,15 +217,36 @@ export function fixesOf(journal: Journal, drill: readonly Journal[] = [journal])
   const loss = ['earlier-data-survives', 'rpo'].flatMap((name) => problems.filter(({ id }) => hasLoss && id === name))
   const other = failed[0] ?? loss[0] ?? doubt
   const chosen = main.length > 0 || other === undefined ? main : [other]
-  const general = chosen.flatMap((problem) => fixFor(journal, problem) ?? []).map((text) => ({ text }))
-  const fixes = distinctFixes([...fixesForClients(journal.advice ?? [], drill), ...general, ...fixesForTeam(journal)])
-  // A sentence is easily overlooked below a snippet and its notes.
+  const isAboutData = ({ kind, id }: RuleResult): boolean => kind === 'safety' || dataObjectives.includes(id)
+  const generalFixes = (rules: readonly RuleResult[]): readonly Fix[] =>
+    rules.flatMap((problem) => fixFor(journal, problem) ?? []).map((text) => ({ text }))
+  const clientFixes = (isWanted: (symptom: Symptom) => boolean): readonly Fix[] =>
+    fixesForClients(journal.advice?.filter(({ symptom }) => isWanted(symptom)) ?? [], drill)
+  const settings = chosen.some(isAboutData) ? settingsBehindLoss(journal) : []
+  const forData = [
+    ...settings.map((setting) => ({ text: `Check the setting ${setting}.` })),
+    ...(problems.length > 0 ? fixesForDamage(journal, drill) : []),
+    ...generalFixes(chosen.filter(isAboutData)),
+    ...clientFixes((symptom) => symptom === 'duplicates'),
+  ]
+  const others = [
+    ...clientFixes((symptom) => symptom !== 'duplicates' && !isDamage(symptom)),
+    ...generalFixes(chosen.filter((problem) => !isAboutData(problem))),
+    ...fixesForTeam(journal),
+  ]
+  return distinctFixes([...sentencesFirst(forData), ...sentencesFirst(others)])
+}
+
+/** A sentence is easily overlooked below a snippet and its notes. */
+function sentencesFirst(fixes: readonly Fix[]): readonly Fix[] {
   return [...fixes.filter(({ instructions }) => !instructions), ...fixes.filter(({ instructions }) => instructions)]
 }
 
 /** Each fix once, with the names of the cases that need it. */
 export function fixesOfCases(drill: readonly Journal[]): readonly { readonly fix: Fix; readonly cases: string }[] {
   const fixes = drill.flatMap((journal) => fixesOf(journal, drill).map((fix) => ({ fix, name: journal.case })))
+  const forDamage = new Set(drill.flatMap((journal) => fixesForDamage(journal, drill)).map(({ text }) => text))
+  fixes.sort((left, right) => Number(forDamage.has(right.fix.text)) - Number(forDamage.has(left.fix.text)))
   return [...Map.groupBy(fixes, ({ fix }) => JSON.stringify(fix)).values()].map((same) => ({
     fix: same[0]!.fix,
     cases: [...new Set(same.flatMap(({ name }) => name ?? []))].join(', '),

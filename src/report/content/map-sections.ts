@@ -1,6 +1,7 @@
 // The content of a map's reports.
 import { isDeepStrictEqual } from 'node:util'
 import { coreRules } from '#judge/rules/table.ts'
+import { isDamage } from '#schema/journal/client-library.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import {
   effectColumn,
@@ -16,7 +17,7 @@ import { withholdsPass } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { caseJournals } from './cases.ts'
 import type { Fact, ReportTable, Section } from './content.ts'
-import { type Fix, fixesForClients } from './fixes.ts'
+import { distinctFixes, type Fix, fixesForClients, fixesForDamage } from './fixes.ts'
 import { flagLabels, formatCell, formatRecovery, formatRemoteLatency, whyUnmeasured } from './map-text.ts'
 
 const flagMarks = [
@@ -41,11 +42,15 @@ export function legendOf({ rows }: ResilienceMap): string {
 
 /** The general fix, and the settings of the caller's client library if they are known. */
 export function fixesOfWeakness(whole: Journal, { cases, fix, symptom }: Weakness): readonly Fix[] {
-  const advice = caseJournals(whole).flatMap((own) => (cases.includes(own.case!) ? (own.advice ?? []) : []))
+  const drill = caseJournals(whole)
+  const journals = drill.filter((own) => cases.includes(own.case!))
+  const forDamage = symptom && isDamage(symptom) ? journals.flatMap((own) => fixesForDamage(own, drill)) : []
+  if (forDamage.length > 0) return distinctFixes(forDamage)
+  const advice = journals.flatMap((own) => own.advice ?? [])
   const specific = advice.filter(
     (entry) => entry.symptom === symptom && (entry.remedy !== null || entry.requirements.length > 0),
   )
-  return [{ text: fix }, ...fixesForClients(specific, caseJournals(whole))]
+  return [{ text: fix }, ...fixesForClients(specific, drill)]
 }
 
 /** Omits the snippets that a worse weakness has. */

@@ -130,6 +130,9 @@ export function rootProblemsOf(journal: Journal): readonly RuleResult[] {
   const hasBacklog =
     journal.stack.effect?.isRead && problems.some(({ id, status }) => id === 'effect' && status === 'fail')
   const isRepeated = ({ id, status }: RuleResult): boolean => {
+    // A backlog with missing jobs never drains.
+    if (id === 'drain-time' && problems.some((problem) => problem.id === 'effect' && problem.status === 'fail'))
+      return true
     if (id === 'drill-complete') return journal.interruption !== null
     if (hasBacklog && id === recovery?.id && status === 'unknown' && journal.unverified?.['rto.restoredMs']) return true
     if (recovery === undefined || (status === 'fail' && recovery.status !== 'fail')) return false

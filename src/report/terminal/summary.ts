@@ -1,5 +1,6 @@
 // The default terminal output: what happened, why, what was not tested, and what to type next.
 import { isDeepStrictEqual } from 'node:util'
+import { isStackFrame } from '#judge/measure/services/error-lines.ts'
 import { noLoss } from '#judge/rules/objectives/loss.ts'
 import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#schema/journal/journal.ts'
 import { isRateLowered } from '#schema/runbook/calibration.ts'
@@ -118,7 +119,7 @@ function exitRows(journal: Journal): readonly Row[] {
   if (first === undefined || (isAppDrill(journal) && journal.verdict === 'fail')) return []
   const others = journal.containerExits!.slice(1).map(({ container }) => container)
   // Prefer messages to the frames and brackets of a stack trace.
-  const messages = first.lines.filter((line) => /^[^\s}]/.test(line))
+  const messages = first.lines.filter((line) => /^[^\s}]/.test(line) && !isStackFrame(line))
   const log = (messages.length > 0 ? messages : first.lines).slice(-maxLogLines)
   return [
     {

@@ -3,7 +3,23 @@ import { z } from 'zod'
 import { lineOfText, textBlock } from '../names.ts'
 import { regularExpression } from './log-patterns.ts'
 
+/** The causes of lost, repeated or late work that a diagnosis can show, in the order of their fixes. */
+export const damageSymptom = z.enum([
+  'unconfirmed',
+  'acknowledged-early',
+  'not-queued',
+  'dropped',
+  'two-leaders',
+  'repeated',
+  'stopped',
+  'redelivered-late',
+])
+export type DamageSymptom = z.infer<typeof damageSymptom>
+
+export const isDamage = (name: Symptom): name is DamageSymptom => damageSymptom.safeParse(name).success
+
 export const symptom = z.enum([
+  ...damageSymptom.options,
   'exited',
   'hung',
   'blocking',
@@ -39,8 +55,12 @@ const remedy = z
     cures: z.array(symptom).min(1),
     /** The IDs of the lower libraries with which it works; by default, all. */
     drivers: z.array(z.string()).min(1).optional(),
+    /** It is only for a service that no request reaches, whose commands may block, and takes precedence there. */
+    workers: z.boolean().default(false),
     /** The oldest version of each package with which it works. */
     since: z.record(packageName, version).default({}),
+    /** Sentences that precede the snippet if that is a workaround, because no setting helps. */
+    limitation: lineOfText.optional(),
     /** Completes "Paste this …". */
     where: lineOfText,
     snippet: code,
@@ -68,9 +88,10 @@ export const clientLibrary = z.strictObject({
     .strictObject({
       attributes: z.array(regularExpression).default([]),
       errors: z.array(regularExpression).default([]),
+      processes: z.array(z.string()).default([]),
       packages: z.array(packageName).default([]),
     })
-    .refine((signs) => Object.values(signs).flat().length > 0, 'expected attributes, errors or packages'),
+    .refine((signs) => Object.values(signs).flat().length > 0, 'expected attributes, errors, processes or packages'),
   remedies: z.array(remedy),
 })
 export type ClientLibrary = z.infer<typeof clientLibrary>
@@ -89,7 +110,7 @@ export const clientFacts = z.object({
   service: z.string(),
   store: z.string(),
   attributes: z.array(z.string()).readonly(),
-  /** Only those that some library lists. */
+  /** Only those that some library lists, and that a running process could load. A program is `process/NAME`. */
   packages: z.array(z.string()).readonly(),
   /** By package, if it could be read. Of several copies, the oldest counts. */
   versions: z.record(z.string(), z.string()).optional(),
@@ -99,6 +120,7 @@ export type InstalledPackages = Pick<ClientFacts, 'packages' | 'versions'>
 
 /** A remedy with its timeouts filled in. */
 const instructions = z.object({
+  limitation: z.string().optional(),
   where: z.string(),
   snippet: code,
   server: code.nullable(),

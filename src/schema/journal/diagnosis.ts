@@ -1,6 +1,7 @@
 // The explanation of an incident, and the service logs that it quotes. A diagnosis never affects the verdict.
 import { z } from 'zod'
 import { signedNanoseconds } from '../nanoseconds.ts'
+import { damageSymptom } from './client-library.ts'
 
 /** One line of logs.ndjson. The text is redacted, limited in length and free of control characters, but untrusted. */
 export const logLine = z.object({
@@ -65,14 +66,23 @@ const errorGroup = z.object({
  * `loss` includes writes that only one of two primaries has, and `return` is a region's outage after the heal. `service`
  * is a service that did not recover. `logs` has the new errors of the other services, which need not explain anything.
  */
-export const diagnosisTopics = ['outage', 'loss', 'corruption', 'return', 'service', 'logs'] as const
+export const diagnosisTopics = ['outage', 'loss', 'corruption', 'jobs', 'return', 'service', 'logs'] as const
 export type DiagnosisTopic = (typeof diagnosisTopics)[number]
+
+/** The services that the evidence holds responsible for damaged data, and the store concerned if it is known. */
+const blame = z.object({
+  symptom: damageSymptom,
+  services: z.array(z.string()).readonly(),
+  store: z.string().optional(),
+})
+export type Blame = z.infer<typeof blame>
 
 const cause = z.object({
   topic: z.enum(diagnosisTopics).default('outage'),
   summary: z.string(),
   evidence: evidence.nullable(),
   setting: z.string().nullable(),
+  blame: blame.optional(),
 })
 
 /** All times count from the incident's t0. */
@@ -97,3 +107,8 @@ export const diagnosis = z.object({
   errors: z.array(errorGroup),
 })
 export type Diagnosis = z.infer<typeof diagnosis>
+
+export function blamesOf({ incidents }: { incidents: readonly { diagnosis: Diagnosis | null }[] }): readonly Blame[] {
+  const all = incidents.flatMap(({ diagnosis }) => diagnosis?.causes ?? []).flatMap((own) => own.blame ?? [])
+  return damageSymptom.options.flatMap((name) => all.filter(({ symptom }) => symptom === name))
+}

@@ -8,7 +8,7 @@ remedies:
   # Without `maxRetriesPerRequest: 0`, ioredis 5 never settles a command that it does not resend.
   - cures: [hung, blocking, old-address, read-only, stays-down, duplicates]
     since: { npm/ioredis: '5.4.2' }
-    where: in the options of `new Redis()`, unless that client uses `WATCH`
+    where: in the options of `new Redis()`, unless that client blocks, subscribes, uses `WATCH` or belongs to a job queue
     snippet: |-
       connectTimeout: {{connect_ms}},
       socketTimeout: {{read_ms}},

@@ -57,6 +57,21 @@ export function isErrorLine(line: string): boolean {
   return highLevels.test(level) || mentionsError(line)
 }
 
+/** The frames that start in the first column, or after a logger's prefix: those of Ruby, Go, PHP, Node, Java and Python. */
+const stackFrames = [
+  /\.rb:\d+:in [`'][^']*'$/,
+  /^[a-z][\w./*()-]+\((0x|\{|\.\.\.|\))[^:]*$/,
+  /(^|\s)#\d+ (\/|\[internal)/,
+  /^(node:|file:\/\/|\/)\S+:\d+$/,
+  /(^|\s)at [^\s(]+( \S+)? ?\(\S+:\d+\)$/,
+  /File "[^"]+", line \d+, in \S+$/,
+]
+
+/** A frame may name an error handler, but has no message to quote. */
+export function isStackFrame(line: string): boolean {
+  return /^(\t| {2})/.test(line) || stackFrames.some((frame) => frame.test(line))
+}
+
 /** Whether a line is an error only because it has a count of them, which may cover any period. */
 export function onlyCountsErrors(line: string): boolean {
   return !isErrorLine(line.replaceAll(errorCounts, ''))
@@ -68,7 +83,7 @@ export function messageOfLine(raw: string): string {
   if (fields.length > 0) return fields.map(([, value]) => value).join(': ')
   return raw
     .replace(/^\[\w+\] +\(\d+\) : /, '')
-    .replace(/^.{0,32}?\d\d:\d\d:\d\d\S*( UTC)?( \[\d+\])?( [#*-]| INFO:| LOG:)? +/, '')
+    .replace(/^.{0,32}?\d\d:\d\d:\d\d\S*( UTC)?( \[\d+\])?( [#*-]| INFO:| LOG:| \w+\/[\w-]+\])? +/, '')
 }
 
 /**

@@ -80,7 +80,7 @@ export const deliveryDelay = objective({
 export const drainTime = objective({
   id: 'drain-time',
   summary: 'After each heal, all earlier messages or effects arrive within the limit.',
-  remedy: 'Check how soon the consumers resume, and whether they are faster than the load.',
+  remedy: 'Find out from the timeline of the report whether the consumers resumed late or worked slowly.',
   excusedBy: ['outside-fault', 'stall', 'cpu'],
   target: atMostMs,
   judge: ({ context }, limitMs) => judgeWait((context.queue ?? context.effects)?.drainTime ?? null, limitMs),

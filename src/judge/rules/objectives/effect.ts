@@ -69,7 +69,7 @@ export const effect: Rule = {
   id: 'effect',
   kind: 'objective',
   summary: 'The `effect` of each acknowledged write appears within its limit, and is neither lost nor repeated.',
-  remedy: 'Make the worker reconnect and retry, acknowledge jobs after they are done, and make them idempotent.',
+  remedy: 'Follow one of these jobs through the logs of its publisher, its queue and its worker.',
   excusedBy: ['outside-fault', 'stall', 'cpu'],
   target: ({ context: { stack } }) => stack.effect && `within ${formatMs(stack.effect.withinMs)}`,
   notApplicable(drill) {

@@ -16,7 +16,7 @@ const noStore = 'not measured: the workload does not write'
 export const rpo = objective({
   id: 'rpo',
   summary: 'In every store, the longest window of lost acknowledged writes is within the limit. `0` allows no loss.',
-  remedy: 'Replicate synchronously, and promote only a replica that has every acknowledged write.',
+  remedy: 'Look up the lost keys in `ops.ndjson`, and read the logs of that time in the report.',
   excusedBy: [],
   target: (limitMs) => (limitMs === 0 ? noLoss : atMostMs(limitMs)),
   judge: (drill, limitMs) => withJobDefects(drill, judgeStores(drill, limitMs)),

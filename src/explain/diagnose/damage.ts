@@ -1,0 +1,86 @@
+// Describes when damaged writes were accepted, and quotes the errors of that time.
+import type { ClientOperation } from '#judge/measure/history/operations.ts'
+import { isErrorLine, isStackFrame } from '#judge/measure/services/error-lines.ts'
+import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
+import { formatMs } from '#schema/values.ts'
+import { evidenceOf, type Line } from './logs.ts'
+import type { Outage } from './outage.ts'
+import { isWhileDown, type Scene, sceneOf } from './scene.ts'
+
+export type Writes = readonly ClientOperation[]
+export type Explanation = Pick<Diagnosis['causes'][number], 'summary' | 'blame'> & { readonly evidence?: Evidence }
+
+/** A timeout reports its error this long after the return of a store. */
+const errorDelayMs = 10_000
+/** Names one job, as in `job 17 failed` or `Task mail[…] raised`, unlike an error about fetching any. */
+const aboutOneJob = /\b(?:task|job|jid)(?:_?id)?\b"?[ =:#]*[^\s\d*]*[\d*]/i
+
+export const listOf = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
+
+/** Such as `from 180 ms before the fault to 5 ms after it`. @param writes in chronological order */
+export function describeTimes({ t0Ms }: Outage, writes: Writes): string {
+  const [first, last] = [writes[0]!, writes.at(-1)!].map(({ doneMs }) => {
+    return `${formatMs(Math.abs(doneMs - t0Ms))} ${doneMs < t0Ms ? 'before' : 'after'}`
+  })
+  return first === last ? `${first} the fault began` : `from ${first} the fault began to ${last}`
+}
+
+/** The new errors of some services, until shortly after both the fault and the writes. */
+export function errorsAround(outage: Outage, scene: Scene, services: readonly string[], writes: Writes) {
+  const untilMs = Math.max(scene.backMs, writes.at(-1)!.doneMs) + errorDelayMs - outage.t0Ms
+  return outage.lines.filter(
+    ({ service, atMs, isRoutine, raw }) =>
+      services.includes(service) && atMs <= untilMs && !isRoutine && isErrorLine(raw) && !isStackFrame(raw),
+  )
+}
+
+/** The errors that name one of the writes, or else a single job. */
+export function jobErrorsIn(errors: readonly Line[], writes: Writes): readonly Line[] {
+  const named = errors.filter(({ raw }) => writes.some(({ key }) => raw.includes(key)))
+  return named.length > 0 ? named : errors.filter(({ raw }) => aboutOneJob.test(raw))
+}
+
+/** One line is enough, however rare: the first error about a job, or else the first of all. */
+export function quoteError(errors: readonly Line[], writes: Writes): Pick<Explanation, 'evidence'> {
+  const line = jobErrorsIn(errors, writes)[0] ?? errors[0]
+  return line === undefined ? {} : { evidence: evidenceOf(line) }
+}
+
+/** Quotes an error of each service, for damage that has no known cause. */
+export function coincidingErrors(outage: Outage, scene: Scene | undefined, writes: Writes): readonly Explanation[] {
+  if (scene === undefined) return []
+  const errors = errorsAround(outage, scene, [...scene.workers, ...scene.handlers], writes)
+  const quotes = [...Map.groupBy(errors, ({ service }) => scene.map.peersOf(service)[0]).values()]
+  return quotes.map((own) => ({ summary: 'A new error was logged at that time', ...quoteError(own, writes) }))
+}
+
+/**
+ * Whether handlers acknowledged writes without the dependency, and that accounts for the damage: either most of the
+ * damaged writes are among those, or most of those are damaged.
+ */
+export function wereAcknowledgedBlindly({ context }: Outage, scene: Scene, damaged: Writes): boolean {
+  const count = (writes: Writes): number => writes.filter((write) => isWhileDown(scene, write)).length
+  return count(damaged) > 0 && count(damaged) * 2 >= Math.min(damaged.length, count(context.acks))
+}
+
+/** Explains lost writes that no server had. `jobs.ts` explains those that a worker should have stored. */
+export function explainLoss(outage: Outage, lost: Writes): readonly Explanation[] {
+  const { stack } = outage.context
+  const scene = lost.length === 0 ? undefined : sceneOf(outage)
+  if (scene === undefined || stack.hasOwnClient || stack.effect?.isRead || outage.canFailOver) return []
+  const services = scene.handlers.filter((name) => scene.callers.includes(name))
+  if (services.length === 0 || !wereAcknowledgedBlindly(outage, scene, lost))
+    return scene.fault.killsProcesses ? [] : coincidingErrors(outage, scene, lost)
+  const { length } = lost.filter((write) => isWhileDown(scene, write))
+  return [
+    {
+      summary: `${listOf(services)} acknowledged ${length} of them while it could not write to ${scene.dependency}`,
+      blame: { symptom: 'unconfirmed', services, store: scene.dependency },
+      ...quoteError(errorsAround(outage, scene, services, lost), lost),
+    },
+  ]
+}
+
+export function asCauses(topic: Diagnosis['causes'][number]['topic'], explanations: readonly Explanation[]) {
+  return explanations.map((explanation) => ({ topic, evidence: null, setting: null, ...explanation }))
+}

@@ -1,0 +1,91 @@
+// The roles of the services around one fault, as their traffic shows them. Times are in ms from the drill's origin.
+import { faultSpans } from '#judge/measure/history/fault-spans.ts'
+import type { ClientOperation } from '#judge/measure/history/operations.ts'
+import { DependencyMap, intervalMs, readingsOf } from '#judge/measure/services/dependencies.ts'
+import { findBusyWorkers } from '#judge/measure/services/exercised.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import { sinceMs, type Span } from '#schema/nanoseconds.ts'
+import { loadClients, type TrafficCounter } from '#schema/record/traffic.ts'
+import type { Outage } from './outage.ts'
+
+/** Apart from a failover and a kill, these faults let no request through. */
+const blockingKinds = ['partition', 'connection-refused', 'container-pause']
+
+export interface Scene {
+  readonly fault: FaultRecord
+  /** The services that the fault affected, or the far ends of its links. */
+  readonly targets: readonly string[]
+  /** The target, if the fault took a whole store or service away from its callers. */
+  readonly dependency: string | undefined
+  /** The services that lost the dependency. */
+  readonly callers: readonly string[]
+  /** The services that requests reach. */
+  readonly handlers: readonly string[]
+  readonly workers: readonly string[]
+  /** The stores that both a handler and a worker use. One of them holds the jobs. */
+  readonly sharedStores: readonly string[]
+  readonly map: DependencyMap
+  /** The load before the fault. */
+  readonly baseline: Span
+  /** The fault was certainly in effect during this time. */
+  readonly down: Span
+  readonly backMs: number
+}
+
+/** Undefined without counted traffic, and unless a single fault was active, because the evidence would fit several. */
+export function sceneOf({ context, incident, t0Ms }: Outage): Scene | undefined {
+  const { record, load, causes } = context
+  const { services, traffic } = record.evidence
+  const [span, ...others] = faultSpans(record).filter(
+    ({ fromMs, toMs }) => fromMs < incident.untilMs && (fromMs >= t0Ms || toMs > t0Ms),
+  )
+  if (services === undefined || traffic === undefined || span === undefined || others.length > 0) return undefined
+  const { fault } = span
+  const at = (ns: string): number => sinceMs(record.originNs, ns)
+  const map = new DependencyMap(services.services, traffic)
+  const names = services.services.map(({ name }) => name)
+  const calls = (callers: readonly string[], callee: string): boolean => map.between(callers, [callee]).length > 0
+  const [link] = fault.links ?? []
+  const targets = (link?.callees ?? fault.targets).map(({ service }) => service)
+  const isBlocking = fault.mode !== undefined || fault.killsProcesses || blockingKinds.includes(fault.kind)
+  const isWhole = targets.length === 1 && map.peersOf(targets[0]!).length === 1
+  const dependency = isBlocking && isWhole ? targets[0] : undefined
+  const reached = new Set([loadClients])
+  for (const caller of reached)
+    for (const name of names) if (!map.isStore(name) && calls([caller], name)) reached.add(name)
+  const handlers = names.filter((name) => reached.has(name))
+  const workers = findBusyWorkers(record)
+  const candidates = link?.callers.map(({ service }) => service) ?? [...handlers, ...workers]
+  return {
+    fault,
+    targets,
+    dependency,
+    callers: candidates.filter((name) => dependency !== undefined && calls([name], dependency)),
+    handlers,
+    workers,
+    sharedStores: names.filter((name) => map.isStore(name) && calls(handlers, name) && calls(workers, name)),
+    map,
+    baseline: { fromMs: load.fromMs + intervalMs, toMs: causes[0]!.t0Ms },
+    down: { fromMs: at(fault.lastNs), toMs: fault.databaseDownUntilNs ? at(fault.databaseDownUntilNs) : span.toMs },
+    backMs: fault.availableNs === null ? span.toMs : at(fault.availableNs),
+  }
+}
+
+/** The packets per second from some services to others. NaN if the span contains no whole interval. */
+export function rateOf(
+  { map }: Scene,
+  [callers, callees]: readonly [readonly string[], readonly string[]],
+  counter: TrafficCounter,
+  { fromMs, toMs }: Span,
+): number {
+  const rates = map.between(callers, callees).map((edge) => {
+    const readings = readingsOf([edge], counter, { fromMs: fromMs + intervalMs, toMs })
+    return readings.reduce((sum, { count }) => sum + count, 0) / readings.length
+  })
+  return rates.reduce((sum, rate) => sum + rate, 0)
+}
+
+/** Such a write was acknowledged without any reply from the dependency. */
+export function isWhileDown({ down }: Scene, { sentMs, doneMs }: ClientOperation): boolean {
+  return sentMs > down.fromMs && doneMs < down.toMs
+}
