@@ -128,6 +128,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, N
   readonly sparesProcesses?: true
   /** Containers beyond its claims that the fault stops and starts, and that may exit until it is healed. */
   restarts?(topology: T, entry: LedgerEntry): readonly Target[]
+  /** Containers beyond its claims that the fault pauses for a moment. */
+  pauses?(topology: T, entry: LedgerEntry): readonly Target[]
   /** Set if the fault may change the stack in a way that neither its heal nor a reset undoes. */
   readonly outlastsHeal?: true
   /** Copied into the fault's record. */
@@ -187,6 +189,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, N
     entry: LedgerEntry,
     stage: 'proven' | 'ending' | 'ended',
   ): Promise<Partial<FaultRecord>>
+  /** Returns the evidence that this process has gathered during the heal. */
+  afterHeal?(entry: LedgerEntry): Partial<FaultRecord>
   /**
    * Decides from a snapshot of the world whether any part of the fault has ended. Pure. A fault with neither this method
    * nor `probeEnded` is instantaneous.

@@ -25,13 +25,15 @@ import { dnsFail, healthCheckBlind } from './faults/steering-faults.ts'
 import type { Fault } from './fault.ts'
 import { servicesOf } from './proof/targets.ts'
 
+export const genericContainerKill = withNewAddress(withNameRemoval(containerKill))
+
 const genericFaults: readonly Fault[] = [
   withNewAddress(withNameRemoval(withReboot(powerLoss))),
   withServiceTraffic(partition),
   withServiceTraffic(linkDegrade),
   regionFreeze,
   containerPause,
-  withNewAddress(withNameRemoval(containerKill)),
+  genericContainerKill,
   processCrash,
   cpuStarvation,
   memoryLimit,

@@ -14,6 +14,10 @@ const options = {
     .enum(['kill', 'stop'])
     .default('kill')
     .meta({ description: '`kill` terminates the container immediately; `stop` lets it shut down gracefully.' }),
+  backlog: z.boolean().optional().meta({
+    description:
+      'Pause the workers for 2 s first, so that the kill meets queued and running jobs. With `wait-out`, the limits of an app apply after the heal. Only for compose stacks.',
+  }),
 }
 
 export const containerKill: Fault<Topology, typeof options> = {
@@ -23,10 +27,17 @@ export const containerKill: Fault<Topology, typeof options> = {
   offers: () => ({ Kill: {}, 'Stop gracefully': { signal: 'stop' } }),
   examples: [{ target: 'app.b, bridge.b' }, { target: 'controller.b, postgres.b', signal: 'stop' }],
   summary: 'kill containers (signal: kill) or stop them gracefully (signal: stop); healing restarts them',
-  describe: (_, spec) =>
-    spec.signal === 'kill'
-      ? `${spec.target}: killed immediately; connections are reset and the disk is preserved`
-      : `${spec.target}: stopped gracefully, as for maintenance; the disk is preserved`,
+  describe(_, { target, signal, backlog }) {
+    const effect =
+      signal === 'kill'
+        ? `${target}: killed immediately; connections are reset and the disk is preserved`
+        : `${target}: stopped gracefully, as for maintenance; the disk is preserved`
+    return backlog ? `${effect}; any workers are first paused for 2 s` : effect
+  },
+  validate: ({ stack }, { backlog, target }) =>
+    backlog && stack !== 'compose'
+      ? [{ key: 'backlog', expected: 'expected services of a compose stack', found: target }]
+      : [],
   affectedRegions: regionsOfServices,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
 

@@ -87,6 +87,21 @@ export async function countMessages(world: ContainerWorld, entry: LedgerEntry, s
   await runInEach(world, podsOf(services), `echo '${rules}' | nft -f -`)
 }
 
+/**
+ * Resolves as soon as any of the services has sent a message to a dependency since `countMessages`, or after the limit.
+ * It polls inside the pods, because a command for each poll would be slow. Never rejects.
+ */
+export async function awaitRequest(
+  world: ContainerWorld,
+  entry: LedgerEntry,
+  services: readonly Service[],
+  withinMs: number,
+): Promise<void> {
+  const loop = `while nft list counter ${tableOf(entry)} requests | grep -q 'packets 0 '; do sleep 0.03; done`
+  const argv = ['timeout', String(withinMs / 1000), 'sh', '-c', loop]
+  await Promise.any(podsOf(services).map((pod) => world.exec(pod, argv))).catch(() => {})
+}
+
 /** Whether the load reaches these services as a server. Starts counting their messages. */
 export async function detectServer(world: ContainerWorld, entry: LedgerEntry, services: readonly Service[]) {
   await countMessages(world, entry, services)

@@ -204,6 +204,7 @@ function activitiesOf(topology: Topology, { entry, goneNs }: KnownFault): readon
   const remounted = kind === 'disk-error' ? services : []
   const removedPods = removesNames(entry) ? services.map(namespaceOwner) : []
   const restarted = parseOrDefault(() => faultOf(topology, kind).restarts?.(topology, entry) ?? [], [])
+  const paused = parseOrDefault(() => faultOf(topology, kind).pauses?.(topology, entry) ?? [], [])
   const healSpan = { ...span, fromNs: BigInt(healingNs) }
   const isSurvivable = sparesProcesses(topology, kind)
   // A container that exits after the heal has started it again has failed to start.
@@ -211,6 +212,7 @@ function activitiesOf(topology: Topology, { entry, goneNs }: KnownFault): readon
   const exitSpan = isRestarting ? { ...span, toNs: healSpan.fromNs } : span
   return [
     ...claimed,
+    { ...span, containers: paused.map(targetName), actions: ['pause'] },
     { ...span, containers: [...removedPods, ...restarted].map(targetName), actions: ['kill', 'die'] },
     { ...exitSpan, containers: isSurvivable ? [] : services.map(targetName), actions: ['die'] },
     { ...span, containers: killed.map(targetName), actions: ['kill'] },

@@ -27,11 +27,14 @@ function writeApp(context: TestContext, files: Record<string, string> = {}): str
   return join(writeProject(context, { 'docker-compose.yml': compose, 'topology.yaml': app, ...files }), 'topology.yaml')
 }
 
+function loadApp(context: TestContext, settings = '') {
+  return topologyFromOptions({ topology: writeApp(context, { 'topology.yaml': app + settings }), set: [] })
+}
+
 async function plan(context: TestContext, selection: CaseSelection, settings = '') {
-  const file = writeApp(context, { 'topology.yaml': app + settings })
-  const topology = await topologyFromOptions({ topology: file, set: [] })
-  const map = { discovery, cases: listMapCases(discovery) }
-  return (await loadMapRunbook(map, selectMapCases(discovery, selection), topology, { topology, set: [] })).runbook
+  const topology = await loadApp(context, settings)
+  const map = { discovery, cases: listMapCases(discovery, topology, selection.case ?? []) }
+  return (await loadMapRunbook(map, selectMapCases(map, selection), topology, { topology, set: [] })).runbook
 }
 
 test('30 services get an estimate, and can be narrowed', async (context) => {
@@ -55,19 +58,27 @@ test('an impossible case is skipped, and a map of only such cases is refused', a
   await assert.rejects(plan(context, { service: ['s1x'] }, 'outside: [s1x]'), /s0x-s1x-reset cannot run/)
 })
 
-test('a pair has one case for each fault, with a unique and valid name', () => {
+test('a map kills a dependency only on request', async (context) => {
+  const namesOf = async (selection: CaseSelection) =>
+    (await plan(context, selection, 'dependencies: { s1x: { url: redis://s1x } }')).cases!.map(({ name }) => name)
+  assert.ok(!(await namesOf({ service: ['s1x'] })).includes('s1x-crash'))
+  assert.ok((await namesOf({ case: ['crash'] })).includes('s1x-crash'))
+})
+
+test('a pair has one case for each fault, with a unique and valid name', async (context) => {
   const long = 'Long_'.repeat(15)
   const edges = [edge('a', 'b-c'), edge('a', 'b-c', 81), edge('a-b', 'c'), edge(long, 'a'), edge(long, 'b')]
-  const cases = listMapCases({ ...discovery, edges }).map(({ name }) => name)
+  const cases = listMapCases({ ...discovery, edges }, await loadApp(context), []).map(({ name }) => name)
   assert.deepEqual([cases.length, new Set(cases).size], [16, 16])
   for (const name of cases) assert.match(name, /^[a-z][a-z0-9-]{0,59}$/)
 })
 
-test('a map without cases is refused', () => {
-  assert.throws(() => selectMapCases({ ...discovery, edges: [] }, {}), /no dependency was found/)
-  assert.throws(() => selectMapCases(discovery, { case: ['s0x-s1x-slow'], service: ['s9x'] }), /matches both/)
-  assert.throws(() => selectMapCases(discovery, { service: ['s0x', 'cache'] }), /unknown service "cache"/)
-  assert.throws(() => selectMapCases(discovery, { case: ['s0x-s1x-slo'] }), /unknown case/)
+test('a map without cases is refused', async (context) => {
+  const map = { discovery, cases: listMapCases(discovery, await loadApp(context), []) }
+  assert.throws(() => selectMapCases({ ...map, cases: [] }, {}), /no dependency was found/)
+  assert.throws(() => selectMapCases(map, { case: ['s0x-s1x-slow'], service: ['s9x'] }), /matches both/)
+  assert.throws(() => selectMapCases(map, { service: ['s0x', 'cache'] }), /unknown service "cache"/)
+  assert.throws(() => selectMapCases(map, { case: ['s0x-s1x-slo'] }), /unknown case/)
 })
 
 const withWorkload = (workload: string) => ({ 'topology.yaml': `compose: docker-compose.yml\nworkload: ${workload}` })

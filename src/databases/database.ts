@@ -1,5 +1,6 @@
 // Everything that the core knows about a database. See "Adding a database" in HACKING.md.
 import type { ConnectionAttribute } from '#schema/journal/client-library.ts'
+import type { Durability } from '#schema/faults/crash.ts'
 import type { AdminAction, DemotionDoubts } from '#schema/faults/database-failover.ts'
 import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts'
 import type { Column } from '#schema/load/search.ts'
@@ -171,6 +172,8 @@ export interface FailoverSession extends AdminActions {
   listSessions?(attempt: Attempt): Promise<readonly StoreSession[]>
   /** Defined if the demotion can differ from a real one. It covers the time since `demote`. */
   readDemotionDoubts?(attempt: Attempt): Promise<DemotionDoubts>
+  /** Reads the settings with which the server loses acknowledged writes when it is killed. */
+  readDurability(attempt: Attempt): Promise<Durability>
   /** Discards the state that a promoted standby lacks. Returns the names of the tables that it emptied. */
   loseVolatileState(attempt: Attempt): Promise<readonly string[]>
 }

@@ -81,6 +81,8 @@ export const policy = {
 
   /** The accepted probability that a healthy period lacks a normal symptom, which then fails a service. */
   symptomSignificance: 0.001,
+  /** A job that is still undone this long after a worker was killed was waiting for that worker, and not for another. */
+  heldUpJobMs: 1000,
   /** Logs are timed by a wall clock, so a line this shortly before a fault may be due to it. */
   logClockErrorMs: 100,
   /** With jitter of 50 %, one gap of a loop can be this many times another. */

@@ -59,6 +59,13 @@ export interface StackDescription {
   readonly defaults: RunbookDefaults
 }
 
+/** A service that uses another, and that no request can reach. */
+export interface SurveyedWorker {
+  readonly service: string
+  /** Whether the workload's writes give it work. */
+  readonly hasJobs: boolean
+}
+
 export interface OperatorCommand extends Pick<ActionSpec, 'force' | 'outcomes'> {
   readonly kind: ActionSpec['kind']
   /** Null means the home region for a failback, and the best candidate for a failover. */
@@ -168,6 +175,9 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
    * @param sampleTimeoutMs set for a drill's samples, which are taken every second and may omit a slow member
    */
   roles(world: RunningWorld<T> & Needs, dataSet: DataSet, sampleTimeoutMs?: number): Promise<Roles>
+
+  /** Defined if its topologies have `possibleWorkers`. No load may be running. @throws EnvironmentError */
+  surveyWorkers?(world: RunningWorld<T> & Needs): Promise<readonly SurveyedWorker[]>
 
   // Topologies. A stack has either `schema`, `draft` and `inherit`, or `load`.
 

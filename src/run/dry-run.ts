@@ -89,7 +89,7 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
       ...(hasRole(step.fault)
         ? [`target: resolved at injection, for example ${withoutImplicitRegion(topology, fault.target)}`]
         : []),
-      `effect: ${handler.describe?.(topology, fault) ?? handler.summary}`,
+      `effect: ${withoutImplicitRegion(topology, handler.describe?.(topology, fault) ?? handler.summary)}`,
       `affects: ${describeTargets(topology, touchedBy(topology, fault))}`,
       `${describeFaultDuration(step.fault)}${step.fault.background ? '; in the background' : ''}`,
       ...(fault.kind === 'database-failover'
@@ -123,7 +123,10 @@ function stepLines(topology: Topology, leaf: LeafStep, label: string, indent: st
   const inner = `${indent}${' '.repeat(label.length + 1)}`
   const details = [...commandsOf(leaf.step), ...detailsOf(topology, leaf.step)]
   if (leaf.step.notes !== undefined) details.unshift(`notes: ${leaf.step.notes}`)
-  return [`${indent}${label} ${titleOf(leaf.step)}`, ...details.map((line) => `${inner}${line}`)]
+  return [
+    `${indent}${label} ${withoutImplicitRegion(topology, titleOf(leaf.step))}`,
+    ...details.map((line) => `${inner}${line}`),
+  ]
 }
 
 function methodLines({ topology, method }: Runbook): readonly string[] {

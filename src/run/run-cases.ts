@@ -19,6 +19,7 @@ import { SharedCpuMonitor } from '#observe/machine/shared-cpu-monitor.ts'
 import { monitorExits } from '#observe/services/exit-monitor.ts'
 import { calibrate } from './calibrate.ts'
 import { FreshWorld, type WithFreshWorld } from './fresh-world.ts'
+import { withoutIdleWorkers } from './idle-workers.ts'
 import { findKernelObstacles } from './kernel-obstacles.ts'
 import { LiveDrillFile } from './live-drill.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
@@ -46,7 +47,7 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   const startup = { durationMs: await readUptimeMs(stated.world) }
   const obstacles = await findKernelObstacles(stated)
   const unreachedStore = await reportUnreachedStore(stated)
-  const loaded = await calibrate(stated)
+  const loaded = await calibrate({ ...stated, loaded: await withoutIdleWorkers(stated) })
   const options = { ...stated, startup, unreachedStore, loaded, freshWorld: freshWorldOf({ ...stated, loaded }) }
   const { progress } = options
   using exits = await monitorExits(options.world)
@@ -182,7 +183,9 @@ class CaseRunner {
   /** The containers can be healthy although the requests still fail after a restart. */
   async #replaceIfBroken(previous: Journal): Promise<RunningWorld | undefined> {
     const { loaded, recreateWorld } = this.#options
-    if (!loaded.runbook.repairsServices || isFlawless(previous)) return undefined
+    // A killed server may have lost its tables.
+    const mayBeBroken = loaded.runbook.repairsServices ?? previous.faults.some(({ crash }) => crash)
+    if (!mayBeBroken || isFlawless(previous)) return undefined
     if (!(await staysBroken({ ...this.#options, world: this.#world }))) return undefined
     return recreateWorld?.(`requests still fail after the case ${previous.case}`)
   }

@@ -1,7 +1,7 @@
 // The only module through which a stack may import the core. See "Adding a stack" in HACKING.md.
 
 // The stack.
-export type { Stack } from '#plugins/stack.ts'
+export type { Stack, SurveyedWorker } from '#plugins/stack.ts'
 
 // Topologies and runbooks.
 export type { TopologyDraft } from '#plugins/stack.ts'
@@ -33,10 +33,14 @@ export { clockSkew } from '#chaos/faults/clock-skew.ts'
 export { commandFault } from '#chaos/faults/command.ts'
 export { diskLoss } from '#chaos/faults/disk-faults.ts'
 export { processCrashWith } from '#chaos/faults/process-crash.ts'
+export { genericContainerKill } from '#chaos/library.ts'
 export { inspectContainers } from '#chaos/proof/containers.ts'
 export { runInside, runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
 export { countClosed } from '#chaos/proof/pod-sockets.ts'
+export { thaw } from '#chaos/proof/pausing.ts'
+export { podsOf, removeTable, runInEach, tableOf } from '#chaos/proof/pod-rules.ts'
 export { ContainerProcesses } from '#chaos/proof/processes.ts'
+export { awaitRequest, countMessages } from '#chaos/proof/restarts.ts'
 export { servicesOf } from '#chaos/proof/targets.ts'
 export { proveWanPath } from '#chaos/proof/wan-path.ts'
 

@@ -73,7 +73,12 @@ const faultFields = z.object({
   momentary: z.boolean().optional(),
   unmonitoredMs: z.number().optional(),
   mode: z.string().optional(),
-  store: z.unknown().optional(),
+  store: z.object({ isOptional: z.boolean().optional() }).optional(),
+  targets: z
+    .array(z.object({ service: text }))
+    .readonly()
+    .optional(),
+  crash: z.object({ lossySettings: z.array(z.unknown()) }).optional(),
   databaseDownUntilNs: monotonic.optional(),
 })
 /** `recoveredNs` is the time at which the target of a momentary fault had restarted without a heal. */
@@ -94,6 +99,7 @@ const recordFile = z.object({
         regions: z.array(text).default(['a', 'b', 'c']),
         stores: z.record(text, z.array(text)).optional(),
         attachments: z.boolean().optional(),
+        acceptedLosses: z.array(text).optional(),
       })
       .prefault({}),
     objectives: z.record(text, z.unknown()).optional(),

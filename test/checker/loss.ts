@@ -1,6 +1,13 @@
 // Finds lost writes by store and incident, split-brain writes, and IDs returned for more than one write.
 import { inEffectNs, type Cause, restoresOf } from './causes.ts'
-import { type Ack, type FinalReadsFile, nanoseconds, type RecordFile, stacksWithEpochs } from './files.ts'
+import {
+  type Ack,
+  type DrillFiles,
+  type FinalReadsFile,
+  nanoseconds,
+  type RecordFile,
+  stacksWithEpochs,
+} from './files.ts'
 
 type StorePlacement = RecordFile['runbook']['topology']
 
@@ -204,4 +211,16 @@ export function duplicates(
       ? null
       : sum(applied.map((each) => (each === null ? 0 : each.count - each.distinct))),
   }
+}
+
+/** The missing writes that were sent before this time are accepted losses. -Infinity if none is. */
+export function acceptedCrashTime({ record }: DrillFiles): number {
+  const { acceptedLosses = [] } = record.runbook.topology
+  const crashes = record.faults.filter(
+    ({ crash, store, targets = [] }) =>
+      crash?.lossySettings.length &&
+      !store?.isOptional &&
+      targets.some(({ service }) => acceptedLosses.includes(service)),
+  )
+  return Math.max(...crashes.map(({ firstNs, lastNs = firstNs }) => nanoseconds(lastNs, BigInt(record.originNs))))
 }

@@ -16,6 +16,7 @@ import {
 } from './incidents.ts'
 import { longestGap } from './gaps.ts'
 import {
+  acceptedCrashTime,
   duplicates,
   incidentOf,
   identityOf,
@@ -111,10 +112,13 @@ export function indexDrill(files: DrillFiles): Drill {
   for (const [area, lines] of Map.groupBy(files.operations, (line) => line.area))
     if (planned[area] === undefined) areas.set(area, collectUnplanned(lines.filter(({ probe }) => !probe).length, load))
   const operations = [...areas.values()].flatMap((area) => area.operations)
-  const acks = [...operations.filter((op) => isAck(op)), ...vanishedWrites(operations, files)]
-  const { topology } = record.runbook
-  const lost = lostIn(storesOf(topology)[0], acks, files) ?? []
-  const lostIds = new Set(lost.map((ack) => nameOf(ack, files)))
+  const given = [...operations.filter((op) => isAck(op)), ...vanishedWrites(operations, files)]
+  const missing = lostIn(storesOf(record.runbook.topology)[0], given, files) ?? []
+  const acceptedUntil = acceptedCrashTime(files)
+  const lost = missing.filter(({ sent }) => sent >= acceptedUntil)
+  const accepted = new Set(missing).difference(new Set(lost))
+  const acks = given.filter((ack) => !accepted.has(ack))
+  const lostIds = new Set(missing.map((ack) => nameOf(ack, files)))
   const relevant = (all: readonly Op[]): readonly Op[] =>
     all.filter(({ isStale, key }) => !isStale || !lostIds.has(key))
   const causes = record.runbook.hasUnannouncedFaults

@@ -204,7 +204,7 @@ function casesPage(): string {
     'Cases',
     '`run`, `map` and `gameday` share these cases. `run` applies each to a dependency of the topology with all of its callers, under a name such as `db-reset`. `map` applies it to one caller at a time, as in `app-db-reset`. A game day offers its fault in the menu of a dependency or a link.',
     ['|Case|Event|Commands|', '|---|---|---|', ...rows].join('\n'),
-    'The cases run in this order, each for the most important dependency first. An optional dependency gets only `reset` and `silent` under `run`, and a [provider](providers.md) selects the cases that it documents.',
+    'The cases run in this order, each for the most important dependency first. An optional dependency gets only `reset`, `silent` and `crash` under `run`, and a [provider](providers.md) selects the failovers that it documents. [`crash`](compose-stacks.md#crashes) also applies to each worker, and a map has it only with `--case crash`.',
     'Both commands take the same options. `--case reset` selects a case for every dependency, `--case db-reset` for one, and `--service db` selects every case of one dependency or caller. A case must match both options.',
   )
 }

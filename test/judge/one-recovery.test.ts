@@ -43,7 +43,7 @@ async function mapRunbook(): Promise<Runbook> {
     requests: [{ name: 'write', label: 'PUT /notes', entry: 'app', latencyMs: 5, uses: [{ ...use, roundTrips: 1 }] }],
   }
   const { topology } = failover.runbook
-  const cases = listMapCases(discovery).filter(({ fault }) => fault === 'reset')
+  const cases = listMapCases(discovery, topology, []).filter(({ fault }) => fault === 'reset')
   const { runbook } = await loadMapRunbook({ discovery, cases }, cases, topology, { ...settings, topology })
   return casesOf(runbook)[0]!.runbook
 }

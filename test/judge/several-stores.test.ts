@@ -54,20 +54,20 @@ async function builtInRunbook(context: TestContext, settings?: object) {
   return (await loadRunbook('database-failover', await load(context, settings))).runbook
 }
 
-test('each case runs for the required stores first, and an optional one has only two', async (context) => {
+test('each case runs for the required stores first, and an optional one has only three', async (context) => {
   const runbook = await builtInRunbook(context)
   assert.equal(
     casesOf(runbook)
       .map(({ name }) => name)
       .join(' '),
-    'db-reset job-queue-reset cache-reset db-silent job-queue-silent cache-silent db-read-only job-queue-read-only db-new-address job-queue-new-address db-long-outage job-queue-long-outage',
+    'db-reset job-queue-reset cache-reset db-silent job-queue-silent cache-silent db-read-only job-queue-read-only db-new-address job-queue-new-address db-long-outage job-queue-long-outage db-crash job-queue-crash cache-crash worker-crash',
   )
   const select = (selection: CaseSelection) =>
     runbooksToRun(selectCases(runbook, selection, 'drill')).map((own) => own.case!.name)
   assert.deepEqual(select({ case: ['reset'] }), ['db-reset', 'job-queue-reset', 'cache-reset'])
   assert.deepEqual(select({ case: ['read-only', 'cache-silent'] }), ['cache-silent', 'db-read-only'])
   assert.deepEqual(select({ case: ['silent'], service: ['job_queue'] }), ['job-queue-silent'])
-  assert.deepEqual(select({ service: ['cache'] }), ['cache-reset', 'cache-silent'])
+  assert.deepEqual(select({ service: ['cache'] }), ['cache-reset', 'cache-silent', 'cache-crash'])
   assert.throws(() => select({ case: ['db-reset', 'job-queue-read-only'] }), /job-queue-read-only of drill cannot run/)
   assert.throws(() => select({ service: ['cach'] }), /unknown service "cach".*did you mean "cache"/)
   assert.deepEqual(
@@ -78,14 +78,14 @@ test('each case runs for the required stores first, and an optional one has only
     appsOf(runbook.topology).map(({ service }) => service),
     ['app', 'worker'],
   )
-  assert.match(describeDuration(runbooksToRun(runbook))!, /cases on 3 dependencies: about [4-7] min/)
+  assert.match(describeDuration(runbooksToRun(runbook))!, /cases on 4 dependencies: about [6-9] min/)
 })
 
 test('the only listed store can be optional, and the others are named as untested', async (context) => {
   const runbook = await builtInRunbook(context, { dependencies: { cache: { url: 'redis://cache', optional: true } } })
   assert.deepEqual(
     casesOf(runbook).map(({ name }) => name),
-    ['cache-reset', 'cache-silent'],
+    ['cache-reset', 'cache-silent', 'cache-crash', 'worker-crash'],
   )
   assert.match(
     stackFactsOf(runbook.topology).notCovered.join(),

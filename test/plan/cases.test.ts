@@ -78,13 +78,20 @@ test("a step's location is that in its case", async () => {
 test('--case selects by name, and lists the known cases otherwise', async () => {
   const loaded = await loadRunbook('database-failover', withCheck)
   const select = (...names: string[]) => applyCaseOptions([loaded], { case: names, out: '' })
-  assert.deepEqual(selectedIn(loaded), ['db-reset', 'db-silent', 'db-new-address', 'db-long-outage'])
+  assert.deepEqual(selectedIn(loaded), [
+    'db-reset',
+    'db-silent',
+    'db-new-address',
+    'db-long-outage',
+    'db-crash',
+    'unrelated-crash',
+  ])
   const [selected] = await select('new-address', 'reset')
   assert.deepEqual(selectedIn(selected!), ['db-reset', 'db-new-address'])
   assert.match(commandOf(selected!, { set: [] }, 1).join(' '), / --case db-reset,db-new-address /)
   await assert.rejects(
     select('silnet'),
-    /did you mean "silent".*are: reset, silent, read-only, new-address, long-outage\./,
+    /did you mean "silent".*are: reset, silent, read-only, new-address, long-outage, crash\./,
   )
   await assert.rejects(select('reset', 'read-only'), /read-only of database-failover cannot run: .*a write request/)
   await assert.rejects(

@@ -37,9 +37,10 @@ dependencies:
   return loadRunbook(runbook, { topology, set: [], canApprove: false, ...options })
 }
 
-/** Lists the cases that would run, each with its downtime in seconds. */
+/** Lists the failovers that would run, each with its downtime in seconds. */
 function planOf({ runbook }: LoadedRunbook): string {
   return runbooksToRun(runbook)
+    .filter((own) => own.case!.kind !== 'crash')
     .map((own) => `${own.case!.name} ${Number(own.method[0]!.fault!['downtime']) / 1000}`)
     .join(', ')
 }

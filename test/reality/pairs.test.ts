@@ -13,7 +13,9 @@ for (const [command, selection] of [
   ['map', 'inMap'],
 ] as const)
   void test(`each default case of ${command} has a real event (see "Real events" in HACKING.md)`, () => {
-    const defaults = caseTable.filter((row) => row[selection] !== undefined).map(({ name }) => name)
+    const defaults = caseTable
+      .filter((row) => row[selection] !== undefined && !(command === 'map' && row.isOnRequestInMap))
+      .map(({ name }) => name)
     const missing = defaults.filter((name) => !pairs.some(({ cases }) => cases[command]?.endsWith(`-${name}`)))
     assert.deepEqual(missing, [])
   })

@@ -6,7 +6,9 @@ import { plainStack } from '#test/fixtures/plain-stack.ts'
 import { withPool } from '#test/fixtures/connection-counts.ts'
 import { doesNotApply, type Examples, passes, warns } from './examples.ts'
 import {
+  acceptingLoss,
   claimingPrimary,
+  crash,
   drill,
   emulatedFailover,
   failover,
@@ -76,6 +78,22 @@ function demotionWith(counts: Readonly<{ connections: number; replies: number; d
 }
 
 export const findingExamples: Examples = {
+  'accepted-loss': [
+    isSilent('nothing is lost', acceptingLoss(crash([]))),
+    warns('writes are lost', acceptingLoss(crash([['lost', 9, 10]])), '(synchronous_commit = off) lost 10 ack'),
+    doesNotApply('nothing is killed', emulated, 'no dependency was killed'),
+  ],
+  'lossy-settings': [
+    isSilent('the server is durable', crash([], { lossySettings: [] })),
+    isSilent('it is a cache', crash([], { isCache: true })),
+    isSilent('the loss is accepted', acceptingLoss(crash([]))),
+    warns('it lost nothing by chance', crash([]), 'db1 can lose data in a crash'),
+  ],
+  'reloaded-cache': [
+    isSilent('it returns empty', crash([], { isCache: true, isEmpty: true })),
+    isSilent('it is a queue', crash([], { isCache: false, isEmpty: false })),
+    warns('it reloads a snapshot', crash([], { isCache: true, isEmpty: false }), 'an empty cache was not tested'),
+  ],
   'tolerated-loss': [
     isSilent('nothing is lost'),
     isSilent('the loss misses the RPO', withObjectives(lossy, { rpo: '0s' })),

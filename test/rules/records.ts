@@ -234,6 +234,18 @@ export function emulatedFailover(periods: readonly Period[], changes: Partial<Fa
   return withPool(emulated)
 }
 
+const asynchronous = { setting: 'synchronous_commit = off', consequence: 'does not wait', remedy: 'Turn it on.' }
+
+/** db1 is killed at 10 s, and accepts connections again at 30 s. By default, its settings can lose writes. */
+export function crash(periods: readonly Period[], changes: Partial<FaultRecord['crash']> = {}): DrillRecord {
+  const record = drill([...periods, ['down', 10, 31]], { plan: faultPlan({ 'wait-out': true }) })
+  const evidence = { lossySettings: [asynchronous], hasReturned: true, ...changes }
+  return withObjectives(withFault(record, { crash: evidence }), { 'app-recovery': '10s' })
+}
+
+export const acceptingLoss = (record: DrillRecord, service = 'db1') =>
+  withTopology(record, { acceptedLosses: [service] })
+
 /** The data is lost at 10 s, and a restore runs from 14 s to 20 s. */
 export function restore(periods: readonly Period[]): DrillRecord {
   const plan: Plan = [

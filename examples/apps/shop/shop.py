@@ -1,4 +1,5 @@
-"""A shop with known dependencies. It sets no timeouts, like most apps. TIMEOUTS=yes adds two, and a circuit breaker."""
+"""A shop with known dependencies. It sets no timeouts, like most apps. TIMEOUTS=yes adds two, a circuit
+breaker, and late acknowledgments of jobs."""
 import multiprocessing
 import os
 import socket
@@ -32,6 +33,9 @@ from django.urls import path
 
 celery = Celery("shop", broker="redis://broker")
 celery.conf.update(task_ignore_result=True, broker_connection_retry_on_startup=True)
+if FIXED:
+    # Redis returns the jobs of a killed worker after this many seconds. In production, it must exceed any job's duration.
+    celery.conf.update(task_acks_late=True, broker_transport_options={"visibility_timeout": 3})
 
 
 def sql(text, *values):

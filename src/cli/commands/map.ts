@@ -72,8 +72,8 @@ async function map(options: MapOptions, command: Command): Promise<void> {
   // The search for requests may have edited the file.
   settings.topology = await loadMappableTopology(options.topology)
   const basis = { inputs: await hashInputs(manager, world, options), saved: options.save ? undefined : saved }
-  const loaded = await planMap(world, basis, earlier, manager.signal)
-    .then((plan) => loadMapRunbook(plan, selectMapCases(plan.discovery, options), world.topology, settings))
+  const loaded = await planMap(world, basis, earlier, { ...options, signal: manager.signal })
+    .then((plan) => loadMapRunbook(plan, selectMapCases(plan, options), world.topology, settings))
     .catch((error: unknown) => {
       printNotice(stillRunningHint(options.world))
       throw error
@@ -135,7 +135,7 @@ async function planMap(
   world: ContainerWorld,
   basis: Pick<MapPlan, 'inputs' | 'saved'>,
   earlier: EarlierMap | undefined,
-  signal: AbortSignal,
+  { signal, case: selected = [] }: Pick<MapOptions, 'case'> & { readonly signal: AbortSignal },
 ): Promise<MapPlan> {
   if (earlier !== undefined) {
     requireSameInputs(earlier, basis)
@@ -144,7 +144,8 @@ async function planMap(
   const discovery = await showStep('Find the dependencies', (note) =>
     discover(world as ComposeWorld, { note, signal }),
   ).finally(() => signal.throwIfAborted())
-  return { ...basis, discovery, cases: listMapCases(discovery) }
+  const named = [...selected, ...Object.keys(basis.saved?.cases ?? {})]
+  return { ...basis, discovery, cases: listMapCases(discovery, world.topology, named) }
 }
 
 function renderDependencies({ edges, requests }: Discovery): string {

@@ -121,6 +121,8 @@ function addAdminRoutes(control: FastifyInstance, store: string, url: DatabaseUr
     administer(async (session, attempt) => ({ sessions: (await session.listSessions?.(attempt)) ?? [] })),
   )
 
+  control.post(`/stores/${store}/durability`, () => administer((session, attempt) => session.readDurability(attempt)))
+
   control.post(`/stores/${store}/lose-volatile-state`, () =>
     administer(async (session, attempt) => ({ emptiedTables: await session.loseVolatileState(attempt) })),
   )

@@ -2,16 +2,15 @@
 import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { CommitGate, FailoverSession } from '../database.ts'
-import { alter, canaryWrite, demote, promote, quoted, readDoubts, restore } from './demotion.ts'
+import { alter, canaryWrite, demote, promote, readDoubts, restore } from './demotion.ts'
 import { connectMysql, type MysqlConnection, ReadOnlyServer } from './driver.ts'
+import { listMemoryTables, readDurability } from './durability.ts'
 
 const listSessions = `SELECT id FROM information_schema.processlist WHERE host LIKE '%:%' AND id <> CONNECTION_ID()`
 /** Empty if the Performance Schema is off, which is the default of MariaDB. */
 const listAttributes = `SELECT DISTINCT SUBSTRING_INDEX(host, ':', 1), CONCAT(attr_name, '=', attr_value)
   FROM performance_schema.session_connect_attrs JOIN information_schema.processlist ON id = processlist_id
   WHERE attr_name IN ('_client_name', '_connector_name', 'program_name') AND id <> CONNECTION_ID()`
-const listMemoryTables = `SELECT CONCAT(${quoted('table_schema')}, '.', ${quoted('table_name')})
-  FROM information_schema.tables WHERE engine = 'MEMORY' AND table_type = 'BASE TABLE'`
 
 /** `list` selects each session's HOST:PORT, whether it waits for the lock, and whether it will then commit. */
 const commitLocks = {
@@ -70,6 +69,8 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
       const { rows } = await link.run(attempt, listAttributes)
       return rows.map(([address, attribute]) => ({ address: String(address), attribute: String(attribute) }))
     },
+    readDurability: (attempt) =>
+      readDurability(async (query) => (await link.query(query, attempt)).map(([text]) => text)),
     async loseVolatileState(attempt) {
       const tables = (await link.query(listMemoryTables, attempt)).map(([name]) => name)
       for (const name of tables) await link.query(`TRUNCATE ${name}`, attempt)

@@ -4,6 +4,7 @@ import { possibleSubscription, type StoreSession } from '#schema/record/subscrip
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { CommitGate, FailoverSession } from '../database.ts'
 import { connectPostgres, type Run } from './driver.ts'
+import { listUnlogged, readDurability } from './durability.ts'
 import { standbyName, startStandby, stopStandby } from './standby.ts'
 
 const reload = 'SELECT pg_reload_conf()'
@@ -26,7 +27,6 @@ const listSubscribers = String.raw`SELECT host(client_addr), client_port, CASE
 /** The port is null in the sessions that this user may not end. */
 const endSessions = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
   WHERE client_port > 0 AND pid <> pg_backend_pid() AND application_name <> '${standbyName}'`
-const listUnlogged = `SELECT oid::regclass FROM pg_class WHERE relkind = 'r' AND relpersistence = 'u'`
 
 /** Canceling the wait for a standby completes the commit with a warning. */
 function commitGate(run: Run, attempt: Attempt): CommitGate {
@@ -80,6 +80,8 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
       const rows = (await link.run(attempt, listSubscribers)) as [string, number, StoreSession['kind']][]
       return rows.map(([address, port, kind]) => ({ address, port, kind }))
     },
+    readDurability: (attempt) =>
+      readDurability(async (query) => (await link.query(query, attempt)).map(([text]) => text)),
     async loseVolatileState(attempt) {
       const tables = (await link.query(listUnlogged, attempt)).map(([name]) => name)
       if (tables.length > 0) await run(attempt, `TRUNCATE ${tables.map((name) => `ONLY ${name}`).join()}`)

@@ -3,6 +3,7 @@ import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { ClientSession, FailoverSession } from '../database.ts'
 import { connectRedis } from './connection.ts'
+import { parseDurability } from './durability.ts'
 import { gateCommand } from './relay-gate.ts'
 import { relayCommand, scriptCommands } from './relay.ts'
 
@@ -54,6 +55,11 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
         return address === undefined ? [] : { address, port: Number(port), kind }
       })
     },
+    async readDurability(attempt) {
+      const [, dataFolder] = await link.call<string[]>(attempt, 'CONFIG', 'GET', 'dir').catch(() => [])
+      return { ...parseDurability(await link.call(attempt, 'INFO')), dataFolder }
+    },
+    flush: (attempt) => link.call(attempt, 'FLUSHALL'),
     loseVolatileState: (attempt) => flushScripts(attempt).then(() => []),
     disconnect: (attempt) =>
       Promise.all(['normal', 'pubsub'].map((type) => link.call(attempt, 'CLIENT', 'KILL', 'TYPE', type))),

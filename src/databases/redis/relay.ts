@@ -12,6 +12,9 @@ import { gateCommand, type GatedClient, RelayGate } from './relay-gate.ts'
  */
 export const relayCommand = 'firedrill-role'
 
+/** The relay's event when Redis refuses a connection. Its argument is the address. */
+export const serverDown = 'server-down'
+
 const unknownCommand = 'firedrill-readonly'
 const refusal =
   /-ERR (unknown command .(firedrill-readonly|\w+_ro)\b|Write commands are not allowed from read-only scripts|Can not execute a script with write flag).*/g
@@ -133,9 +136,12 @@ export function createRelay(port: number): Server {
     }
   }
 
-  return createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
+  const relay = createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
     accepted += 1
     const server = connect({ host: client.localAddress, port, noDelay: true })
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      if (error.code === 'ECONNREFUSED' && relay.listening) relay.emit(serverDown, client.localAddress)
+    })
     server.once('connect', () => {
       const { localPort } = server
       addresses.set(localPort, client.remoteAddress?.replace(/^::ffff:/, ''))
@@ -147,4 +153,5 @@ export function createRelay(port: number): Server {
     pipeline(requests(accepted, gated, input), server, () => {})
     pipeline(replies(accepted, gated, server), client, () => [client, server].forEach((socket) => socket.destroy()))
   })
+  return relay
 }

@@ -7,7 +7,7 @@ import { edgesOf } from '#judge/measure/services/dependencies.ts'
 import { clientsBehindError, findAffectedServices } from '#judge/measure/services/services.ts'
 import { hasBacklog } from '#judge/measure/services/backlog.ts'
 import type { Symptom } from '#schema/journal/client-library.ts'
-import { blamesOf } from '#schema/journal/diagnosis.ts'
+import { blamesOf, diagnosedFixes } from '#schema/journal/diagnosis.ts'
 import { heldIn, type HeldState } from '#schema/record/connections.ts'
 import type { FailoverMode } from '#schema/faults/database-failover.ts'
 import type { FaultRecord, Journal } from '#schema/journal/journal.ts'
@@ -32,6 +32,9 @@ const symptomsOfMode: Record<FailoverMode, readonly Symptom[]> = {
   'read-only': ['read-only'],
   'new-address': ['hung', 'old-address'],
 }
+
+/** A killed server's connections are closed, and new ones are refused. */
+const killedMode = 'reset'
 
 const serviceOf = (container: string): string => container.replace(/\.[^.]+$/, '')
 const storeOf = ({ store, targets }: FaultRecord): string => store?.service ?? targets[0]!.service
@@ -68,7 +71,7 @@ function symptomsOfHeld(mode: FailoverMode, state: HeldState, hasRecovered: bool
 }
 
 function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
-  const { mode, store, target } = fault
+  const { mode = killedMode, store, target } = fault
   const connections = connectionsOf(record, fault)
   const exits = exitsDuring(record, fault).filter(({ container }) => container !== target)
   const crashes = exits.map(({ container }): Finding => ({ service: serviceOf(container), symptoms: ['exited'] }))
@@ -80,18 +83,17 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
   const held = heldIn(connections, 'hung', 'connecting', 'active')
   const hasRecovered = journal.rto.ongoingOutageMs === null
   const observed = [...crashes]
-  for (const { service, state } of held)
-    observed.push({ service, symptoms: symptomsOfHeld(mode!, state, hasRecovered) })
+  for (const { service, state } of held) observed.push({ service, symptoms: symptomsOfHeld(mode, state, hasRecovered) })
   if (connections?.isServerFull) for (const service of handlers) observed.push({ service, symptoms: ['unlimited'] })
   // No client setting explains a write that was acknowledged without being stored.
   if (observed.length > 0 || Object.values(journal.rpo).some(({ lostCount }) => lostCount)) return observed
-  if (hasBacklog(record, fault)) return []
-  const symptoms = inferSymptoms(mode!, hasRecovered)
+  if (diagnosedFixes(journal, 'outage').length > 0 || hasBacklog(record, fault)) return []
+  const symptoms = inferSymptoms(mode, hasRecovered)
   return handlers.map((service) => ({ service, symptoms }))
 }
 
 function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
-  const { mode } = fault
+  const { mode = killedMode } = fault
   const callers = callersOf(record, storeOf(fault))
   const isServing = journal.rto.ongoingOutageMs === null
   const failed = findAffectedServices(record, { isServing }).filter(({ state }) => state === 'failed')
@@ -107,7 +109,7 @@ function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultR
     if (!callers.includes(name))
       return clientsBehindError(affected, record).map((service) => ({ service, symptoms: ['read-only'] }))
     const holdsConnection = heldIn(connectionsOf(record, fault)).some(({ service }) => service === name)
-    return [{ service: name, symptoms: holdsConnection ? symptomsOfMode[mode!] : inferSymptoms(mode!, hasRecovered) }]
+    return [{ service: name, symptoms: holdsConnection ? symptomsOfMode[mode] : inferSymptoms(mode, hasRecovered) }]
   })
 }
 
@@ -172,6 +174,6 @@ export function findFailedClients(record: DrillRecord, journal: Journal): readon
 function findUnrecoveredClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {
   if (journal.mapRow) return findInMap(record, journal, journal.mapRow)
   return record.faults.flatMap((fault) =>
-    (fault.mode === undefined ? findHungClients : findInFailover)(record, journal, fault),
+    ((fault.mode ?? fault.crash) === undefined ? findHungClients : findInFailover)(record, journal, fault),
   )
 }

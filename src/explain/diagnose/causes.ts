@@ -14,6 +14,7 @@ import { sinceMs } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook/runbook.ts'
 import { connectionsOf } from '#judge/measure/services/pools.ts'
 import { asCauses, explainLoss } from './damage.ts'
+import { coldCache, wipedServer, writesLostInCrash } from './crash.ts'
 import { evidenceOf, findMatches, type Line } from './logs.ts'
 import { linesFor, type Outage, pollLagMs, relevantLines } from './outage.ts'
 
@@ -299,11 +300,14 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
     const waits = isOptional
       ? neededStore(outage, outage.failover)
       : hungConnections(connectionsOf(context.record, outage.failover))
-    const specific = [...exits, ...waits, ...known]
+    const specific = [...exits, ...wipedServer(outage), ...coldCache(outage), ...waits, ...known]
+    const inCrash = writesLostInCrash(outage, lost)
+    const unexplained = lost.filter((write) => !inCrash.writes.includes(write))
     return [
       ...about('outage', specific.length > 0 ? specific : failingApp(outage)),
-      ...about('loss', lostWrites(outage, lost)),
-      ...asCauses('loss', explainLoss(outage, lost)),
+      ...about('loss', inCrash.causes),
+      ...about('loss', lostWrites(outage, unexplained)),
+      ...asCauses('loss', explainLoss(outage, unexplained)),
     ]
   }
   const generic = known.length > 0 || hasRestore(outage) ? [] : genericCauses(outage, failures)

@@ -5,6 +5,7 @@ import type { EffectResult } from '#judge/measure/workloads/effect.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import { jobsLostInCrash } from './crash.ts'
 import {
   asCauses,
   coincidingErrors,
@@ -247,10 +248,17 @@ const stopped: Finder = (own, missing) => {
 /** Each finder sees only the jobs that the earlier ones have left. */
 const finders = [unconfirmed, stopped, notQueued, diedWithWorker, diedWithHandler, dropped]
 
-function explainMissing(outage: Outage, scene: Scene | undefined, effects: EffectResult): readonly Explanation[] {
+function explainMissing(
+  outage: Outage,
+  scene: Scene | undefined,
+  effects: EffectResult,
+  explainedJobs: Writes,
+): readonly Explanation[] {
   // An effect that was found and then vanished is the store's loss.
   const waits = effects.waits.filter(({ isMissing, foundMs }) => isMissing && foundMs === Infinity)
-  const missing: Writes = waits.map(({ write }) => write).filter((write) => isOwn(outage, write))
+  const missing: Writes = waits
+    .map(({ write }) => write)
+    .filter((write) => isOwn(outage, write) && !explainedJobs.includes(write))
   if (missing.length === 0 || effects.doubt !== null) return []
   const explanations: Explanation[] = []
   let rest = missing
@@ -334,9 +342,14 @@ export function jobCauses(outage: Outage): Diagnosis['causes'] {
     .map((write) => toClientOperation(write, record.originNs))
     .filter((write) => isOwn(outage, write))
     .toSorted((left, right) => left.doneMs - right.doneMs)
-  return asCauses('jobs', [
-    ...explainMissing(outage, scene, effects),
-    ...explainRepeats(outage, scene, repeated),
-    ...explainLate(outage, scene, effects),
-  ])
+  const missing = effects.waits.flatMap(({ write, isMissing }) => (isMissing && isOwn(outage, write) ? write : []))
+  const inCrash = jobsLostInCrash(outage, scene, missing)
+  return [
+    ...inCrash.causes.map((cause) => ({ topic: 'jobs' as const, ...cause })),
+    ...asCauses('jobs', [
+      ...explainMissing(outage, scene, effects, inCrash.writes),
+      ...explainRepeats(outage, scene, repeated),
+      ...explainLate(outage, scene, effects),
+    ]),
+  ]
 }

@@ -7,7 +7,7 @@ import type { Diagnosis, PhaseEnd, RoleChange } from '#schema/journal/diagnosis.
 import type { LogPattern } from '#schema/journal/log-patterns.ts'
 import { type Term, termsAt, termsOf } from '#judge/measure/metrics/roles.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { failoverOf } from '#judge/measure/incidents/causes.ts'
+import { timedFaultOf } from '#judge/measure/incidents/causes.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { cutOffSites, findMatches, type Line } from './logs.ts'
 
@@ -37,7 +37,7 @@ export interface Outage extends Pick<Diagnosis, 'durationMs' | 'newPrimary'> {
   readonly stackPhases: readonly PhaseEnd[]
   /** The time from which the database had a reachable primary; Infinity if none was observed. */
   readonly availableMs: number
-  /** Set for an emulated database failover, which ended at `availableMs`. */
+  /** Set for an emulated database failover or a dependency's crash, which ended at `availableMs`. */
   readonly failover?: FaultRecord
   /** False for a single region with at most one member, whose return is a restart and never a takeover. */
   readonly canFailOver: boolean
@@ -149,10 +149,10 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
     canFailOver,
     stuckUntilMs: isStuck ? limitMs : null,
   }
-  const failover = failoverOf(context.record, cause)
-  if (failover?.mode === undefined) return outage
-  const availableMs = sinceMs(cause.t0Ns, failover.availableNs!)
-  return { ...outage, failover, availableMs, newPrimary: null, stuckUntilMs: null }
+  const failover = timedFaultOf(context.record, cause)
+  if ((failover?.mode ?? failover?.crash?.hasReturned) === undefined) return outage
+  const availableMs = sinceMs(cause.t0Ns, failover!.availableNs!)
+  return { ...outage, failover: failover!, availableMs, newPrimary: null, stuckUntilMs: null }
 }
 
 const failoverWords =

@@ -59,10 +59,11 @@ function interventions(outage: Outage): readonly Boundary[] {
   return ends.map((end) => boundaryAt({ ...end, service: 'runbook' }))
 }
 
-function emulatedBoundaries({ availableMs, durationMs, hasEnded }: Outage): readonly Boundary[] {
+function emulatedBoundaries({ availableMs, durationMs, hasEnded, failover }: Outage): readonly Boundary[] {
+  const text = failover?.crash ? 'it accepted connections again' : 'the emulated failover ended'
   const app = hasEnded ? { name: 'app recovery', text: 'served again' } : { name: 'no recovery', text: 'still failing' }
   return [
-    boundaryAt({ name: 'database down', atMs: availableMs, service: 'runbook', text: 'the emulated failover ended' }),
+    boundaryAt({ name: 'database down', atMs: availableMs, service: 'runbook', text }),
     boundaryAt({ ...app, atMs: durationMs, service: 'clients' }),
   ]
 }

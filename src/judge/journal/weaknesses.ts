@@ -1,5 +1,5 @@
 // States the weaknesses of a map in plain sentences, the worst first. They never affect the verdict.
-import { blamesOf } from '#schema/journal/diagnosis.ts'
+import { blamesOf, diagnosedFixes } from '#schema/journal/diagnosis.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import {
   type Discovery,
@@ -60,7 +60,10 @@ function failed(id: string, symptom?: Weakness['symptom']): Finder {
   return ({ journal }) => {
     const result = resultOf(journal, id)
     const text = id in problems ? `${problems[id]} (${result.reason})` : result.reason
-    return wasViolated(result) ? { text, symptom, fix: coreRules.find((rule) => rule.id === id)!.remedy } : null
+    if (!wasViolated(result)) return null
+    const [diagnosed] = diagnosedFixes(journal, 'loss', 'jobs', 'outage')
+    if (diagnosed !== undefined) return { text, fix: diagnosed }
+    return { text, symptom, fix: coreRules.find((rule) => rule.id === id)!.remedy }
   }
 }
 
@@ -200,6 +203,7 @@ const conditions: Readonly<Record<MapFault, string>> = {
   silent: 'silent',
   slow: `${slowRoundTripMs} ms away`,
   startup: 'down at startup',
+  crash: 'killed',
   'rolling-restart': 'restarted one replica at a time',
 }
 

@@ -1,4 +1,5 @@
 // The examples of each rule are in test/rules/.
+import { crashExamples } from '#test/rules/crash.ts'
 import { testExamples } from '#test/rules/examples.ts'
 import { findingExamples } from '#test/rules/findings.ts'
 import { livenessExamples } from '#test/rules/liveness.ts'
@@ -12,6 +13,8 @@ import { coreRules } from './table.ts'
 
 testExamples(coreRules, {
   ...objectiveExamples,
+  'app-recovery': [...objectiveExamples['app-recovery']!, ...crashExamples['app-recovery']!],
+  effect: [...objectiveExamples['effect']!, ...crashExamples['effect']!],
   ...safetyExamples,
   ...livenessExamples,
   ...poolExamples,

@@ -22,6 +22,7 @@ import { applyRule } from './apply.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
 import { rpo } from './objectives/loss.ts'
 import { findKilledWorkers } from './objectives/effect.ts'
+import { crashFindings } from './crash.ts'
 import { demotionFindings } from './demotion.ts'
 import { finding, type Rule } from './rule.ts'
 
@@ -417,6 +418,7 @@ const sampleFindings = [
 ]
 
 export const findingRules: readonly Rule[] = [
+  ...crashFindings,
   ...lossFindings,
   ...availabilityFindings,
   ...coverageFindings,

@@ -4,6 +4,7 @@ import { secondPrimary } from '#schema/load/external-data.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { allLeaves } from '#schema/runbook/runbook-steps.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import { findAcceptedCrashes } from '../measure/history/accepted-loss.ts'
 import { type History, talliesOf } from '../measure/history/history.ts'
 import { restoreSteps } from '../measure/incidents/causes.ts'
 import type { Drill } from '../measure/measure.ts'
@@ -144,6 +145,7 @@ const earlierDataSurvives: Rule = {
   remedy: 'Persist the data, and keep an empty member from becoming primary.',
   excusedBy: [],
   notApplicable({ context: { record, lost, acks } }) {
+    if (findAcceptedCrashes(record).length > 0) return 'the topology accepts the loss of data in this crash'
     const isFirstWriteLost = acks.length > 0 && lost?.[0] === acks[0]
     return record.markers === undefined && !isFirstWriteLost ? 'no marker keys were written' : null
   },

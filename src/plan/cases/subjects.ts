@@ -1,5 +1,5 @@
 // The parts of a stack to which a built-in case applies, and the names of the resulting cases.
-import { type Discovery, type Ends, formatDependency, usesOf } from '#schema/journal/map.ts'
+import { type Discovery, type Ends, formatDependency, isOfWorker, usesOf } from '#schema/journal/map.ts'
 import { maxCaseNameLength } from '#schema/runbook/runbook.ts'
 import { targetName } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
@@ -16,6 +16,7 @@ export interface Subject {
   /** Set if a fault of the link must spare the calls in the other direction. */
   readonly port?: number | undefined
   readonly isOptional?: boolean
+  readonly isInMap?: boolean
 }
 
 /** The required ones first, and otherwise in the topology's order. */
@@ -30,6 +31,22 @@ export function dependencies(topology: Topology): readonly Subject[] {
 
 export function requiredDependencies(topology: Topology): readonly Subject[] {
   return dependencies(topology).filter(({ isOptional }) => !isOptional)
+}
+
+/** A worker with its replicas, which are numbered. `run` drops those that turn out to be none. */
+export function possibleWorkers(topology: Topology): readonly Subject[] {
+  const services = listServices(topology).filter(({ service }) => topology.possibleWorkers?.includes(service))
+  return [...Map.groupBy(services, ({ service }) => service.replace(/[-_]?\d+$/, ''))].map(([name, replicas]) => ({
+    service: replicas.length === 1 ? replicas[0]!.service : name,
+    target: replicas.map(targetName).join(),
+  }))
+}
+
+/** The declared dependencies, and the workers that a request keeps busy. */
+export function crashingServices({ requests }: Discovery, topology: Topology): readonly Ends[] {
+  const workers = requests.flatMap(({ uses }) => uses.filter(isOfWorker).map(({ caller }) => caller))
+  const names = new Set([...dependencies(topology).map(({ service }) => service), ...workers])
+  return [...names].map((callee) => ({ caller: null, callee }))
 }
 
 /** Those that most requests use come first. */

@@ -3,7 +3,15 @@ import type { FaultSettings } from '#schema/faults/faults.ts'
 import type { FailoverMode } from '#schema/faults/database-failover.ts'
 import { type Discovery, type Ends, type MapFault, slowRoundTripMs } from '#schema/journal/map.ts'
 import type { Topology } from '#schema/topology/topology.ts'
-import { dependencies, edges, replicatedServices, requiredDependencies, type Subject } from './subjects.ts'
+import {
+  crashingServices,
+  dependencies,
+  edges,
+  possibleWorkers,
+  replicatedServices,
+  requiredDependencies,
+  type Subject,
+} from './subjects.ts'
 
 /** In the syntax of a runbook file. The first step injects the case's fault. */
 export type CaseSteps = readonly [{ readonly fault: FaultSettings; readonly optional?: true }, ...object[]]
@@ -15,6 +23,8 @@ interface CaseBase {
   readonly inRun?: (topology: Topology) => readonly Subject[]
   /** Set if a game day offers its fault, for the subjects of `run` and for any link that the fault accepts. */
   readonly isInGameDay?: true
+  /** Set if a map has it only if `--case` or the saved map names it. */
+  readonly isOnRequestInMap?: true
   readonly steps: (subject: Subject) => CaseSteps
   /** For an app that recovers at once, without a fixed downtime, as measured on two cores. */
   readonly typicalMs: number
@@ -23,7 +33,7 @@ interface CaseBase {
 interface MappedCase extends CaseBase {
   readonly name: MapFault
   /** The subjects for which `map` selects it, the most important first. */
-  readonly inMap: (discovery: Discovery) => readonly Ends[]
+  readonly inMap: (discovery: Discovery, topology: Topology) => readonly Ends[]
 }
 
 export type Case = MappedCase | (CaseBase & { readonly name: string; readonly inMap?: undefined })
@@ -100,6 +110,21 @@ export const caseTable: readonly Case[] = [
     inRun: requiredDependencies,
     steps: (subject) => failover('long-outage', 'reset', subject, 'long-downtime'),
     typicalMs: 22_000,
+  },
+  // A server that loses its data can make the later cases need a new world.
+  {
+    name: 'crash',
+    summary: 'The dependency or worker is killed while it has work, and starts again',
+    inRun: (topology) => [...dependencies(topology), ...possibleWorkers(topology)],
+    inMap: crashingServices,
+    isOnRequestInMap: true,
+    isInGameDay: true,
+    steps: ({ target, isInMap }) => [
+      { fault: { id: 'crash', kind: 'container-kill', target, backlog: true, 'wait-out': true } },
+      isInMap ? holdForCells : { hold: '${downtime}' },
+      { heal: 'crash' },
+    ],
+    typicalMs: 32_000,
   },
   {
     name: 'slow',

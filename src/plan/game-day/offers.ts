@@ -66,6 +66,8 @@ function caseOffers(topology: Topology, own: Case, name: string): readonly Offer
   const subject = own.isInGameDay && subjectOfCase(topology, own, name)
   if (subject === undefined) return []
   const { id: _id, downtime: _downtime, 'wait-out': _waitsOut, ...settings } = own.steps(subject)[0].fault
+  // A case that affects all callers has no form for one link.
+  if (!settings.target?.includes(subject.callers ?? '')) return []
   return validOffer(topology, { label: `Case: ${own.name}`, summary: own.summary }, settings)
 }
 

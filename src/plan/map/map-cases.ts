@@ -1,5 +1,6 @@
 // The cases of a resilience map, and their selection. Pure.
-import type { Discovery, Ends, MapCase } from '#schema/journal/map.ts'
+import type { Discovery, Ends, MapCase, MapPlan } from '#schema/journal/map.ts'
+import type { Topology } from '#schema/topology/topology.ts'
 import { uniqueCaseName } from '../cases/subjects.ts'
 import { caseTable } from '../cases/table.ts'
 import { type CaseSelection, matchesSelection, requireMatch } from '../runbook/cases.ts'
@@ -9,11 +10,13 @@ const servicesOf = ({ caller, callee }: Ends): string[] => (caller === null ? [c
 
 export const labelsOf = (own: MapCase) => ({ name: own.name, kind: own.fault, services: servicesOf(own) })
 
-export function listMapCases(discovery: Discovery): readonly MapCase[] {
+/** @param named the names in `--case` and in the saved map */
+export function listMapCases(discovery: Discovery, topology: Topology, named: readonly string[]): readonly MapCase[] {
+  const isNamed = (kind: string): boolean => named.some((name) => name === kind || name.endsWith(`-${kind}`))
   const cases: MapCase[] = []
-  for (const { name: fault, inMap } of caseTable)
-    if (inMap !== undefined)
-      for (const ends of inMap(discovery))
+  for (const { name: fault, inMap, isOnRequestInMap } of caseTable)
+    if (inMap !== undefined && (!isOnRequestInMap || isNamed(fault)))
+      for (const ends of inMap(discovery, topology))
         cases.push({ name: uniqueCaseName(servicesOf(ends), fault, cases), fault, ...ends })
   return cases
 }
@@ -26,8 +29,7 @@ export function requireMappedKinds(selection: CaseSelection): void {
 }
 
 /** @throws RunbookInvalid if a name is unknown, or no case is left */
-export function selectMapCases(discovery: Discovery, selection: CaseSelection): readonly MapCase[] {
-  const cases = listMapCases(discovery)
+export function selectMapCases({ discovery, cases }: MapPlan, selection: CaseSelection): readonly MapCase[] {
   const services = discovery.services.map(({ name }) => name)
   if (cases.length === 0)
     throw new RunbookInvalid([

@@ -34,5 +34,11 @@ export function stepsOfMapCase(topology: Topology, discovery: Discovery, mapCase
   // With its site, a service cannot be mistaken for a region or a role of the same name.
   const namesOf = (name: string): string => replicasOf(topology, discovery, name).map(targetName).join(',')
   const callers = caller === null ? undefined : namesOf(caller)
-  return findCase(fault)!.steps({ service: callee, target: namesOf(callee), callers, port: portOf(discovery, mapCase) })
+  return findCase(fault)!.steps({
+    service: callee,
+    target: namesOf(callee),
+    callers,
+    port: portOf(discovery, mapCase),
+    isInMap: true,
+  })
 }

@@ -1,6 +1,6 @@
 // The managed stores that a runbook fails over.
 import type { Runbook } from '#schema/runbook/runbook.ts'
-import { emulatedFailovers } from '#schema/runbook/runbook-steps.ts'
+import { crashesIn, emulatedFailovers } from '#schema/runbook/runbook-steps.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 
 /** @param target of a `database-failover`. A role means the main database. */
@@ -9,9 +9,12 @@ export function findStore(topology: Topology, target: string) {
   return dependencies.find(({ service }) => service === target.split('.')[0]) ?? dependencies[0]
 }
 
-/** The stores that the runbook fails over, in order. */
+/** The stores that the runbook fails over or kills. */
 function storesIn(runbook: Runbook) {
-  return emulatedFailovers(runbook).flatMap(({ fault }) => findStore(runbook.topology, fault!.target) ?? [])
+  const { topology } = runbook
+  const targets = crashesIn(runbook).map(({ target }) => target.split('.')[0])
+  const killed = topology.dependencies?.filter(({ service }) => targets.includes(service)) ?? []
+  return [...emulatedFailovers(runbook).flatMap(({ fault }) => findStore(topology, fault!.target) ?? []), ...killed]
 }
 
 /** Only its traffic shows whether the workload reaches an optional or a further store. */

@@ -9,6 +9,7 @@ export const untestedByFinding: Readonly<Record<string, string>> = {
   emulated: 'a real failover (emulated)',
   'writes-untested': 'writes (no write request)',
   'cached-reads': 'reads without the cache',
+  'reloaded-cache': 'an empty cache (it reloaded its keys)',
   'pool-untested': 'any pool that the workload does not use',
   'duplicates-unchecked': 'duplicates (no verify.query)',
   'own-client': "the RTO with your app's client (firedrill's reconnects)",

@@ -13,7 +13,7 @@ import {
   type Requirement,
   type Symptom,
 } from '#schema/journal/client-library.ts'
-import { type Blame, blamesOf } from '#schema/journal/diagnosis.ts'
+import { type Blame, blamesOf, diagnosedFixes, type DiagnosisTopic } from '#schema/journal/diagnosis.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import type { RuleResult } from '#schema/journal/rules.ts'
 import { storeLosses } from '../format/format-metrics.ts'
@@ -172,9 +172,13 @@ function fixForOutage(journal: Journal): string {
   return `${start}. The report has every service's log on a timeline.`
 }
 
+/** A fix that the diagnosis of a crash names replaces the remedies of these rules. */
+const crashRules = ['app-recovery', 'rpo', 'effect', 'earlier-data-survives', 'no-partial-writes']
+
 function fixFor(journal: Journal, { id, defects }: RuleResult): string | undefined {
   // Such writes are missing only because their jobs are.
   if (id === 'rpo' && defects !== undefined) return undefined
+  if (crashRules.includes(id) && diagnosedFixes(journal, 'outage', 'loss', 'jobs').length > 0) return undefined
   if (id === 'rto') return fixForOutage(journal)
   if (id === 'rpo') return fixForLoss(journal)
   if (id === 'earlier-data-survives' && settingsBehindLoss(journal).length > 0) return undefined
@@ -223,13 +227,17 @@ export function fixesOf(journal: Journal, drill: readonly Journal[] = [journal])
   const clientFixes = (isWanted: (symptom: Symptom) => boolean): readonly Fix[] =>
     fixesForClients(journal.advice?.filter(({ symptom }) => isWanted(symptom)) ?? [], drill)
   const settings = chosen.some(isAboutData) ? settingsBehindLoss(journal) : []
+  const diagnosed = (...topics: DiagnosisTopic[]): readonly Fix[] =>
+    failed.length === 0 ? [] : diagnosedFixes(journal, ...topics).map((text) => ({ text }))
   const forData = [
+    ...diagnosed('loss', 'jobs'),
     ...settings.map((setting) => ({ text: `Check the setting ${setting}.` })),
     ...(problems.length > 0 ? fixesForDamage(journal, drill) : []),
     ...generalFixes(chosen.filter(isAboutData)),
     ...clientFixes((symptom) => symptom === 'duplicates'),
   ]
   const others = [
+    ...diagnosed('outage'),
     ...clientFixes((symptom) => symptom !== 'duplicates' && !isDamage(symptom)),
     ...generalFixes(chosen.filter((problem) => !isAboutData(problem))),
     ...fixesForTeam(journal),

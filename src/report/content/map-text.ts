@@ -17,7 +17,7 @@ export const flagLabels: Readonly<Record<MapCell['flags'][number], string>> = {
 }
 
 export function formatCase({ caller, callee, fault }: MapCase): string {
-  return caller === null ? `${callee} rolling restart` : `${caller} → ${callee} ${fault}`
+  return caller === null ? `${callee} ${fault.replace('-', ' ')}` : `${caller} → ${callee} ${fault}`
 }
 
 export function formatCell({ request, behavior, status, latencyMs }: MapCell): string {

@@ -99,7 +99,7 @@ export async function repairApps(
 ): Promise<Repair> {
   // A permanent fault is still being monitored, so a restart would count as interference.
   if (context.signal.aborted || faults.some(({ permanent }) => permanent)) return { restarts: [] }
-  const failover = faults.findLast(({ mode }) => mode !== undefined)
+  const failover = faults.findLast(({ mode, crash }) => (mode ?? crash) !== undefined)
   const repairs = await repairServices(context, runbook, faults).catch(() => [])
   if (failover === undefined || repairs.length > 0) return { restarts: repairs }
 
@@ -107,7 +107,8 @@ export async function repairApps(
   const exit = exitsOf({ events }).find(({ atNs }) => BigInt(atNs) >= BigInt(failover.firstNs))
   if (exit !== undefined) return { restarts: await restart(`${exit.container} exited`) }
   const count = evidence.connections?.findLast(({ fault }) => fault === failover.id)
-  const held = describeDamage(count)
+  // The connections to a killed server are counted only for some products.
+  const held = count === undefined && failover.crash !== undefined ? null : describeDamage(count)
   if (held !== null) {
     // Requests show only the state of the main database's pool, and a leak would fill the server again.
     const mayReconnect = startsSlowly(context) && failover.store === undefined && !count?.isServerFull

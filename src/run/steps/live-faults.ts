@@ -357,7 +357,8 @@ export class LiveFaults {
       const { proof, atNs } = await (retries && !hosts.signal.aborted
         ? undoFaultWithRetry(world, fault.entry)
         : undoFault(world, fault.entry, undefined, hosts.signal))
-      fault.record = { ...fault.record, healedNs: atNs.toString(), healProof: proof }
+      const evidence = faultOfWorld(world, fault.entry.kind).afterHeal?.(fault.entry)
+      fault.record = { ...fault.record, ...evidence, healedNs: atNs.toString(), healProof: proof }
       await collector.note('healed', proof, { id }, atNs)
       return proof
     } catch (error) {

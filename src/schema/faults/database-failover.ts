@@ -54,13 +54,13 @@ export const failoverEvidence = z.object({
   pool: poolState.optional(),
 })
 
-/** Whether all of a drill's failovers are those of optional stores. */
+/** Whether all of a drill's failovers and crashes are those of optional stores. */
 export function isOfOptionalStores({
   faults,
 }: {
-  readonly faults: readonly z.infer<typeof failoverEvidence>[]
+  readonly faults: readonly (z.infer<typeof failoverEvidence> & { readonly crash?: object | undefined })[]
 }): boolean {
-  const failovers = faults.filter(({ mode }) => mode !== undefined)
+  const failovers = faults.filter(({ mode, crash }) => (mode ?? crash) !== undefined)
   return failovers.length > 0 && failovers.every(({ store }) => store?.isOptional)
 }
 
@@ -72,11 +72,11 @@ export const failoverPorts = { admin: 9005, relay: 9006, relayControl: 9007, sta
 
 /**
  * POST /stores/SERVICE/admin of a load client. `release` lets commits complete again, and `disconnect` ends the open sessions.
- * The others belong to the mode `read-only`: `check` tests the privileges, `startStandby` starts a copy of the server, `demote`
+ * `flush` empties a cache. The others belong to the mode `read-only`: `check` tests the privileges, `startStandby` starts a copy of the server, `demote`
  * makes all sessions read-only, `promote` lets new ones write, and `restore` undoes these three.
  */
 export const adminRequest = z.object({
-  action: z.enum(['release', 'disconnect', 'check', 'startStandby', 'demote', 'promote', 'restore']),
+  action: z.enum(['release', 'disconnect', 'check', 'startStandby', 'demote', 'promote', 'restore', 'flush']),
   timeoutMs: z.number(),
 })
 export type AdminAction = z.infer<typeof adminRequest>['action']

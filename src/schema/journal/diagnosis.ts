@@ -83,6 +83,8 @@ const cause = z.object({
   evidence: evidence.nullable(),
   setting: z.string().nullable(),
   blame: blame.optional(),
+  /** The change that removes this cause, in whole sentences. It replaces the failed rule's general remedy. */
+  fix: z.string().optional(),
 })
 
 /** All times count from the incident's t0. */
@@ -111,4 +113,13 @@ export type Diagnosis = z.infer<typeof diagnosis>
 export function blamesOf({ incidents }: { incidents: readonly { diagnosis: Diagnosis | null }[] }): readonly Blame[] {
   const all = incidents.flatMap(({ diagnosis }) => diagnosis?.causes ?? []).flatMap((own) => own.blame ?? [])
   return damageSymptom.options.flatMap((name) => all.filter(({ symptom }) => symptom === name))
+}
+
+/** The changes that the causes with one of these topics name. */
+export function diagnosedFixes(
+  { incidents }: { incidents: readonly { diagnosis: Diagnosis | null }[] },
+  ...topics: DiagnosisTopic[]
+): readonly string[] {
+  const causes = incidents.flatMap(({ diagnosis }) => diagnosis?.causes ?? [])
+  return causes.flatMap(({ topic, fix }) => (topics.includes(topic) ? (fix ?? []) : []))
 }

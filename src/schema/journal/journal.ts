@@ -4,6 +4,7 @@ import { appRestart } from '#schema/record/evidence.ts'
 import { stackFacts } from '#schema/record/stack-facts.ts'
 import { calibration } from '../runbook/calibration.ts'
 import { objectiveSource } from '../runbook/objective-source.ts'
+import { crashEvidence } from '../faults/crash.ts'
 import { failoverEvidence, providerChoice } from '../faults/database-failover.ts'
 import { entryName, operatorCommands } from '../names.ts'
 import { restartEvidence } from '../faults/restart.ts'
@@ -173,6 +174,7 @@ export const faultRecord = z.object({
   ...faultTraits.shape,
   ...failoverEvidence.shape,
   ...restartEvidence.shape,
+  ...crashEvidence.shape,
 })
 export type FaultRecord = z.infer<typeof faultRecord>
 
@@ -192,9 +194,9 @@ export function hasTarget({ targets }: FaultRecord, service: string): boolean {
 
 export const isHostLoss = ({ regions }: FaultRecord): boolean => regions !== undefined
 
-/** When the store of a verified emulated failover returned; null for any other fault. */
-export function storeReturnNs({ mode, availableNs }: FaultRecord): string | null {
-  return mode === undefined ? null : availableNs
+/** When the store of a verified emulated failover, or a killed dependency or worker, returned; otherwise null. */
+export function storeReturnNs(fault: FaultRecord): string | null {
+  return (fault.mode ?? fault.crash ?? fault.backlog) === undefined ? null : availableNsOf(fault)
 }
 
 export const stepRecord = z.object({

@@ -4,7 +4,7 @@ import { entryName } from '../names.ts'
 import { symptom } from './client-library.ts'
 
 /** The cases of src/plan/cases/table.ts that a map can show. */
-const mapFaults = ['reset', 'silent', 'slow', 'startup', 'rolling-restart'] as const
+const mapFaults = ['reset', 'silent', 'slow', 'startup', 'crash', 'rolling-restart'] as const
 export type MapFault = (typeof mapFaults)[number]
 
 /** The round-trip time that the fault `slow` adds, which is also the assumed distance to another region. */

@@ -1,4 +1,5 @@
 // Flattens a runbook's steps, including those in parallel branches, and records their paths.
+import type { FaultSpec } from '../faults/faults.ts'
 import type { TrafficCommand } from '../steering/commands.ts'
 import type { Runbook, SingleStep, Step } from './runbook.ts'
 
@@ -108,10 +109,19 @@ export function emulatedFailovers(runbook: Runbook): readonly SingleStep[] {
   )
 }
 
-/** The IDs of the `wait-out` faults after which the objective `app-recovery` limits the outage, if it is stated. */
-export function timedFaultIds(runbook: Runbook): readonly string[] {
-  if (runbook.objectives['app-recovery'] === undefined) return []
+function waitedOutFaults(runbook: Runbook): readonly FaultSpec[] {
   return methodLeaves(runbook).flatMap(({ step: { fault, skipped } }) =>
-    fault?.['wait-out'] && !fault.background && !fault['permanent'] && skipped === undefined ? fault.id : [],
+    fault?.['wait-out'] && !fault.background && !fault['permanent'] && skipped === undefined ? fault : [],
   )
+}
+
+/** The kills of the case `crash`. Like an emulated failover, they have a recovery limit even if none is stated. */
+export function crashesIn(runbook: Runbook): readonly FaultSpec[] {
+  return waitedOutFaults(runbook).filter((fault) => fault['backlog'] === true)
+}
+
+/** The IDs of the `wait-out` faults after which the objective `app-recovery` limits the outage. */
+export function timedFaultIds(runbook: Runbook): readonly string[] {
+  const isStated = runbook.objectives['app-recovery'] !== undefined
+  return (isStated ? waitedOutFaults : crashesIn)(runbook).map(({ id }) => id)
 }

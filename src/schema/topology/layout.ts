@@ -92,8 +92,8 @@ export const implicitRegion = regionName.parse('local')
 export const hasImplicitRegion = ({ regions }: Layout): boolean => regions.join() === implicitRegion
 
 /** Shortens the target `db.local` to `db`. */
-export function withoutImplicitRegion(layout: Layout, target: string): string {
-  return hasImplicitRegion(layout) ? target.replace(new RegExp(`\\.${implicitRegion}$`), '') : target
+export function withoutImplicitRegion(layout: Layout, text: string): string {
+  return hasImplicitRegion(layout) ? text.replaceAll(new RegExp(`\\.${implicitRegion}(?![\\w.-])`, 'g'), '') : text
 }
 
 export function areasOf(layout: Layout): readonly Area[] {

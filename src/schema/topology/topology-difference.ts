@@ -46,9 +46,11 @@ const workloadFacts = [
   'appOrigin',
   'apps',
   'bypassed',
+  'workloadHosts',
+  'possibleWorkers',
 ]
-/** `defaults`, `ignore` and `providers` affect only drills, and `swarm` follows from `hosts`. */
-const uncompared = ['defaults', 'ignore', 'providers', 'swarm', ...workloadFacts]
+/** `swarm` follows from `hosts`, and the others affect only drills. */
+const uncompared = ['defaults', 'ignore', 'providers', 'acceptedLosses', 'swarm', ...workloadFacts]
 
 export function withWorkloadOf<Own extends Topology>(topology: Own, source: Topology): Own {
   const kept = Object.entries(topology).filter(([name]) => !workloadFacts.includes(name))

@@ -31,6 +31,10 @@ export type Topology = Layout &
     dependencies?: readonly Readonly<{ service: string; isOptional: boolean; product?: string }>[] | undefined
     /** The providers of the managed stores that name one, by service. */
     providers?: Readonly<Record<string, string>> | undefined
+    /** The dependencies with `accept-data-loss`. */
+    acceptedLosses?: readonly string[] | undefined
+    /** The containers that may be workers. Only the traffic of a running world shows whether they are. */
+    possibleWorkers?: readonly string[] | undefined
     /** The services that receive the writes of an HTTP workload. */
     writeHosts?: readonly string[] | undefined
     /** The requests of a compose stack's HTTP workload, including `write` and `read`. */

@@ -117,6 +117,7 @@ export async function loadDefinition(
     )
   checkIgnoredDependencies(file, settings, resolved.instances)
   checkSetupServices(file, settings, resolved.instances)
+  const acceptedLosses = Object.keys(dependencies).filter((name) => dependencies[name]!['accept-data-loss'])
   const topology = {
     stack: 'compose',
     ...layout,
@@ -134,6 +135,7 @@ export async function loadDefinition(
     }),
     ...(settings.clocks.length > 0 && { clocks: resolveClocks(file, settings.clocks, resolved.instances) }),
     ...resolveProviders(file, settings, resolved.dependencies),
+    ...(acceptedLosses.length > 0 && { acceptedLosses }),
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
     ...(settings.diagnosis && { diagnosis: settings.diagnosis }),

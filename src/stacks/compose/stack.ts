@@ -5,6 +5,7 @@ import { singleDataSet } from '#schema/topology/data-set.ts'
 import { formatSettingValue, topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { describeMounts } from './bind-mounts.ts'
 import { composeClockSkew } from './clocks.ts'
+import { containerCrash } from './crash.ts'
 import { observeConnections } from './database/connection-observer.ts'
 import { databaseFailover } from './database/failover.ts'
 import { observeSubscriptions } from './database/subscription-observer.ts'
@@ -18,6 +19,7 @@ import { isStarting } from './startup.ts'
 import { dataSetName, servingRegions } from './steering.ts'
 import { composeServices, type ComposeTopology, hasHttpWorkload, membersOf } from './topology.ts'
 import { addCommands } from './try-workload.ts'
+import { surveyWorkers } from './workers.ts'
 
 /** After a restart, Docker runs a health check only after a whole interval, which is 30 s by default. */
 async function findUncheckedApps(world: ComposeWorld) {
@@ -99,12 +101,13 @@ export const composeStack: Stack<ComposeTopology> = {
     defaults: topology.defaults,
   }),
   dataSets: (topology) => singleDataSet(dataSetName, topology),
-  faults: [databaseFailover, composeClockSkew],
+  faults: [databaseFailover, containerCrash, composeClockSkew],
   observers: [
     { start: ({ world }) => observeConnections(world as ComposeWorld) },
     { start: ({ world, originNs }) => observeSubscriptions(world as ComposeWorld, originNs) },
   ],
   commands: addCommands,
+  surveyWorkers,
   problems: findProblems,
   roles: async (world) => ({ members: await readMembers(world) }),
 }

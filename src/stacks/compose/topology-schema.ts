@@ -69,6 +69,10 @@ const dependency = z
       url: z.string().optional().describe('Its URL, if firedrill has a driver for this product.'),
       port: z.int().min(1).max(65_535).optional().describe('Its TCP port, which is enough for any service.'),
       optional: z.boolean().default(false).describe('Whether the app must keep serving while it is down.'),
+      'accept-data-loss': z
+        .boolean()
+        .default(false)
+        .describe('Whether its own settings may lose writes when it is killed, because production has other settings.'),
       provider: z
         .enum(Object.keys(providers))
         .optional()

@@ -63,6 +63,8 @@ export type ComposeTopology = Omit<Topology, 'dependencies'> &
     dependencies?: readonly ManagedStore[]
     /** The proxies and apps that the workload does not pass through. */
     bypassed?: readonly string[]
+    /** The instances that the workload sends its requests to. */
+    workloadHosts?: readonly string[]
     /** The services that may use a managed store. */
     apps?: readonly string[]
     /** Set if the workload names a database for the final read. */

@@ -260,6 +260,24 @@ function findBypassed({ settings: { workload }, outline, instances }: Context, m
   return relays.filter((relay) => !hosts.includes(relay) && isInFront(relay)).map(({ service }) => service)
 }
 
+/** The compose file does not show who calls a service, so the possible workers include the apps behind a proxy. */
+function describeWorkers(
+  { settings: { workload }, outline, instances }: Context,
+  stores: readonly ResolvedStore[],
+): Pick<ComposeTopology, 'workloadHosts' | 'possibleWorkers'> {
+  if (typeof workload !== 'object' || 'command' in workload) return {}
+  const hosts = hostNamesIn(workload).flatMap((name) => findInstances(outline, instances, name))
+  const serving = [...hosts, ...stores.map(({ store }) => store)].map(({ networkOwner }) => networkOwner)
+  const possible = instances
+    .filter(({ role, site, isDormant }) => role === 'service' && site !== null && !isDormant)
+    .filter(({ service, networkOwner }) => service === networkOwner && !serving.includes(service))
+    // Its name says nothing, because a worker may be named after its broker, as in kafka-consumer.
+    .filter(({ source }) => recognize('', outline.services.get(source)!) === undefined)
+  if (possible.length === 0) return {}
+  const workloadHosts = [...new Set(hosts.map(({ service }) => service))]
+  return { workloadHosts, possibleWorkers: possible.map(({ service }) => service) }
+}
+
 /** Every driver runs `set`, because the readiness check uses it. */
 function capabilitiesOf(
   { workload }: TopologySettings,
@@ -407,6 +425,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     ...(drivers.some(hasVerify) && { hasVerify: true }),
     ...describeRequests(first!),
     bypassed: findBypassed(context, members),
+    ...describeWorkers(context, stores),
     roleProbe,
     ...(managed && { dependencies: stores.map(({ store }) => store) }),
   }

@@ -1,4 +1,4 @@
-// Runs three cases on an app that crashes when its connections are closed. The second case must not inherit the damage.
+// Runs four cases on an app that crashes when its connections are closed. The second case must not inherit the damage.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -25,7 +25,7 @@ after(() => firedrill('down', '--world', world))
 void test('each case has its own verdict, and only a damaged app is restarted', async () => {
   const { stdout, stderr, exitCode } = await run(
     '--case',
-    'reset,silent,read-only',
+    'reset,silent,read-only,crash',
     '--rate',
     '20',
     '--no-dashboard',
@@ -33,18 +33,22 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
   )
   assert.equal(exitCode, 1, stderr)
   const { drill, cases = [] } = journalShape.parse(JSON.parse(stdout))
-  const [reset, silent, readOnly] = cases.map(({ journal }) => journal)
+  const [reset, silent, readOnly, , , crash] = cases.map(({ journal }) => journal)
   assert.deepEqual(
     cases.map(({ status }) => status),
-    ['fail', 'pass', 'fail', 'not-selected', 'not-selected'],
+    ['fail', 'pass', 'fail', 'not-selected', 'not-selected', 'fail'],
     stdout,
   )
-  for (const own of [reset!, readOnly!]) assert.match(resultOf(own, 'app-recovery').reason, /app\.local exited/)
+  for (const own of [reset!, readOnly!, crash!]) assert.match(resultOf(own, 'app-recovery').reason, /app\.local exited/)
   assert.match(reset!.incidents[0]?.diagnosis?.causes[0]?.evidence?.text ?? '', /Error: /i)
   assert.partialDeepStrictEqual(reset!.restarts, [{ when: 'after', reason: 'app.local exited' }])
   const { commitsInDoubt = 0, commitGateError, emptiedTables } = reset!.faults[0]!
   assert.ok(commitsInDoubt > 0, commitGateError)
   assert.deepEqual(emptiedTables, ['cache'])
+  assert.partialDeepStrictEqual(crash!.faults[0]!.crash, {
+    lossySettings: [{ setting: 'unlogged tables (cache)' }],
+    hasReturned: true,
+  })
   assert.deepEqual(silent!.restarts, [])
   assert.equal(reset!.rpo['database']?.lostCount, 0)
   for (const own of [reset!, silent!]) assert.match(resultOf(own, 'effect').reason, /^(\d+) of \1 in time.*none lost/)

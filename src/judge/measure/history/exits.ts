@@ -10,8 +10,10 @@ export function exitsOf({ events }: Pick<DrillRecord, 'events'>) {
   })
 }
 
-/** The exits from a fault's first effect until its heal began. */
-export function exitsDuring(record: DrillRecord, { firstNs, healBeganNs }: FaultRecord): ReturnType<typeof exitsOf> {
-  const untilNs = BigInt(healBeganNs ?? record.endNs)
-  return exitsOf(record).filter(({ atNs }) => BigInt(atNs) >= BigInt(firstNs) && BigInt(atNs) < untilNs)
+/** The exits from a fault's first effect until its heal began. A killed dependency may also end an app as it returns. */
+export function exitsDuring(record: DrillRecord, fault: FaultRecord): ReturnType<typeof exitsOf> {
+  const firstNs = BigInt(fault.firstNs)
+  const nextNs = record.faults.find((other) => BigInt(other.firstNs) > firstNs)?.firstNs
+  const untilNs = BigInt((fault.crash === undefined ? fault.healBeganNs : nextNs) ?? record.endNs)
+  return exitsOf(record).filter(({ atNs }) => BigInt(atNs) >= firstNs && BigInt(atNs) < untilNs)
 }

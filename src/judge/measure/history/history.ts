@@ -6,6 +6,7 @@ import { type Span, spanSince } from '#schema/nanoseconds.ts'
 import type { StackFacts } from '#schema/record/stack-facts.ts'
 import { checkWorkload, type WorkloadResult } from '../workloads/workloads.ts'
 import type { DrillRecord } from '../record.ts'
+import { findAcceptedCrashes, findLostInCrash } from './accepted-loss.ts'
 import { auditOperations, describeMissingOperations, isLate, loadSpan, type OperationAudit } from './collection.ts'
 import { hasCachedReads } from './downtime.ts'
 import { type AckedWrite, ackedWrites, type ClientOperation, findMisses, identityOf } from './operations.ts'
@@ -22,6 +23,8 @@ export interface History extends WorkloadResult {
   readonly operations: readonly ClientOperation[]
   /** Includes probe writes. Sorted by completion time, like `lost`. */
   readonly acks: readonly AckedWrite[]
+  /** The writes whose loss the topology accepts. They are not among `acks`. */
+  readonly forfeited: readonly AckedWrite[]
   /** The reads that missed an acknowledged write, each with that write. */
   readonly misses: ReadonlyMap<ClientOperation, AckedWrite>
   /** The acked markers that the final read did not find. */
@@ -57,23 +60,30 @@ function lateSpans(operations: readonly ClientOperation[]): readonly Span[] {
  * A client that reads a write relies on it as on an ack, so a vanished write counts as acked when it was sent, and as lost.
  * With epochs it remains only an anomaly, because its epoch is unknown.
  */
-function checkWrites(record: DrillRecord, account: OperationAudit) {
-  const acks = ackedWrites([...account.operations, ...account.probes])
+function checkWrites(record: DrillRecord, account: OperationAudit, forfeitedKeys: ReadonlySet<string>) {
+  const isOwed = ({ key }: ClientOperation): boolean => !forfeitedKeys.has(key)
+  const acks = ackedWrites([...account.operations, ...account.probes]).filter(isOwed)
   let result = checkWorkload(record, account, acks)
   const isCached = record.faults.some((fault) => hasCachedReads({ record, operations: account.operations }, fault))
   if (isCached && record.stack.isReadIndirectly)
     result = { ...result, lossDoubt: 'a cache may have answered the final read; add "verify"' }
   if (record.finalReads.doubt !== undefined) result = { ...result, lossDoubt: record.finalReads.doubt }
   if (record.stack.hasEpochs || result.lost === null) return { ...result, acks }
-  const added = (result.vanished ?? []).map((write): AckedWrite => ({ ...write, outcome: 'ok', doneMs: write.sentMs }))
+  const added = (result.vanished ?? [])
+    .filter(isOwed)
+    .map((write): AckedWrite => ({ ...write, outcome: 'ok', doneMs: write.sentMs }))
   return { ...result, acks: ackedWrites([...acks, ...added]), lost: ackedWrites([...result.lost, ...added]) }
 }
 
 export function buildHistory(record: DrillRecord): History {
   const { stack, finalReads } = record
   const account = auditOperations(record)
-  const { acks, ...result } = checkWrites(record, account)
-  const lostIds = new Set(result.lost?.map((each) => identityOf(each, finalReads)))
+  const all = checkWrites(record, account, new Set())
+  const crashes = findAcceptedCrashes(record)
+  const forfeited = [...new Set(crashes.flatMap((fault) => findLostInCrash(record, all, fault)))]
+  const forfeitedKeys = new Set(forfeited.map(({ key }) => key))
+  const { acks, ...result } = forfeited.length === 0 ? all : checkWrites(record, account, forfeitedKeys)
+  const lostIds = new Set([...(result.lost ?? []), ...forfeited].map((each) => identityOf(each, finalReads)))
   const operations = account.operations.filter(({ stale, key }) => !(stale && lostIds.has(key)))
   const stalled = stalledSpans(record.stalls, record.originNs)
   // Shared workloads do not feed the derived stores.
@@ -86,10 +96,11 @@ export function buildHistory(record: DrillRecord): History {
     missing: describeMissingOperations(account),
     operations,
     acks,
+    forfeited,
     misses: findMisses(operations, acks),
     ...result,
     lostMarkers: (record.markers ?? []).filter(
-      ({ outcome, key }) => outcome === 'ok' && finalReads.primary?.keys.has(key) === false,
+      ({ outcome, key }) => outcome === 'ok' && crashes.length === 0 && finalReads.primary?.keys.has(key) === false,
     ),
     stalled,
     disturbed: [...stalled, ...lateSpans(account.operations)].sort(byStart),

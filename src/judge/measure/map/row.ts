@@ -71,6 +71,7 @@ function findObstacle({ fault, span, mapCase, uses, drill }: Scene): Finding | u
   if (other !== undefined) return unknown(`with external interference: ${describeExternalFault(record, other)}`)
   if (couldNotStart(fault))
     return { behavior: 'untested', reason: `${mapCase.caller} needs ${mapCase.callee} to start` }
+  if (mapCase.fault === 'crash') return undefined
   if (fault.matchedPackets === undefined) return unknown('the traffic that the fault met could not be counted')
   if (fault.matchedPackets > 0) return undefined
   const isUsed = uses.some(({ isUncertain }) => !isUncertain)

@@ -1,7 +1,7 @@
 // Determines whether each service of a compose stack has recovered (contributing/measuring.md#the-recovery-of-each-service).
 import { heldIn } from '#schema/record/connections.ts'
 import { appRecoveryLimitMs, regionReturnLimitMs, type Runbook } from '#schema/runbook/runbook.ts'
-import { emulatedFailovers } from '#schema/runbook/runbook-steps.ts'
+import { crashesIn, emulatedFailovers } from '#schema/runbook/runbook-steps.ts'
 import { policy } from '../../policy.ts'
 import type { DrillRecord } from '../record.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
@@ -27,7 +27,7 @@ export interface AffectedService extends Assessment {
 export function serviceRecoveryLimitMs(runbook: Runbook): number {
   const { objectives, topology } = runbook
   if (objectives['service-recovery'] !== undefined) return objectives['service-recovery']
-  if (emulatedFailovers(runbook).length > 0) return appRecoveryLimitMs(objectives)
+  if (emulatedFailovers(runbook).length + crashesIn(runbook).length > 0) return appRecoveryLimitMs(objectives)
   if (topology.regions.length > 1 || objectives.rto === undefined) return regionReturnLimitMs(objectives)
   return Math.max(objectives.rto, appRecoveryLimitMs(objectives))
 }

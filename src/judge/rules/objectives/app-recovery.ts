@@ -7,7 +7,7 @@ import type { FaultRecord } from '#schema/journal/journal.ts'
 import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import type { Impact } from '#schema/journal/rules.ts'
 import { appRecoveryLimitMs } from '#schema/runbook/runbook.ts'
-import { emulatedFailovers, timedFaultIds } from '#schema/runbook/runbook-steps.ts'
+import { crashesIn, emulatedFailovers, timedFaultIds } from '#schema/runbook/runbook-steps.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import type { AppRecovery } from '../../measure/app-recoveries.ts'
 import { formatTiming } from '../../measure/format.ts'
@@ -33,15 +33,16 @@ export const appRecovery = {
   id: 'app-recovery',
   kind: 'objective',
   summary:
-    'Once the database is back from a `database-failover`, the app recovers within the limit, with no crash, second outage or missing data. While an optional store is down, it keeps serving. A stated limit also applies after each `wait-out` fault.',
+    'Once a dependency is back from a `database-failover` or a crash, the app recovers within the limit, with no crash, second outage or missing data. While an optional store is down, it keeps serving. A stated limit also applies after each `wait-out` fault.',
   remedy:
     'Set timeouts that close their connection and resend no write, handle errors of idle connections, and discard broken ones.',
   excusedBy: ['outside-fault', 'cpu', 'rate-limit'],
   target({ context: { record } }) {
     const { runbook } = record
     const limitMs = runbook.objectives['app-recovery']
-    if (emulatedFailovers(runbook).length === 0) return limitMs === undefined ? undefined : atMostMs(limitMs)
     if (isOfOptionalStores(record)) return 'service continues'
+    if (emulatedFailovers(runbook).length + crashesIn(runbook).length === 0)
+      return limitMs === undefined ? undefined : atMostMs(limitMs)
     return `${atMostMs(appRecoveryLimitMs(runbook.objectives))}, with no crash, second outage or missing data`
   },
   notApplicable: ({
@@ -71,6 +72,8 @@ export const appRecovery = {
   },
 } as const satisfies Rule
 
+const isOfDependency = ({ returnsBeforeHeal, crash }: FaultRecord): boolean => returnsBeforeHeal ?? crash !== undefined
+
 interface Defect {
   readonly impact: Impact
   readonly text: string
@@ -85,6 +88,8 @@ function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
   const { incident, fault, backMs, dueMs, timing, isLate, relapses } = recovery
   const exemptAccount = fault.demotionDoubts?.exemptAccount
   if (exemptAccount !== undefined) return unknown(describeExemptAccount(exemptAccount))
+  if (fault.crash?.hasReturned === false)
+    return unknown(`${fault.targets[0]!.service} did not accept connections again after it was killed; read its log`)
   const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
   const comparison = compareWithLimit(timing, limitMs)
   const time = describeRecovery(recovery)
@@ -116,7 +121,7 @@ function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
     const down = findDownRequests(drill, recovery)
     if (down.areOthersUp) details.push(`${down.names.join(', ')} kept failing`)
     if (down.names.length > 0) defectNames = down.names.map((name) => `request ${name} does not recover`)
-    if (hasBacklog(drill.context.record, fault)) details.push(backlogHint)
+    if (!fault.crash?.isEmpty && hasBacklog(drill.context.record, fault)) details.push(backlogHint)
     const toMs = backMs + timing.lowMs
     misses.push({ kind: 'delay', fromMs: backMs, toMs, excessMs: toMs - dueMs, isOutage: true })
   }
@@ -169,7 +174,8 @@ function describeRecovery({ timing, lateErrors, fault }: AppRecovery): string {
     const { servedAfterMs, bad, total } = lateErrors
     return `served again after ${formatMs(servedAfterMs)}, but ${bad} of ${total} later requests failed or were slow`
   }
-  const event = fault.returnsBeforeHeal ? `${fault.store?.service ?? 'the database'} returned` : 'the fault ended'
+  const subject = isOfDependency(fault) ? (fault.store?.service ?? 'the database') : fault.backlog?.workers.join(', ')
+  const event = subject === undefined ? 'the fault ended' : `${subject} returned`
   if (timing.ongoingOutageMs !== null) return `still down ${formatMs(timing.lowMs)} after ${event}`
   const isMeasured = timing.unknown === null && timing.unverified === undefined
   return isMeasured ? `recovered ${formatTiming(timing)} after ${event}` : formatTiming(timing)
@@ -185,12 +191,12 @@ function findDownRequests({ context }: Drill, { backMs, incident }: AppRecovery)
 
 /**
  * Describes a crash or missing data, which counts even if requests succeeded in time; null if there is none. Any other
- * fault than a failover may itself end processes and lose writes.
+ * fault than a dependency's failover or crash may itself end processes and lose writes.
  */
 function findDefect(drill: Drill, recovery: AppRecovery): Defect | null {
   const { record, lostByCause } = drill.context
   const { incident, fault, dueMs } = recovery
-  if (fault.returnsBeforeHeal) {
+  if (isOfDependency(fault)) {
     const [exit] = exitsDuring(record, fault)
     if (exit !== undefined) return { impact: 'crash', text: `${exit.container} exited` }
     const lost = [...lostByCause].find(([cause]) => cause?.id === incident.cause.id)?.[1]

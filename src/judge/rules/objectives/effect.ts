@@ -1,9 +1,11 @@
 // The background work of each write. Its limit is part of the workload, so it applies to every runbook.
 import { findBusyWorkers } from '#judge/measure/services/exercised.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { formatConvergence } from '../../measure/format.ts'
 import type { Drill } from '../../measure/measure.ts'
 import type { EffectResult } from '../../measure/workloads/effect.ts'
+import { policy } from '../../policy.ts'
 import { notRecorded, whyNotCollected } from '../evidence.ts'
 import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule.ts'
 
@@ -49,6 +51,20 @@ export function findKilledWorkers({ context: { record, stack } }: Drill): readon
     .filter(({ killsProcesses, background, moved }) => killsProcesses && !background && !moved)
     .map(({ targets }) => targets.map(({ service }) => service))
   return [...new Set(victims.filter((names) => names.every((name) => workers.includes(name))).flat())]
+}
+
+/** A worker was killed in the middle of its work if a job that it could have begun stayed undone while it was down. */
+function findIdleKill({ context: { record } }: Drill, { waits }: EffectResult): Outcome | null {
+  const at = (ns: string): number => sinceMs(record.originNs, ns)
+  for (const { backlog, crash, lastNs } of record.faults) {
+    if (backlog === undefined || crash !== undefined) continue
+    const queued = waits.filter(({ write }) => write.doneMs < at(backlog.resumedNs))
+    if (queued.every(({ absentMs }) => absentMs < at(lastNs) + policy.heldUpJobMs))
+      return unknown(
+        `the kill tested nothing, because ${backlog.workers.join(', ')} had no unfinished job that produces the effect; raise load.rate, or state an effect of its jobs`,
+      )
+  }
+  return null
 }
 
 /** The names under which a plan can list the failures of jobs as known. A repeated effect has none. */
@@ -98,7 +114,7 @@ export const effect: Rule = {
     if (misses.length > 0) return { ...fail(reason, misses), defects }
     if (missing !== null) return unknown(`${reason}, but ${missing}`)
     if (undecided > 0 || doubt !== null) return unknown(reason)
-    if (!backlog) return pass(reason)
+    if (!backlog) return findIdleKill(drill, effects) ?? pass(reason)
     return unknown(
       `${formatCount(backlog, 'job')} still queued could repeat an effect; shorten the broker's redelivery timeout, or omit unrelated jobs from effect.backlog`,
     )

@@ -27,6 +27,7 @@ const faultLabels: Readonly<Record<MapFault, string>> = {
   silent: 'silent',
   slow: 'slow',
   startup: 'down at startup',
+  crash: 'crash',
   'rolling-restart': 'rolling restart',
 }
 /** This many columns fit into a window of 1200 px, beside the list of cases. */

@@ -13,6 +13,7 @@ import {
   probeReply,
   volatileState,
 } from '#schema/faults/database-failover.ts'
+import { type Durability, durability } from '#schema/faults/crash.ts'
 import { type Service, type Target, targetName } from '#schema/topology/service.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { storeSessions } from '#schema/record/subscriptions.ts'
@@ -30,6 +31,7 @@ const adminTimeoutsMs: Record<AdminAction, number> = {
   demote: 60_000,
   promote: 10_000,
   restore: 60_000,
+  flush: 60_000,
 }
 const probeMs = { silence: 500, reply: 5000 }
 const connectionNames: Record<ProbedConnection, string> = {
@@ -151,6 +153,14 @@ export async function loseVolatileState(world: ComposeWorld, store: ManagedStore
 /** @throws EnvironmentError */
 export async function readDemotionDoubts(world: ComposeWorld, store: ManagedStore): Promise<DemotionDoubts> {
   const reply = await requestAsAdmin(world, store, 'demotion-doubts', {}, demotionDoubts)
+  if ('problem' in reply) throw refusal(store, reply.problem)
+  return reply
+}
+
+/** Nothing is known about a store without a driver. @throws EnvironmentError */
+export async function readDurability(world: ComposeWorld, store: ManagedStore): Promise<Durability> {
+  if (failoverOf(store) === undefined) return { lossySettings: [] }
+  const reply = await requestAsAdmin(world, store, 'durability', {}, durability)
   if ('problem' in reply) throw refusal(store, reply.problem)
   return reply
 }

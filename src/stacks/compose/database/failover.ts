@@ -269,7 +269,7 @@ export async function surveyAfterFailover(
   return { sockets, discardedBy: findDiscarding(pooled, current), isServerFull: isServerFull || undefined }
 }
 
-function describeStore({ dependencies }: ComposeTopology, { service, port, isOptional }: ManagedStore) {
+export function describeStore({ dependencies }: ComposeTopology, { service, port, isOptional }: ManagedStore) {
   return isOptional || service !== dependencies![0]!.service ? { store: { service, port, isOptional } } : {}
 }
 

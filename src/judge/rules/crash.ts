@@ -1,0 +1,55 @@
+// Findings about a dependency that was killed.
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import { formatCount } from '#schema/values.ts'
+import { canLoseWrites, findAcceptedCrashes, findLostInCrash } from '../measure/history/accepted-loss.ts'
+import type { Drill } from '../measure/measure.ts'
+import { finding } from './rule.ts'
+
+const needsCrash = ({ context }: Drill): string | null =>
+  context.record.faults.some(({ crash }) => crash) ? null : 'no dependency was killed'
+
+const nameOf = ({ targets }: FaultRecord): string => targets[0]!.service
+const settingsOf = ({ crash }: FaultRecord): string => crash!.lossySettings.map(({ setting }) => setting).join(' and ')
+
+export const crashFindings = [
+  finding({
+    id: 'accepted-loss',
+    summary: 'No acknowledged write is lost under `accept-data-loss`.',
+    remedy: 'Check that the server in production has other settings, or that its data is disposable.',
+    notApplicable: needsCrash,
+    find({ context: { record, forfeited } }) {
+      if (forfeited.length === 0) return null
+      const servers = findAcceptedCrashes(record).map((fault) => `${nameOf(fault)} (${settingsOf(fault)})`)
+      return `The crash of ${servers.join(' and ')} lost ${formatCount(forfeited.length, 'acknowledged write')} or their jobs, which accept-data-loss allows.`
+    },
+  }),
+  finding({
+    id: 'lossy-settings',
+    summary: "A killed server's settings keep acknowledged writes, unless it is a cache.",
+    remedy: 'Change the setting, or give the dependency `accept-data-loss: true`.',
+    notApplicable: needsCrash,
+    find({ context }) {
+      const { record, stack } = context
+      if (stack.isAvailabilityOnly) return null
+      return record.faults
+        .filter(
+          (fault) => canLoseWrites(fault) && !fault.crash!.isCache && !findAcceptedCrashes(record).includes(fault),
+        )
+        .filter((fault) => findLostInCrash(record, context, fault).length === 0)
+        .map(
+          (fault) =>
+            `${nameOf(fault)} can lose data in a crash, because it runs with ${settingsOf(fault)}. The workload's writes were not affected.`,
+        )
+    },
+  }),
+  finding({
+    id: 'reloaded-cache',
+    summary: 'A killed cache returns empty.',
+    remedy: "Declare it optional, which makes firedrill empty it, or start it with `--save '' --appendonly no`.",
+    notApplicable: needsCrash,
+    find: ({ context }) =>
+      context.record.faults
+        .filter(({ crash }) => crash?.isCache && crash.isEmpty === false)
+        .map((fault) => `${nameOf(fault)} reloaded its keys from its files, so an empty cache was not tested.`),
+  }),
+]

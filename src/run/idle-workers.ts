@@ -1,0 +1,45 @@
+// The compose file shows only which services may be workers. The running world decides which of their cases remain.
+import { FaultImpossible } from '#chaos/fault.ts'
+import { servicesOf } from '#chaos/proof/targets.ts'
+import { willRun } from '#plan/runbook/cases.ts'
+import type { LoadedRunbook } from '#plan/runbook/validate.ts'
+import { stackOfWorld } from '#plugins/registry.ts'
+import type { SurveyedWorker } from '#plugins/stack.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import type { DrillOptions } from './run-drill.ts'
+
+type Case = NonNullable<Runbook['cases']>[number]
+
+/** The possible workers that a built-in case kills. */
+function victimsOf({ method, topology }: Runbook, { kind, firstStep }: Case): readonly string[] {
+  const target = kind === 'crash' ? method[firstStep]?.fault?.target : undefined
+  const names = target === undefined ? [] : servicesOf(topology, target).map(({ service }) => service)
+  return names.filter((name) => topology.possibleWorkers?.includes(name))
+}
+
+/**
+ * Removes the cases of services that are no workers, and skips those of workers without jobs.
+ * @throws FaultImpossible if no case is left
+ */
+export function keepBusyWorkers(runbook: Runbook, workers: readonly SurveyedWorker[]): Runbook {
+  const cases = runbook.cases!.flatMap((own) => {
+    const victims = victimsOf(runbook, own)
+    const found = workers.filter(({ service }) => victims.includes(service))
+    if (victims.length === 0 || found.some(({ hasJobs }) => hasJobs)) return own
+    return found.length === 0 ? [] : { ...own, skipped: `no write of the workload gives ${victims.join(', ')} a job` }
+  })
+  if (cases.some(willRun)) return { ...runbook, cases }
+  const names = runbook.cases!.filter(willRun).map(({ name }) => name)
+  throw new FaultImpossible(
+    `${names.join(', ')} cannot be tested: no write of the workload gives that service a background job`,
+  )
+}
+
+/** A map has found its workers already. @throws FaultImpossible, EnvironmentError */
+export async function withoutIdleWorkers({ world, loaded, progress }: DrillOptions): Promise<LoadedRunbook> {
+  const { runbook } = loaded
+  const needsSurvey = runbook.cases?.some((own) => willRun(own) && victimsOf(runbook, own).length > 0)
+  if (!needsSurvey || runbook.map !== undefined) return loaded
+  const workers = await progress.step('Find the workers', () => stackOfWorld(world).surveyWorkers!(world))
+  return { ...loaded, runbook: keepBusyWorkers(runbook, workers) }
+}

@@ -1,0 +1,34 @@
+// The evidence of a killed dependency or worker (contributing/fault-injection.md#crashes).
+import { z } from 'zod'
+
+/** A reason why a server loses acknowledged writes when its process is killed. */
+const lossySetting = z.object({
+  /** Such as `appendonly no`. */
+  setting: z.string(),
+  /** Completes "With this setting, the server ...". */
+  consequence: z.string(),
+  /** Whole sentences. */
+  remedy: z.string(),
+  /** Set if it also loses the schema and the accounts, without which an app may not recover. */
+  losesEverything: z.literal(true).optional(),
+})
+export type LossySetting = z.infer<typeof lossySetting>
+
+/** The reply to POST /stores/SERVICE/durability, from the running server's own configuration. */
+export const durability = z.object({
+  lossySettings: z.array(lossySetting),
+  dataFolder: z.string().optional(),
+  /** Set if its data is meant to expire or to be evicted. */
+  isCache: z.boolean().optional(),
+  /** Set if it started without any of its earlier data. */
+  isEmpty: z.boolean().optional(),
+})
+export type Durability = z.infer<typeof durability>
+
+/** The fields that `container-kill` adds to its fault record in a compose stack. */
+export const crashEvidence = z.object({
+  /** Set if the target is one dependency. `isEmpty` and `hasReturned` are known after the heal. */
+  crash: durability.omit({ dataFolder: true }).extend({ hasReturned: z.boolean().optional() }).optional(),
+  /** The workers that were paused from `firstNs` to `resumedNs`. The kill followed by `lastNs`. */
+  backlog: z.object({ workers: z.array(z.string()), resumedNs: z.string() }).optional(),
+})

@@ -1,0 +1,231 @@
+// `container-kill` in a compose stack. The kill can meet queued and running jobs, and the heal lasts until a dependency
+// or a worker is really back (contributing/fault-injection.md#crashes).
+import { z } from 'zod'
+import {
+  awaitRequest,
+  countMessages,
+  type Fault,
+  genericContainerKill as kill,
+  inspectContainers,
+  podsOf,
+  removeTable,
+  runInEach,
+  servicesOf,
+  tableOf,
+  thaw,
+} from '#stacks/plugin.ts'
+import { noClaims } from '#schema/faults/claims.ts'
+import { crashEvidence, type Durability, type LossySetting } from '#schema/faults/crash.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import { includesTarget, type Service } from '#schema/topology/service.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
+import { pollFor } from '#util/wait.ts'
+import { administer, probe, readDurability } from './database/control.ts'
+import { describeStore } from './database/failover.ts'
+import { controlLoad } from './database/pool.ts'
+import type { ComposeWorld } from './health.ts'
+import { internetAccessOf } from './permissions.ts'
+import { type ComposeTopology, type ManagedStore, serviceOf } from './topology.ts'
+import { findWorkers } from './workers.ts'
+
+/** Long enough to queue about a hundred jobs, and shorter than the common heartbeats and timeouts. */
+const pauseMs = 2000
+/** A worker may poll for its jobs only every few seconds. */
+const fetchWithinMs = 10_000
+/** From a worker's first message until it has begun its jobs. */
+const fetchMs = 200
+/**
+ * A worker that can still reach its broker stalls within a job. Any other may stall between two jobs, so it must first
+ * be likely to finish its backlog. Both numbers leave room for a poll, in case the database is the queue.
+ */
+const messagesBeforeStall = { exceptToBrokers: 7, all: 61 }
+const returnWithinMs = 120_000
+const pollMs = 100
+const memcachedPort = 11_211
+/** The usual places, for a server that cannot be asked for its folder. */
+const dataFolders = /^\/(var\/lib|data|bitnami)(\/|$)/
+
+const detail = z.object({
+  signal: z.string(),
+  /** The addresses of each paused worker's brokers. */
+  workers: z.record(z.string(), z.array(z.string())).default({}),
+  crash: crashEvidence.shape.crash,
+})
+
+/** Only the process that injects the fault has this evidence, and waits for the targets' return. */
+const evidence = new WeakMap<LedgerEntry, Pick<FaultRecord, 'crash' | 'backlog'>>()
+
+function killedStore(topology: ComposeTopology, target: string): ManagedStore | undefined {
+  const [only, ...others] = servicesOf(topology, target)
+  return others.length > 0 ? undefined : topology.dependencies?.find(({ service }) => service === only?.service)
+}
+
+function pausedBy({ instances }: ComposeTopology, entry: LedgerEntry): readonly Service[] {
+  const { workers } = detail.parse(entry.detail)
+  return instances.filter(({ service }) => service in workers).map(serviceOf)
+}
+
+/** @param mounts the text of /proc/mounts */
+export function findTmpfs(mounts: string, dataFolder: string | undefined): LossySetting | undefined {
+  const all = mounts.split('\n').map((line) => {
+    const [, path = '', type] = line.split(' ')
+    return { path, isTmpfs: type === 'tmpfs' }
+  })
+  const mount =
+    dataFolder === undefined
+      ? all.find(({ path, isTmpfs }) => isTmpfs && dataFolders.test(path))
+      : all.findLast(({ path }) => `${dataFolder}/`.startsWith(`${path}/`) && path !== '')
+  if (!mount?.isTmpfs) return undefined
+  return {
+    setting: `a tmpfs at ${mount.path}`,
+    consequence: 'loses all of its files when its container stops',
+    remedy: `Mount a volume at ${mount.path}.`,
+    losesEverything: true,
+  }
+}
+
+/** Without an answer from the server, no setting explains a loss. */
+async function surveyStore(world: ComposeWorld, store: ManagedStore): Promise<FaultRecord['crash']> {
+  const [stated, mounts] = await Promise.all([
+    readDurability(world, store).catch((): Durability => ({ lossySettings: [] })),
+    world.exec(store, ['cat', '/proc/mounts']).catch(() => ({ stdout: '' })),
+  ])
+  const tmpfs = findTmpfs(mounts.stdout, stated.dataFolder)
+  return { lossySettings: [...stated.lossySettings, tmpfs ?? []].flat(), isCache: stated.isCache }
+}
+
+/** The workers among the targets, or else all of them. */
+async function surveyWorkers(world: ComposeWorld, target: string): Promise<z.infer<typeof detail>['workers']> {
+  const workers = await findWorkers(world)
+  const killed = workers.filter((worker) => includesTarget(servicesOf(world.topology, target), worker))
+  const facts = await inspectContainers(world, killed.length > 0 ? killed : workers)
+  const running = facts.filter(({ state }) => state === 'running')
+  const paused = workers.filter((worker) => includesTarget(running, worker))
+  return Object.fromEntries(paused.map(({ service, brokers }) => [service, [...brokers]]))
+}
+
+/** A quick worker would finish its backlog before Docker has killed anything, so its later messages are held back. */
+function stall(world: ComposeWorld, entry: LedgerEntry, worker: Service): Promise<unknown> {
+  const brokers = detail.parse(entry.detail).workers[worker.service]!
+  const exception = brokers.length === 0 ? '' : `ip daddr != { ${brokers.join()} }`
+  const count = brokers.length === 0 ? messagesBeforeStall.all : messagesBeforeStall.exceptToBrokers
+  const rule = `oif != lo ${exception} tcp flags psh ct direction original limit rate over 1/day burst ${count} packets drop`
+  return runInEach(world, podsOf([worker]), `nft 'add rule ${tableOf(entry)} output ${rule}'`)
+}
+
+/** Resolves once the workers have begun to work off a backlog. Returns the time at which they were resumed. */
+async function buildBacklog(world: ComposeWorld, entry: LedgerEntry, workers: readonly Service[]): Promise<bigint> {
+  await world.pause(workers)
+  const queueing = Promise.all([controlLoad(world, 'burst'), world.sleep(pauseMs)])
+  await countMessages(world, entry, workers)
+  await Promise.all(workers.map((worker) => stall(world, entry, worker)))
+  const hasFetched = awaitRequest(world, entry, workers, pauseMs + fetchWithinMs)
+  await queueing
+  const resumedNs = await world.wan.clockNs()
+  await world.unpause(workers)
+  await hasFetched
+  await world.sleep(fetchMs)
+  return resumedNs
+}
+
+/** The kernel would send the messages that were held back even after the kill, and so finish those jobs. */
+async function discardUnsent(world: ComposeWorld, workers: readonly Service[]): Promise<void> {
+  await world.pause(workers)
+  await runInEach(world, podsOf(workers), 'firedrill-sockets close not dst 127.0.0.0/8')
+}
+
+function killsWorkers(topology: ComposeTopology, entry: LedgerEntry): boolean {
+  return pausedBy(topology, entry).some((worker) => includesTarget(servicesOf(topology, entry.target), worker))
+}
+
+/** Returns false if the server has exited again, or is still not ready at the deadline. */
+async function awaitStore(world: ComposeWorld, store: ManagedStore): Promise<boolean> {
+  let isReady = false
+  const isDecided = async (): Promise<boolean> => {
+    const { state } = await probe(world, store, 'new')
+    isReady = state !== 'closed' && state !== 'silent'
+    return isReady || (await inspectContainers(world, [store]))[0]?.state !== 'running'
+  }
+  await pollFor(isDecided, returnWithinMs, pollMs)
+  return isReady
+}
+
+/** Whether a cache reloads a snapshot is a matter of timing, so an optional one is emptied, as a managed one would be. */
+async function isEmptyAfterReturn(world: ComposeWorld, store: ManagedStore, entry: LedgerEntry): Promise<boolean> {
+  if (store.port === memcachedPort) return true
+  const { isEmpty } = await readDurability(world, store)
+  // It may be a proxy for a real server.
+  const isOwn = internetAccessOf(world.topology.allow, store.service) !== 'always'
+  if (isEmpty !== false || !store.isOptional || !isOwn || detail.parse(entry.detail).signal !== 'kill')
+    return isEmpty === true
+  await administer(world, store, 'flush')
+  return true
+}
+
+export const containerCrash: Fault<ComposeTopology> = {
+  ...kill,
+  pauses: pausedBy,
+
+  async survey(world, spec) {
+    const store = killedStore(world.topology, spec.target)
+    const [common, workers, crash] = await Promise.all([
+      kill.survey!(world, spec),
+      spec['backlog'] === true ? surveyWorkers(world, spec.target) : {},
+      store && surveyStore(world, store),
+    ])
+    return { ...common, workers, crash }
+  },
+
+  async inject(world, entry) {
+    const workers = pausedBy(world.topology, entry)
+    const { crash } = detail.parse(entry.detail)
+    if (workers.length === 0) {
+      evidence.set(entry, { crash })
+      return kill.inject(world, entry)
+    }
+    const firstNs = await world.wan.clockNs()
+    const resumedNs = await buildBacklog(world, entry, workers)
+    if (killsWorkers(world.topology, entry)) await discardUnsent(world, workers)
+    const { lastNs } = await kill.inject(world, entry)
+    await removeTable(world, entry, podsOf(workers))
+    const backlog = { workers: workers.map(({ service }) => service), resumedNs: `${resumedNs}` }
+    evidence.set(entry, { crash, backlog })
+    return { firstNs, lastNs }
+  },
+
+  async observe(world, entry, stage) {
+    const store = killedStore(world.topology, entry.target)
+    const own = { ...(await kill.observe!(world, entry, stage)), ...evidence.get(entry) }
+    // Only a server's callers depend on its name and address, and the case `new-address` tests them.
+    if (store !== undefined || own.backlog !== undefined) {
+      delete own.keptNames
+      delete own.keptAddresses
+    }
+    return store === undefined ? own : { ...own, ...describeStore(world.topology, store) }
+  },
+
+  async heal(world, entry, claimOwners = noClaims) {
+    const workers = pausedBy(world.topology, entry)
+    await Promise.all([thaw(world, workers, claimOwners), removeTable(world, entry, podsOf(workers))])
+    await kill.heal(world, entry, claimOwners)
+    const own = evidence.get(entry)
+    const store = killedStore(world.topology, entry.target)
+    // Another fault may keep the targets down, or out of reach.
+    if (own === undefined || (await world.wan.readLedger()).length > 1) return undefined
+    if (store === undefined) {
+      if (!killsWorkers(world.topology, entry)) return undefined
+      await countMessages(world, entry, workers)
+      await awaitRequest(world, entry, workers, returnWithinMs)
+      const backNs = await world.wan.clockNs()
+      await removeTable(world, entry, podsOf(workers))
+      return backNs
+    }
+    const hasReturned = await awaitStore(world, store)
+    const backNs = await world.wan.clockNs()
+    const isEmpty = hasReturned && (await isEmptyAfterReturn(world, store, entry).catch(() => false))
+    own.crash = { ...own.crash!, hasReturned, isEmpty }
+    return backNs
+  },
+
+  afterHeal: (entry) => evidence.get(entry) ?? {},
+}

@@ -1,0 +1,65 @@
+// Finds the workers: the user's programs that call another service, and that no request can reach.
+import { findScheme } from '#databases/registry.ts'
+import type { SurveyedWorker } from '#stacks/plugin.ts'
+import { isOfWorker } from '#schema/journal/map.ts'
+import type { ComposeWorld } from './health.ts'
+import { counterReaderOf, nodeOf } from './search/counters.ts'
+import { RequestSender } from './search/discover.ts'
+import { TrafficMeter } from './search/request-traffic.ts'
+import type { ComposeTopology, Instance } from './topology.ts'
+
+/** Each write leaves a job for a worker that may be slow. */
+const rounds = [3, 10, 3] as const
+
+function entriesOf(topology: ComposeTopology): readonly string[] {
+  const entries = topology.instances.filter(({ service }) => topology.workloadHosts?.includes(service))
+  return entries.map((instance) => nodeOf(topology, instance))
+}
+
+interface Worker extends Instance {
+  /** The addresses of its brokers. Empty if it uses none, or nothing else, so that its fetches cannot be told apart. */
+  readonly brokers: readonly string[]
+}
+
+function isBroker({ instances }: ComposeTopology, name: string): boolean {
+  const { product } = instances.find(({ source }) => source === name)!
+  return product === 'broker' || ['cache', 'broker'].includes(findScheme(product)?.database.service.purpose ?? '')
+}
+
+/** Uses the traffic since the world began, and so also works under load. @throws EnvironmentError */
+export async function findWorkers(world: ComposeWorld): Promise<readonly Worker[]> {
+  const { topology } = world
+  const possible = topology.instances.filter(({ service }) => topology.possibleWorkers?.includes(service))
+  if (possible.length === 0) return []
+  const { edges } = await (await counterReaderOf(world))()
+  const reached = new Set(entriesOf(topology))
+  for (const service of reached) for (const { caller, callee } of edges) if (caller === service) reached.add(callee)
+  return possible.flatMap((instance) => {
+    const calls = edges.filter(({ caller }) => caller === instance.source)
+    if (reached.has(instance.source) || calls.length === 0) return []
+    const fetches = calls.filter(({ callee }) => isBroker(topology, callee))
+    const brokers = fetches.length === calls.length ? [] : [...new Set(fetches.map(({ address }) => address))]
+    return { ...instance, brokers }
+  })
+}
+
+async function findBusy(world: ComposeWorld, workers: readonly Instance[]): Promise<readonly Instance[]> {
+  const { topology } = world
+  if (workers.length === 0 || topology.writeHosts === undefined) return []
+  // One of the workers must produce the effect, even if its frequent polls hide its jobs.
+  const presumed = topology.effect === undefined ? [] : workers
+  if (new Set(presumed.map(({ source }) => source)).size === 1) return presumed
+  const meter = new TrafficMeter(await counterReaderOf(world), (ms) => world.sleep(ms))
+  const sender = new RequestSender(world)
+  const send = async (count: number): Promise<number> => (await sender.send('write', count)).length
+  const uses = await meter.measure({ entries: entriesOf(topology), send, rounds })
+  const busy = workers.filter(({ source }) => uses!.some((use) => isOfWorker(use) && use.caller === source))
+  return busy.length > 0 ? busy : presumed
+}
+
+/** No load may be running. @throws EnvironmentError */
+export async function surveyWorkers(world: ComposeWorld): Promise<readonly SurveyedWorker[]> {
+  const workers = await findWorkers(world)
+  const busy = await findBusy(world, workers)
+  return workers.map((worker) => ({ service: worker.service, hasJobs: busy.includes(worker) }))
+}

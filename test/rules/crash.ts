@@ -1,0 +1,39 @@
+// Further examples of the objectives, for a killed dependency or worker.
+import { type Examples, fails, isUnknown, passes } from './examples.ts'
+import { acceptingLoss, at, crash, delaying, drill, faultPlan, type Period, withEffects, withFault } from './records.ts'
+
+const lostInCrash: Period = ['lost', 9, 10]
+const detail = { container: 'app', exitCode: 1, lastLines: [] }
+const exit = { source: 'harness', site: 'host', kind: 'container-died', reason: 'app exited', atNs: at(31), detail }
+const killedWorker = withFault(drill([], { plan: faultPlan({ 'wait-out': true, backlog: true }) }), {
+  backlog: { workers: ['worker'], resumedNs: at(9.9) },
+})
+
+export const crashExamples: Examples = {
+  'app-recovery': [
+    passes('the app is back 1 s after a killed database', crash([]), 'after the database returned'),
+    isUnknown('a killed database stays down', crash([], { hasReturned: false }), 'did not accept connections again'),
+    fails('the app exits as a killed database returns', { ...crash([]), events: [exit] }, 'exited', 'outside-fault'),
+    fails('a killed database loses writes', crash([lostInCrash]), '10 acknowledged writes lost', 'outside-fault'),
+    passes('that loss is accepted', acceptingLoss(crash([lostInCrash])), 'recovered'),
+    fails('the loss of another is accepted', acceptingLoss(crash([lostInCrash]), 'db2'), 'lost', 'outside-fault'),
+    fails(
+      'a loss is accepted, but no setting explains it',
+      acceptingLoss(crash([lostInCrash], { lossySettings: [] })),
+      '10 acknowledged writes lost',
+      'outside-fault',
+    ),
+    fails(
+      'a loss is accepted, but the app also acknowledges writes while the database is down',
+      acceptingLoss(crash([lostInCrash, ['lost', 12, 12.5]])),
+      '5 acknowledged writes lost',
+      'outside-fault',
+    ),
+  ],
+  effect: [
+    passes('a killed worker resumes its jobs', withEffects(killedWorker, delaying(9, 30, 31)), 'none lost'),
+    isUnknown('it had finished them all', withEffects(killedWorker, delaying(10, 30, 31)), 'no unfinished job'),
+    fails('a killed broker loses jobs', withEffects(crash([]), delaying(9, 10)), '10 missing'),
+    passes('their loss is accepted', acceptingLoss(withEffects(crash([]), delaying(9, 10))), 'none lost'),
+  ],
+}
