@@ -110,6 +110,12 @@ async function survey(world: ContainerWorld, spec: FaultSpec, impairment: Pick<L
   return { changes, paths, detours, metric: randomInt(1, 2 ** 31), reset: spec['reset'] === true }
 }
 
+/** The link change and the routes that delay the packets from one service to others, for a fault that applies them itself. */
+export function surveyDelay(world: ContainerWorld, sender: string, receivers: readonly string[], delayMs: number) {
+  const spec = { id: 'delay', kind: 'link-degrade', target: `${sender} -> ${receivers.join()}`, background: false }
+  return survey(world, spec, { set: { delayMs } })
+}
+
 async function fromRunningPods(world: ContainerWorld, paths: readonly Path[]): Promise<readonly Path[]> {
   const running = await runningContainerNames(world)
   return paths.filter(({ pod }) => running.has(targetName(pod)))

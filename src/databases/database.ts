@@ -151,6 +151,8 @@ export interface EmulatedFailover {
    * `in-place` keeps them, and needs `demote` and `promote`.
    */
   readonly demotion: 'restart' | 'in-place'
+  /** A transaction writes with each of its statements, and the session has `listTransactions`. */
+  readonly hasOpenTransactions?: true
   /** A client usually sends all requests over one connection, instead of a pool. */
   readonly isMultiplexed?: true
   /** Advice for an error of the session, unless the cause is a missing privilege. */
@@ -166,6 +168,8 @@ export interface FailoverSession extends AdminActions {
   canWrite(attempt: Attempt): Promise<boolean>
   /** Makes every commit wait before its reply, until `release` has run and this session has ended. */
   holdCommits(attempt: Attempt): Promise<CommitGate>
+  /** The transactions that have written, and wait for their next statement. Defined if a transaction can do that. */
+  listTransactions?(attempt: Attempt): Promise<readonly OpenTransaction[]>
   /** The names that the connected clients have reported for their libraries or themselves. */
   readAttributes(attempt: Attempt): Promise<readonly ConnectionAttribute[]>
   /** Lists the clients' sessions, and marks those that wait for messages. Defined if the server shows that. */
@@ -190,6 +194,16 @@ export interface ClientSession {
   readonly port: number
   /** The commits that wait at the gate. Only a client that pipelines has more than one. */
   readonly commits: number
+  /** The waiting commit ends a transaction of several statements. */
+  readonly endsTransaction?: boolean
+}
+
+export interface OpenTransaction {
+  readonly address: string
+  readonly port: number
+  readonly id: string
+  /** Changes with each statement. */
+  readonly statement: string
 }
 
 export interface ExternalSupport {

@@ -38,7 +38,8 @@ export interface ClientSetup {
   prepare(): Promise<Driver>
   /** Called when a plan starts. The returned function is called when it ends. */
   watch?(): () => void
-  addRoutes?(control: FastifyInstance): void
+  /** @param write sends a probe write of the running load */
+  addRoutes?(control: FastifyInstance, write: () => Promise<unknown>): void
 }
 
 /** The exports of the module that a stack with its own driver names in FIREDRILL_MODULE. */
@@ -130,10 +131,10 @@ export async function configuredClient(
       ...(settings.driver.kind === 'url' && settings.replicas.length > 0 && { replicas }),
     }),
     watch: () => roles.watch((kind, service, reason) => events.add(kind, undefined, reason, { region: area, service })),
-    addRoutes(control) {
+    addRoutes(control, write) {
       addEventsRoute(control, events)
       for (const [store, endpoint] of Object.entries(settings.stores ?? {}))
-        addFailoverRoutes(control, store, endpoint, quote)
+        addFailoverRoutes(control, store, endpoint, quote, write)
       control.addHook('onClose', async () => [driver, roles, reader].forEach((each) => each.close()))
       control.get('/roles', async () => ({ members: await roles.read() }))
       control.post('/verify', async ({ body }) => {

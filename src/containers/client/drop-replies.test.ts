@@ -19,12 +19,16 @@ async function drop(request: Partial<DropRequest>, poolSizeAt: (ms: number) => n
         address: 'app',
         port,
         commits: commitsOn(port),
+        endsTransaction: true,
       }))
     },
     pass: async () => (commit += 1),
   }
   const mute = async () => void lost.push(commit)
-  return { lost, ...(await dropReplies(gate, mute, { keepsIdle: false, firstSkip: 0, ...request }, () => nowMs)) }
+  return {
+    lost,
+    ...(await dropReplies(gate, mute, { keepsIdle: false, keepsWorker: false, firstSkip: 0, ...request }, () => nowMs)),
+  }
 }
 
 void test('a client loses the replies to the first, second and third commit of a request', async () => {
@@ -37,6 +41,10 @@ void test('before a reset, a pool keeps two connections for each one that it los
   assert.equal((await drop({ keepsIdle: true }, () => 8)).commits, 2)
   const growing = await drop({ keepsIdle: true }, (ms) => (ms > 200 ? 3 : 1))
   assert.partialDeepStrictEqual(growing, { commits: 1, lost: [1] })
+})
+
+void test('an app without a pool keeps one worker for a transaction', async () => {
+  assert.equal((await drop({ keepsWorker: true }, () => 3)).commits, 2)
 })
 
 void test('the wait for a commit is limited, and is not part of the outage', async () => {

@@ -31,7 +31,7 @@ export async function muteConnection(host: string, port: number): Promise<void> 
 export async function dropReplies(
   gate: CommitGate,
   mute: (port: number) => Promise<void>,
-  { keepsIdle, firstSkip }: DropRequest,
+  { keepsIdle, keepsWorker, firstSkip }: DropRequest,
   elapsedMs: () => number,
 ): Promise<DroppedReplies> {
   const muted: ClientSession[] = []
@@ -41,13 +41,14 @@ export async function dropReplies(
   let quietMs = elapsedMs()
   let windowEndMs = Infinity
 
-  function choose({ address }: ClientSession): 'mute' | 'pass' | 'wait' {
+  function choose({ address, endsTransaction }: ClientSession): 'mute' | 'pass' | 'wait' {
     const dropped = muted.filter((session) => session.address === address).length
     const open = new Set([...intact, ...muted].filter((session) => session.address === address)).size
     if (dropped === maxPerClient) return 'pass'
     const isDue = (skipped.get(address) ?? 0) >= (firstSkip + dropped) % maxPerClient || elapsedMs() > windowEndMs
     if (!isDue) return 'pass'
-    if (!keepsIdle || open >= (dropped + 1) * connectionsPerDrop) return 'mute'
+    if (!keepsIdle) return keepsWorker && endsTransaction && open < dropped + 2 ? 'wait' : 'mute'
+    if (open >= (dropped + 1) * connectionsPerDrop) return 'mute'
     // While commits wait, a pool opens further connections.
     return dropped === 0 ? 'wait' : 'pass'
   }

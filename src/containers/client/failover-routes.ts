@@ -16,6 +16,7 @@ import { messageOf } from '#util/errors.ts'
 import { expectShape } from '#util/malformed.ts'
 import { Attempt, connectTimeoutMs } from './drivers/attempt.ts'
 import { loadUrl } from './create-driver.ts'
+import { cutTransactions } from './cut-transactions.ts'
 import { dropReplies, muteConnection } from './drop-replies.ts'
 import { openTcpProbe } from './tcp-probe.ts'
 
@@ -53,6 +54,7 @@ export function addFailoverRoutes(
   store: string,
   endpoint: string | DatabaseHost,
   quote: Quote,
+  write: () => Promise<unknown>,
 ): void {
   const url = typeof endpoint === 'string' ? loadUrl(endpoint) : undefined
   const { host, port } = typeof endpoint === 'string' ? url!.hosts[0]! : endpoint
@@ -84,10 +86,16 @@ export function addFailoverRoutes(
     }
   })
 
-  if (url !== undefined) addAdminRoutes(control, store, url, quote)
+  if (url !== undefined) addAdminRoutes(control, store, url, quote, write)
 }
 
-function addAdminRoutes(control: FastifyInstance, store: string, url: DatabaseUrl, quote: Quote): void {
+function addAdminRoutes(
+  control: FastifyInstance,
+  store: string,
+  url: DatabaseUrl,
+  quote: Quote,
+  write: () => Promise<unknown>,
+): void {
   const { host } = url.hosts[0]!
 
   function administer(
@@ -125,6 +133,19 @@ function addAdminRoutes(control: FastifyInstance, store: string, url: DatabaseUr
 
   control.post(`/stores/${store}/lose-volatile-state`, () =>
     administer(async (session, attempt) => ({ emptiedTables: await session.loseVolatileState(attempt) })),
+  )
+
+  control.post(`/stores/${store}/cut-transactions`, () =>
+    administer(async (session, attempt) => {
+      const { address } = await lookup(host, 4)
+      const startMs = performance.now()
+      return cutTransactions({
+        list: () => session.listTransactions!(attempt),
+        write,
+        mute: (port) => muteConnection(address, port),
+        elapsedMs: () => performance.now() - startMs,
+      })
+    }),
   )
 
   control.post(`/stores/${store}/drop-replies`, ({ body }) => {

@@ -48,7 +48,6 @@ function addDriverRoutes(
   client: ClientSetup,
   { site, topology, steer }: ListenerOptions,
 ): void {
-  client.addRoutes?.(control)
   control.post('/markers', async ({ body }) => {
     const stated = expectShape(loadPlan, body)
     const [direct, ending] = [await client.prepare(), new AbortController()]
@@ -86,6 +85,7 @@ export function createClientListener(client: ClientSetup, options: ListenerOptio
   const metrics = createClientMetrics(status)
   const control = createControlListener(token)
   addMetricsRoute(control, metrics.registry)
+  client.addRoutes?.(control, async () => latest?.load.write())
   addDriverRoutes(control, client, options)
 
   control.post('/load', async (incoming, reply) => {

@@ -31,6 +31,8 @@ export interface Load {
   burst(): void
   /** Stops the probe writes until the next burst. */
   suspendProbes(): void
+  /** Sends one probe write, even through a closed gate. Resolves when it has ended. */
+  write(): Promise<void>
   readonly gate: RequestGate
   /** Resolves when the last operation has completed. */
   readonly ended: Promise<void>
@@ -66,7 +68,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
   const isOver = (): boolean =>
     upcoming.done === true || (untilNs !== null && startNs + upcoming.value.offsetNs >= untilNs)
 
-  const perform = async (arrival: Arrival, intendedNs: bigint, startedNs: bigint): Promise<void> => {
+  const perform = async (arrival: Arrival, intendedNs: bigint, startedNs: bigint, through = gate): Promise<void> => {
     const probe = arrival.seq >= firstProbeSeq || undefined
     const generator = probe ? keyed : workload
     const invocation = { ...generator.generate(arrival, intendedNs), consistency: plan.consistency, probe }
@@ -110,13 +112,18 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
         backedOff: true,
       })
     inFlight += 1
-    record(await gate.pass(() => driver.invoke(invocation, plan.timeoutMs)))
+    record(await through.pass(() => driver.invoke(invocation, plan.timeoutMs)))
     const doneMs = toMs(monotonicNs())
     if (plan.sparesApp && isTimeout(doneMs - toMs(startedNs), plan.timeoutMs)) backoff.timedOut(request, doneMs)
     else backoff.answered(request)
     inFlight -= 1
     if (isOver() && inFlight === 0) end()
     sendProbes()
+  }
+
+  function sendProbe(nowNs: bigint, through = gate): Promise<void> {
+    probeSeq += 1
+    return perform({ seq: probeSeq - 1, offsetNs: nowNs - startNs, kind: 'write', pick: 0 }, nowNs, nowNs, through)
   }
 
   const sendProbes = (): void => {
@@ -132,8 +139,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
       return
     }
     probes.probeStarted(toMs(nowNs))
-    void perform({ seq: probeSeq, offsetNs: nowNs - startNs, kind: 'write', pick: 0 }, nowNs, nowNs)
-    probeSeq += 1
+    void sendProbe(nowNs)
     sendProbes()
   }
 
@@ -170,6 +176,9 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
       sendProbes()
     },
     suspendProbes: () => probes.suspend(),
+    async write() {
+      if (plan.reads < 1 && !isOver()) await sendProbe(monotonicNs(), new RequestGate())
+    },
     endAt(atNs) {
       untilNs = untilNs === null || atNs < untilNs ? atNs : untilNs
       if (!isOver()) return

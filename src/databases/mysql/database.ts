@@ -47,6 +47,7 @@ export const database: Database = {
     connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),
     connectionLimitError: /Too many connections|max_user_connections/,
     demotion: 'in-place',
+    hasOpenTransactions: true,
     advise: (problem) =>
       problem.includes('Lock wait timeout')
         ? 'An open transaction blocks the mode read-only in MySQL; end it, or use another mode'

@@ -1,7 +1,7 @@
 // The statements that emulate a failover (contributing/fault-injection.md#emulated-database-failover).
 import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
-import type { CommitGate, FailoverSession } from '../database.ts'
+import type { CommitGate, FailoverSession, OpenTransaction } from '../database.ts'
 import { alter, canaryWrite, demote, promote, readDoubts, restore } from './demotion.ts'
 import { connectMysql, type MysqlConnection, ReadOnlyServer } from './driver.ts'
 import { listMemoryTables, readDurability } from './durability.ts'
@@ -12,12 +12,12 @@ const listAttributes = `SELECT DISTINCT SUBSTRING_INDEX(host, ':', 1), CONCAT(at
   FROM performance_schema.session_connect_attrs JOIN information_schema.processlist ON id = processlist_id
   WHERE attr_name IN ('_client_name', '_connector_name', 'program_name') AND id <> CONNECTION_ID()`
 
-/** `list` selects each session's HOST:PORT, whether it waits for the lock, and whether it will then commit. */
+/** `list` selects each session's HOST:PORT, whether it waits for the lock, whether it will then commit, and its statement. */
 const commitLocks = {
   mariadb: {
     lock: 'BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT',
     unlock: 'BACKUP STAGE END',
-    list: `SELECT host, state = 'Waiting for backup lock', TRUE FROM information_schema.processlist WHERE host LIKE '%:%'`,
+    list: `SELECT host, state = 'Waiting for backup lock', TRUE, info FROM information_schema.processlist WHERE host LIKE '%:%'`,
   },
   // This lock also stops the writes inside a transaction.
   mysql: {
@@ -27,9 +27,27 @@ const commitLocks = {
         state = 'Waiting for commit lock' OR id IN (
           SELECT processlist_id FROM performance_schema.threads JOIN performance_schema.variables_by_thread USING (thread_id)
           WHERE variable_name = 'autocommit' AND variable_value = 'ON' AND thread_id NOT IN (
-            SELECT thread_id FROM performance_schema.events_transactions_current WHERE state = 'ACTIVE' AND autocommit = 'NO'))
+            SELECT thread_id FROM performance_schema.events_transactions_current WHERE state = 'ACTIVE' AND autocommit = 'NO')), info
       FROM information_schema.processlist WHERE host LIKE '%:%'`,
   },
+}
+
+function parseHost(host: unknown) {
+  const [address, port] = String(host).split(/:(?=\d+$)/)
+  return { address: address!, port: Number(port) }
+}
+
+const listIdle = `SELECT id, host FROM information_schema.processlist WHERE command = 'Sleep' AND host LIKE '%:%'`
+const writingTransaction =
+  /^---TRANSACTION (\d+), ACTIVE.*\n.*undo log entries.*\n\w+ thread id (\d+),.* query id (\d+)/gm
+
+/** Parses InnoDB's status, because information_schema.innodb_trx is not refreshed while it is being polled. */
+async function listTransactions(link: MysqlConnection, attempt: Attempt): Promise<readonly OpenTransaction[]> {
+  const [[status] = [], idle = []] = (await link.run(attempt, `SHOW ENGINE INNODB STATUS; ${listIdle}`)).records()
+  const hosts = new Map(idle.map(({ id, host }) => [String(id), host]))
+  return [...String(status?.['Status']).matchAll(writingTransaction)].flatMap(([, id, session, statement]) =>
+    hosts.has(session!) ? { ...parseHost(hosts.get(session!)), id: id!, statement: statement! } : [],
+  )
 }
 
 async function holdCommits(link: MysqlConnection, attempt: Attempt): Promise<CommitGate> {
@@ -40,10 +58,11 @@ async function holdCommits(link: MysqlConnection, attempt: Attempt): Promise<Com
     async list() {
       const { rows } = await link.run(attempt, list)
       hasWaiters = rows.some(([, isWaiting]) => isWaiting)
-      return rows.map(([host, isWaiting, willCommit]) => {
-        const [address, port] = String(host).split(/:(?=\d+$)/)
-        return { address: address!, port: Number(port), commits: isWaiting && willCommit ? 1 : 0 }
-      })
+      return rows.map(([host, isWaiting, willCommit, statement]) => ({
+        ...parseHost(host),
+        commits: isWaiting && willCommit ? 1 : 0,
+        endsTransaction: /^\s*commit/i.test(String(statement)),
+      }))
     },
     async pass() {
       if (hasWaiters) await link.run(attempt, `${unlock}; ${lock}`)
@@ -65,6 +84,7 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
     },
     check: (attempt) => alter(link, attempt, 'DO 0'),
     holdCommits: (attempt) => holdCommits(link, attempt),
+    listTransactions: (attempt) => listTransactions(link, attempt),
     async readAttributes(attempt) {
       const { rows } = await link.run(attempt, listAttributes)
       return rows.map(([address, attribute]) => ({ address: String(address), attribute: String(attribute) }))

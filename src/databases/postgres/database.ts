@@ -49,6 +49,7 @@ export const database: Database = {
     connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),
     connectionLimitError: /too many (clients|connections)|remaining connection slots/,
     demotion: 'restart',
+    hasOpenTransactions: true,
     advise: (problem) =>
       problem.includes('standby')
         ? 'The mode read-only needs a server that allows pg_basebackup, and disk space for a copy of its data'

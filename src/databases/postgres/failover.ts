@@ -10,9 +10,13 @@ import { standbyName, startStandby, stopStandby } from './standby.ts'
 const reload = 'SELECT pg_reload_conf()'
 /** A commit that waits for this standby, which does not exist, is already durable. */
 const absentStandby = 'firedrill_absent'
-const listSessions = `SELECT host(client_addr), client_port, pid, CASE wait_event WHEN 'SyncRep' THEN backend_xid::text END
+const listSessions = `SELECT host(client_addr), client_port, pid, CASE wait_event WHEN 'SyncRep' THEN backend_xid::text END,
+    query ~* '^\\s*(commit|end)'
   FROM pg_stat_activity WHERE client_port > 0 AND client_addr NOT IN ('127.0.0.1', '::1')`
-type SessionRow = [address: string, port: number, pid: number, waitingTransaction: string | null]
+type SessionRow = [address: string, port: number, pid: number, waitingTransaction: string | null, isCommit: boolean]
+/** A transaction has an ID from its first write or row lock. */
+const listTransactions = `SELECT host(client_addr), client_port, backend_xid::text, query_start::text FROM pg_stat_activity
+  WHERE client_port > 0 AND state = 'idle in transaction' AND backend_xid IS NOT NULL`
 const listAttributes = `SELECT DISTINCT host(client_addr), application_name FROM pg_stat_activity
   WHERE client_port > 0 AND application_name <> ''`
 /**
@@ -37,7 +41,12 @@ function commitGate(run: Run, attempt: Attempt): CommitGate {
     async list() {
       const rows = (await run(attempt, listSessions)) as SessionRow[]
       waiting = rows.filter(([, , , transaction]) => transaction !== null && !passed.has(transaction))
-      return rows.map((row) => ({ address: row[0], port: row[1], commits: waiting.includes(row) ? 1 : 0 }))
+      return rows.map((row) => ({
+        address: row[0],
+        port: row[1],
+        commits: waiting.includes(row) ? 1 : 0,
+        endsTransaction: row[4],
+      }))
     },
     async pass() {
       for (const [, , pid, transaction] of waiting) {
@@ -71,6 +80,10 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
     async release(attempt) {
       if (isHolding || (await readStandbys(attempt)) === absentStandby)
         await run(attempt, 'ALTER SYSTEM RESET synchronous_standby_names', reload)
+    },
+    async listTransactions(attempt) {
+      const rows = (await link.run(attempt, listTransactions)) as [string, number, string, string][]
+      return rows.map(([address, port, id, statement]) => ({ address, port, id, statement }))
     },
     async readAttributes(attempt) {
       const rows = (await link.run(attempt, listAttributes)) as [address: string, name: string][]

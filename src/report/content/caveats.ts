@@ -47,6 +47,14 @@ function untestedRetries(journal: Journal, drill: readonly Journal[]): readonly 
   return findingsOf(journal).some(({ id }) => id === 'retries-untested') ? [`${retries} (no commit in doubt)`] : []
 }
 
+function untestedTransactions(journal: Journal, drill: readonly Journal[]): readonly string[] {
+  const unmet = journal.faults.find(({ transactionsCut }) => transactionsCut === 0)
+  if (unmet === undefined) return []
+  const faults = drill.flatMap((own) => own.faults).filter(({ target }) => target === unmet.target)
+  if (faults.some(({ transactionsCut }) => transactionsCut)) return []
+  return [`a cut inside a transaction${unmet.store ? ` of ${unmet.store.service}` : ''} (none was met)`]
+}
+
 /** The default `max_connections` of Postgres. Few pools are larger. */
 const largePool = 100
 
@@ -72,7 +80,11 @@ function untestedLowLoad(journal: Journal): readonly string[] {
 export function untestedIn(journal: Journal, drill: readonly Journal[]): readonly string[] {
   const { steps, stack, rto, rpoIsLowerBound } = journal
   const ids = findingsOf(journal).map(({ id }) => id)
-  const untested = [...untestedRetries(journal, drill), ...ids.flatMap((id) => untestedByFinding[id] ?? [])]
+  const untested = [
+    ...untestedRetries(journal, drill),
+    ...untestedTransactions(journal, drill),
+    ...ids.flatMap((id) => untestedByFinding[id] ?? []),
+  ]
   if (ids.includes('manual-start'))
     untested.unshift(`a reboot (no restart policy: ${manuallyStarted(journal.faults).join(', ')})`)
   if (stack.isAvailabilityOnly) untested.push(untestedByFinding['writes-untested']!)

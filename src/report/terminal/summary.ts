@@ -276,6 +276,12 @@ function describeCommitsInDoubt(journal: Journal): string {
   return count === 0 ? '' : `${formatCount(count, 'commit')} put in doubt`
 }
 
+function describeCutTransactions(journal: Journal): string {
+  const faults = caseJournals(journal).flatMap((own) => own.faults)
+  const count = faults.reduce((sum, { transactionsCut = 0 }) => sum + transactionsCut, 0)
+  return count === 0 ? '' : `${formatCount(count, 'transaction')} cut`
+}
+
 function scopeRows(journals: readonly Journal[]): readonly Row[] {
   const limits = new Set(journals.flatMap(({ objectiveSources }) => describeAppliedSources(objectiveSources)))
   for (const journal of journals.filter(isRateLowered))
@@ -323,6 +329,7 @@ export function renderTerminalSummary(journal: Journal, context: SummaryContext)
     countResults(cases ?? []),
     describeImpacts(journal),
     describeCommitsInDoubt(journal),
+    describeCutTransactions(journal),
     busyMachineWarning(journal) === null ? '' : 'the machine was busy',
   ]
   const more = changed.length > 1 ? ` (and ${changed.length - 1} more)` : ''

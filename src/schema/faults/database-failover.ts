@@ -44,6 +44,8 @@ export const failoverEvidence = z.object({
   commitsInDoubt: z.number().optional(),
   /** The server's error, if it could not hold commits in order to put them in doubt. */
   commitGateError: z.string().optional(),
+  /** The transactions that had written, and were stopped between two statements. Absent if none was looked for. */
+  transactionsCut: z.number().optional(),
   /** The tables whose rows do not survive a failover. */
   emptiedTables: z.array(z.string()).optional(),
   /** In the mode `read-only`, the apps' connections to the demoted server at the end of the downtime. */
@@ -90,6 +92,8 @@ export const volatileState = z.object({ emptiedTables: z.array(z.string()) })
 export const dropRequest = z.object({
   /** Whether each client must keep most of its connections. */
   keepsIdle: z.boolean(),
+  /** Whether a client that uses transactions must keep a connection, and so a worker, for `cutTransactions`. */
+  keepsWorker: z.boolean(),
   /** The commits of each client that pass before it loses a reply, from 0 to 2. */
   firstSkip: z.number(),
 })
@@ -102,6 +106,10 @@ export const droppedReplies = z.object({
   quietMs: z.number(),
 })
 export type DroppedReplies = z.infer<typeof droppedReplies>
+
+/** The reply to POST /stores/SERVICE/cut-transactions. */
+export const cutTransactionsReply = z.object({ transactions: z.number(), mutedPorts: z.array(z.number()) })
+export type CutTransactions = z.infer<typeof cutTransactionsReply>
 
 /** POST /stores/SERVICE/probe. `canary` opens a connection and keeps it, `old` tests it, and `old-address` dials its address. */
 export const probeRequest = z.object({

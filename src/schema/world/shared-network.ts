@@ -15,7 +15,7 @@ export const sharedNetwork = z.object({
       /** Null for a host outside all sites, whose packets do not cross the WAN. */
       site: siteName.nullable(),
       class: z.enum(linkClasses),
-      /** One per network that the host is attached to, followed by their alternates. */
+      /** One per network that the host is attached to, followed by their alternates and a store's spare addresses. */
       addresses: z.array(z.ipv4()).min(1),
     }),
   ),

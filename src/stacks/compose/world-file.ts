@@ -243,12 +243,16 @@ class WorldFile {
         const host = service.kind === 'pod' ? undefined : this.#hostOf(service)
         if (host === undefined) return []
         const { owner, interfaces } = host
+        const spares = this.#storeInterfaces.filter(({ store }) => store.networkOwner === owner.hostname)
         return [
           {
             name: targetName(service),
             site: owner.site,
             class: owner.linkClass,
-            addresses: this.#withAlternates(interfaces).map(({ address }) => address),
+            addresses: [
+              ...this.#withAlternates(interfaces).map(({ address }) => address),
+              ...spares.map(({ spare }) => spare),
+            ],
           },
         ]
       }),

@@ -76,7 +76,7 @@ async function memberReader(context: TestContext, driver: DriverSettings, addres
   const settings = { driver, replicas: [{ service: 'db', url: `redis://${address}` }], members: [], secrets: [] }
   const client = await configuredClient(settings, na, 3, createLog('client', 'silent'))
   const control = fastify()
-  client.addRoutes?.(control)
+  client.addRoutes?.(control, async () => {})
   context.after(() => control.close())
   const writes = Object.entries({ k1: 7, k2: 8 }).map(([key, value]) => ({ key, value, id: null }))
   return () => control.inject({ method: 'POST', url: '/final-read', body: { writes, member: 'db', prefix: 'k' } })

@@ -46,7 +46,7 @@ async function start(context: TestContext, pointer = '/note/id') {
     createLog('client', 'silent'),
   )
   const control = fastify()
-  client.addRoutes?.(control)
+  client.addRoutes?.(control, async () => {})
   context.after(() => control.close())
   const post = (path: string, payload = {}) => control.inject({ method: 'POST', url: path, payload })
   return { app, server, url, post, driver: await client.prepare() }

@@ -4,6 +4,7 @@ import { FaultUnproven, runningContainerNames } from '#stacks/plugin.ts'
 import {
   type AdminAction,
   adminProblem,
+  cutTransactionsReply,
   type DemotionDoubts,
   demotionDoubts,
   droppedReplies,
@@ -140,6 +141,10 @@ export async function administer(world: ComposeWorld, store: ManagedStore, actio
 
 export function requestDroppedReplies(world: ComposeWorld, store: ManagedStore, request: DropRequest) {
   return requestAsAdmin(world, store, 'drop-replies', request, droppedReplies)
+}
+
+export function requestCutTransactions(world: ComposeWorld, store: ManagedStore) {
+  return requestAsAdmin(world, store, 'cut-transactions', {}, cutTransactionsReply)
 }
 
 /** Returns the names of the emptied tables. @throws EnvironmentError */

@@ -225,6 +225,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
         databaseDownUntilNs: `${downUntilNs}`,
         availableNs: `${backNs}`,
         commitsInDoubt: inDoubt.commits,
+        transactionsCut: inDoubt.transactions,
         commitGateError: inDoubt.problem,
         survivingConnections: survivors || undefined,
         emptiedTables,

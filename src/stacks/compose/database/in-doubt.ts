@@ -1,16 +1,25 @@
 // The first stage of an emulated failover (contributing/fault-injection.md#commits-in-doubt).
+import { surveyDelay } from '#stacks/plugin.ts'
 import type { FailoverMode } from '#schema/faults/database-failover.ts'
+import { targetName } from '#schema/topology/service.ts'
+import { linkChange, type LinkChange } from '#schema/world/wan.ts'
 import type { ComposeWorld } from '../health.ts'
-import { failoverOf, type ManagedStore } from '../topology.ts'
-import { requestDroppedReplies, runInPods, storePod } from './control.ts'
+import { composeServices, failoverOf, type ManagedStore } from '../topology.ts'
+import { requestCutTransactions, requestDroppedReplies, runInPods, storePod } from './control.ts'
 import { controlLoad } from './pool.ts'
 
 /** A client with one connection loses one reply, so each mode chooses another of a request's commits. */
 const firstSkips = { reset: 0, silent: 1, 'new-address': 2 }
+/** Even the shortest transaction then waits between its statements for longer than it takes to find and mute it. */
+const replyDelayMs = 25
+/** The WAN ends the delay after this time, in case the drill dies. */
+const maxDelayedMs = 20_000
 
 export interface InDoubt {
   readonly commits: number
-  /** The server's error, if it could not hold commits. */
+  /** Absent if none was looked for. */
+  readonly transactions?: number
+  /** The server's error, if it could not hold commits or list transactions. */
   readonly problem?: string
   /** No request was affected before this time. Absent if none was. */
   readonly firstNs?: bigint
@@ -18,8 +27,33 @@ export interface InDoubt {
   readonly mutedPorts: readonly number[]
 }
 
+/** Undefined unless a write can have an open transaction in the store. */
+async function planDelay(world: ComposeWorld, store: ManagedStore, id: string) {
+  const apps = composeServices(world.topology).filter(
+    ({ role, kind, pod }) => role === 'service' && kind !== 'pod' && pod && pod !== storePod(store).service,
+  )
+  if (!failoverOf(store)?.hasOpenTransactions || world.topology.driver !== 'http' || apps.length === 0) return undefined
+  const { changes, detours } = await surveyDelay(world, targetName(store), apps.map(targetName), replyDelayMs)
+  const own = detours.filter(({ pod }) => pod.service === storePod(store).service)
+  return {
+    change: linkChange.parse({ ...changes[0], id, expiresInMs: maxDelayedMs }),
+    routes: own.map(({ address, wan }) => `${address}=${wan}`),
+  }
+}
+
+/** The load must be paused, so that no other request waits for a stopped transaction's locks, and the pool stays idle. */
+async function cutTransactions(world: ComposeWorld, store: ManagedStore, change: LinkChange) {
+  await world.wan.changeLinks([change])
+  try {
+    const reply = await requestCutTransactions(world, store)
+    return 'problem' in reply ? { ...reply, transactions: 0, mutedPorts: [] } : reply
+  } finally {
+    await world.wan.removeLinkChange(change.id)
+  }
+}
+
 /**
- * Drops the replies to a few commits. The cut must follow at once.
+ * Drops the replies to a few commits, and then stops transactions between two statements. The cut must follow at once.
  * @param failover with `keepsIdle`, most connections of a pool remain intact
  * @throws EnvironmentError
  */
@@ -31,12 +65,19 @@ export async function putCommitsInDoubt(
   const { mode, mark, keepsIdle } = failover
   if (mode === 'read-only' || store.isOptional || failoverOf(store) === undefined || world.topology.driver === 'check')
     return { commits: 0, mutedPorts: [] }
-  await runInPods(world, [storePod(store)], 'allow-muting', mark)
+  const delay = await planDelay(world, store, `delay-${mark}`)
+  await runInPods(world, [storePod(store)], 'allow-muting', mark, ...(delay?.routes ?? []))
   // A low rate has too few commits, and the burst that announced the fault may have ended.
   await controlLoad(world, 'burst')
   const startNs = await world.wan.clockNs()
-  const reply = await requestDroppedReplies(world, store, { keepsIdle, firstSkip: firstSkips[mode] })
-  if ('problem' in reply) return { commits: 0, mutedPorts: [], firstNs: startNs, problem: reply.problem }
-  const { commits, mutedPorts, quietMs } = reply
-  return { commits, mutedPorts, firstNs: startNs + BigInt(Math.floor(quietMs * 1e6)) }
+  const request = { keepsIdle, keepsWorker: mode === 'reset' && delay !== undefined, firstSkip: firstSkips[mode] }
+  const reply = await requestDroppedReplies(world, store, request)
+  const { quietMs, ...dropped } = 'problem' in reply ? { ...reply, commits: 0, mutedPorts: [], quietMs: 0 } : reply
+  const inDoubt = { ...dropped, firstNs: startNs + BigInt(Math.floor(quietMs * 1e6)) }
+  if (delay === undefined) return inDoubt
+  await controlLoad(world, 'pause', { hanging: dropped.mutedPorts.length })
+  const cut = await cutTransactions(world, store, delay.change)
+  // A reset needs the pause too.
+  if (mode !== 'reset') await controlLoad(world, 'resume')
+  return { ...cut, ...inDoubt, mutedPorts: [...dropped.mutedPorts, ...cut.mutedPorts] }
 }
