@@ -3,7 +3,6 @@ import type { ConnectionAttribute } from '#schema/journal/client-library.ts'
 import type { Durability } from '#schema/faults/crash.ts'
 import type { AdminAction, DemotionDoubts } from '#schema/faults/database-failover.ts'
 import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts'
-import type { Column } from '#schema/load/search.ts'
 import type { StoreSession } from '#schema/record/subscriptions.ts'
 import type { WorkloadName } from '#schema/load/workload.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
@@ -122,19 +121,31 @@ export interface UrlDriver {
   prepareUrl?(url: DatabaseUrl): Promise<DatabaseUrl>
   /** Finds the servers. Default: the URL's hosts. */
   discover?(url: DatabaseUrl, connector: Connector): Discovery
-  /**
-   * Finds the columns that contain a text, so that a write needs no `verify`.
-   * @param select runs a `verify.query`, and returns its first column
-   * @param marker lower-case letters and digits
-   */
-  findColumns?(select: Select, marker: string): Promise<readonly Column[]>
-  /** Lists the server's other databases, if `findColumns` cannot see them. An app may create its own. */
+  /** Searches every table for a text, so that a drill can verify all that hold its keys. */
+  readonly findRows?: (search: RowSearch) => Promise<readonly FoundRows[]>
+  /** Lists the server's other databases, if `findRows` cannot see them. An app may create its own. */
   readonly otherDatabasesQuery?: string
   /** Builds a driver with further operations from the standard ones that `open` returns. */
   extend?(url: DatabaseUrl, options: DatabaseOptions, open: OpenDatabase): Promise<ConfiguredDriver>
 }
 
-export type Select = (query: string) => Promise<readonly string[]>
+/** Runs a `verify.query`, and returns its first column. An error names `table`. */
+export type Select = (query: string, table?: string) => Promise<readonly string[]>
+
+export interface RowSearch {
+  readonly select: Select
+  /** Lower-case letters, digits and `_.-`. It matches in any case. */
+  readonly marker: string
+  readonly isWanted: (table: string) => boolean
+}
+
+export interface FoundRows {
+  readonly table: string
+  /** The text of each row that contains the marker. */
+  readonly texts: readonly string[]
+  /** The rows have a time to live. */
+  readonly expires?: boolean
+}
 
 export type OpenDatabase = (url: DatabaseUrl, options: DatabaseOptions) => Promise<DatabaseDriver>
 

@@ -170,6 +170,14 @@ export const policy = {
   backupSkewMs: 2000,
   /** Fewer writes cannot show that an app normally returns the same ID for several of them. */
   minSharedIdWrites: 4,
+  /** A table must hold at least this many of the first writes to be verified. Those of the markers suffice. */
+  minControlWrites: 5,
+  /** A table that lacks some rows is awaited for this long without progress, in which a worker retries a failed job. */
+  maxRedeliveryMs: 30_000,
+  /** A table that lacks the newest rows is awaited for this long without progress, which covers a job of every minute. */
+  maxBatchPauseMs: 65_000,
+  /** If a table is still being filled after this time, its rule is unknown. */
+  maxCatchUpMs: 180_000,
 
   // Roles
 

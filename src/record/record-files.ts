@@ -15,6 +15,7 @@ import type { Runbook } from '#schema/runbook/runbook.ts'
 import { areaName, regionName } from '#schema/topology/sites.ts'
 import { storedTopology } from '#schema/topology/topology.ts'
 import { maxDrillMs, maxTotalRate } from '#schema/values.ts'
+import { tableReads } from '#schema/load/key-tables.ts'
 import { readValue } from '#schema/load/workload.ts'
 import { firstIssue } from '#util/errors.ts'
 import { stackFacts } from '#schema/record/stack-facts.ts'
@@ -119,7 +120,7 @@ const dataSetReads = z.object({
   sides: mapOf(ids.transform((keys) => new Set(keys)).nullable()).optional(),
   badRows: z.object({ duplicated: ids.optional(), altered: ids, unexpected: ids.optional() }).optional(),
   isDeferred: z.boolean().optional(),
-  doubt: z.string().optional(),
+  tables: tableReads.optional(),
   regionalKeys: natural.optional(),
   standbyLacks: z.record(z.string(), ids).optional(),
   derived: z.record(z.string(), byRegion.nullable()),

@@ -457,6 +457,8 @@ async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>
       return inspectFinalState(load, {
         ...run,
         world,
+        originNs: run.header.originNs,
+        evidence: conducted.evidence,
         readFinalState: run.baselines[index]!.readFinalState,
         lostRegions: lostRegionsOf(world.topology, run.steps.faults),
         progress: loads.length === 1 ? progress : labelled,

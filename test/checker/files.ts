@@ -168,7 +168,6 @@ const storeContents = z.object({
 const finalReadsFile = z.object({
   primary: z.object({ keys: z.array(text), ids: z.array(text).optional() }).nullable(),
   isDeferred: z.boolean().optional(),
-  doubt: z.string().optional(),
   sides: z.record(text, z.array(text).nullable()).optional(),
   derived: z.record(text, z.record(text, storeContents).nullable()),
 })

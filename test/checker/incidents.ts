@@ -253,8 +253,7 @@ export function isOfNext(drill: Drill, op: Op, until: number): boolean {
   return until < drill.load.to && outcomeTime(op, drill.thresholds) >= until
 }
 
-export function isReadInDoubt({ record, operations, finalReads }: Drill['files']): boolean {
-  if (finalReads.doubt !== undefined) return true
+export function isReadInDoubt({ record, operations }: Drill['files']): boolean {
   if (record.stack?.isReadIndirectly !== true) return false
   const hits = operations.filter(
     ({ kind, request = kind, outcome, stale }) => request === 'read' && outcome === 'ok' && !stale,

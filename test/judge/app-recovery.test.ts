@@ -293,16 +293,6 @@ test('a demotion that differs from a real one is never a failure, and an exempt 
     assert.match(judge(record, { exemptAccount: 'root' }), /^unknown the app connects as root/)
 })
 
-test('a doubt about the verified table prevents a pass, but hides no loss', async () => {
-  for (const [until, expected] of [
-    ['error', /^unknown .*orders/],
-    ['lost', /^fail .*writes lost/],
-  ] as const) {
-    const record = await modelledFailover({ respond: recoversAfter(0, until) }, withVerify)
-    assert.match(statusAndReason({ ...record, finalReads: { ...record.finalReads, doubt: 'orders' } }), expected)
-  }
-})
-
 test('a wait that is shorter than the objective gives unknown', async () => {
   const options = { ...withWrites, set: ['objectives.app-recovery=60s'] }
   for (const model of [{ respond: recoversAfter(Infinity) }, { connections: { hung: 1 } }])

@@ -14,7 +14,15 @@ import { cliEntryPoint } from './firedrill.ts'
 import { openWorld } from './open-world.ts'
 import { testWorldName } from './world-name.ts'
 
-type Settings = Readonly<{ setup: readonly object[]; workload: { verify?: { query: string } } }>
+type Settings = Readonly<{ setup: readonly object[]; workload: object }>
+
+/** The table and the column in which each example's write stores its key. */
+const keyColumns: Readonly<Record<string, readonly [string, string]>> = {
+  gitea: ['milestone', 'name'],
+  miniflux: ['categories', 'title'],
+  synapse: ['account_data', 'account_data_type'],
+  wordpress: ['wp_terms', 'name'],
+}
 
 export class RealApp {
   /** The example's finished topology. */
@@ -99,17 +107,16 @@ export class RealApp {
     return stdout.trim().split('\n')
   }
 
-  /** Asserts that the example's column was found, and that the latest drill and the database agree on this loss. */
+  /** Asserts that the example's table was verified, and that the latest drill and the database agree on this loss. */
   async assertLost(count: number): Promise<void> {
-    const { verify } = this.example.workload
-    const { workload } = parse(this.read('firedrill.yaml')) as Settings
-    assert.deepEqual({ guessed: true, ...workload.verify }, { guessed: true, ...verify })
+    const [table, column] = keyColumns[this.#name]!
+    for (const { keyTables } of this.latestCases()) assert.ok(keyTables?.verified.includes(table))
     const paths = globSync('**/ops.ndjson', { cwd: join(this.#folder, 'drills/latest/') })
     const operations = paths
       .flatMap((path) => this.read(`drills/latest/${path}`).trim().split('\n'))
       .map((line) => JSON.parse(line) as Operation)
     const acked = new Set(operations.flatMap(({ key, outcome }) => (outcome === 'ok' ? key : [])))
-    const missing = acked.difference(new Set(await this.select(verify!.query)))
+    const missing = acked.difference(new Set(await this.select(`SELECT ${column} FROM ${table}`)))
     this.#context.diagnostic(`the database lacks ${missing.size} of ${acked.size} acknowledged keys`)
     assert.ok(acked.size >= 10)
     const lost = this.latestCases().reduce((sum, { rpo }) => sum + (rpo['database']?.lostCount ?? Number.NaN), 0)

@@ -5,6 +5,7 @@ import { europe, us } from '#test/fixtures/plain-histories.ts'
 import { plainStack } from '#test/fixtures/plain-stack.ts'
 import { withPool } from '#test/fixtures/connection-counts.ts'
 import { doesNotApply, type Examples, passes, warns } from './examples.ts'
+import { failedWriteExamples, withTables } from './key-tables.ts'
 import {
   acceptingLoss,
   claimingPrimary,
@@ -187,7 +188,9 @@ export const findingExamples: Examples = {
     warns('a privilege is missing', withFault(emulated, { commitGateError: 'permission denied' }), 'permission denied'),
     doesNotApply('the app gets only a check', withoutWrites(emulated), 'does not write'),
   ],
+  'partial-failed-writes': failedWriteExamples,
   'duplicates-unchecked': [
+    isSilent('a table has one row for each key', withTables({ orders: () => 1 })),
     isSilent('a query lists the rows', withReads(emulated, { badRows: { duplicated: [], altered: [] } })),
     warns('there is no query', emulated, 'Duplicates were not checked'),
     doesNotApply('no failover is emulated', good, 'no failover was emulated'),

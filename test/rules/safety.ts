@@ -7,6 +7,7 @@ import type { Operation } from '#schema/load/operation.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { goodOperations, goodRecord } from '#test/fixtures/histories.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
+import { duplicateExamples, partialWriteExamples } from './key-tables.ts'
 import {
   claimingPrimary,
   drill,
@@ -204,7 +205,9 @@ export const safetyExamples: Examples = {
     ),
     doesNotApply('there are no IDs', good, 'no IDs of their own'),
   ],
+  'no-partial-writes': partialWriteExamples,
   'no-duplicate-rows': [
+    ...duplicateExamples,
     passes('each key has one row', withRows({}), 'found none'),
     fails('a key has two rows', withRows({ duplicated: ['key-1'] }), 'several rows, such as key-1'),
     fails('only a member could be read', withRows({ duplicated: ['key-1'] }, unread), 'such as key-1'),

@@ -12,4 +12,3 @@ workload:
   write:
     put: 'http://synapse:8008/_matrix/client/v3/user/@drill:example.test/account_data/{key}'
     json: { text: '{key}' }
-  verify: { query: SELECT account_data_type FROM account_data }

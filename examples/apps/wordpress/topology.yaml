@@ -12,4 +12,3 @@ workload:
     - { get: 'http://wordpress/wp-admin/admin-ajax.php?action=rest-nonce', capture: { nonce: { regex: '\w+' } } }
   headers: { X-WP-Nonce: '{nonce}' }
   write: { post: 'http://wordpress/?rest_route=/wp/v2/tags', json: { name: '{key}' } }
-  verify: { query: 'SELECT `name` FROM `wp_terms`' }

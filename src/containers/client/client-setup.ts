@@ -12,7 +12,8 @@ import {
   workloadSettings,
   type WrittenKey,
 } from '#schema/load/driver.ts'
-import { keySearchRequest, visitRequest } from '#schema/load/search.ts'
+import { tablesRequest } from '#schema/load/key-tables.ts'
+import { visitRequest } from '#schema/load/search.ts'
 import { type Area, ports } from '#schema/topology/sites.ts'
 import { addEventsRoute, EventLog } from '#util/event-log.ts'
 import { issuedSecretsFile, marksOf } from '#util/issued-secrets.ts'
@@ -24,7 +25,7 @@ import { quoteOutput } from '#util/quoted-output.ts'
 import { type Driver, finalReadTimeoutMs, type Observer, ServersDiverged } from './drivers/driver.ts'
 import { createDriver, createReplicaReader, readMember } from './create-driver.ts'
 import { addFailoverRoutes } from './failover-routes.ts'
-import { checkGuess, searchKeys } from './key-search.ts'
+import type { Load } from './load.ts'
 import { summarizeResponse } from './response-summary.ts'
 import { createRoleMonitor } from './roles.ts'
 import { addTestDataRoutes } from './external-data-routes.ts'
@@ -39,7 +40,7 @@ export interface ClientSetup {
   /** Called when a plan starts. The returned function is called when it ends. */
   watch?(): () => void
   /** @param write sends a probe write of the running load */
-  addRoutes?(control: FastifyInstance, write: () => Promise<unknown>): void
+  addRoutes?(control: FastifyInstance, write: Load['write']): void
 }
 
 /** The exports of the module that a stack with its own driver names in FIREDRILL_MODULE. */
@@ -148,8 +149,10 @@ export async function configuredClient(
       control.post('/visit', async ({ body }) =>
         (await import('./visit.ts')).visit(expectShape(visitRequest, body), observer),
       )
-      control.post('/key-search', ({ body }, reply) =>
-        searchKeys(driver, expectShape(keySearchRequest, body)).catch(unavailable(reply)),
+      control.post('/tables', ({ body }, reply) =>
+        driver.tables
+          ?.read(expectShape(tablesRequest, body))
+          .then((tables) => ({ tables, isOnlyRead: driver.finalSource === 'tables' }), unavailable(reply)),
       )
       if (driver.testData !== undefined) addTestDataRoutes(control, driver.testData, removeSecrets)
       control.post('/trial', ({ body }) => {
@@ -191,7 +194,6 @@ export async function configuredClient(
             present: keys.filter((key) => written.has(key)),
             altered: altered.map(([key]) => key),
             listed,
-            doubt: listed && member === undefined ? await checkGuess(settings, listed) : undefined,
             isDeferred,
             isStandby: direct?.isStandby,
           }

@@ -23,6 +23,7 @@ import { externalPoolSize, guardConnections, protectSystem } from './drivers/ext
 import { invokeOnItems } from './drivers/items.ts'
 import { requestLimit } from './drivers/request-limit.ts'
 import { readTlsFiles } from './drivers/tls.ts'
+import { KeyTables } from './key-tables.ts'
 
 /** Shared by all load clients. The rest of Postgres's default 100 is left for status checks and the stack itself. */
 const maxConnections = 60
@@ -101,7 +102,9 @@ async function createAppDriver(
 ): Promise<ConfiguredDriver> {
   const { session, ...driver } = (await import('./drivers/http.ts')).createHttpDriver(settings, observer)
   const { createEffectReader } = await import('./drivers/effect.ts')
-  return { ...driver, effect: await createEffectReader(settings, session, open) }
+  const tables = settings.tables && new KeyTables(settings.tables, loadMember)
+  const app = { ...driver, tables, effect: await createEffectReader(settings, session, open, tables) }
+  return driver.finalSource === 'tables' ? { ...app, finalRead: (writes) => tables!.find(writes) } : app
 }
 
 /** A final read that bypasses proxies, Sentinels and the app. @throws if the member has no URL or is unreadable */

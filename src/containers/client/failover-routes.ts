@@ -5,6 +5,7 @@ import type { FailoverSession } from '#databases/database.ts'
 import { databaseOf } from '#databases/registry.ts'
 import {
   adminRequest,
+  cutRequest,
   dropRequest,
   failoverPorts,
   type ProbedConnection,
@@ -18,6 +19,7 @@ import { Attempt, connectTimeoutMs } from './drivers/attempt.ts'
 import { loadUrl } from './create-driver.ts'
 import { cutTransactions } from './cut-transactions.ts'
 import { dropReplies, muteConnection } from './drop-replies.ts'
+import type { Load } from './load.ts'
 import { openTcpProbe } from './tcp-probe.ts'
 
 /** A timer can fire this much before its deadline. */
@@ -54,7 +56,7 @@ export function addFailoverRoutes(
   store: string,
   endpoint: string | DatabaseHost,
   quote: Quote,
-  write: () => Promise<unknown>,
+  write: Load['write'],
 ): void {
   const url = typeof endpoint === 'string' ? loadUrl(endpoint) : undefined
   const { host, port } = typeof endpoint === 'string' ? url!.hosts[0]! : endpoint
@@ -94,7 +96,7 @@ function addAdminRoutes(
   store: string,
   url: DatabaseUrl,
   quote: Quote,
-  write: () => Promise<unknown>,
+  write: Load['write'],
 ): void {
   const { host } = url.hosts[0]!
 
@@ -135,13 +137,14 @@ function addAdminRoutes(
     administer(async (session, attempt) => ({ emptiedTables: await session.loseVolatileState(attempt) })),
   )
 
-  control.post(`/stores/${store}/cut-transactions`, () =>
+  control.post(`/stores/${store}/cut-transactions`, ({ body }) =>
     administer(async (session, attempt) => {
+      const { patienceMs } = expectShape(cutRequest, body)
       const { address } = await lookup(host, 4)
       const startMs = performance.now()
       return cutTransactions({
         list: () => session.listTransactions!(attempt),
-        write,
+        write: () => write(patienceMs),
         mute: (port) => muteConnection(address, port),
         elapsedMs: () => performance.now() - startMs,
       })

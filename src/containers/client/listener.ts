@@ -85,7 +85,7 @@ export function createClientListener(client: ClientSetup, options: ListenerOptio
   const metrics = createClientMetrics(status)
   const control = createControlListener(token)
   addMetricsRoute(control, metrics.registry)
-  client.addRoutes?.(control, async () => latest?.load.write())
+  client.addRoutes?.(control, async (patienceMs) => latest?.load.write(patienceMs))
   addDriverRoutes(control, client, options)
 
   control.post('/load', async (incoming, reply) => {

@@ -31,8 +31,11 @@ export interface Load {
   burst(): void
   /** Stops the probe writes until the next burst. */
   suspendProbes(): void
-  /** Sends one probe write, even through a closed gate. Resolves when it has ended. */
-  write(): Promise<void>
+  /**
+   * Sends one probe write, even through a closed gate. Resolves when it has ended.
+   * @param patienceMs extends its timeout, but not beyond the load
+   */
+  write(patienceMs: number): Promise<void>
   readonly gate: RequestGate
   /** Resolves when the last operation has completed. */
   readonly ended: Promise<void>
@@ -65,10 +68,17 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
   let timer: NodeJS.Timeout | null = null
   const { promise: ended, resolve: end } = Promise.withResolvers<void>()
 
+  const ending = Promise.withResolvers<void>()
+
   const isOver = (): boolean =>
     upcoming.done === true || (untilNs !== null && startNs + upcoming.value.offsetNs >= untilNs)
 
-  const perform = async (arrival: Arrival, intendedNs: bigint, startedNs: bigint, through = gate): Promise<void> => {
+  const perform = async (
+    arrival: Arrival,
+    intendedNs: bigint,
+    startedNs: bigint,
+    patienceMs?: number,
+  ): Promise<void> => {
     const probe = arrival.seq >= firstProbeSeq || undefined
     const generator = probe ? keyed : workload
     const invocation = { ...generator.generate(arrival, intendedNs), consistency: plan.consistency, probe }
@@ -112,18 +122,27 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
         backedOff: true,
       })
     inFlight += 1
-    record(await through.pass(() => driver.invoke(invocation, plan.timeoutMs)))
-    const doneMs = toMs(monotonicNs())
-    if (plan.sparesApp && isTimeout(doneMs - toMs(startedNs), plan.timeoutMs)) backoff.timedOut(request, doneMs)
-    else backoff.answered(request)
+    if (patienceMs === undefined) {
+      record(await gate.pass(() => driver.invoke(invocation, plan.timeoutMs)))
+      const doneMs = toMs(monotonicNs())
+      if (plan.sparesApp && isTimeout(doneMs - toMs(startedNs), plan.timeoutMs)) backoff.timedOut(request, doneMs)
+      else backoff.answered(request)
+    } else {
+      const abandoned = ending.promise.then((): Completion => ({
+        outcome: 'unknown',
+        sentNs: startedNs,
+        reason: 'timeout',
+      }))
+      record(await Promise.race([driver.invoke(invocation, plan.timeoutMs + patienceMs), abandoned]))
+    }
     inFlight -= 1
     if (isOver() && inFlight === 0) end()
     sendProbes()
   }
 
-  function sendProbe(nowNs: bigint, through = gate): Promise<void> {
+  function sendProbe(nowNs: bigint, patienceMs?: number): Promise<void> {
     probeSeq += 1
-    return perform({ seq: probeSeq - 1, offsetNs: nowNs - startNs, kind: 'write', pick: 0 }, nowNs, nowNs, through)
+    return perform({ seq: probeSeq - 1, offsetNs: nowNs - startNs, kind: 'write', pick: 0 }, nowNs, nowNs, patienceMs)
   }
 
   const sendProbes = (): void => {
@@ -176,10 +195,11 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
       sendProbes()
     },
     suspendProbes: () => probes.suspend(),
-    async write() {
-      if (plan.reads < 1 && !isOver()) await sendProbe(monotonicNs(), new RequestGate())
+    async write(patienceMs) {
+      if (plan.reads < 1 && !isOver()) await sendProbe(monotonicNs(), patienceMs)
     },
     endAt(atNs) {
+      ending.resolve()
       untilNs = untilNs === null || atNs < untilNs ? atNs : untilNs
       if (!isOver()) return
       if (timer !== null) clearTimeout(timer)

@@ -72,6 +72,11 @@ function describeTest(invocation: Invocation): string {
 /** A worker without a health check may start this much later than the app. */
 const workerStartMs = 30_000
 const backgroundHint = `If a worker stores it later, ${effectHint}`
+const readHints = {
+  read: 'check that its read returns the key',
+  verify: 'check that verify.query returns the key',
+  tables: 'no table of a dependency has it. Put {key} in a field that is stored in full, or add "read"',
+}
 
 /**
  * Returns a function that resolves with a test write whose effect has appeared. That may be the write of an earlier
@@ -132,14 +137,13 @@ export function createVerifier(
     const [fresh, unwritten] = [`verify-${randomUUID()}`, `verify-${randomUUID()}`]
     const ack = await invoke({ kind: 'write', type: 'add', key: fresh, value: testValue, seq: 0 })
     const write = { key: fresh, id: ack.id ?? null }
-    if (driver.writeOnly === 'unverified') return
-    if (driver.writeOnly && hasPassed && !withSetup) return
+    if (driver.finalSource && hasPassed && !withSetup) return
     // A health check asks only whether requests succeed. The rule `effect` judges the worker.
     const awaitsOnset = testEffect !== undefined && (withSetup || !hasPassed)
     const isRead = driver.effect?.isRead === true
     const { key: written, id } = isRead && awaitsOnset ? await testEffect(write, deadline) : write
     const has = async (key: string): Promise<boolean> => {
-      if (!driver.writeOnly) return !(await invoke({ kind: 'read', type: 'contains', key, id })).stale
+      if (!driver.finalSource) return !(await invoke({ kind: 'read', type: 'contains', key, id })).stale
       return (await driver.finalRead([{ key, id }], deadline.remainingMs)).some(([stored]) => stored === key)
     }
     if (isRead && !awaitsOnset) return void (await has(written))
@@ -148,7 +152,7 @@ export function createVerifier(
       if (!hasPassed) onDeferred()
       if (visibility.remainingMs === 0)
         throw new DriverError(
-          `the workload cannot find a key that it wrote; check that ${driver.writeOnly ? 'verify.query' : 'its read'} returns the key. ${backgroundHint}`,
+          `the workload cannot find a key that it wrote; ${readHints[driver.finalSource ?? 'read']}. ${backgroundHint}`,
           missing,
         )
       await setTimeout(100)

@@ -13,7 +13,7 @@ import type { QueryConnection } from '#containers/client/drivers/database.ts'
 import { DriverError, MissingTable, type Result, type Row } from '#containers/client/drivers/driver.ts'
 import type { Item, Items } from '#containers/client/drivers/items.ts'
 import type { UrlDriver } from '../database.ts'
-import { findColumns } from './columns.ts'
+import { findRows } from './find-rows.ts'
 import { mysqlColumns } from './tables.ts'
 
 interface Reply {
@@ -244,4 +244,4 @@ export function connectMysql(
   }
 }
 
-export const driver: UrlDriver = { connect: (url, address) => connectMysql(url, address), findColumns }
+export const driver: UrlDriver = { connect: (url, address) => connectMysql(url, address), findRows }

@@ -1,11 +1,11 @@
 import { discoverHosts } from '#containers/client/drivers/database.ts'
 import type { UrlDriver } from '../database.ts'
-import { findColumns } from './columns.ts'
+import { findRows } from './find-rows.ts'
 import { connectRedis } from './connection.ts'
 import { discoverThroughSentinels } from './sentinel.ts'
 
 export const driver: UrlDriver = {
-  findColumns,
+  findRows,
   connect: (url, address) => connectRedis(url, address),
   connections: 2,
   discover: (url, connector) =>

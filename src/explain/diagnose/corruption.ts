@@ -1,9 +1,12 @@
 // Attributes reused IDs, duplicate rows and wrong values to an incident.
 import { type ClientOperation, toClientOperation } from '#judge/measure/history/operations.ts'
 import { findReusedIds } from '#judge/measure/metrics/reused-ids.ts'
+import { findDuplicated, wasCut } from '#judge/measure/workloads/key-tables.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import { asCauses, coincidingErrors, describeTimes, type Explanation, listOf } from './damage.ts'
 import type { Outage } from './outage.ts'
+import { sceneOf } from './scene.ts'
 
 /** A write belongs to the last incident that began before it completed, or else to the first. */
 function isOwn({ context: { causes }, incident }: Outage, { doneMs }: ClientOperation): boolean {
@@ -32,7 +35,7 @@ function reusedIds(outage: Outage, service: string): readonly string[] {
 }
 
 function duplicateRows(outage: Outage, service: string): readonly string[] {
-  const writes = ownWrites(outage, outage.context.record.finalReads.badRows?.duplicated)
+  const writes = ownWrites(outage, findDuplicated(outage.context.record, outage.context.tables))
   if (writes.length === 0) return []
   const summary = `The database has several rows for ${formatCount(writes.length, 'write')} that ${service} received once`
   const { t0Ms, durationMs } = outage
@@ -50,9 +53,43 @@ function wrongValues(outage: Outage, service: string): readonly string[] {
   ]
 }
 
+/** The cut rolled these transactions back, so only a statement on another connection can have succeeded. */
+function splitTransactions(
+  outage: Outage,
+  partial: readonly ClientOperation[],
+  lost: readonly ClientOperation[],
+): readonly Explanation[] {
+  if (partial.length + lost.length === 0) return []
+  const scene = sceneOf(outage)
+  const services = scene?.handlers.filter((name) => scene.callers.includes(name)) ?? []
+  const app = services.length === 0 ? 'the app' : listOf(services)
+  const cut = `The cut met ${formatCount(outage.failover!.transactionsCut!, 'transaction')} between two statements`
+  const outcome =
+    partial.length > 0
+      ? `For ${formatCount(partial.length, 'write')} in progress, ${app} stored the later statements without the earlier ones`
+      : `For ${formatCount(lost.length, 'write')} in progress, ${app} reported a success after the rollback`
+  const summary = `${cut}. ${outcome}`
+  return [services.length === 0 ? { summary } : { summary, blame: { symptom: 'split-transaction', services } }]
+}
+
+function partialWrites(outage: Outage): readonly Explanation[] {
+  const { context, failover } = outage
+  const isCut = (write: ClientOperation): boolean =>
+    failover !== undefined && wasCut(write, failover, context.record.originNs)
+  const partial = (context.tables?.partial ?? [])
+    .flatMap(({ writes }) => writes)
+    .filter((write) => isOwn(outage, write))
+  // Where other writes are lost or partial too, those in progress need no cause of their own.
+  const isOnlyCut = partial.every(isCut) && (context.lost ?? []).every(isCut)
+  if (isOnlyCut) return splitTransactions(outage, partial, context.lost ?? [])
+  if (partial.length === 0) return []
+  const all = partial.toSorted((left, right) => left.doneMs - right.doneMs)
+  const summary = `The ${all.length === 1 ? 'partial write was' : 'partial writes were'} acknowledged ${describeTimes(outage, all)}`
+  return [{ summary }, ...coincidingErrors(outage, sceneOf(outage), all)]
+}
+
 export function corruptionCauses(outage: Outage): Diagnosis['causes'] {
   const service = outage.context.stack.writeHosts?.join(' or ') ?? 'the service'
-  return [reusedIds, duplicateRows, wrongValues]
-    .flatMap((describe) => describe(outage, service))
-    .map((summary) => ({ topic: 'corruption', summary, evidence: null, setting: null }))
+  const summaries = [reusedIds, duplicateRows, wrongValues].flatMap((describe) => describe(outage, service))
+  return asCauses('corruption', [...partialWrites(outage), ...summaries.map((summary) => ({ summary }))])
 }

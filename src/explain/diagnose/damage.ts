@@ -1,6 +1,7 @@
 // Describes when damaged writes were accepted, and quotes the errors of that time.
 import type { ClientOperation } from '#judge/measure/history/operations.ts'
 import { isErrorLine, isStackFrame } from '#judge/measure/services/error-lines.ts'
+import { wasCut } from '#judge/measure/workloads/key-tables.ts'
 import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
 import { formatMs } from '#schema/values.ts'
 import { evidenceOf, type Line } from './logs.ts'
@@ -68,6 +69,8 @@ export function explainLoss(outage: Outage, lost: Writes): readonly Explanation[
   const { stack } = outage.context
   const scene = lost.length === 0 ? undefined : sceneOf(outage)
   if (scene === undefined || stack.hasOwnClient || stack.effect?.isRead || outage.canFailOver) return []
+  // corruption.ts explains these.
+  if (lost.every((write) => wasCut(write, scene.fault, outage.context.record.originNs))) return []
   const services = scene.handlers.filter((name) => scene.callers.includes(name))
   if (services.length === 0 || !wereAcknowledgedBlindly(outage, scene, lost))
     return scene.fault.killsProcesses ? [] : coincidingErrors(outage, scene, lost)

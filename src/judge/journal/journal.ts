@@ -67,6 +67,11 @@ function journalOf(drill: Drill, stack: StackJudgment): Journal {
     atLeast: reasons.atLeast,
     ...reportDetails(drill, reasons),
   }
+  if (context.tables !== undefined)
+    journal.keyTables = {
+      verified: context.tables.verified.map(({ name }) => name),
+      unverified: context.tables.unverified,
+    }
   const exercise = exerciseOf(drill)
   if (exercise !== undefined) journal.exercise = exercise
   if (drill.map === undefined) return journal

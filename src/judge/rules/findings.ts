@@ -24,6 +24,7 @@ import { rpo } from './objectives/loss.ts'
 import { findKilledWorkers } from './objectives/effect.ts'
 import { crashFindings } from './crash.ts'
 import { demotionFindings } from './demotion.ts'
+import { unackedPartialWrites, wereRowsCounted } from './key-tables.ts'
 import { finding, type Rule } from './rule.ts'
 
 const needsWrites = ({ context }: Drill) => (context.stack.isAvailabilityOnly ? 'the workload does not write' : null)
@@ -256,14 +257,15 @@ const coverageFindings = [
       return `Retries were not tested: no commit was in doubt${cause}.`
     },
   }),
+  unackedPartialWrites,
   finding({
     id: 'duplicates-unchecked',
     summary: 'A drill of an app checks that no write was stored twice.',
     remedy: 'Add a `verify.query` that returns a key once for each of its rows.',
     notApplicable: needsEmulatedWrites,
-    find: ({ context: { record } }) =>
-      record.finalReads.primary !== null && record.finalReads.badRows?.duplicated === undefined
-        ? 'Duplicates were not checked, so a retry may have stored a write twice: the workload has no verify.query.'
+    find: (drill) =>
+      drill.context.record.finalReads.primary !== null && !wereRowsCounted(drill)
+        ? 'Duplicates were not checked, so a retry may have stored a write twice: no table has a fixed number of rows for each key.'
         : null,
   }),
   finding({

@@ -13,6 +13,7 @@ import { rivalPeriods } from '../measure/metrics/roles.ts'
 import { acksBySide } from '../measure/metrics/split-brain.ts'
 import type { DrillRecord } from '../measure/record.ts'
 import { policy } from '../policy.ts'
+import { judgeDuplicates, noPartialWrites, wereRowsCounted } from './key-tables.ts'
 import { fail, noneOf, pass, passUnless, type Rule, unknown } from './rule.ts'
 
 const noWrites = 'the workload does not write'
@@ -256,15 +257,12 @@ const describeKeys = (keys: readonly string[], text: string): string =>
 const noDuplicateRows: Rule = {
   id: 'no-duplicate-rows',
   kind: 'safety',
-  summary: 'No key that was written once has several rows. Only a `verify.query` can find them.',
+  summary:
+    'No key that was written once has more rows in a table than keys had before the fault, or several in a `verify.query`.',
   remedy: 'Make retries idempotent, for example with a unique constraint.',
   excusedBy: [],
-  notApplicable: whyNotListed,
-  judge({ context }) {
-    const duplicated = context.record.finalReads.badRows!.duplicated!
-    if (duplicated.length === 0) return pass('the final read found none')
-    return fail(describeKeys(duplicated, 'with one write and several rows'))
-  },
+  notApplicable: (drill) => (drill.context.tables && wereRowsCounted(drill) ? null : whyNotListed(drill)),
+  judge: judgeDuplicates,
 }
 
 const noWrongValues: Rule = {
@@ -306,6 +304,7 @@ export const safetyRules: readonly Rule[] = [
   noCorruption,
   noRejectedWriteApplied,
   oneIdPerWrite,
+  noPartialWrites,
   noDuplicateRows,
   noWrongValues,
   noUnexpectedRows,

@@ -11,6 +11,7 @@ import { countArrivalsBefore } from '#util/arrivals.ts'
 import type { Redact } from '#util/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { WorldClock } from '../world-clock.ts'
+import { searchTables, type TableBaseline } from './key-tables.ts'
 import { clientOf, raiseRate, startLoad, writeMarkers } from './load.ts'
 import { OperationReader } from './operation-reader.ts'
 
@@ -50,6 +51,7 @@ export class DataSetLoad {
   readonly operations: Operation[] = []
   readonly readers = new Map<Area, OperationReader>()
   markers: readonly Operation[] | undefined
+  tableBaseline: TableBaseline | undefined
   fromNs = 0n
   /** Null until the load has started and ended. */
   result: DrillRecord['load'] = null
@@ -83,6 +85,16 @@ export class DataSetLoad {
     this.fromNs = BigInt(plan.startNs)
     for (const reader of this.readers.values()) reader.begin(plan)
     await startLoad(this.#world, this.runbook.load.from, plan, this.dataSet.controlPort)
+  }
+
+  /** Records which tables hold the keys while nothing has disturbed the world. */
+  async readTableBaseline(): Promise<void> {
+    const { hasTables, home: region } = this.#world.topology
+    if (!hasTables || this.#plan === null) return
+    const beforeNs = `${(await this.#recorder.clock.now()).atNs}`
+    const reply = await searchTables(this.#world, this, { drill: this.#plan.drill, region, isPoll: false })
+    this.tableBaseline =
+      typeof reply === 'string' ? { beforeNs, before: [], problem: reply } : { beforeNs, before: reply.tables }
   }
 
   /** Changes to the plan's `rateAfterHeal`, once. @throws if a client does not respond */

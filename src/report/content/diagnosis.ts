@@ -19,6 +19,7 @@ const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
   rpo: 'loss',
   'region-return': 'return',
   'one-id-per-write': 'corruption',
+  'no-partial-writes': 'corruption',
   'no-duplicate-rows': 'corruption',
   effect: 'jobs',
   'drain-time': 'jobs',

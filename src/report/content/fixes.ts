@@ -30,6 +30,8 @@ export interface Fix {
 
 /** Each completes "In SERVICE, …". */
 const damageRemedies: Record<DamageSymptom, (store: string) => string> = {
+  'split-transaction': () =>
+    'never reconnect inside a transaction. After a connection error, fail the request, or repeat the whole transaction if it is idempotent',
   unconfirmed: (store) =>
     `acknowledge a request only after ${store} has confirmed its write or job, and fail it otherwise`,
   'acknowledged-early': () =>
@@ -142,7 +144,7 @@ function settingsBehindLoss({ incidents }: Journal): readonly string[] {
 /** Replication is to blame only if another member took over. */
 function fixForLoss(journal: Journal): string | undefined {
   const { faults, incidents } = journal
-  if (blamesOf(journal).some(({ symptom }) => symptom === 'unconfirmed')) return undefined
+  if (blamesOf(journal).some(({ symptom }) => ['unconfirmed', 'split-transaction'].includes(symptom))) return undefined
   if (faults.some(({ emptiedTables }) => emptiedTables?.length)) return 'Store writes in durable tables.'
   if (incidents.some(({ diagnosis }) => diagnosis?.newPrimary?.isResumed === false))
     return 'Replicate synchronously, and promote only a replica that has every acknowledged write.'
@@ -153,6 +155,7 @@ function fixForLoss(journal: Journal): string | undefined {
 function hasAdvice(journal: Journal, rule: string): boolean {
   const symptoms = [...(journal.advice ?? []), ...blamesOf(journal)].map(({ symptom }) => symptom)
   const hasAny = (...wanted: Symptom[]): boolean => wanted.some((name) => symptoms.includes(name))
+  if (rule === 'no-partial-writes') return hasAny('split-transaction')
   if (rule === 'no-duplicate-rows') return hasAny('duplicates', 'repeated', 'two-leaders')
   if (rule === 'effect' || rule === 'drain-time') return symptoms.some(isDamage)
   if (rule === 'service-recovery' && hasAny('stopped', 'unconfirmed')) return true

@@ -21,6 +21,7 @@ function impactsOfCase({ rules, faults }: Journal): readonly Impact[] {
   const all = failed.flatMap((rule) => rule.impacts ?? [])
   // During an outage, broken connections are its cause and no further impact.
   const found = failed.flatMap(({ id, impacts: own = [] }) => (id === 'pool-recovery' && all.some(isOutage) ? [] : own))
+  if (failed.some(({ id }) => id === 'no-partial-writes')) found.push('missing-data')
   if (failed.some(({ id }) => id === 'no-duplicate-rows')) found.push('duplicates')
   if (failed.some(({ id }) => id === 'service-recovery') && !found.some(isOutage)) found.push('degraded')
   return found

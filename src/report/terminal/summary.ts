@@ -301,7 +301,11 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
     verdict === 'pass' ? (finalObservation?.watchedMs ?? []) : [],
   )
   if (watchedMs.length > 0) untested.add(`a relapse after ${Math.floor(Math.min(...watchedMs) / 1000)} s`)
+  const verified = new Set(measured.flatMap(({ keyTables }) => keyTables?.verified ?? []))
+  const unverified = new Set(measured.flatMap(({ keyTables }) => keyTables?.unverified ?? [])).difference(verified)
+  if (unverified.size > 0) untested.add(`the rows of ${[...unverified].join(', ')} (not every key is kept)`)
   const rows: Row[] = [
+    { label: 'Tables', text: [...verified].join(', '), style: 'dim' },
     { label: 'Provider', text: describeProviders(cases).join('; ') },
     { label: 'Limits', text: [...limits].join('; '), style: 'dim' },
     { label: 'Not tested', text: [...untested].join('; ') },

@@ -40,7 +40,6 @@ interface Side extends Place {
 interface Reading extends Side, BadRows {
   readonly isStandby: boolean
   readonly isDeferred: boolean
-  readonly doubt: string | undefined
   /** The servers behind the driver, if several accept writes and their keys differ; otherwise empty. */
   readonly diverged: readonly Side[]
 }
@@ -75,7 +74,6 @@ async function readKeys(
     diverged: [...servers].map((member) => ({ region: place.region, member, keys: keysOf(member) })),
     isStandby: replies.some(({ isStandby }) => isStandby),
     isDeferred: replies.some(({ isDeferred }) => isDeferred),
-    doubt: replies[0]?.doubt,
     keys: new Set(replies.flatMap(({ present }) => present)),
     duplicated: rows?.flatMap(([key, copies]) => (copies.length > 1 ? key : [])),
     altered: replies.flatMap(({ altered = [] }) => altered),
@@ -197,8 +195,7 @@ export async function readFinalKeys(
     ...(wereListed && { duplicated: inAny('duplicated'), unexpected: inAny('unexpected') }),
   }
   const isDeferred = all.length === 1 && readings.some((reading) => reading.isDeferred)
-  const doubt = readings.find((reading) => reading.doubt !== undefined)?.doubt
-  const reads: FinalReads = { primary: null, sides, badRows, isDeferred, doubt, derived: {} }
+  const reads: FinalReads = { primary: null, sides, badRows, isDeferred, derived: {} }
   const stateOf = (found: Partial<FinalReads>, reasons = errors): FinalState => ({
     finalReads: { ...reads, ...found },
     // The reader cannot tell whether the store or the testbed failed.

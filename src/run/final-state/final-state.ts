@@ -14,6 +14,7 @@ import { tryWorkload } from '../reset/restart-apps.ts'
 import type { StepRunner } from '../steps/steps.ts'
 import { hasSeveralWriters, readPrimaries } from '../steps/primaries.ts'
 import { readFinalDeliveries } from './final-deliveries.ts'
+import { readFinalTables } from './final-tables.ts'
 import { readFinalValues } from './final-values.ts'
 import { expectsHomePrimary } from './home-again.ts'
 import { monitorExitedMembers, monitorRivalPrimaries } from './recovery-wait.ts'
@@ -27,6 +28,8 @@ interface Inspection extends Pick<FinalStateContext, 'drill' | 'progress' | 'sig
   readonly readFinalState: FinalStateReader | undefined
   readonly world: RunningWorld
   readonly steps: StepRunner
+  readonly originNs: bigint
+  readonly evidence: Evidence
 }
 
 export interface InspectedState extends Omit<FinalState, 'readFailures'>, Pick<Evidence, 'readFailures' | 'world'> {}
@@ -68,6 +71,8 @@ async function inspectStores(load: DataSetLoad, context: Inspection): Promise<In
   }
   const readKeys = () => readKeysBack(context.world, dataSet, reading)
   const state = await (context.readFinalState?.({ ...reading, readKeys }) ?? readKeys())
+  if (context.world.topology.hasTables)
+    return { ...(await readFinalTables(load, { ...context, faults: context.steps.faults }, state)), world }
   if (shared === null) return { ...state, world }
   const unread = shared.errors.map((reason) => ({ reason, isSystemAtFault: false }))
   const readFailures = [...state.readFailures, ...unread]

@@ -383,6 +383,7 @@ export class StepRunner {
     const { collector } = this.#context
     if (this.#firstDisturbedNs === null && !branch.rollingBack) {
       await this.waitForBaseline(note, branch.signal)
+      await collector.loads[0].readTableBaseline()
       note('')
       this.#firstDisturbedNs ??= (await collector.clock.now()).atNs
     }

@@ -107,7 +107,8 @@ export const droppedReplies = z.object({
 })
 export type DroppedReplies = z.infer<typeof droppedReplies>
 
-/** The reply to POST /stores/SERVICE/cut-transactions. */
+/** POST /stores/SERVICE/cut-transactions. Its writes wait for their responses `patienceMs` longer than others. */
+export const cutRequest = z.object({ patienceMs: z.number() })
 export const cutTransactionsReply = z.object({ transactions: z.number(), mutedPorts: z.array(z.number()) })
 export type CutTransactions = z.infer<typeof cutTransactionsReply>
 

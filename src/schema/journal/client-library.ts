@@ -5,6 +5,7 @@ import { regularExpression } from './log-patterns.ts'
 
 /** The causes of lost, repeated or late work that a diagnosis can show, in the order of their fixes. */
 export const damageSymptom = z.enum([
+  'split-transaction',
   'unconfirmed',
   'acknowledged-early',
   'not-queued',

@@ -453,6 +453,8 @@ const dataSetJournal = z.object({
   roles: z.array(roleChange).readonly(),
   /** The services to or from which the workload caused no traffic. Absent if the traffic was not counted. */
   unexercised: z.array(z.string()).readonly().optional(),
+  /** The tables in which a written key was found. Those that lack some keys or delete their rows are not verified. */
+  keyTables: z.object({ verified: z.array(z.string()), unverified: z.array(z.string()).readonly() }).optional(),
   /** Present if a client failed an emulated failover, or misbehaved in a map. */
   advice: z.array(advice).readonly().optional(),
   /** Both are present in a case of a map. `rate` is in requests per second. */

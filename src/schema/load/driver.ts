@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { effectSettings } from './effect.ts'
 import { httpAccess, type HttpTemplate, httpTemplate, responseSummary } from './http-template.ts'
+import { tableSettings } from './key-tables.ts'
 import { workloadNames } from './workload.ts'
 
 /** Final reads bypass the app and its caches. `query` returns the stored keys in its first column. */
@@ -10,7 +11,6 @@ export const verifySettings = z
     url: z.string().describe('A database URL.'),
     query: z.string().describe('Returns the stored keys.'),
     embedded: z.boolean().optional().describe('The query returns longer texts or JSON that contain the keys.'),
-    guessed: z.boolean().optional().describe('Each drill checks that no other table keeps the keys.'),
   })
   .describe('Reads the keys from the database at the end, so that a cache cannot hide a loss.')
 const requests = z.array(httpTemplate).min(1)
@@ -35,11 +35,12 @@ export const driverSettings = z.discriminatedUnion('kind', [
   httpAccess.extend({
     kind: z.literal('http'),
     write: requests,
-    /** Without a read, only `verify` finds the keys. */
+    /** Without a read, `verify` or else `tables` finds the keys. */
     read: z.array(httpTemplate),
     requests: namedRequests.optional(),
     verify: verifySettings.optional(),
     effect: effectSettings.optional(),
+    tables: tableSettings.optional(),
   }),
   /** Measures availability only: every operation counts as a read. There are no requests before the search. */
   httpAccess.extend({ kind: z.literal('check'), requests: namedRequests }),
@@ -169,8 +170,6 @@ export const finalReadReply = z.object({
   isStandby: z.boolean().optional(),
   /** True if a readiness test did not find its key right after the write. */
   isDeferred: z.boolean().optional(),
-  /** Why a guessed `verify` may read the wrong table. It accompanies `listed`. */
-  doubt: z.string().optional(),
   /** The keys whose stored value differs from the written one, if the driver reads values. */
   altered: z.array(z.string()).optional(),
   /** The key of each row that is requested or starts with `prefix`, even a repeated one. Only a `verify.query` lists them. */

@@ -14,21 +14,3 @@ export const visitReply = z.object({
   response: responseSummary.extend({ hasRateLimit: z.boolean() }).optional(),
 })
 export type VisitReply = z.infer<typeof visitReply>
-
-/** POST /key-search writes some keys through the app, and searches the database after `withinMs`, or returns 503. */
-export const keySearchRequest = z.object({ url: z.string(), withinMs: z.number() })
-export type KeySearchRequest = z.infer<typeof keySearchRequest>
-
-/** `query` is a `verify.query` for the column. */
-const column = z.object({ table: z.string(), query: z.string() })
-export type Column = z.infer<typeof column>
-
-const keyColumn = column.extend({
-  /** For each written key, the number of rows that have it unchanged. */
-  rows: z.array(z.int()),
-  embedded: z.boolean(),
-  /** Absent if it is that of the URL. */
-  database: z.string().optional(),
-})
-export type KeyColumn = z.infer<typeof keyColumn>
-export const keySearchReply = z.object({ columns: z.array(keyColumn) })

@@ -1,6 +1,7 @@
 // The contents of a stack's stores after a drill.
 import type { FinalDeliveries } from '../journal/delivery.ts'
 import type { Region } from '../topology/sites.ts'
+import type { TableReads } from '../load/key-tables.ts'
 import type { ReadValue } from '../load/workload.ts'
 
 /** Contents of a derived store in one region after the drill. */
@@ -29,8 +30,8 @@ export interface FinalReads {
   readonly sides?: ReadonlyMap<string, ReadonlySet<string> | null> | undefined
   /** Set if keys become readable only some time after their write, although no replica can lag. */
   readonly isDeferred?: boolean | undefined
-  /** Why `primary` may not be the source of truth. */
-  readonly doubt?: string | undefined
+  /** The tables of an app's dependencies that hold the drill's keys. */
+  readonly tables?: TableReads | undefined
   readonly badRows?: BadRows | undefined
   /** The number of keys that the clients of only some regions could read; absent if the regions were not compared. */
   readonly regionalKeys?: number | undefined

@@ -48,5 +48,9 @@ export const ignoreSettings = z.strictObject({
     .array(z.string().regex(/^\S+ -> \S+$/, 'expected CALLER -> CALLEE, such as importer -> db'))
     .default([])
     .describe('Traffic that may stop, such as `importer -> db`.'),
+  tables: z
+    .array(z.string())
+    .optional()
+    .describe('Tables that may lack or repeat a written key, and are not searched.'),
 })
 export type IgnoreSettings = z.infer<typeof ignoreSettings>

@@ -39,6 +39,7 @@ export interface TopologyDifference {
 const workloadFacts = [
   'driver',
   'hasVerify',
+  'hasTables',
   'requests',
   'writeHosts',
   'effect',

@@ -41,6 +41,8 @@ export type Topology = Layout &
     requests?: readonly RequestFacts[] | undefined
     /** Set if each write causes background work, which the load clients can look up. */
     effect?: EffectFacts | undefined
+    /** Set if the load clients can search the dependencies for the written keys. */
+    hasTables?: boolean | undefined
     /** For a stack with a topology file of its own: its absolute path. */
     file?: string | undefined
     /** The `--set` options applied to that file, as `KEY[.path]=value`. */

@@ -12,6 +12,7 @@ import {
   texts,
   writeShape,
 } from '#schema/load/http-template.ts'
+import type { TableSettings } from '#schema/load/key-tables.ts'
 import { drillMs, durationWithin } from '#schema/values.ts'
 import { type Path, reject } from './source-file.ts'
 import { readPem } from './tls-files.ts'
@@ -154,6 +155,7 @@ interface Context {
   readonly workload: z.infer<ReturnType<typeof httpWorkloadSchema>>
   readonly requireHost: (host: string, path: Path) => unknown
   /** The URL of the database under `dependencies`. */
+  readonly tables?: TableSettings | undefined
   readonly databaseUrl?: string | undefined
   /** The placeholders that the topology's `setup` defines. */
   readonly captured?: readonly string[]
@@ -249,13 +251,14 @@ export function httpDriverOf(context: Context): DriverSettings {
   const read = toTemplates(context, 'read', workload.read ?? [], [...session, 'key', 'id'])
   if (!JSON.stringify(write).includes('{key}'))
     reject(file, ['workload', 'write'], 'expected a request that contains {key}')
-  if (workload.verify?.embedded && /\{key\}(\d|\{value\})/.test(JSON.stringify(write)))
+  const searchesTexts = workload.verify?.embedded ?? (workload.read ?? workload.verify) === undefined
+  if (searchesTexts && /\{key\}(\d|\{value\})/.test(JSON.stringify(write)))
     reject(
       file,
       ['workload', 'write'],
       '{key} ends with a number, so no digit may follow it. Put a space between them.',
     )
-  if ((workload.read ?? workload.verify ?? context.databaseUrl) === undefined)
+  if ((workload.read ?? workload.verify ?? context.tables) === undefined)
     reject(
       file,
       ['workload'],
@@ -288,5 +291,6 @@ export function httpDriverOf(context: Context): DriverSettings {
     requests,
     verify: verifyOf(context, workload.verify),
     effect: workload.effect && effectOf(context, workload.effect, session),
+    tables: context.tables,
   }
 }

@@ -23,7 +23,6 @@ import { type ComposeWorld, findContainer, findHealthProblems, type HealthProble
 import { findInstances } from './placement.ts'
 import { readListeningPorts } from './ports.ts'
 import { addRequests } from './search/find-requests.ts'
-import { addKeyColumn } from './search/key-column.ts'
 import type { SetupResult } from './setup/run-setup.ts'
 import { findSetupHint, formatResponse, lacksSchema } from './setup/symptoms.ts'
 import { explain, finishSetup, isStarting, startupChange, waitUntilResolved } from './startup.ts'
@@ -230,13 +229,8 @@ async function installWorkload(
   return isChanged
 }
 
-export function isIncomplete({ settings: { workload } }: Definition): boolean {
-  if (typeof workload !== 'object') return workload === undefined
-  return 'write' in workload && workload.read === undefined && workload.verify === undefined
-}
-
 /**
- * Installs and tests an HTTP workload. A missing workload or `verify` is searched for, and added to the file.
+ * Installs and tests an HTTP workload. A missing workload is searched for, and added to the file.
  * @returns the definition with that addition
  * @throws EditNeeded
  */
@@ -248,10 +242,11 @@ export async function completeWorkload(
 ): Promise<Definition> {
   const isChanged = await installWorkload(world, definition, setup, options)
   const isSettled = isChanged && !options.isNew && !setup.hasRun
-  if (options.recreated === undefined || isIncomplete(definition))
+  const isMissing = definition.settings.workload === undefined
+  if (options.recreated === undefined || isMissing)
     await waitUntilUsable(world, definition, options, isSettled ? 'edited' : 'starting')
-  if (!isIncomplete(definition)) return definition
-  await (definition.settings.workload === undefined ? addRequests : addKeyColumn)(world, definition, options)
+  if (!isMissing) return definition
+  await addRequests(world, definition, options)
   const completed = await reloadDefinition(definition.topology)
   await installWorkload(world, completed, setup, options)
   return completed

@@ -10,7 +10,7 @@ import { UserError } from '#util/errors.ts'
 import { loadDefinition } from './definition.ts'
 import type { ComposeWorld } from './health.ts'
 import { displayPath, reject } from './source-file.ts'
-import { completeWorkload, isIncomplete, workloadOf } from './readiness.ts'
+import { completeWorkload, workloadOf } from './readiness.ts'
 import { finishSetup } from './startup.ts'
 import { hasHttpWorkload } from './topology.ts'
 
@@ -38,7 +38,6 @@ async function tryWorkload(world: ComposeWorld, path: string, { print, printNoti
   const { exchanges, problem } = await gateway.control(`client.${area}`, call)
   for (const messages of exchanges) print(`${messages.map(toLogEntry).join('\n')}\n\n`)
   if (problem !== null) reject(file, ['workload'], problem)
-  if (isHttp && isIncomplete(definition)) await completeWorkload(world, definition, setup, options)
   print(`The workload of ${displayPath(file.path)} works${hasImplicitRegion(topology) ? '' : ` from ${area}`}.`)
 }
 

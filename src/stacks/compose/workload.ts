@@ -121,13 +121,19 @@ function driverFor(context: Context, region: Region): DriverSettings {
     }
     return { kind: 'command', workloads: workload.workloads, verify: workload.verify }
   }
+  const stores = resolveDependencies(context)
+  const urls = stores.flatMap(({ store, endpoint }) =>
+    typeof endpoint === 'string' && !store.isOptional ? [[store.service, endpoint] as const] : [],
+  )
   return httpDriverOf({
     file,
     workload,
     requireHost: (host, path) => requireHost(context, host, path),
-    databaseUrl: resolveDependencies(context)
-      .map(({ endpoint }) => endpoint)
-      .find((endpoint) => typeof endpoint === 'string'),
+    tables:
+      urls.length === 0
+        ? undefined
+        : { urls: Object.fromEntries(urls), ignored: context.settings.ignore?.tables ?? [] },
+    databaseUrl: stores.map(({ endpoint }) => endpoint).find((endpoint) => typeof endpoint === 'string'),
     captured: setup.flatMap(({ capture }) => Object.keys(capture)),
   })
 }
@@ -309,7 +315,7 @@ function findEntryPoints(context: Context, regions: readonly Region[]): Pick<Com
   return ports.size === 1 ? { entryPoints: { hosts, port: [...ports][0]! } } : {}
 }
 
-/** A workload without a read gets its `verify` before the world is ready. */
+/** A workload without a read finds its keys in the tables. */
 function hasVerify(driver: DriverSettings): boolean {
   return isWriteOnly(driver) || ('verify' in driver && driver.verify !== undefined)
 }
@@ -423,6 +429,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     ...findWriteHosts(drivers),
     ...describeEffect(first),
     ...(drivers.some(hasVerify) && { hasVerify: true }),
+    ...(first!.kind === 'http' && first!.tables && { hasTables: true }),
     ...describeRequests(first!),
     bypassed: findBypassed(context, members),
     ...describeWorkers(context, stores),

@@ -22,12 +22,12 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
   )
   const sinceMs = await app.runningSinceMs()
 
-  app.set('workload', { ...workload, headers: {}, verify: undefined })
+  app.set('workload', { ...workload, headers: {} })
   assert.match(await app.firedrill(3, 'run'), /POST http:..miniflux.*Status: 401.*Body: .*unauthorized/is)
 
   // A second API key of the same name would be refused.
   app.set('setup', [{ in: 'db', command: ['psql', '-U', 'miniflux', '-c', loseWrite] }, ...setup])
-  app.set('workload', { ...workload, verify: undefined })
+  app.set('workload', workload)
   const trial = await app.firedrill(0, 'try-workload', '--topology', 'firedrill.yaml')
   const [token] = await app.select('SELECT token FROM api_keys')
   assert.match(trial, /x-auth-token: \*{3}.*response: 201/s)

@@ -3,6 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import type { Deliveries } from '#schema/journal/delivery.ts'
 import type { VerifyProblem, WrittenKey } from '#schema/load/driver.ts'
 import type { EffectFacts } from '#schema/load/effect.ts'
+import type { TableRows, TablesRequest } from '#schema/load/key-tables.ts'
 import type { Inspection, Leftovers, NewConnection, TeardownRequest } from '#schema/load/external-data.ts'
 import type { ResponseSummary } from '#schema/load/http-template.ts'
 import type { Operation } from '#schema/load/operation.ts'
@@ -99,8 +100,9 @@ export interface ConfiguredDriver extends Driver {
   /** For the `queue` workload. */
   deliveries?(timeoutMs: number): Promise<Deliveries>
   readonly effect?: EffectReader | undefined
-  /** Set for a workload without a read. Its keys are found by `verify`, or not at all until their column is known. */
-  readonly writeOnly?: 'verified' | 'unverified' | undefined
+  readonly tables?: { read(request: TablesRequest): Promise<readonly TableRows[]> } | undefined
+  /** Set for a workload without a read: where its keys are found instead. */
+  readonly finalSource?: 'verify' | 'tables' | undefined
   /** Undefined if the last HTTP request got no response. */
   lastExchange?(): Exchange | undefined
   close(): void

@@ -66,12 +66,14 @@ export async function createEffectReader(
   { effect, verify, read }: DriverSettings & { kind: 'http' },
   session: HttpSession,
   open: OpenQuery,
+  tables: { countEffects: EffectReader['count'] } | undefined,
 ): Promise<EffectReader | undefined> {
-  if (effect === undefined || (read.length === 0 && verify === undefined)) return undefined
+  if (effect === undefined) return undefined
+  const source = effect.source ?? verify ?? (read.length > 0 ? read : undefined)
   return {
     withinMs: effect.withinMs,
     isRead: effect.source === undefined,
-    count: await counterOf(effect.source ?? verify ?? read, session, open),
+    count: source === undefined ? (writes) => tables!.countEffects(writes) : await counterOf(source, session, open),
     backlog: await backlogOf(effect.backlog, session, open),
   }
 }

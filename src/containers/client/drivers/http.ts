@@ -52,7 +52,7 @@ function senderOf(session: HttpSession, settings: DriverSettings): Handlers['req
 export function createHttpDriver(settings: DriverSettings & { kind: 'http' }, observer: Observer = {}): HttpDriver {
   const session = new HttpSession(settings, observer)
   const hasRead = settings.read.length > 0
-  const writeOnly = settings.verify === undefined ? 'unverified' : 'verified'
+  const finalSource = settings.verify === undefined ? 'tables' : 'verify'
   const invoke = invokeWith({
     async add({ key, value }, attempt) {
       const { response, scope, login } = await session.run(
@@ -72,7 +72,7 @@ export function createHttpDriver(settings: DriverSettings & { kind: 'http' }, ob
     invoke,
     session,
     requests: Object.keys(requestsOf(settings)),
-    writeOnly: hasRead ? undefined : writeOnly,
+    finalSource: hasRead ? undefined : finalSource,
     lastExchange: () => session.lastExchange,
     finalRead(writes, timeoutMs) {
       // An external app's name may have moved, while its old server still answers on the open connections.

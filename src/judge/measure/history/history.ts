@@ -67,7 +67,6 @@ function checkWrites(record: DrillRecord, account: OperationAudit, forfeitedKeys
   const isCached = record.faults.some((fault) => hasCachedReads({ record, operations: account.operations }, fault))
   if (isCached && record.stack.isReadIndirectly)
     result = { ...result, lossDoubt: 'a cache may have answered the final read; add "verify"' }
-  if (record.finalReads.doubt !== undefined) result = { ...result, lossDoubt: record.finalReads.doubt }
   if (record.stack.hasEpochs || result.lost === null) return { ...result, acks }
   const added = (result.vanished ?? [])
     .filter(isOwed)

@@ -9,6 +9,7 @@ import { faultEnds, faultSpans } from '../history/fault-spans.ts'
 import type { DrillRecord } from '../record.ts'
 import { checkConsistency, type ConsistencyInput } from './check.ts'
 import { checkEffects, type EffectResult, findUnprocessed } from './effect.ts'
+import { checkTables, type TableResult } from './key-tables.ts'
 import { checkQueue, type QueueResult } from './queue.ts'
 
 export interface WorkloadResult {
@@ -22,6 +23,7 @@ export interface WorkloadResult {
   readonly lossDoubt?: string | undefined
   readonly consistency?: Consistency
   readonly effects?: EffectResult | undefined
+  readonly tables?: TableResult | undefined
   readonly queue?: QueueResult
   readonly anomalies?: readonly Anomaly[]
 }
@@ -116,7 +118,13 @@ export function checkWorkload(
   acks: readonly AckedWrite[],
 ): WorkloadResult {
   const { workload } = record.runbook.load
-  if (workload === 'set') return withBackgroundWork(record, acks, checkSet(record, account, acks))
+  if (workload === 'set') {
+    const unacked = [...account.operations, ...account.probes].filter(
+      ({ kind, outcome }) => kind === 'write' && outcome !== 'ok',
+    )
+    const tables = checkTables(record, acks, unacked)
+    return { ...withBackgroundWork(record, acks, checkSet(record, account, acks)), tables }
+  }
   const evidence = sharedEvidence(record, account)
   if (workload === 'queue') {
     const queue = checkQueue({ ...evidence, heals: healsOf(record) }, record.originNs, record.finalReads.deliveries)

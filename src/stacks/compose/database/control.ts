@@ -143,8 +143,8 @@ export function requestDroppedReplies(world: ComposeWorld, store: ManagedStore, 
   return requestAsAdmin(world, store, 'drop-replies', request, droppedReplies)
 }
 
-export function requestCutTransactions(world: ComposeWorld, store: ManagedStore) {
-  return requestAsAdmin(world, store, 'cut-transactions', {}, cutTransactionsReply)
+export function requestCutTransactions(world: ComposeWorld, store: ManagedStore, patienceMs: number) {
+  return requestAsAdmin(world, store, 'cut-transactions', { patienceMs }, cutTransactionsReply)
 }
 
 /** Returns the names of the emptied tables. @throws EnvironmentError */

@@ -162,7 +162,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
   },
   async inject(world, entry) {
     const store = storeOf(world.topology, entry)
-    const { mode, mark, pooled } = detail.parse(entry.detail)
+    const { mode, mark, pooled, downtime } = detail.parse(entry.detail)
     const isMultiplexed = failoverOf(store)?.isMultiplexed === true
     const sequence = sequenceOf(store, mode)
     const keepsIdle = closesConnections(sequence) && pooled.length > (isMultiplexed ? 1 : 0)
@@ -170,7 +170,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const pausesLoad = closesConnections(sequence) && !store.isOptional && (keepsIdle || !isMultiplexed)
     if (expectedStates[sequence].old === 'silent' && world.topology.driver === 'check')
       await keepConnectionsBusy(world, store)
-    const inDoubt = await putCommitsInDoubt(world, store, { mode, mark, keepsIdle })
+    const inDoubt = await putCommitsInDoubt(world, store, { mode, mark, downtime, keepsIdle })
     const beganNs = inDoubt.firstNs ?? (await world.wan.clockNs())
     if (pausesLoad) await controlLoad(world, 'pause', { hanging: inDoubt.mutedPorts.length })
     const ports = keepsIdle && pausesLoad ? await readIntactPorts(world, store, inDoubt) : []

@@ -14,6 +14,8 @@ const firstSkips = { reset: 0, silent: 1, 'new-address': 2 }
 const replyDelayMs = 25
 /** The WAN ends the delay after this time, in case the drill dies. */
 const maxDelayedMs = 20_000
+/** An app that repeats a statement until the store is back has answered by then. */
+const retryWithinMs = 10_000
 
 export interface InDoubt {
   readonly commits: number
@@ -42,10 +44,10 @@ async function planDelay(world: ComposeWorld, store: ManagedStore, id: string) {
 }
 
 /** The load must be paused, so that no other request waits for a stopped transaction's locks, and the pool stays idle. */
-async function cutTransactions(world: ComposeWorld, store: ManagedStore, change: LinkChange) {
+async function cutTransactions(world: ComposeWorld, store: ManagedStore, change: LinkChange, patienceMs: number) {
   await world.wan.changeLinks([change])
   try {
-    const reply = await requestCutTransactions(world, store)
+    const reply = await requestCutTransactions(world, store, patienceMs)
     return 'problem' in reply ? { ...reply, transactions: 0, mutedPorts: [] } : reply
   } finally {
     await world.wan.removeLinkChange(change.id)
@@ -60,9 +62,9 @@ async function cutTransactions(world: ComposeWorld, store: ManagedStore, change:
 export async function putCommitsInDoubt(
   world: ComposeWorld,
   store: ManagedStore,
-  failover: Readonly<{ mode: FailoverMode; mark: string; keepsIdle: boolean }>,
+  failover: Readonly<{ mode: FailoverMode; mark: string; downtime: number; keepsIdle: boolean }>,
 ): Promise<InDoubt> {
-  const { mode, mark, keepsIdle } = failover
+  const { mode, mark, downtime, keepsIdle } = failover
   if (mode === 'read-only' || store.isOptional || failoverOf(store) === undefined || world.topology.driver === 'check')
     return { commits: 0, mutedPorts: [] }
   const delay = await planDelay(world, store, `delay-${mark}`)
@@ -76,7 +78,9 @@ export async function putCommitsInDoubt(
   const inDoubt = { ...dropped, firstNs: startNs + BigInt(Math.floor(quietMs * 1e6)) }
   if (delay === undefined) return inDoubt
   await controlLoad(world, 'pause', { hanging: dropped.mutedPorts.length })
-  const cut = await cutTransactions(world, store, delay.change)
+  // Only an acknowledgment makes half a write a failure. In the other modes, an app may free a connection when its client leaves.
+  const patienceMs = mode === 'reset' ? downtime + retryWithinMs : 0
+  const cut = await cutTransactions(world, store, delay.change, patienceMs)
   // A reset needs the pause too.
   if (mode !== 'reset') await controlLoad(world, 'resume')
   return { ...cut, ...inDoubt, mutedPorts: [...dropped.mutedPorts, ...cut.mutedPorts] }

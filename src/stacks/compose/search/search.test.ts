@@ -5,7 +5,6 @@ import { isInstaller, lacksSchema } from '../setup/symptoms.ts'
 import { crawl, type PageRequest } from './crawl.ts'
 import { withAddition } from './edit-topology.ts'
 import { nameRequests, suggestWorkload } from './find-requests.ts'
-import { chooseColumn } from './key-column.ts'
 
 const origin = 'http://app:8080'
 const page = { request: '', status: 200, body: '', hasRateLimit: false }
@@ -55,21 +54,6 @@ test('the crawl uses the GET operations of an OpenAPI document that need no para
 test('found requests get distinct names that are not reserved', () => {
   const urls = ['/', '/?p=1', '/api/v1/Notes/7', '/wp-login.php', '/check'].map((path) => origin + path)
   assert.deepEqual(nameRequests(urls), ['home', 'home-2', 'v1-notes', 'wp-login', 'check-2'])
-})
-
-test('a column is chosen only if one table has every key once', () => {
-  const column = (table: string, rows: number[], embedded = false) => ({ table, query: table, rows, embedded })
-  const name = column('notes', [1, 1])
-  assert.equal(chooseColumn([column('notes', [1, 1], true), name, column('latest', [0, 1])], ''), name)
-  for (const columns of [
-    [name, column('audit', [1, 1], true)],
-    [column('audit', [1, 1]), column('slugs', [0, 0])],
-    [column('versions', [2, 2])],
-    [column('latest', [0, 1])],
-  ])
-    assert.ok('question' in chooseColumn(columns, ''))
-  const choice = chooseColumn([name, { ...name, database: 'shop' }], 'postgres://me:${PW}@db/postgres?ssl=false')
-  assert.match(JSON.stringify(choice), /url: 'postgres:..me:..PW.@db.shop.ssl=false'/)
 })
 
 test('an addition keeps the text of the topology', () => {

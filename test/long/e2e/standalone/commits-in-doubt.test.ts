@@ -46,8 +46,9 @@ for (const name of ['postgres', 'mysql', 'redis'] as const)
       const options = ['--topology', join(folder, 'topology.yaml'), '--world', worldName, '--no-dashboard', '--json']
       const { stdout, stderr } = await firedrill('run', join(folder, 'reset.yaml'), ...options)
       assert.notEqual(stdout, '', stderr)
-      const { commitsInDoubt = 0, commitGateError } = journalShape.parse(JSON.parse(stdout)).faults[0]!
+      const { commitsInDoubt = 0, commitGateError, transactionsCut } = journalShape.parse(JSON.parse(stdout)).faults[0]!
       assert.ok(commitsInDoubt > 0, commitGateError)
+      assert.equal(transactionsCut, name === 'redis' ? undefined : Number(style === 'transaction'))
 
       await using world = await openWorldOn(docker, worldName)
       const query = async (argv: readonly string[]) =>

@@ -13,8 +13,8 @@ after(() => rmSync(home, { recursive: true }))
 
 /** `up` keeps the world of the previous drill. */
 async function drillWrites(app: RealApp, exitCode: number, name: string): Promise<void> {
-  app.set('workload', { ...app.example.workload, verify: undefined })
-  assert.match(await app.firedrill(0, 'up'), /is already running.*found the written keys/s)
+  app.set('workload', app.example.workload)
+  assert.match(await app.firedrill(0, 'up'), /is already running/)
   await app.firedrill(exitCode, 'run', '--case', name)
   await app.assertLost(0)
 }
@@ -36,11 +36,8 @@ void test('Gitea gets requests for its database, its sessions and its cache', as
   assert.match(await app.firedrill(0, 'run', '--case', 'reset'), /no GET request that always reaches queue;/)
   const { workload } = app.example
   const issue = { post: 'http://gitea:3000/api/v1/repos/drill/demo/issues', json: { title: '{key}' } }
-  app.set('workload', { ...workload, write: issue, verify: undefined })
-  assert.match(
-    await app.firedrill(3, 'try-workload'),
-    /more than once.*name FROM issue.*content FROM action, embedded/s,
-  )
+  app.set('workload', { ...workload, write: issue })
+  assert.match(await app.firedrill(0, 'run', '--case', 'reset'), /1 transaction cut.*Tables .*issue/s)
   await drillWrites(app, 0, 'reset')
 })
 

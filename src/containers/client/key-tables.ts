@@ -1,0 +1,141 @@
+// Finds the written keys in all tables of an app's dependencies (docs/reference/drivers.md#tables).
+import type { FoundRows, Select } from '#databases/database.ts'
+import { databaseOf } from '#databases/registry.ts'
+import { parseDatabaseUrl, withDatabase } from '#databases/url.ts'
+import type { WrittenKey } from '#schema/load/driver.ts'
+import {
+  ignoreTableHint,
+  stemOf,
+  type TableRows,
+  type TableSettings,
+  type TablesRequest,
+} from '#schema/load/key-tables.ts'
+import { messageOf } from '#util/errors.ts'
+import { Attempt } from './drivers/attempt.ts'
+import { type DatabaseConnection, queryOn } from './drivers/database.ts'
+import { MissingTable, type Row } from './drivers/driver.ts'
+import { open } from './drivers/endpoint.ts'
+
+/** For one table, which is read in full. */
+const queryTimeoutMs = 30_000
+/** Polls repeat a search of all tables only after a pause that is this many times as long as it took. */
+const pauseRatio = 10
+/** An ID or a date in the name of a shard, a rotated table or a Redis key. */
+const variablePart = /(?<=[_:.-])([\da-f]{8}-[\da-f-]{27}|[\da-f]{16,}|\d+)(?![a-z\d])/gi
+
+type LoadServer = (url: string) => Promise<() => DatabaseConnection>
+
+/** Matches the keys with some stems in longer texts, even if the app has changed their case. */
+function createMatcher(stems: readonly string[]) {
+  const byLowerCase = new Map(stems.map((stem) => [stem.toLowerCase(), stem]))
+  const longestFirst = [...byLowerCase.keys()].toSorted((left, right) => right.length - left.length)
+  const pattern = new RegExp(`(${longestFirst.join('|').replaceAll('.', '\\.')})(-\\d{6,})?`, 'gi')
+  let marker = longestFirst[0]!
+  while (longestFirst.some((stem) => !stem.startsWith(marker))) marker = marker.slice(0, -1)
+  return {
+    marker,
+    keysIn: (text: string) =>
+      new Set(Array.from(text.matchAll(pattern), ([, stem, seq = '']) => byLowerCase.get(stem!.toLowerCase()) + seq)),
+    nameOf: (table: string): string => table.replaceAll(pattern, '*').replaceAll(variablePart, '*'),
+  }
+}
+
+export class KeyTables {
+  readonly #settings: TableSettings
+  readonly #loadServer: LoadServer
+  /** The tables that had a key in the latest search of all, and the time until which polls read only these. */
+  #known = { ids: new Set<string>(), untilMs: -Infinity }
+  /** By stem, the first key whose effect was looked up. */
+  readonly #firstKeys = new Map<string, string>()
+
+  constructor(settings: TableSettings, loadServer: LoadServer) {
+    this.#settings = settings
+    this.#loadServer = loadServer
+  }
+
+  /** Omits the tables without a key. @throws if a server or a table cannot be read */
+  async read({ stems, isPoll }: TablesRequest): Promise<readonly TableRows[]> {
+    const { marker, keysIn, nameOf } = createMatcher(stems)
+    const startMs = performance.now()
+    const known = isPoll && startMs < this.#known.untilMs ? this.#known.ids : undefined
+    const tables = new Map<string, TableRows>()
+    for (const [store, url] of Object.entries(this.#settings.urls)) {
+      const isWanted = (table: string): boolean =>
+        !this.#settings.ignored.includes(nameOf(table)) && (known?.has(`${store} ${nameOf(table)}`) ?? true)
+      for (const { table, texts, expires } of await this.#searchServer(url, marker, isWanted))
+        for (const key of texts.flatMap((text) => [...keysIn(text)])) {
+          const name = nameOf(table)
+          const own = tables.get(`${store} ${name}`) ?? { store, name, rows: {} }
+          own.rows[key] = (own.rows[key] ?? 0) + 1
+          if (expires) own.expires = true
+          tables.set(`${store} ${name}`, own)
+        }
+    }
+    const endMs = performance.now()
+    if (known === undefined)
+      this.#known = { ids: new Set(tables.keys()), untilMs: endMs + pauseRatio * (endMs - startMs) }
+    return [...tables.values()]
+  }
+
+  /** Returns a row for each key that any table has. */
+  async find(writes: readonly WrittenKey[]): Promise<readonly Row[]> {
+    const tables = await this.read({ stems: stemsOf(writes), isPoll: false })
+    return writes.flatMap(({ key }) => (tables.some(({ rows }) => key in rows) ? [[key] as const] : []))
+  }
+
+  /** A write has had its effect once it is in every table that has kept the first write. A queue has not. */
+  async countEffects(writes: readonly WrittenKey[]): Promise<readonly number[]> {
+    for (const { key } of writes) if (!this.#firstKeys.has(stemOf(key))) this.#firstKeys.set(stemOf(key), key)
+    const tables = await this.read({ stems: stemsOf(writes), isPoll: true })
+    return writes.map(({ key }) => {
+      const firstKey = this.#firstKeys.get(stemOf(key))!
+      const lasting = tables.filter(({ rows, expires }) => !expires && firstKey in rows)
+      return Number(tables.some(({ rows }) => key in rows) && lasting.every(({ rows }) => key in rows))
+    })
+  }
+
+  async #searchServer(
+    url: string,
+    marker: string,
+    isWanted: (table: string) => boolean,
+  ): Promise<readonly FoundRows[]> {
+    const { findRows, otherDatabasesQuery } = await databaseOf(parseDatabaseUrl(url).scheme).loadDriver()
+    if (findRows === undefined) return []
+    const others: string[] = []
+    const found = await this.#connected(url, async (select) => {
+      if (otherDatabasesQuery !== undefined) others.push(...(await select(otherDatabasesQuery)))
+      return [...(await findRows({ select, marker, isWanted }))]
+    })
+    for (const database of others) {
+      const qualify = (table: string): string => `${database}.${table}`
+      const own = await this.#connected(withDatabase(url, database), (select) =>
+        findRows({ select, marker, isWanted: (table) => isWanted(qualify(table)) }),
+      )
+      found.push(...own.map((rows) => ({ ...rows, table: qualify(rows.table) })))
+    }
+    return found
+  }
+
+  async #connected<Result>(url: string, work: (select: Select) => Promise<Result>): Promise<Result> {
+    const link = (await this.#loadServer(url))()
+    async function select(query: string, table?: string): Promise<readonly string[]> {
+      const attempt = new Attempt(queryTimeoutMs)
+      try {
+        return (await queryOn(link, query, attempt)).map(([text]) => text)
+      } catch (error) {
+        // The app may have dropped it since it was listed.
+        if (error instanceof MissingTable) return []
+        if (table === undefined || link.isClosed?.()) throw error
+        throw new Error(`${table} could not be searched (${messageOf(error)}); ${ignoreTableHint}`, { cause: error })
+      }
+    }
+    try {
+      await open(link)
+      return await work(select)
+    } finally {
+      link.close()
+    }
+  }
+}
+
+const stemsOf = (writes: readonly WrittenKey[]): string[] => [...new Set(writes.map(({ key }) => stemOf(key)))]

@@ -1,0 +1,24 @@
+// Searches the tables of a MySQL server for a text.
+import mysql from 'mysql2/promise'
+import type { FoundRows, RowSearch } from '../database.ts'
+
+/** Each row is TABLE/COLUMN. A table has its schema, unless that is the one of the URL. */
+const textColumns = `SELECT CONCAT(IF(table_schema = DATABASE(), '', CONCAT(table_schema, '.')), table_name, '/', column_name)
+  FROM information_schema.columns
+  WHERE data_type RLIKE 'char|text|json|blob|binary'
+    AND table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
+    AND (table_schema, table_name) NOT IN (SELECT table_schema, table_name FROM information_schema.views)
+  ORDER BY table_name, ordinal_position`
+
+export async function findRows({ select, marker, isWanted }: RowSearch): Promise<readonly FoundRows[]> {
+  const found: FoundRows[] = []
+  for (const [table, rows] of Map.groupBy(await select(textColumns), (row) => row.split('/')[0]!)) {
+    if (!isWanted(table)) continue
+    // Columns with different collations cannot be joined. In latin1, every byte is valid, and LIKE ignores the case.
+    const columns = rows.map((row) => `CAST(${mysql.escapeId(row.slice(table.length + 1), true)} AS BINARY)`)
+    const text = `CONVERT(CONCAT_WS(' ', ${columns.join()}) USING latin1)`
+    const texts = await select(`SELECT ${text} FROM ${mysql.escapeId(table)} WHERE ${text} LIKE '%${marker}%'`, table)
+    found.push({ table, texts })
+  }
+  return found
+}

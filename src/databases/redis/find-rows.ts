@@ -1,0 +1,35 @@
+// Searches the names of Redis's keys, and their values and members, for a text.
+import { inBatches } from '#containers/client/drivers/driver.ts'
+import type { FoundRows, RowSearch } from '../database.ts'
+
+/** The commands of a batch are pipelined. */
+const batchSize = 200
+
+function commandFor(name: string, type: string): string | undefined {
+  return {
+    string: `GET ${name}`,
+    set: `SMEMBERS ${name}`,
+    list: `LRANGE ${name} 0 -1`,
+    zset: `ZRANGE ${name} 0 -1`,
+    hash: `HGETALL ${name}`,
+    stream: `XRANGE ${name} - +`,
+  }[type]
+}
+
+export async function findRows({ select, marker, isWanted }: RowSearch): Promise<readonly FoundRows[]> {
+  const hasMarker = (text: string): boolean => text.toLowerCase().includes(marker)
+  async function search(name: string): Promise<readonly FoundRows[]> {
+    // A query is split at spaces.
+    if (/\s/.test(name)) return hasMarker(name) ? [{ table: name, texts: [name] }] : []
+    const [type = ''] = hasMarker(name) ? [] : await select(`TYPE ${name}`)
+    const command = commandFor(name, type)
+    const members = command === undefined ? [name] : await select(command, name)
+    // A field and its value are one row.
+    const pairs = () => members.flatMap((field, index) => (index % 2 === 0 ? `${field} ${members[index + 1]}` : []))
+    const texts = (type === 'hash' ? pairs() : members).filter(hasMarker)
+    if (texts.length === 0) return []
+    const [ttl] = await select(`TTL ${name}`)
+    return [{ table: name, texts, expires: ttl !== '-1' }]
+  }
+  return (await inBatches((await select('KEYS *')).filter(isWanted), search, batchSize)).flat()
+}

@@ -1,0 +1,208 @@
+// Compares the tables that hold the written keys, before the first fault and at the end (contributing/measuring.md#tables).
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import type { TableReads, TableRows } from '#schema/load/key-tables.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { policy } from '../../policy.ts'
+import { returnNsOf } from '../history/fault-spans.ts'
+import { type ClientOperation, toClientOperation } from '../history/operations.ts'
+import type { DrillRecord } from '../record.ts'
+
+export type TableSource = Pick<DrillRecord, 'drill' | 'originNs' | 'markers' | 'faults' | 'finalReads'> & {
+  readonly evidence: Pick<DrillRecord['evidence'], 'effects'>
+}
+type Rows = TableRows['rows']
+
+/** A table that held every key before the fault, and does not delete its rows. The lists contain keys. */
+export interface VerifiedTable {
+  readonly name: string
+  /** The acknowledged writes that it lacks, or for which it has fewer rows than usual. */
+  readonly missing: readonly string[]
+  readonly duplicated: readonly string[]
+  /** The usual number of rows for each key; undefined if it varies. */
+  readonly rowsPerKey: number | undefined
+  /** The duplicates are so evenly and thinly spread that the time before the fault may have lacked one by chance. */
+  readonly mayVary: boolean
+}
+
+/** Writes that the same tables have and lack. */
+export interface PartialWrites {
+  readonly writes: readonly ClientOperation[]
+  /** Empty if only the workload's own read finds them, or if a table has some of their rows. */
+  readonly presentIn: readonly string[]
+  readonly absentFrom: readonly string[]
+  readonly incompleteIn: readonly string[]
+}
+
+export interface TableResult {
+  readonly verified: readonly VerifiedTable[]
+  /** The other tables in which a key was found, such as a queue or a pruned log. */
+  readonly unverified: readonly string[]
+  readonly partial: readonly PartialWrites[]
+  readonly partialUnacked: readonly PartialWrites[]
+  readonly problem: string | undefined
+}
+
+interface Table extends Pick<TableRows, 'store' | 'expires'> {
+  readonly name: string
+  readonly before: Rows
+  readonly after: Rows
+}
+
+/** The acknowledged writes in the order of their completion, and the parts of them that no fault has disturbed. */
+interface Acks {
+  readonly all: readonly ClientOperation[]
+  /** Acknowledged before the first search. */
+  readonly early: readonly ClientOperation[]
+  /** Sent after the last fault's target had returned. */
+  readonly resumed: readonly ClientOperation[]
+  /** The second half of those, by when the app has recovered. */
+  readonly late: readonly ClientOperation[]
+}
+
+function joinTables({ before, after }: TableReads): readonly Table[] {
+  const hasSeveralStores = new Set([...before, ...after].map(({ store }) => store)).size > 1
+  const labelOf = ({ name, store }: TableRows): string => (hasSeveralStores ? `${name} (${store})` : name)
+  return [...Map.groupBy([...after, ...before], labelOf)].map(([name, reads]) => ({
+    name,
+    store: reads[0]!.store,
+    expires: reads.find(({ expires }) => expires)?.expires,
+    before: reads.find((read) => before.includes(read))?.rows ?? {},
+    after: reads.find((read) => after.includes(read))?.rows ?? {},
+  }))
+}
+
+function divideAcks(source: TableSource, acks: readonly ClientOperation[], { beforeNs }: TableReads): Acks {
+  const { drill, originNs, markers = [], faults } = source
+  const own = markers.filter(({ key, outcome }) => outcome === 'ok' && key.startsWith(`${drill}-`))
+  const all = [...own.map((marker) => toClientOperation(marker, originNs)), ...acks]
+  const beforeMs = beforeNs === null ? Infinity : sinceMs(originNs, beforeNs)
+  const returnMs = Math.max(...faults.map((fault) => sinceMs(originNs, returnNsOf(fault) ?? fault.lastNs)))
+  const resumed = all.filter(({ sentMs }) => sentMs > returnMs)
+  return { all, early: all.filter(({ doneMs }) => doneMs < beforeMs), resumed, late: resumed.slice(resumed.length / 2) }
+}
+
+/** The writes that a table must have if it is filled in order, since it has a later one. */
+function writesOvertaken(writes: readonly ClientOperation[], rows: Rows): readonly ClientOperation[] {
+  const newestMs = writes.findLast(({ key }) => key in rows)?.doneMs ?? -Infinity
+  return writes.filter(({ doneMs }) => doneMs < newestMs - policy.maxReorderingMs)
+}
+
+/** Pruning goes by age. A table that was emptied has lost even its newest row, but keeps the next ones. */
+function wasEmptied(
+  { store, before, after }: Table,
+  { early, resumed }: Acks,
+  faults: readonly FaultRecord[],
+): boolean {
+  const isDestructive = ({ targets, killsProcesses, emptiedTables = [] }: FaultRecord): boolean =>
+    targets.some(({ service }) => service === store) && (killsProcesses === true || emptiedTables.length > 0)
+  const newest = early.findLast(({ key }) => key in before)
+  const keepsNext = resumed.slice(0, policy.minControlWrites).some(({ key }) => key in after)
+  return faults.some(isDestructive) && newest !== undefined && !(newest.key in after) && keepsNext
+}
+
+/** @param held the keys that any table has had */
+function holdsEveryKey(table: Table, acks: Acks, faults: readonly FaultRecord[], held: ReadonlySet<string>): boolean {
+  const { before, after } = table
+  // A write that was lost altogether says nothing about this table.
+  const overtaken = writesOvertaken(acks.early, before).filter(({ key }) => held.has(key))
+  const controls = [...acks.early.slice(0, policy.minControlWrites), ...overtaken]
+  if (controls.length === 0) return false
+  if (controls.every(({ key }) => key in after)) return true
+  return controls.every(({ key }) => key in before) && wasEmptied(table, acks, faults)
+}
+
+/** A worker may add rows to a key later, so the number before the fault counts only if the latest keys have it too. */
+function findRowsPerKey({ before, after }: Table, { early, late }: Acks): number | undefined {
+  const countsOf = (writes: readonly ClientOperation[], rows: Rows) => [
+    ...new Set(writes.flatMap(({ key }) => rows[key] ?? [])),
+  ]
+  const formerly = Math.max(...countsOf(early, before))
+  const lately = countsOf(late, after)
+  if (lately.length === 1 && lately[0] === formerly) return formerly
+  const settled = countsOf(early, after)
+  return settled.length === 1 ? settled[0] : undefined
+}
+
+function verifyTable(table: Table, acks: Acks, { evidence }: TableSource): VerifiedTable {
+  const { name, before, after } = table
+  const rowsPerKey = findRowsPerKey(table, acks)
+  function mayBeChance(isOdd: (count: number) => boolean): boolean {
+    const ratio = acks.late.filter(({ key }) => key in after && isOdd(after[key]!)).length / acks.late.length
+    return ratio > 0 && (1 - ratio) ** acks.early.length > policy.symptomSignificance
+  }
+  const [fewest, most] = [rowsPerKey ?? 1, rowsPerKey ?? Infinity]
+  const minRows = mayBeChance((count) => count < fewest) ? 1 : fewest
+  // A batch job may fill the table only every few minutes.
+  const keepsUp = Object.keys(before).length > 0 && Object.keys(after).some((key) => !(key in before))
+  const expected = keepsUp ? acks.all : writesOvertaken(acks.all, after)
+  // The rule `effect` reports a job that is missing or was repeated.
+  const effectsOf = (key: string): number => evidence.effects?.byKey[key]?.count ?? 1
+  return {
+    name,
+    missing: expected.map(({ key }) => key).filter((key) => (after[key] ?? 0) < minRows && effectsOf(key) > 0),
+    duplicated: Object.keys(after).filter((key) => after[key]! > most && effectsOf(key) <= 1),
+    rowsPerKey,
+    mayVary: mayBeChance((count) => count > most),
+  }
+}
+
+function groupPartial(
+  writes: readonly ClientOperation[],
+  tables: readonly Table[],
+  lacks: (table: Table, key: string) => boolean,
+): readonly PartialWrites[] {
+  function placesOf({ key }: ClientOperation) {
+    const namesOf = (isLacking: boolean, hasRow: boolean): readonly string[] =>
+      tables.flatMap((table) => (lacks(table, key) === isLacking && key in table.after === hasRow ? table.name : []))
+    return { presentIn: namesOf(false, true), absentFrom: namesOf(true, false), incompleteIn: namesOf(true, true) }
+  }
+  const partial = writes.filter(({ key }) => tables.some((table) => lacks(table, key)))
+  return [...Map.groupBy(partial, (write) => JSON.stringify(placesOf(write))).values()]
+    .map((same) => ({ writes: same, ...placesOf(same[0]!) }))
+    .toSorted((left, right) => right.writes.length - left.writes.length)
+}
+
+/**
+ * A write that is nowhere is lost, and not partial.
+ * @param acks sorted by completion time
+ * @returns undefined if no tables were searched
+ */
+export function checkTables(
+  source: TableSource,
+  acks: readonly ClientOperation[],
+  unacked: readonly ClientOperation[],
+): TableResult | undefined {
+  const { tables: reads, primary } = source.finalReads
+  if (reads === undefined) return undefined
+  const tables = joinTables(reads)
+  const divided = divideAcks(source, acks, reads)
+  const held = new Set([...reads.before, ...reads.after].flatMap(({ rows }) => Object.keys(rows)))
+  const complete = tables.filter((table) => holdsEveryKey(table, divided, source.faults, held))
+  // Entries that expire are a cache, unless the app has nothing else.
+  const lasting = complete.filter(({ expires }) => !expires)
+  const chosen = lasting.length > 0 ? lasting : complete
+  const verified = chosen.map((table) => verifyTable(table, divided, source))
+  const missing = new Map(verified.map((table) => [table.name, new Set(table.missing)]))
+  const isIn = (among: readonly Table[], { key }: ClientOperation) => among.some(({ after }) => key in after)
+  const existing = divided.all.filter((write) => isIn(tables, write) || primary?.keys.has(write.key))
+  const begun = unacked.filter((write) => isIn(chosen, write))
+  return {
+    verified,
+    unverified: tables.flatMap((table) => (chosen.includes(table) ? [] : table.name)),
+    partial: groupPartial(existing, tables, ({ name }, key) => missing.get(name)?.has(key) === true),
+    partialUnacked: groupPartial(begun, chosen, ({ after }, key) => !(key in after)),
+    problem: reads.problem,
+  }
+}
+
+/** The keys with more rows than usual, in the result of `verify` or in a table. */
+export function findDuplicated({ finalReads }: DrillRecord, tables: TableResult | undefined): readonly string[] {
+  const inTables = tables?.verified.flatMap(({ duplicated, mayVary }) => (mayVary ? [] : duplicated)) ?? []
+  return [...new Set([...(finalReads.badRows?.duplicated ?? []), ...inTables])]
+}
+
+/** Whether the write was in progress when this fault stopped transactions between two statements. */
+export function wasCut({ sentMs, doneMs }: ClientOperation, fault: FaultRecord, originNs: bigint): boolean {
+  const isInProgress = sentMs <= sinceMs(originNs, fault.lastNs) && doneMs >= sinceMs(originNs, fault.firstNs)
+  return isInProgress && (fault.transactionsCut ?? 0) > 0
+}

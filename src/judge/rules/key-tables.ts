@@ -1,0 +1,80 @@
+// Every table that holds the written keys has each acknowledged write, and has it once.
+import { ignoreTableHint } from '#schema/load/key-tables.ts'
+import { formatCount } from '#schema/values.ts'
+import type { Drill } from '../measure/measure.ts'
+import { findDuplicated, type PartialWrites } from '../measure/workloads/key-tables.ts'
+import { fail, finding, type Outcome, pass, passUnless, type Rule, unknown } from './rule.ts'
+
+const maxGroups = 3
+const list = (names: readonly string[], type: Intl.ListFormatType = 'conjunction'): string =>
+  new Intl.ListFormat('en-GB', { type }).format(names)
+
+function describePartial({ writes, presentIn, absentFrom, incompleteIn }: PartialWrites, noun: string): string {
+  const [is, lacks] = writes.length === 1 ? ['is', 'lacks'] : ['are', 'lack']
+  const subject = formatCount(writes.length, noun)
+  if (absentFrom.length === 0) return `${subject} ${lacks} some rows in ${list(incompleteIn)}`
+  const places = [...presentIn, ...incompleteIn]
+  const found = places.length === 0 ? 'found by the read' : `in ${list(places)}`
+  return `${subject} ${is} ${found} but not in ${list(absentFrom, 'disjunction')}`
+}
+
+function describeGroups(groups: readonly PartialWrites[], noun: string): string {
+  const texts = groups.slice(0, maxGroups).map((group) => describePartial(group, noun))
+  const more = groups.slice(maxGroups).flatMap(({ writes }) => writes).length
+  return [...texts, ...(more === 0 ? [] : [`${more} more lack other rows`])].join('; ')
+}
+
+function whyNoTables({ context: { tables } }: Drill): string | null {
+  if (tables === undefined) return 'no dependency was searched for the keys'
+  return tables.verified.length === 0 && tables.problem === undefined ? 'no table keeps every key' : null
+}
+
+export const noPartialWrites: Rule = {
+  id: 'no-partial-writes',
+  kind: 'safety',
+  summary: 'Each acknowledged write is in every table that held all keys before the fault.',
+  remedy: `Store the rows of a write in one transaction, or fail the request. A worker must retry until its row is stored. If a table may lack rows, ${ignoreTableHint}.`,
+  excusedBy: [],
+  notApplicable: whyNoTables,
+  judge({ context: { tables } }) {
+    const { verified, partial, problem } = tables!
+    if (partial.length === 0)
+      return problem === undefined ? pass(`none in ${list(verified.map(({ name }) => name))}`) : unknown(problem)
+    const reason = describeGroups(partial, 'acknowledged write')
+    return problem === undefined ? fail(reason) : unknown(`${reason}, but ${problem}`)
+  },
+}
+
+export const unackedPartialWrites: Rule = finding({
+  id: 'partial-failed-writes',
+  summary: 'A write that was not acknowledged is in all tables or in none.',
+  remedy: 'Store the rows of a write in one transaction, or make sure that a retry completes them.',
+  notApplicable: whyNoTables,
+  find({ context: { tables } }) {
+    const { partialUnacked, problem } = tables!
+    return partialUnacked.length === 0 || problem !== undefined
+      ? null
+      : `${describeGroups(partialUnacked, 'failed write')}.`
+  },
+})
+
+export function wereRowsCounted({ context: { record, tables } }: Drill): boolean {
+  const isCounted = tables?.verified.some(({ rowsPerKey }) => rowsPerKey !== undefined) === true
+  return isCounted || record.finalReads.badRows?.duplicated !== undefined
+}
+
+export function judgeDuplicates({ context: { record, tables } }: Drill): readonly Outcome[] {
+  const repeating = tables?.verified.filter(({ duplicated }) => duplicated.length > 0) ?? []
+  const { certain = [], doubtful = [] } = Object.groupBy(repeating, ({ mayVary }) => (mayVary ? 'doubtful' : 'certain'))
+  const outcomes = doubtful.map(({ name, duplicated }) =>
+    unknown(
+      `${name} has extra rows for ${formatCount(duplicated.length, 'key')}, even long after the fault; if that is normal, ${ignoreTableHint}`,
+    ),
+  )
+  const keys = findDuplicated(record, tables)
+  const place = certain.length === 0 ? '' : ` in ${list(certain.map(({ name }) => name))}`
+  const rows = certain.some(({ rowsPerKey }) => rowsPerKey !== 1) ? 'more rows than usual' : 'several rows'
+  if (keys.length > 0)
+    outcomes.unshift(fail(`${formatCount(keys.length, 'key')} with one write and ${rows}${place}, such as ${keys[0]}`))
+  return passUnless(outcomes, 'the final read found none')
+}

@@ -1,0 +1,26 @@
+// Asks a load client for the tables that hold a drill's keys.
+import { stemOf, type TableReads, tablesReply } from '#schema/load/key-tables.ts'
+import type { Operation } from '#schema/load/operation.ts'
+import { reasonOf } from '#util/errors.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+
+const call = { method: 'POST', path: '/tables', reply: tablesReply, timeoutMs: 180_000 } as const
+
+export type TableBaseline = Omit<TableReads, 'after'>
+
+/** Returns the reason if the search failed. */
+export async function searchTables(
+  world: RunningWorld,
+  {
+    markers = [],
+    operations,
+  }: Readonly<{ markers: readonly Operation[] | undefined; operations: readonly Operation[] }>,
+  { drill, region, isPoll }: Readonly<{ drill: string; region: string; isPoll: boolean }>,
+) {
+  const keys = [...markers, ...operations].flatMap(({ kind, key }) => (kind === 'write' ? key : []))
+  const stems = [...new Set(keys.filter((key) => key.startsWith(`${drill}-`)).map(stemOf))]
+  if (stems.length === 0) return 'no write was sent'
+  return world.gateway
+    .control(`client.${region}`, { ...call, body: { stems, isPoll } })
+    .catch((error: unknown) => `the tables could not be read: ${world.redact(reasonOf(error))}`)
+}

@@ -1,0 +1,80 @@
+// Searches the dependencies for the written keys after the load, and waits for the tables that a worker still fills.
+import { ackedWrites, toClientOperation } from '#judge/measure/history/operations.ts'
+import { checkTables, type TableSource } from '#judge/measure/workloads/key-tables.ts'
+import { policy } from '#judge/policy.ts'
+import type { DataSetLoad } from '#observe/requests/data-set-load.ts'
+import { searchTables } from '#observe/requests/key-tables.ts'
+import type { FinalState, FinalStateContext } from '#plugins/stack.ts'
+import type { TableRows } from '#schema/load/key-tables.ts'
+import { formatCount } from '#schema/values.ts'
+import { waitUntil } from '#util/wait.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+
+const intervalMs = 1000
+const noLastingTable =
+  'no table keeps every key, so a lost write cannot be told from a deleted one; add "read" or "verify"'
+
+type Context = Omit<TableSource, 'markers' | 'finalReads'> &
+  Pick<FinalStateContext, 'progress' | 'signal' | 'lostRegions'> & { readonly world: RunningWorld }
+
+/** Adds the tables to the final reads. For a workload that only writes, they also complete the stored keys. @throws Interrupted */
+export async function readFinalTables(
+  load: Pick<DataSetLoad, 'markers' | 'operations' | 'tableBaseline'>,
+  context: Context,
+  state: FinalState,
+): Promise<FinalState> {
+  const { world, drill, originNs, signal } = context
+  const { tableBaseline = { beforeNs: null, before: [] } } = load
+  const region = world.topology.regions.find((name) => !context.lostRegions.includes(name))!
+  const acks = ackedWrites(load.operations.map((operation) => toClientOperation(operation, originNs)))
+  let latest = { tables: [] as readonly TableRows[], isOnlyRead: false }
+  let problem: string | undefined
+  let outstanding: readonly string[] = []
+  let progressMs = performance.now()
+  let isPoll = false
+
+  const readsOf = () => ({ ...state.finalReads, tables: { problem, ...tableBaseline, after: latest.tables } })
+  const check = () => checkTables({ ...context, markers: load.markers, finalReads: readsOf() }, acks, [])!
+  const isStored = (key: string): boolean => latest.tables.some(({ rows }) => key in rows)
+  function listOutstanding(): readonly string[] {
+    const { partial, verified } = check()
+    const keys = [
+      ...partial.flatMap(({ writes }) => writes.map(({ key }) => key)),
+      // Rows that a worker adds later look like duplicates until the latest keys have them too.
+      ...verified.flatMap(({ duplicated }) => (isGrowing(duplicated) ? duplicated : [])),
+    ]
+    // The wait for the effects has already covered a key that is nowhere.
+    const awaitsAll = latest.isOnlyRead && verified.length > 0 && context.evidence.effects === undefined
+    return awaitsAll ? [...keys, ...acks.map(({ key }) => key).filter((key) => !isStored(key))] : keys
+  }
+  const isGrowing = (duplicated: readonly string[]): boolean => duplicated.includes(acks[0]?.key ?? '')
+  async function poll(): Promise<readonly string[]> {
+    const reply = await searchTables(world, load, { drill, region, isPoll })
+    problem = typeof reply === 'string' ? reply : undefined
+    if (typeof reply === 'string') return [reply]
+    latest = reply
+    isPoll = true
+    const remaining = listOutstanding()
+    if (remaining.length !== outstanding.length) progressMs = performance.now()
+    outstanding = remaining
+    return remaining.length === 0 ? [] : [`waiting for the rows of ${formatCount(remaining.length, 'write')}`]
+  }
+  async function hasStalled(): Promise<boolean> {
+    const lacksNewest = outstanding.includes(acks.at(-1)?.key ?? '')
+    const patienceMs = lacksNewest ? policy.maxBatchPauseMs : policy.maxRedeliveryMs
+    return problem !== undefined || performance.now() - progressMs > patienceMs
+  }
+
+  await context.progress.step('Compare the tables', async (note) => {
+    const unmet = await waitUntil(poll, policy.maxCatchUpMs, signal, note, intervalMs, hasStalled)
+    if (unmet.length > 0 && !(await hasStalled())) problem = 'a table was still being filled'
+  })
+  const finalReads = readsOf()
+  if (!latest.isOnlyRead || finalReads.primary === null) return { ...state, finalReads }
+  const keys = finalReads.primary.keys.union(new Set(acks.map(({ key }) => key).filter(isStored)))
+  const isIncomplete = acks.some(({ key }) => !keys.has(key))
+  const reason = check().verified.length === 0 ? noLastingTable : isIncomplete ? problem : undefined
+  if (reason === undefined) return { ...state, finalReads: { ...finalReads, primary: { keys } } }
+  const readFailures = [...state.readFailures, { reason, isSystemAtFault: false }]
+  return { ...state, finalReads: { ...finalReads, primary: null }, readFailures }
+}

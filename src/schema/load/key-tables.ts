@@ -1,0 +1,46 @@
+// The tables of an app's dependencies that hold the written keys (docs/reference/drivers.md#tables).
+import { z } from 'zod'
+import { nanoseconds } from '../nanoseconds.ts'
+
+export const ignoreTableHint = 'list it under ignore.tables'
+
+/** The part of a load client's settings that names the servers to search. */
+export const tableSettings = z.object({
+  /** By service, the URL of each required dependency that has one. */
+  urls: z.record(z.string(), z.string()),
+  ignored: z.array(z.string()),
+})
+export type TableSettings = z.infer<typeof tableSettings>
+
+/** A key without its sequence number. */
+export const stemOf = (key: string): string => key.replace(/-\d{6,}$/, '')
+
+const tableRows = z.object({
+  store: z.string(),
+  /** Names that differ only in an ID or a date form one table, such as `order:*`. */
+  name: z.string(),
+  /** Set if its rows have a time to live. */
+  expires: z.literal(true).optional(),
+  /** By key, the number of rows that contain it. */
+  rows: z.record(z.string(), z.int()),
+})
+export type TableRows = z.infer<typeof tableRows>
+
+/** POST /tables finds the keys with these stems, or returns 503. With `isPoll`, it may omit tables that had no key. */
+export const tablesRequest = z.object({ stems: z.array(z.string().regex(/^[\w.-]+$/)).min(1), isPoll: z.boolean() })
+export type TablesRequest = z.infer<typeof tablesRequest>
+export const tablesReply = z.object({
+  tables: z.array(tableRows),
+  /** The workload has no other way to find a key. */
+  isOnlyRead: z.boolean(),
+})
+
+export const tableReads = z.object({
+  /** The start of the search before the first fault; null if there was none. */
+  beforeNs: nanoseconds.nullable(),
+  before: z.array(tableRows).readonly(),
+  after: z.array(tableRows).readonly(),
+  /** The reason why the rows are incomplete, or may not be final. */
+  problem: z.string().optional(),
+})
+export type TableReads = z.infer<typeof tableReads>

@@ -1,0 +1,135 @@
+// Examples of the rules that compare the tables of an app. Its database is searched at 9 s, and is down from 10 s to 15 s.
+import type { DrillRecord } from '#judge/measure/record.ts'
+import type { TableRows } from '#schema/load/key-tables.ts'
+import { doesNotApply, type Examples, fails, isUnknown, passes, warns } from './examples.ts'
+import { at, emulatedFailover, msOf, withEvidence, withFault, withReads } from './records.ts'
+
+/** The number of rows for the write that was sent at `sentS`, as a search at `nowS` finds them. */
+type Rows = (sentS: number, nowS: number) => number
+type Table = Rows | { readonly rows: Rows; readonly expires: true }
+
+const base = emulatedFailover([['down', 10, 15]])
+const writes = base.operations
+  .filter(({ kind }) => kind === 'write')
+  .map(({ key, sentNs, outcome }) => ({ key, outcome, sentS: Math.floor(msOf(sentNs) / 100) / 10 }))
+const isBetween = (seconds: number, fromS: number, toS: number): boolean => seconds >= fromS && seconds < toS
+const isAcked = (sentS: number): boolean => !isBetween(sentS, 10, 15)
+
+/** A table with these rows for each acknowledged write. */
+const acked =
+  (rows: Rows): Rows =>
+  (sentS, nowS) =>
+    isAcked(sentS) ? rows(sentS, nowS) : 0
+const once = acked(() => 1)
+/** Has `usual` rows for each key, except for the last two before the fault. */
+const atCut = (count: number, usual = 1): Rows => acked((sentS) => (isBetween(sentS, 9.6, 10) ? count : usual))
+
+function search(tables: Readonly<Record<string, Table>>, nowS: number): readonly TableRows[] {
+  return Object.entries(tables).flatMap(([name, table]) => {
+    const { rows, ...flags } = typeof table === 'function' ? { rows: table } : table
+    const counts = writes.filter(({ sentS }) => sentS < nowS).map(({ key, sentS }) => [key, rows(sentS, nowS)] as const)
+    const found = counts.filter(([, count]) => count > 0)
+    return found.length === 0 ? [] : { store: 'db1', name, ...flags, rows: Object.fromEntries(found) }
+  })
+}
+
+export function withTables(tables: Readonly<Record<string, Table>>, problem?: string): DrillRecord {
+  return withReads(base, { tables: { beforeNs: at(9), before: search(tables, 9), after: search(tables, 50), problem } })
+}
+
+const beside = (other: Table): DrillRecord => withTables({ orders: once, other })
+const afterSeconds =
+  (lagS: number, rows: Rows): Rows =>
+  (sentS, nowS) =>
+    nowS < 50 && nowS - sentS < lagS ? 0 : rows(sentS, nowS)
+const keptFor = (ageS: number): Rows => acked((sentS, nowS) => Number(nowS - sentS < ageS))
+const emptied = beside(acked((sentS, nowS) => Number(nowS < 10 || sentS > 10)))
+const lostEarly = withReads(withTables({ orders: acked((sentS) => Number(sentS !== 4)) }), {
+  primary: { keys: new Set() },
+})
+const kill = { killsProcesses: true, targets: [{ service: 'db1', site: null }] } as const
+
+function withEffects(record: DrillRecord, count: number): DrillRecord {
+  const cut = writes.filter(({ sentS }) => isBetween(sentS, 9.6, 10))
+  const byKey = Object.fromEntries(cut.map(({ key }) => [key, { absentNs: null, foundNs: null, count }]))
+  return withEvidence(record, { effects: { byKey, unreadable: [], backlog: null, doubt: null } })
+}
+
+export const partialWriteExamples: Examples[string] = [
+  passes('both tables have every key', beside(once), 'none in orders and other'),
+  fails(
+    'a transaction was split',
+    withTables({ orders: atCut(0), payments: once }),
+    '2 acknowledged writes are in payments but not in orders',
+  ),
+  fails(
+    'one of two rows is missing',
+    withTables({ ledger: atCut(1, 2) }),
+    '2 acknowledged writes lack some rows in ledger',
+  ),
+  fails('only a cache has the keys', withTables({ orders: atCut(0) }), 'found by the read but not in orders'),
+  fails('a worker dropped two jobs', beside(afterSeconds(3, atCut(0))), 'in orders but not in other'),
+  fails('a slow worker dropped two jobs', beside(afterSeconds(20, atCut(0))), 'in orders but not in other'),
+  fails(
+    'a worker never resumed',
+    beside(
+      afterSeconds(
+        2,
+        acked((sentS) => Number(sentS < 8)),
+      ),
+    ),
+    'but not in other',
+  ),
+  fails('a crash emptied a table', withFault(emptied, kill), '50 acknowledged writes are in orders but not in other'),
+  passes('a write was lost altogether before the fault', lostEarly, 'none in orders'),
+  passes('a job emptied it', emptied, 'none in orders'),
+  passes('an outbox is drained', withFault(beside(keptFor(1)), kill), 'none in orders'),
+  passes('a log is pruned', withFault(beside(keptFor(45)), kill), 'none in orders'),
+  passes('a log is pruned up to a time after the fault', withFault(beside(keptFor(30)), kill), 'none in orders'),
+  passes('a table has a sample', beside(acked((sentS) => Number(sentS % 1 < 0.5))), 'none in orders'),
+  passes('a rare batch ran before the fault', beside(acked((sentS) => Number(sentS < 5))), 'none in'),
+  passes('it ran after the fault', beside(acked((sentS, nowS) => Number(nowS > 20 && sentS < 20))), 'none in'),
+  passes('a cache missed two writes', beside({ rows: atCut(0), expires: true }), 'none in orders'),
+  passes('the effect reports the missing jobs', withEffects(beside(atCut(0)), 0), 'none in'),
+  isUnknown(
+    'a table is still being filled',
+    withTables({ orders: once, other: atCut(0) }, 'it is busy'),
+    'but it is busy',
+  ),
+  isUnknown('the search failed', withTables({}, 'timeout'), 'timeout'),
+  doesNotApply('the only table is pruned', withTables({ recent: keptFor(5) }), 'no table keeps every key'),
+  doesNotApply('there was no search', base, 'no dependency was searched'),
+]
+
+export const duplicateExamples: Examples[string] = [
+  passes('each key has three rows', beside(acked(() => 3)), 'found none'),
+  fails('a retry stored a second row', beside(atCut(2)), '2 keys with one write and several rows in other'),
+  fails('a retry stored three more', beside(atCut(6, 3)), 'more rows than usual in other'),
+  fails('a worker replayed its log', beside(acked((sentS, nowS) => (sentS < 10 && nowS > 10 ? 2 : 1))), '50 keys'),
+  fails('two workers run after the fault', beside(acked((sentS) => (sentS > 10 ? 2 : 1))), '175 keys'),
+  passes(
+    'a history gains a row later',
+    beside(acked((sentS, nowS) => (nowS - sentS > 0.5 + 9 * Number(nowS < 10) ? 2 : 1))),
+    'found none',
+  ),
+  passes(
+    'the number of revisions varies',
+    beside(acked((sentS) => 1 + (Math.floor(sentS) % (sentS < 10 ? 3 : 4)))),
+    'found none',
+  ),
+  passes('the effect reports the repeated jobs', withEffects(beside(atCut(2)), 2), 'found none'),
+  isUnknown(
+    'a few keys have another row',
+    beside(acked((sentS) => (sentS % 20 === 0 && sentS > 0 ? 2 : 1))),
+    'even long after the fault',
+  ),
+]
+
+export const failedWriteExamples: Examples[string] = [
+  passes('a failed write is in both tables', withTables({ orders: () => 1, payments: () => 1 }), 'nothing to report'),
+  warns(
+    'it is in one',
+    beside(() => 1),
+    '25 failed writes are in other but not in orders',
+  ),
+]
