@@ -22,6 +22,7 @@ import { withReboot } from './faults/reboot.ts'
 import { rollingRestart } from './faults/rolling-restart.ts'
 import { withServiceTraffic } from './faults/service-traffic.ts'
 import { dnsFail, healthCheckBlind } from './faults/steering-faults.ts'
+import { thirdPartyHang } from './faults/third-party-hang.ts'
 import type { Fault } from './fault.ts'
 import { servicesOf } from './proof/targets.ts'
 
@@ -43,7 +44,7 @@ const genericFaults: readonly Fault[] = [
   diskLoss,
 ]
 /** Only the services of a compose stack have pods. */
-const podFaults: readonly Fault[] = [withCallerRestart(connectionRefused), rollingRestart]
+const podFaults: readonly Fault[] = [withCallerRestart(connectionRefused), rollingRestart, thirdPartyHang]
 const steeringFaults: readonly Fault[] = [dnsFail, healthCheckBlind]
 
 const faultsByStack = new Map<string, readonly Fault[]>()

@@ -7,6 +7,7 @@ import { readSourceFile } from '#plan/files/source-file.ts'
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import {
   formatDependency,
+  isIncidental,
   isMostlySlow,
   isWorse,
   type MapCell,
@@ -74,13 +75,15 @@ function merge({ map, mapBasis, cases: results = [] }: Journal, previous: SavedM
   const isComplete = results.every(({ status, journal }) => status === 'skipped' || journal?.interruption === null)
   const kept = isComplete ? undefined : previous
   const cases = new Map(Object.entries(kept?.cases ?? {}))
-  for (const row of map!.rows) {
+  const isBad = ({ cells }: MapRow): boolean => cells.some(({ range }) => range && range[1] !== 'ok')
+  const lasting = map!.dependencies.filter((dependency) => !isIncidental(map!.discovery, dependency))
+  for (const row of map!.rows.filter((own) => isBad(own) || !isIncidental(map!.discovery, own))) {
     const entry = savedCase(row, previous?.cases[row.name])
     if (entry !== undefined) cases.set(row.name, entry)
   }
   return {
     rate: kept?.rate ?? mapBasis!.rate,
-    dependencies: [...new Set([...(kept?.dependencies ?? []), ...map!.dependencies.map(formatDependency)])].toSorted(),
+    dependencies: [...new Set([...(kept?.dependencies ?? []), ...lasting.map(formatDependency)])].toSorted(),
     cases: Object.fromEntries([...cases.keys()].toSorted().map((name) => [name, cases.get(name)!])),
     'known-defects': knownDefectsOf(results, previous),
   }

@@ -1,8 +1,8 @@
 // Removes a stack's passwords from text. The WAN's environment lists them, so that any later process can do so.
 import type Dockerode from 'dockerode'
-import { z } from 'zod'
 import { issuedSecretsFile, redactMarked } from '#util/issued-secrets.ts'
 import { type Redact, redactor } from '#util/secrets.ts'
+import { addedSecretsFile, decodeSecrets, redactVariable } from '#util/stored-secrets.ts'
 import { includesTarget, wanTarget } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { listServices } from './registry.ts'
@@ -11,12 +11,6 @@ import { findContainer, readInventory } from './docker/world-containers.ts'
 import { dockerAt } from './swarm/host-client.ts'
 import { parseVariables } from './topology-environment.ts'
 
-export const redactVariable = 'FIREDRILL_REDACT'
-/** In the WAN's volume: the secrets that were added after the world was created. */
-const addedSecretsFile = '/var/lib/firedrill/wan/added-secrets'
-
-const parseList = (json: string | null): string[] => z.array(z.string()).parse(JSON.parse(json || '[]'))
-
 /** Base64 protects the list from compose's interpolation. */
 export function secretsVariable(secrets: readonly string[]): Readonly<Record<string, string>> {
   return secrets.length === 0 ? {} : { [redactVariable]: Buffer.from(JSON.stringify(secrets)).toString('base64') }
@@ -24,12 +18,12 @@ export function secretsVariable(secrets: readonly string[]): Readonly<Record<str
 
 /** @param variables the WAN's environment as `NAME=value` entries */
 export async function redactorOf(wan: Dockerode.Container, variables: readonly string[]): Promise<Redact> {
-  const json = Buffer.from(parseVariables(variables)[redactVariable] ?? '', 'base64').toString()
-  return redactor([json, await readContainerFile(wan, addedSecretsFile)].flatMap(parseList))
+  const added = await readContainerFile(wan, addedSecretsFile)
+  return redactor(decodeSecrets(parseVariables(variables)[redactVariable], added))
 }
 
 export async function storeSecrets(wan: Dockerode.Container, secrets: readonly string[]): Promise<void> {
-  const all = new Set([...parseList(await readContainerFile(wan, addedSecretsFile)), ...secrets])
+  const all = new Set([...decodeSecrets(undefined, await readContainerFile(wan, addedSecretsFile)), ...secrets])
   await writeContainerFile(wan, addedSecretsFile, JSON.stringify([...all]))
 }
 

@@ -19,6 +19,13 @@ import {
 } from '#schema/world/wan.ts'
 import { wanSnapshot, type WanSnapshot } from '#schema/world/wan-snapshot.ts'
 import { sharedNetwork, type SharedNetwork } from '#schema/world/shared-network.ts'
+import {
+  type HangReply,
+  hangReply,
+  type HangRequest,
+  type ThirdPartyLookup,
+  thirdPartyLookups,
+} from '#schema/world/third-parties.ts'
 import { healedReply } from '#schema/world/locks.ts'
 import type { Gateway, GatewayCall } from './gateway.ts'
 
@@ -91,6 +98,33 @@ export class WanClient {
 
   async readSharedNetwork(): Promise<SharedNetwork> {
     return this.#call('GET', '/shared-network', sharedNetwork)
+  }
+
+  async readThirdPartyLookups(): Promise<readonly ThirdPartyLookup[]> {
+    return (await this.#call('GET', '/third-parties', thirdPartyLookups)).lookups
+  }
+
+  /** Lets only these addresses look up names on the internet. */
+  async setOnline(addresses: readonly string[]): Promise<void> {
+    await this.#call('PUT', '/third-parties/online', anything, { addresses })
+  }
+
+  async hangThirdParties(id: string, request: HangRequest): Promise<HangReply> {
+    return this.#call('PUT', `/third-parties/hangs/${encodeURIComponent(id)}`, hangReply, request)
+  }
+
+  async listHangs(): Promise<readonly string[]> {
+    return (await this.#call('GET', '/third-parties/hangs', z.object({ ids: z.array(z.string()) }))).ids
+  }
+
+  /** Leaves its connections hanging. */
+  async removeHang(id: string): Promise<void> {
+    await this.#call('DELETE', `/third-parties/hangs/${encodeURIComponent(id)}`, anything)
+  }
+
+  /** Resets the connections that removed hangs have left. */
+  async closeHungConnections(): Promise<void> {
+    await this.#call('DELETE', '/third-parties/connections', anything)
   }
 
   async writeLedgerEntry(entry: LedgerEntry): Promise<void> {

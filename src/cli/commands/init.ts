@@ -7,6 +7,7 @@ import { runbookSchema } from '#plan/runbook/schema.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { makeFolder, tryReadFile } from '#util/files.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
+import { describeThirdParties } from '#stacks/compose/external-hosts.ts'
 import { type Outline, readOutline } from '#stacks/compose/outline.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { shellQuote } from '#util/shell-quote.ts'
@@ -72,6 +73,8 @@ async function initProject(folder: string, paths: readonly string[], url: string
   await writeNewFiles(folder, files)
   for (const { name } of files) print(`created ${join(folder, name)}`)
   for (const warning of [...draft.warnings, ...findBuildWarnings(outline, folder)]) printNotice(`warning: ${warning}`)
+  const thirdParties = describeThirdParties(outline)
+  if (thirdParties !== null) printNotice(thirdParties)
   const topology = join(folder, topologyName)
   const option = findUpwards('.', [topologyName]) === resolve(topology) ? '' : ` --topology ${shellQuote(topology)}`
   try {

@@ -148,12 +148,19 @@ async function planMap(
   return { ...basis, discovery, cases: listMapCases(discovery, world.topology, named) }
 }
 
-function renderDependencies({ edges, requests }: Discovery): string {
+function renderDependencies({ edges, thirdParties = [], requests }: Discovery): string {
   const labelOf = ({ caller, callee }: { caller: string; callee: string }): string => `${caller} -> ${callee}`
-  const rows = [...Map.groupBy(edges, labelOf)].map(([label, own]) => {
+  const rowOf = (label: string, ports: readonly string[]): string[] => {
     const users = requests.filter(({ uses }) => uses.some((use) => labelOf(use) === label)).map(({ name }) => name)
-    return [label, own.map(({ port, protocol }) => `${port}/${protocol}`).join(', '), users.join(', ') || 'no request']
-  })
+    return [label, ports.join(', '), users.join(', ') || 'no request']
+  }
+  const rows = [...Map.groupBy(edges, labelOf)].map(([label, own]) =>
+    rowOf(
+      label,
+      own.map(({ port, protocol }) => `${port}/${protocol}`),
+    ),
+  )
+  rows.push(...thirdParties.map((dependency) => rowOf(labelOf(dependency), ['any (third party)'])))
   return renderTable([['dependency', 'ports', 'used by'], ...rows], Infinity)
 }
 

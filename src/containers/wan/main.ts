@@ -8,12 +8,14 @@ import { sitesOf } from '#schema/topology/layout.ts'
 import { ports } from '#schema/topology/sites.ts'
 import { monotonicNs } from '#util/clock.ts'
 import { loadSecrets, loadTestbedConfig } from '#util/config.ts'
+import { readStoredSecrets } from '#util/stored-secrets.ts'
 import { createLog } from '#util/log.ts'
 import { messageOf } from '#util/errors.ts'
 import { importStackModule } from '#containers/stack-module.ts'
 import { listenDns } from '../steering/dns/listener.ts'
 import type { DataPlaneStart } from './data-plane.ts'
-import { failQuery } from './dns-sink.ts'
+import { forwardQuery, maskFor, readSearchDomains } from './host-names.ts'
+import { ThirdParties } from './third-parties.ts'
 import { createOnce } from './durable.ts'
 import { measureHosts } from './host-estimates.ts'
 import { Ledger } from './ledger.ts'
@@ -57,8 +59,15 @@ async function start(): Promise<void> {
   const interfaces = await findInterfaces(addressing, interfacesTimeoutMs, transit?.wan)
   const fd = openTun(tunDeviceName)
   configureNetwork(addressing, interfaces)
+  const { stackNames = [], searchDomains = [] } = config.sharedNetwork ?? {}
+  const thirdParties = new ThirdParties({
+    stackNames,
+    searchDomains: [...searchDomains, ...readSearchDomains()].map((domain) => domain.toLowerCase().replace(/\.$/, '')),
+    readMask: () => maskFor(readStoredSecrets()),
+    forward: forwardQuery,
+  })
   for (const { address } of interfaces.inBand)
-    await listenDns(address, ports.dns, failQuery).catch((error: unknown) =>
+    await listenDns(address, ports.dns, thirdParties.answer).catch((error: unknown) =>
       log.warn({ reason: messageOf(error) }, 'cannot serve DNS, so failed lookups may be slow'),
     )
 
@@ -90,6 +99,7 @@ async function start(): Promise<void> {
   })
   gateway.get('/hosts', () => ({ atNs: monotonicNs().toString(), hosts: estimates?.() ?? {} }))
   gateway.get('/shared-network', () => config.sharedNetwork)
+  thirdParties.addRoutes(gateway)
   await gateway.listen({ host: interfaces.outOfBand.address, port: ports.gateway })
   log.info({ outOfBand: interfaces.outOfBand, gatewayPort: ports.gateway }, 'wan is up')
 }

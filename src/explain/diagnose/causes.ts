@@ -12,6 +12,7 @@ import { findUsersOf } from '#judge/measure/services/exercised.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook/runbook.ts'
+import { otherHosts } from '#schema/world/third-parties.ts'
 import { connectionsOf } from '#judge/measure/services/pools.ts'
 import { asCauses, explainLoss } from './damage.ts'
 import { coldCache, wipedServer, writesLostInCrash } from './crash.ts'
@@ -268,6 +269,15 @@ function neededStore({ context, t0Ms, durationMs }: Outage, failover: FaultRecor
   return observed(`${users} ${reaction} ${failover.store!.service} instead of continuing without it`)
 }
 
+/** The host is unreachable in a healthy world too, so only the wait for it can have caused the outage. */
+function waitedForThirdParty({ context, incident, durationMs }: Outage): Causes {
+  const fault = context.record.faults.find(({ id }) => id === incident.cause.id)
+  if (fault?.thirdParty === undefined || !fault.matchedPackets || durationMs === 0) return []
+  const callers = fault.targets.map(({ service }) => service).join(', ')
+  const host = fault.thirdParty === otherHosts ? 'third parties' : fault.thirdParty
+  return observed(`${callers} waited for ${host}, which accepted connections but never answered`)
+}
+
 function failingApp({ context, t0Ms, availableMs, durationMs }: Outage): Causes {
   if (durationMs - availableMs < settleMs) return []
   const lateErrors = findLateErrors(context, { fromMs: t0Ms + availableMs, toMs: context.load.toMs })
@@ -293,7 +303,7 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
   )
   const explained = new Set(rivalries.flatMap(({ writes }) => writes))
   const otherLost = lost.filter((write) => !explained.has(write))
-  const known = [...failedReturn(outage), ...patternCauses(outage, failures)]
+  const known = [...failedReturn(outage), ...waitedForThirdParty(outage), ...patternCauses(outage, failures)]
   if (outage.failover !== undefined) {
     const exits = appExits(outage, outage.failover)
     const isOptional = outage.failover.store?.isOptional && exits.length === 0

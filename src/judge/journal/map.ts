@@ -6,6 +6,7 @@ import {
   formatDependency,
   isFailure,
   isSameDependency,
+  isThirdParty,
   type MapCell,
   type MapFault,
   type MapRow,
@@ -23,8 +24,13 @@ function cellsOf(rows: readonly MapRow[], dependency: Dependency | MapRow, fault
 
 const allWork = (cells: readonly MapCell[]): boolean => cells.length > 0 && cells.every(works)
 
-function withSilentFlags(row: MapRow, rows: readonly MapRow[]): MapRow {
-  if (row.fault !== 'silent' || !allWork(cellsOf(rows, row, 'reset'))) return row
+/** A third party is down before and after every case. */
+function worksWithout(dependency: Dependency | MapRow, rows: readonly MapRow[], discovery: Discovery): boolean {
+  return isThirdParty(discovery, dependency) || allWork(cellsOf(rows, dependency, 'reset'))
+}
+
+function withSilentFlags(row: MapRow, rows: readonly MapRow[], discovery: Discovery): MapRow {
+  if (row.fault !== 'silent' || !worksWithout(row, rows, discovery)) return row
   const flag = (cell: MapCell): MapCell => ({ ...cell, flags: [...cell.flags, 'optional-until-silent'] })
   return { ...row, cells: row.cells.map((cell) => (fails(cell) ? flag(cell) : cell)) }
 }
@@ -37,14 +43,15 @@ function needOf(
   const reset = cellsOf(rows, dependency, 'reset')
   const silent = cellsOf(rows, dependency, 'silent')
   if (reset.some(fails)) return 'required'
-  if (silent.some(fails)) return allWork(reset) ? 'optional-until-silent' : 'unknown'
+  const isDispensable = worksWithout(dependency, rows, discovery)
+  if (silent.some(fails)) return isDispensable ? 'optional-until-silent' : 'unknown'
   const uses = usesOf(discovery, dependency)
   if (uses.length === 0) return 'unreached'
   // A doubtful use may not have occurred under the fault.
   const isObserved =
     uses.some(({ isUncertain }) => !isUncertain) &&
     !rows.some((row) => isSameDependency(row, dependency) && row.hasUnobservedJobs)
-  return isObserved && allWork(reset) && allWork(silent) ? 'optional' : 'unknown'
+  return isObserved && isDispensable && allWork(silent) ? 'optional' : 'unknown'
 }
 
 /** Undefined unless the journals are the cases of a map. */
@@ -54,9 +61,12 @@ export function mapOf(journals: readonly Journal[]): ResilienceMap | undefined {
   // The cases ran by importance, and are shown by dependency.
   const sorted = [...Map.groupBy(journals, ({ mapRow }) => `${mapRow!.caller} ${mapRow!.callee}`).values()].flat()
   const measured = sorted.map(({ mapRow }) => mapRow!)
-  const rows = measured.map((row) => withSilentFlags(row, measured))
+  const rows = measured.map((row) => withSilentFlags(row, measured, discovery))
   const pairs = new Map(
-    discovery.edges.map(({ caller, callee }) => [formatDependency({ caller, callee }), { caller, callee }]),
+    [...discovery.edges, ...(discovery.thirdParties ?? [])].map(({ caller, callee }) => [
+      formatDependency({ caller, callee }),
+      { caller, callee },
+    ]),
   )
   const dependencies = [...pairs.values()].map((pair) => ({ ...pair, need: needOf(pair, rows, discovery) }))
   return { discovery, rows, dependencies, weaknesses: findWeaknesses(discovery, rows, sorted) }

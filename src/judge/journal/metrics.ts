@@ -250,6 +250,7 @@ export function internalMetrics(metrics: InternalMetrics | undefined, reasons: R
 export function journalMetrics(metrics: Drill, reasons: Reasons) {
   const { context, incidents, gap, gapSpan, stores, split } = metrics
   const { record, account } = context
+  const { thirdParties = [] } = record.evidence
   const unexercised = findUnexercised(record)?.filter((name) =>
     metrics.affectedServices.every((affected) => affected.name !== name),
   )
@@ -277,6 +278,7 @@ export function journalMetrics(metrics: Drill, reasons: Reasons) {
     ...containerExitsOf(context),
     roles: roleChangesOf(record),
     ...(unexercised && { unexercised }),
+    ...(thirdParties.length > 0 && { thirdParties }),
     logSources: record.logSources,
     ...measureSteering(context),
     ...(context.consistency && { consistency: context.consistency }),

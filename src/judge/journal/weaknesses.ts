@@ -6,6 +6,7 @@ import {
   effectColumn,
   isFailure,
   isMostlySlow,
+  isThirdParty,
   type MapCell,
   type MapFault,
   type MapRow,
@@ -15,6 +16,7 @@ import {
   workersOf,
 } from '#schema/journal/map.ts'
 import { resultOf, wasViolated } from '#schema/journal/rules.ts'
+import { otherHosts } from '#schema/world/third-parties.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { coreRules } from '../rules/table.ts'
 
@@ -70,7 +72,21 @@ function failed(id: string, symptom?: Weakness['symptom']): Finder {
 /** The rules that show that an app did not return to normal after the heal. */
 export const recoveryRules = ['app-recovery', 'error-rate', 'latency-after-recovery', 'service-recovery']
 
-const noRecovery: Finder = (own) => recoveryRules.map((id) => failed(id, 'stays-down')(own)).find(Boolean) ?? null
+const missedRecovery: Finder = (own) => recoveryRules.map((id) => failed(id, 'stays-down')(own)).find(Boolean) ?? null
+
+/** A third party never answers the calls that it has accepted, so one defect causes the hang and prevents the recovery. */
+const endlessHang: Finder = (own) => {
+  const finding = isThirdParty(own.discovery, own.row) && missedRecovery(own) ? hangDuringFault(own) : null
+  return (
+    finding && {
+      ...finding,
+      text: `${finding.text}. ${own.row.caller} does not recover in time, because its calls keep waiting`,
+    }
+  )
+}
+
+const noRecovery: Finder = (own) => endlessHang(own) ?? missedRecovery(own)
+const hang: Finder = (own) => (endlessHang(own) ? null : hangDuringFault(own))
 
 /** The diagnosis may know the cause, which has its own fix. */
 function damage(id: string): Finder {
@@ -90,7 +106,7 @@ const crash: Finder = ({ row: { exited } }) =>
     : null
 
 /** The app may have a timeout of its own, which is longer than the client's. */
-const hang: Finder = ({ row, requests, journal }) => {
+const hangDuringFault: Finder = ({ row, requests, journal, discovery }) => {
   const timeout = formatMs(journal.mapBasis!.timeoutMs)
   const hanging = requests.filter((cell) => cell.behavior === 'hangs' && !isMostlySlow(cell))
   if (hanging.length === 0 || row.fault === 'slow' || row.caller === null) return null
@@ -98,11 +114,14 @@ const hang: Finder = ({ row, requests, journal }) => {
   const isDeceptive = flagged(hanging, 'optional-until-silent').length > 0
   let text = hanging.length === requests.length ? 'every request hangs' : clause(hanging, 'hang')
   text += collateral.length > 0 ? `, although ${clause(collateral, 'never use')} it` : ` for at least ${timeout}`
-  if (isDeceptive) text += `. Stopping ${row.callee} does no harm, so it only looks optional`
+  const isOutside = isThirdParty(discovery, row)
+  if (isDeceptive && !isOutside) text += `. Stopping ${row.callee} does no harm, so it only looks optional`
   let fix =
     row.fault === 'silent'
       ? `Set connect and read timeouts for ${row.callee} in ${row.caller}, below the client's ${timeout} (load.timeout). They must close the connection and resend no write.`
       : `Limit how long ${row.caller} retries or queues its calls to ${row.callee}.`
+  if (isOutside)
+    fix = `Give each call from ${row.caller} to ${row.callee} a deadline below the client's ${timeout} (load.timeout). A connect timeout is not enough, because the host accepts the connection.`
   if (collateral.length > 0) fix += ' Add a circuit breaker, so that waiting calls cannot occupy every worker.'
   // A team expects an outage without its database, but not without its cache.
   const surprises = Number(isDeceptive) + Number(collateral.length > 0)
@@ -229,7 +248,9 @@ export function findWeaknesses(
       const states = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(
         same.map((own) => conditions[own.row.fault]),
       )
-      const subject = row.caller === null ? row.callee : `${row.caller}'s ${row.callee}`
+      const isNamedHost = isThirdParty(discovery, row) && row.callee !== otherHosts
+      const callee = isNamedHost ? `third party ${row.callee}` : row.callee
+      const subject = row.caller === null ? callee : `${row.caller}'s ${callee}`
       const fix = [...new Set(same.map((own) => own.fix))].join(' ')
       return { cases: same.map((own) => own.row.name), summary: `When ${subject} is ${states}, ${text}.`, fix, symptom }
     })

@@ -1,5 +1,12 @@
 // The rules of a resilience map. A bad cell is a fact; it fails only against a saved map or a stated limit.
-import { formatDependency, isWorse, type MapCell, neededToStart, worstAllowed } from '#schema/journal/map.ts'
+import {
+  formatDependency,
+  isIncidental,
+  isWorse,
+  type MapCell,
+  neededToStart,
+  worstAllowed,
+} from '#schema/journal/map.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { type ClientOperation, hasTimedOut, isBadOperation } from '../measure/history/operations.ts'
@@ -252,7 +259,10 @@ const sameDependencies = mapRule({
   },
   judge({ row }, drill) {
     const { saved, discovery, cases } = planOf(drill)
-    const added = new Set(discovery.edges.map(formatDependency)).difference(new Set(saved!.dependencies))
+    const thirdParties = discovery.thirdParties?.filter((ends) => !isIncidental(discovery, ends)) ?? []
+    const added = new Set([...discovery.edges, ...thirdParties].map(formatDependency)).difference(
+      new Set(saved!.dependencies),
+    )
     const problems = [...added].map((dependency) => fail(`${dependency} is a new dependency`))
     const requests = Object.values(saved!.cases).flatMap((cells) => (cells === neededToStart ? [] : Object.keys(cells)))
     const gone = [

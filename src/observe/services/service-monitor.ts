@@ -8,6 +8,7 @@ import type { ObservedService } from '#schema/record/service-recovery.ts'
 import type { Site } from '#schema/topology/sites.ts'
 import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { loadClients } from '#schema/record/traffic.ts'
+import { isThirdPartyAddress } from '#schema/world/third-parties.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 import { listServices } from '#world/registry.ts'
 import { type ContainerWorld, hasContainers } from '#world/running-world.ts'
@@ -101,7 +102,21 @@ class ServiceMonitor {
     return {
       services: { services, observed },
       traffic: this.#pods.map((pod) => pod.log.summarize(callerOf(pod), names)),
+      thirdParties: await this.#readThirdParties(names),
     }
+  }
+
+  /** Undefined if the WAN does not respond. @param callers by address */
+  async #readThirdParties(callers: ReadonlyMap<string, string>): Promise<readonly string[] | undefined> {
+    const lookups = await this.#world.wan.readThirdPartyLookups().catch(() => undefined)
+    if (lookups === undefined) return undefined
+    const names = lookups.flatMap(({ address, host }) =>
+      (callers.get(address) ?? loadClients) === loadClients ? [] : host,
+    )
+    const addresses = this.#pods
+      .flatMap(({ log }) => [...log.blocked])
+      .filter((own) => isThirdPartyAddress(own, callers))
+    return [...new Set([...names, ...addresses].map(this.#scope.redact))].toSorted()
   }
 
   async #readExits(target: Target, events: readonly TimelineEvent[]): Promise<ObservedService['exits']> {

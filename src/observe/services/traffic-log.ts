@@ -6,6 +6,8 @@ const tcpProtocol = '6'
 /** The log of one pod. */
 export class TrafficLog {
   readonly addresses = new Set<string>()
+  /** The addresses outside the pod's networks to which it has tried to connect. */
+  readonly blocked = new Set<string>()
   readonly #endsMs: number[] = []
   /** For each interval, by `COUNTER,ADDRESS,PROTOCOL,PORT`. */
   readonly #counts: ReadonlyMap<string, number>[] = []
@@ -19,6 +21,7 @@ export class TrafficLog {
     for (const word of words) {
       const comma = word.lastIndexOf(',')
       if (comma < 0) this.addresses.add(word)
+      else if (word.startsWith('blocked,')) this.blocked.add(word.split(',')[1]!)
       else totals.set(word.slice(0, comma), Number(word.slice(comma + 1)))
     }
     for (const [key, total] of totals) {

@@ -17,6 +17,8 @@ export interface Subject {
   readonly port?: number | undefined
   readonly isOptional?: boolean
   readonly isInMap?: boolean
+  /** For a host outside the stack, which has no containers: the options of `third-party-hang` that select it. */
+  readonly thirdParty?: { readonly host: string } | { readonly except: readonly string[] } | undefined
 }
 
 /** The required ones first, and otherwise in the topology's order. */
@@ -56,6 +58,10 @@ export function edges(discovery: Discovery): readonly Ends[] {
     .toSorted()
     .map((key) => ({ caller: pairs.get(key)!.caller, callee: pairs.get(key)!.callee }))
     .toSorted((left, right) => usesOf(discovery, right).length - usesOf(discovery, left).length)
+}
+
+export function thirdParties(discovery: Discovery): readonly Ends[] {
+  return discovery.thirdParties?.map(({ caller, callee }) => ({ caller, callee })) ?? []
 }
 
 export function replicatedServices({ services }: Discovery): readonly Ends[] {

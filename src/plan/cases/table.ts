@@ -11,6 +11,7 @@ import {
   replicatedServices,
   requiredDependencies,
   type Subject,
+  thirdParties,
 } from './subjects.ts'
 
 /** In the syntax of a runbook file. The first step injects the case's fault. */
@@ -78,10 +79,11 @@ export const caseTable: readonly Case[] = [
     name: 'silent',
     summary: 'The dependency stops answering, as a lost host does, and its old connections stay dead',
     inRun: dependencies,
-    inMap: edges,
+    inMap: (discovery) => [...edges(discovery), ...thirdParties(discovery)],
     isInGameDay: true,
     steps(subject) {
-      const { callers, target, port } = subject
+      const { callers, target, port, thirdParty } = subject
+      if (thirdParty) return heldFault('silent', { kind: 'third-party-hang', target: callers!, ...thirdParty })
       if (callers === undefined) return failover('silent', 'silent', subject)
       return heldFault('silent', { kind: 'partition', target: `${callers}|${target}`, buffer: true, port })
     },

@@ -1,8 +1,10 @@
 // The steps of each case of a resilience map, in the syntax of a runbook file.
-import type { Discovery, MapCase } from '#schema/journal/map.ts'
+import { type Discovery, isThirdParty, type MapCase } from '#schema/journal/map.ts'
 import { type Service, targetName } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
+import { otherHosts } from '#schema/world/third-parties.ts'
 import { listServices } from '#world/registry.ts'
+import type { Subject } from '../cases/subjects.ts'
 import { type CaseSteps, findCase } from '../cases/table.ts'
 
 function replicasOf(topology: Topology, { services }: Discovery, name: string | null): readonly Service[] {
@@ -12,6 +14,7 @@ function replicasOf(topology: Topology, { services }: Discovery, name: string | 
 
 /** Returns the reason why no fault can produce this case, or null. */
 export function whyImpossible(topology: Topology, discovery: Discovery, { caller, callee }: MapCase): string | null {
+  if (isThirdParty(discovery, { caller, callee })) return null
   for (const name of [caller ?? callee, callee]) {
     const replicas = replicasOf(topology, discovery, name)
     if (replicas.length === 0 || replicas.some(({ site }) => site === null)) return `${name} does not run in a region`
@@ -29,6 +32,15 @@ function portOf({ edges }: Discovery, { caller, callee }: MapCase): number | und
   return callsBack && only !== undefined && others.length === 0 ? only.port : undefined
 }
 
+function hostsOf(discovery: Discovery, mapCase: MapCase): Subject['thirdParty'] {
+  if (!isThirdParty(discovery, mapCase)) return undefined
+  if (mapCase.callee !== otherHosts) return { host: mapCase.callee }
+  const named = discovery.thirdParties!.filter(
+    ({ caller, callee }) => caller === mapCase.caller && callee !== otherHosts,
+  )
+  return { except: named.map(({ callee }) => callee) }
+}
+
 export function stepsOfMapCase(topology: Topology, discovery: Discovery, mapCase: MapCase): CaseSteps {
   const { fault, caller, callee } = mapCase
   // With its site, a service cannot be mistaken for a region or a role of the same name.
@@ -40,5 +52,6 @@ export function stepsOfMapCase(topology: Topology, discovery: Discovery, mapCase
     callers,
     port: portOf(discovery, mapCase),
     isInMap: true,
+    thirdParty: hostsOf(discovery, mapCase),
   })
 }

@@ -76,6 +76,24 @@ function untestedLowLoad(journal: Journal): readonly string[] {
     : []
 }
 
+const maxNamedHosts = 3
+
+/** Such as `a.example, b.example, c.example and 2 more`. */
+export function nameHosts(hosts: readonly string[]): string {
+  const distinct = [...new Set(hosts)]
+  const rest = distinct.length - maxNamedHosts
+  return distinct.slice(0, maxNamedHosts).join(', ') + (rest > 0 ? ` and ${rest} more` : '')
+}
+
+/** A map tests them in cases of their own. */
+function untestedThirdParties({ mapRow }: Journal, drill: readonly Journal[]): readonly string[] {
+  const hosts = drill.flatMap(({ thirdParties = [] }) => thirdParties)
+  if (hosts.length === 0) return []
+  const hasHung = drill.some(({ faults }) => faults.some(({ thirdParty }) => thirdParty))
+  if (hasHung || mapRow !== undefined) return [`the normal answers of ${nameHosts(hosts)}`]
+  return [`calls to ${nameHosts(hosts)} (outside the stack; test a hang with ./firedrill map --case silent)`]
+}
+
 /** @param drill the journals of all cases, of which one suffices to test the retries of a store's writes */
 export function untestedIn(journal: Journal, drill: readonly Journal[]): readonly string[] {
   const { steps, stack, rto, rpoIsLowerBound } = journal
@@ -98,5 +116,5 @@ export function untestedIn(journal: Journal, drill: readonly Journal[]): readonl
   const isolated = Object.entries(rto.areas).flatMap(([area, times]) => (times.isolated ? area : []))
   if (isolated.length > 0 && objectivesOf(journal).every(({ id }) => id !== 'region-return'))
     untested.push(`the return of ${isolated.join(', ')}`)
-  return [...untested, ...stack.notCovered]
+  return [...untested, ...untestedThirdParties(journal, drill), ...stack.notCovered]
 }

@@ -7,6 +7,7 @@ import {
   effectColumn,
   formatDependency,
   isOfWorker,
+  isThirdParty,
   type MapCell,
   type ResilienceMap,
   slowRoundTripMs,
@@ -16,6 +17,7 @@ import {
 import { withholdsPass } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { caseJournals } from './cases.ts'
+import { nameHosts } from './caveats.ts'
 import type { Fact, ReportTable, Section } from './content.ts'
 import { distinctFixes, type Fix, fixesForClients, fixesForDamage } from './fixes.ts'
 import { flagLabels, formatCell, formatRecovery, formatRemoteLatency, whyUnmeasured } from './map-text.ts'
@@ -94,8 +96,12 @@ export function verdictFacts(whole: Journal): readonly Fact[] {
     const where = id === 'same-dependencies' ? '' : ` (${nameCases(same.map(({ name }) => name))})`
     return { level: status, label: id, text: reason + where }
   })
-  const remedies = problems.flatMap(({ id, status }) =>
-    (status === 'fail' && id !== 'service-recovery') || id === 'same-dependencies'
+  // The remedy for a late recovery concerns a pool, and a third party's weakness has the one that fits.
+  const isOfThirdParty = (name: string): boolean =>
+    whole.map!.rows.some((row) => row.name === name && isThirdParty(whole.map!.discovery, row))
+  const remedies = problems.flatMap(({ id, status, name }) =>
+    (status === 'fail' && id !== 'service-recovery' && !(id === 'app-recovery' && isOfThirdParty(name))) ||
+    id === 'same-dependencies'
       ? (coreRules.find((rule) => rule.id === id)?.remedy ?? [])
       : [],
   )
@@ -122,6 +128,8 @@ function untestedOf({ map, cases = [], stack }: Journal): readonly string[] {
   const unselected = cases.filter(({ status }) => status === 'not-selected')
   const parts: string[] = []
   if (unreached.length > 0) parts.push(`${unreached.join(', ')} (reached by no request)`)
+  const hosts = discovery.thirdParties?.map(({ callee }) => callee) ?? []
+  if (hosts.length > 0) parts.push(`the normal answers of ${nameHosts(hosts)} (unreachable in a drill)`)
   if (workers.size > 0) parts.push(`the background work of ${[...workers].join(', ')} (add an effect to the workload)`)
   if (stack.isAvailabilityOnly) parts.push('data loss (add a write to the workload)')
   if (unselected.length > 0) parts.push(`${formatCount(unselected.length, 'case')} (not selected)`)
@@ -148,6 +156,13 @@ export function remarkFacts(whole: Journal): readonly Fact[] {
   ].filter(({ text }) => text !== '')
 }
 
+function describeThirdParties({ discovery: { thirdParties = [] } }: ResilienceMap): string {
+  const texts = thirdParties.map(({ hostCount, ...ends }) =>
+    hostCount === undefined ? formatDependency(ends) : `${formatDependency(ends)} (${hostCount})`,
+  )
+  return texts.join(', ')
+}
+
 export function noteFacts(whole: Journal): readonly Fact[] {
   const withNeed = (wanted: string) =>
     whole
@@ -155,6 +170,7 @@ export function noteFacts(whole: Journal): readonly Fact[] {
       .map(formatDependency)
       .join(', ')
   return [
+    { label: 'Third parties', text: describeThirdParties(whole.map!) },
     { label: 'Required', text: withNeed('required') },
     { label: 'Looks optional', text: withNeed('optional-until-silent') },
     { label: 'Optional', text: withNeed('optional') },
@@ -172,7 +188,8 @@ function cellsTable(map: ResilienceMap): ReportTable {
 }
 
 function roundTripsTable({ discovery, dependencies }: ResilienceMap): ReportTable {
-  const rows = dependencies.map((dependency) => {
+  const internal = dependencies.filter((dependency) => !isThirdParty(discovery, dependency))
+  const rows = internal.map((dependency) => {
     const uses = usesOf(discovery, dependency)
     const cells = discovery.requests.map(({ name, latencyMs }) => {
       const use = uses.find(({ request }) => request === name)

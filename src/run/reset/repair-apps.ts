@@ -99,6 +99,9 @@ export async function repairApps(
 ): Promise<Repair> {
   // A permanent fault is still being monitored, so a restart would count as interference.
   if (context.signal.aborted || faults.some(({ permanent }) => permanent)) return { restarts: [] }
+  // A call that still waits for a third party would occupy a worker in the next drill.
+  if (faults.some(({ kind }) => kind === 'third-party-hang') && hasContainers(context.world))
+    await context.world.wan.closeHungConnections().catch(() => {})
   const failover = faults.findLast(({ mode, crash }) => (mode ?? crash) !== undefined)
   const repairs = await repairServices(context, runbook, faults).catch(() => [])
   if (failover === undefined || repairs.length > 0) return { restarts: repairs }

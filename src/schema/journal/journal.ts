@@ -161,6 +161,8 @@ export const faultRecord = z.object({
   matchedPackets: z.number().optional(),
   /** The connections that the fault should have closed and could not. Absent if there were none. */
   survivingConnections: z.number().optional(),
+  /** For a `third-party-hang`, the host; `other-hosts` if it applied to all, or to all but a few. */
+  thirdParty: z.string().optional(),
   /** Set if the names of the killed services still resolved. */
   keptNames: z.boolean().optional(),
   /** Set if killed services kept addresses that could have changed. */
@@ -455,6 +457,8 @@ const dataSetJournal = z.object({
   unexercised: z.array(z.string()).readonly().optional(),
   /** The tables in which a written key was found. Those that lack some keys or delete their rows are not verified. */
   keyTables: z.object({ verified: z.array(z.string()), unverified: z.array(z.string()).readonly() }).optional(),
+  /** The hosts outside the stack that its services tried to reach. */
+  thirdParties: z.array(z.string()).readonly().optional(),
   /** Present if a client failed an emulated failover, or misbehaved in a map. */
   advice: z.array(advice).readonly().optional(),
   /** Both are present in a case of a map. `rate` is in requests per second. */

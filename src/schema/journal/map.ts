@@ -39,6 +39,11 @@ export const discovery = z.object({
   /** `replicas` has the names by which faults target the containers. */
   services: z.array(z.object({ name: z.string(), replicas: z.array(z.string()).readonly() })).readonly(),
   edges: z.array(dependency.extend({ protocol: z.enum(['tcp', 'udp']), port: z.int() })).readonly(),
+  /** The hosts outside the stack that a service tried to reach. The callee `other-hosts` stands for `hostCount` of them. */
+  thirdParties: z
+    .array(dependency.extend({ hostCount: z.int().optional() }))
+    .readonly()
+    .optional(),
   requests: z.array(discoveredRequest).readonly(),
 })
 export type Discovery = z.infer<typeof discovery>
@@ -163,6 +168,15 @@ export function usesOf({ requests }: Discovery, ends: Ends) {
   return requests.flatMap(({ name, uses }) =>
     uses.filter((own) => isSameDependency(own, ends)).map((own) => ({ ...own, request: name })),
   )
+}
+
+export function isThirdParty({ thirdParties = [] }: Discovery, ends: Ends): boolean {
+  return thirdParties.some((own) => isSameDependency(own, ends))
+}
+
+/** Whether it is a third party that no request certainly uses, and that another run may therefore not find. */
+export function isIncidental(found: Discovery, ends: Ends): boolean {
+  return isThirdParty(found, ends) && usesOf(found, ends).every(({ isUncertain }) => isUncertain)
 }
 
 /** Traffic without replies, such as metrics over UDP, is also in the background. */

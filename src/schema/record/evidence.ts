@@ -69,6 +69,8 @@ export const evidence = z.object({
   /** Read under load, and before the drill restarts any service. */
   services: serviceEvidence.optional(),
   traffic: z.array(callerTraffic).readonly().optional(),
+  /** The hosts outside the stack that its services have tried to reach since the world started. */
+  thirdParties: texts.optional(),
   /** In chronological order. */
   connections: z.array(connectionCount).readonly().optional(),
   /** Observed at most once in a run, if a rule needed it. The later cases have a copy. */

@@ -91,6 +91,8 @@ export interface Service extends Target {
   readonly isApp?: boolean
   /** Set for a user's service, whose recovery a drill judges by its log and its traffic. Its name must be unique. */
   readonly isWatched?: boolean
+  /** Set for a user's service without internet access after its startup, so that the world can play its third parties. */
+  readonly isOffline?: boolean
   /** The kind of store or coordinator that it appears to be, such as `redis`. */
   readonly product?: string | undefined
   /** The first of the user's services with the same command, and the same build or image repository, if that is another. */

@@ -8,6 +8,10 @@ export const sharedNetwork = z.object({
   wanAddresses: z.array(z.ipv4()),
   /** Maps each of the two addresses between which a host can move to the other. */
   alternates: z.record(z.ipv4(), z.ipv4()).optional(),
+  /** The names of the stack's services in lower case, which are no third parties even if they do not resolve. */
+  stackNames: z.array(z.string()).readonly().optional(),
+  /** Those that the compose file states. */
+  searchDomains: z.array(z.string()).readonly().optional(),
   hosts: z.array(
     z.object({
       /** The name for CONNECT requests, such as `patroni1.us-east-1`. */

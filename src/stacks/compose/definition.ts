@@ -17,6 +17,7 @@ import { bindGrantedFiles, type Mounts, planMounts } from './bind-mounts.ts'
 import { resolveClocks } from './clocks.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { checkAllowed } from './external-hosts.ts'
+import { otherNames } from './compose-model.ts'
 import { readLibraries } from './libraries.ts'
 import { withLifecycle } from './lifecycle.ts'
 import { addMountedSecrets } from './mounted-secrets.ts'
@@ -43,6 +44,8 @@ export interface Definition {
   /** With variables replaced and absolute compose paths. */
   readonly settings: TopologySettings
   readonly outline: Outline
+  /** The names and aliases of all services, including the omitted ones. */
+  readonly stackNames: readonly string[]
   readonly mounts: Mounts
   readonly clients: Readonly<Record<Area, Omit<ClientSettings, 'secrets'>>>
   /** The variables from `.env` and the shell that the stack or the topology refers to. */
@@ -147,7 +150,8 @@ export async function loadDefinition(
   }
   const problems = steeringObstacles(topology)
   if (problems.length > 0) throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
-  return { topology, file, settings, outline, mounts, clients, external, secrets }
+  const stackNames = [...complete.services].flatMap(([name, service]) => [name, ...otherNames(service)])
+  return { topology, file, settings, outline, stackNames, mounts, clients, external, secrets }
 }
 
 /** Reads the topology's file again. @throws RunbookInvalid */

@@ -1,10 +1,12 @@
 // Finds the real servers that a service with internet access could reach with the credentials in its environment.
 import type { SourceFile } from '#stacks/plugin.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
+import { findSecrets, redactor } from '#util/secrets.ts'
 import { otherNames } from './compose-model.ts'
 import type { Outline } from './outline.ts'
 import { type Allowed, internetAccessOf } from './permissions.ts'
 import { commandLine } from './recognize.ts'
+import { findSourceSecrets } from './secrets.ts'
 import { reject } from './source-file.ts'
 import type { TopologySettings } from './topology-schema.ts'
 
@@ -16,6 +18,8 @@ const hostLists = [
 ]
 const hostVariable = /(HOST(NAME)?|SERVER|ADDR(ESS)?|ENDPOINT|BROKER|NODE|DOMAIN|RELAY|UR[LI])S?(_|$)/i
 const notRemote = /^((.+\.)?localhost|127\..*|0\.0\.0\.0|\[::1?\]|\d*(\.\d+){0,2})$/
+
+const maxNamedUses = 5
 
 export const dockerHostName = 'host.docker.internal'
 
@@ -60,6 +64,24 @@ export function checkAllowed(file: SourceFile, settings: TopologySettings, outli
     ['allow'],
     `with internet access, the drill could write to ${uses}. Change these variables, or confirm the hosts by adding this line: external-hosts: ${hosts}`,
   )
+}
+
+/** For `init`. Null if there is none. A host is named only if a compose file states it, and it contains no secret. */
+export function describeThirdParties(outline: Outline): string | null {
+  const redact = redactor([...findSourceSecrets(outline, {}), ...findSecrets(outline.project)])
+  const stated = JSON.stringify(outline.files.map(({ data }) => data))
+  const uses = [...outline.services.keys()].flatMap((service) =>
+    findExternalHosts(outline, service)
+      .filter(({ host }) => host.includes('.') && host !== dockerHostName)
+      .map(({ variable, host }) => {
+        const isPublic = redact(stated).includes(host) && redact(host) === host
+        return `${isPublic ? host : 'a host'} (${variable} of ${service})`
+      }),
+  )
+  if (uses.length === 0) return null
+  const rest = uses.length - maxNamedUses
+  const listed = uses.slice(0, maxNamedUses).join(', ') + (rest > 0 ? ` and ${rest} more` : '')
+  return `a drill cannot reach these outside hosts: ${listed}. If a service calls one, ./firedrill map tests what happens when it never answers.`
 }
 
 const accessTexts = {

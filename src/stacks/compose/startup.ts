@@ -62,6 +62,7 @@ export async function startStack(
     if (target.site === null) await context.up({ services: [composeKey(target)], start: false })
     await world.setInternetAccess(target, true)
   }
+  await world.wan.setOnline(await addressesWithStartupAccess(world))
   const timeout = AbortSignal.timeout(withinMs)
   try {
     // An app may exit if the relay refuses its first connection.
@@ -97,6 +98,14 @@ function internetUsers({ topology, outline }: Definition, access: 'startup' | 'a
     .filter(({ source }) => internetAccessOf(topology.allow, source) === access)
     .filter(({ source }) => (outline.services.get(source)?.network_mode ?? 'bridge') === 'bridge')
     .map(({ site, service }) => ({ site, service: site === null ? service : podOf(service) }))
+}
+
+async function addressesWithStartupAccess({ topology, wan }: ComposeWorld): Promise<readonly string[]> {
+  const names = topology.instances
+    .filter(({ source }) => internetAccessOf(topology.allow, source) === 'startup')
+    .map(targetName)
+  const { hosts } = await wan.readSharedNetwork()
+  return hosts.flatMap(({ name, addresses }) => (names.includes(name) ? addresses : []))
 }
 
 /** Finds the services that may still need the internet. Sends no request, which an app could forward to a real server. */
@@ -187,9 +196,7 @@ export async function finishSetup(
   const online = internetUsers({ ...definition, topology: world.topology }, 'startup')
   if (online.length > 0 && (await isStarting(world))) await waitUntilResolved(world, definition, options, findStarting)
   // Also in an existing world, whose startup may have been interrupted.
-  for (const target of online) {
-    await world.setInternetAccess(target, false)
-    if (target.site !== null) await world.exec(target, ['firedrill-pod', 'offline'])
-  }
+  if (online.length > 0) await world.wan.setOnline([])
+  for (const target of online) await world.setInternetAccess(target, false)
   return result
 }

@@ -10,7 +10,7 @@ import type { Topology } from '#schema/topology/topology.ts'
 import type { WorkloadName } from '#schema/load/workload.ts'
 import type { Service } from '#schema/topology/service.ts'
 import { steeringContainers } from '#schema/steering/modes.ts'
-import type { Allowed } from './permissions.ts'
+import { type Allowed, internetAccessOf } from './permissions.ts'
 
 /** One container of the user's compose file. */
 export interface Instance extends Pick<
@@ -169,6 +169,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     product: instance.product,
     copyOf: instance.copyOf,
     isWatched: true,
+    isOffline: internetAccessOf(topology.allow, instance.source) !== 'always',
     isDormant: instance.isDormant,
     restartPolicy: instance.restartPolicy,
     isAppOrProxy: instance.isAppOrProxy === true && !isStore(topology, instance),

@@ -49,6 +49,7 @@ networks: { default: { external: true, name: production } }`,
   })
   // db1, db2, their alternates (.246, .245) and their regions' clients, but not the local client (.247).
   assert.deepEqual(pod['environment'], {
+    FIREDRILL_GATEWAYS: '10.9.0.254=10.9.0.252',
     FIREDRILL_ROUTES: [251, 246, 250, 245, 249, 248].map((host) => `10.9.0.${host}=10.9.0.252`).join(' '),
   })
   assert.doesNotMatch(JSON.stringify(networks), /production|external/)
@@ -128,11 +129,12 @@ test('no network namespace has a DNS server outside the world', async (context) 
 })
 
 test('only a service with internet access keeps its DNS servers, and its networks stay internal', async (context) => {
-  const { services, networks } = await derive(context, '    dns: 8.8.8.8', `${threeRegions}allow: { db3: [internet] }`)
+  const allow = 'allow: { db3: [internet], db2: [internet-always], db1: [internet] }'
+  const { services, networks } = await derive(context, '    dns: 8.8.8.8', threeRegions + allow)
   assert.equal(networks['stack-default']?.['internal'], true)
   assert.deepEqual(
-    [services['pod-db3-south']?.['dns'], services['pod-db1-east']?.['dns']],
-    ['8.8.8.8', ['198.18.0.253']],
+    ['db3-south', 'db2-west', 'db1-east'].map((name) => services[`pod-${name}`]!['dns']),
+    [['8.8.8.8', '198.18.0.253'], undefined, ['198.18.0.253']],
   )
 })
 

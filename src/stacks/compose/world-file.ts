@@ -67,6 +67,14 @@ function filterKeys(entry: object, keep: (key: string) => boolean): ComposeEntry
   return Object.fromEntries(Object.entries(entry).filter(([key]) => keep(key)))
 }
 
+/** Without a search list, a resolver uses the domain of the host name. */
+function searchDomainsOf(settings: ComposeService): readonly string[] {
+  const domainOfHost = /\.(.+)/.exec(settings.hostname ?? '')?.[1]
+  return [settings['dns_search'], settings['domainname'], domainOfHost]
+    .flat()
+    .filter((domain) => typeof domain === 'string')
+}
+
 /** A network namespace, and the service that it belongs to. */
 interface Host {
   readonly owner: Service
@@ -207,18 +215,21 @@ class WorldFile {
     return this.#hosts.find(({ owner }) => owner.hostname === hostname)
   }
 
-  #usesInternet({ service }: Service): boolean {
+  #internetAccessOf({ service }: Service): ReturnType<typeof internetAccessOf> {
     const { instances, allow } = this.#input.definition.topology
-    return instances.some((own) => own.service === service && internetAccessOf(allow, own.source) !== 'never')
+    return internetAccessOf(allow, instances.find((own) => own.service === service)?.source ?? '')
   }
 
-  /** Keeps only DNS servers that run in the stack, and adds the WAN (src/containers/wan/dns-sink.ts). Docker uses three. */
-  #internalNameServers({ settings, interfaces }: Host): readonly string[] {
+  /**
+   * Adds the WAN, because Docker before 26 would otherwise forward queries through the host (CVE-2024-29018). Without
+   * internet access, only the servers in the stack remain. Docker uses three.
+   */
+  #nameServers({ owner, settings, interfaces }: Host): readonly string[] {
     const internal = ['127.0.0.1', ...this.#hosts.flatMap((host) => host.interfaces.map(({ address }) => address))]
-    const kept = [settings['dns']]
+    const kept = [settings['dns'] ?? []]
       .flat()
       .map(String)
-      .filter((address) => internal.includes(address))
+      .filter((address) => internal.includes(address) || this.#internetAccessOf(owner) === 'startup')
     return [...kept.slice(0, 2), interfaces[0]!.network.wan]
   }
 
@@ -230,13 +241,16 @@ class WorldFile {
     ])
     return {
       ...filterKeys(settings, (key) => networkKeys.includes(key)),
-      ...(this.#usesInternet(host.owner) ? {} : { dns: this.#internalNameServers(host) }),
+      ...(this.#internetAccessOf(host.owner) === 'always' ? {} : { dns: this.#nameServers(host) }),
       networks: Object.fromEntries(networks),
     }
   }
 
   #wan(): ComposeEntry {
+    const aliases = this.#hosts.flatMap(({ interfaces }) => interfaces.flatMap((own) => own.aliases))
     const table: SharedNetwork = {
+      stackNames: [...new Set([...this.#input.definition.stackNames, ...aliases].map((name) => name.toLowerCase()))],
+      searchDomains: this.#hosts.flatMap(({ settings }) => searchDomainsOf(settings)),
       wanAddresses: this.#networks.map(({ wan }) => wan),
       alternates: this.#alternates,
       hosts: this.#services.flatMap((service) => {
@@ -259,7 +273,7 @@ class WorldFile {
     }
     this.#volumes['copies'] = { name: this.#copiesVolume, labels: { failover_role: 'service' } }
     return {
-      environment: { FIREDRILL_SHARED_NETWORK: JSON.stringify(table) },
+      environment: { FIREDRILL_SHARED_NETWORK: escapeDollars(JSON.stringify(table)) },
       networks: Object.fromEntries(this.#networks.map(({ name, wan }) => [stackKey(name), { ipv4_address: wan }])),
       volumes: [`copies:${copiesFolder}`],
     }
@@ -285,6 +299,9 @@ class WorldFile {
         ? [`${this.#volume(`tools-${owner.site}`, owner)}:${toolsFolder}`]
         : this.#clockMounts(owner),
     }
+    const gateways = interfaces.map(({ network }) => `${network.gateway}=${network.wan}`)
+    if (!['client', 'steering'].includes(owner.role))
+      Object.assign(entry.environment, { FIREDRILL_GATEWAYS: gateways.join(' ') })
     const { dependencies } = this.#input.definition.topology
     const reachable = this.#storeInterfaces.filter(({ network }) => interfaces.some((own) => own.network === network))
     const store = dependencies?.find(({ networkOwner }) => networkOwner === owner.hostname)
@@ -383,7 +400,7 @@ class WorldFile {
       image: image.reference,
       // Compose passes the proxies in ~/.docker/config.json to containers.
       environment: {
-        ...(this.#usesInternet(service) ? {} : { NO_PROXY: '*', no_proxy: '*' }),
+        ...(this.#internetAccessOf(service) === 'never' && { NO_PROXY: '*', no_proxy: '*' }),
         ...settings.environment,
         ...(this.#hasClock(service) && { LD_PRELOAD: `${preload ?? ''} ${clockLibrary}`.trim() }),
       },

@@ -9,7 +9,7 @@ import { siteLabel } from '#schema/world/labels.ts'
 import { hostOfTarget, listServices } from '../registry.ts'
 import { prefixesLabel, serviceLabels } from '../docker/testbed.ts'
 import { swarmLabel } from '../docker/world-containers.ts'
-import { redactVariable } from '../redact.ts'
+import { redactVariable } from '#util/stored-secrets.ts'
 import type { Overlay } from './overlay.ts'
 
 type Table<Value> = Readonly<Record<string, Value>>

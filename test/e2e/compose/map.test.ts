@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { copyMappedApp, describeRows, expectExit } from '#test/rigs/mapped-app.ts'
 import { runAndInterrupt } from '#test/rigs/run-and-interrupt.ts'
 
-void test('a map is interrupted, resumed and saved, and then fails a worse app', async (context) => {
+void test('a map is interrupted, resumed and saved, and then fails a worse app that calls a third party', async (context) => {
   const { stack, map, out, inApp, readLatest } = copyMappedApp(context)
   await expectExit(0, 'up', ...stack)
 
@@ -26,7 +26,8 @@ void test('a map is interrupted, resumed and saved, and then fails a worse app',
   ])
   await expectExit(0, 'report', '--out', out, '--recompute')
 
-  await inApp('touch /tmp/fails')
-  await expectExit(1, ...map, '--case', 'reset')
-  assert.deepEqual(describeRows(readLatest()), ['reset: fail, ok fails'])
+  await inApp('touch /tmp/fails /tmp/calls-out')
+  const output = await expectExit(1, ...map, '--case', 'reset,app-api-rates-example-silent')
+  assert.deepEqual(describeRows(readLatest()), ['reset: fail, ok fails', 'silent: unknown, ok hangs'])
+  assert.match(output, /app -> api.rates.example is a new dependency.*api.rates.example is silent, product hangs/)
 })

@@ -3,12 +3,14 @@ import { createSocket } from 'node:dgram'
 import { createServer, type Socket } from 'node:net'
 import { once } from 'node:events'
 
-/** Returns the encoded response, null for a malformed message, or `silence` to ignore a valid query. */
+/** The encoded response, null for a malformed message, or `silence` to ignore a valid query. */
+type DnsResponse = Buffer | 'silence' | null
+
 export type DnsMessageHandler = (
   message: Buffer,
   transport: 'udp' | 'tcp',
   clientAddress: string,
-) => Buffer | 'silence' | null
+) => DnsResponse | Promise<DnsResponse>
 
 const tcpIdleMs = 5000
 const maxTcpConnections = 100
@@ -34,9 +36,10 @@ export async function listenDns(
   udp.on('message', (message, from) => {
     // A forged source port of 0 would make `send` throw.
     if (from.port === 0) return
-    const reply = answer(message, 'udp', from.address)
-    // Ignore send errors. They are equivalent to packet loss, and the client retries.
-    if (reply !== null && reply !== 'silence') udp.send(reply, from.port, from.address, () => {})
+    // Ignore errors. They are equivalent to packet loss, and the client retries.
+    Promise.try(answer, message, 'udp', from.address)
+      .then((reply) => Buffer.isBuffer(reply) && udp.send(reply, from.port, from.address, () => {}))
+      .catch(() => {})
   })
   udp.bind(bound, address)
   await once(udp, 'listening')
@@ -61,17 +64,20 @@ function serveTcp(socket: Socket, answer: DnsMessageHandler): void {
     while (pending.length >= 2) {
       const length = pending.readUInt16BE(0)
       if (pending.length < 2 + length) return
-      const reply = answer(pending.subarray(2, 2 + length), 'tcp', socket.remoteAddress ?? '')
+      Promise.try(answer, pending.subarray(2, 2 + length), 'tcp', socket.remoteAddress ?? '').then(
+        (reply) => sendOverTcp(socket, reply),
+        () => socket.destroy(),
+      )
       pending = pending.subarray(2 + length)
-      if (reply === null) {
-        socket.destroy()
-        return
-      }
-      // Leave the connection open until the idle timeout, like a hung server.
-      if (reply === 'silence') continue
-      const prefix = Buffer.alloc(2)
-      prefix.writeUInt16BE(reply.length)
-      socket.write(Buffer.concat([prefix, reply]))
     }
   })
+}
+
+function sendOverTcp(socket: Socket, reply: DnsResponse): void {
+  if (reply === null) socket.destroy()
+  // Silence leaves the connection open until the idle timeout, like a hung server.
+  if (!Buffer.isBuffer(reply)) return
+  const prefix = Buffer.alloc(2)
+  prefix.writeUInt16BE(reply.length)
+  socket.write(Buffer.concat([prefix, reply]))
 }

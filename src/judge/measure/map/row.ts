@@ -6,6 +6,7 @@ import {
   isFailure,
   isMostlySlow,
   isOfWorker,
+  isThirdParty,
   isWorse,
   neededToStart,
   type SavedMap,
@@ -44,6 +45,7 @@ export interface MeasuredRow {
 interface Scene extends Pick<MeasuredRow, 'fault' | 'columns' | 'span'> {
   readonly mapCase: MapCase
   readonly uses: ReturnType<typeof usesOf>
+  readonly isOfThirdParty: boolean
   readonly timeoutMs: number
   readonly drill: DrillMetrics
   readonly recovery: AppRecovery | undefined
@@ -62,7 +64,7 @@ export function couldNotStart(fault: FaultRecord | undefined): boolean {
 }
 
 /** The finding for all cells of a case that shows nothing about them. */
-function findObstacle({ fault, span, mapCase, uses, drill }: Scene): Finding | undefined {
+function findObstacle({ fault, span, mapCase, uses, isOfThirdParty, drill }: Scene): Finding | undefined {
   const { record, missing } = drill.context
   if (fault === undefined || isUnproven(fault) || span.toMs === Infinity || record.interruption !== null)
     return unknown('the case did not run to its end')
@@ -74,6 +76,9 @@ function findObstacle({ fault, span, mapCase, uses, drill }: Scene): Finding | u
   if (mapCase.fault === 'crash') return undefined
   if (fault.matchedPackets === undefined) return unknown('the traffic that the fault met could not be counted')
   if (fault.matchedPackets > 0) return undefined
+  // A caller may look a host up only to send it datagrams, or may refuse its address.
+  if (isOfThirdParty)
+    return { behavior: 'untested', reason: `${mapCase.caller} did not connect to it during the fault` }
   const isUsed = uses.some(({ isUncertain }) => !isUncertain)
   return { behavior: isUsed ? 'unknown' : 'untested', reason: 'the fault met no traffic' }
 }
@@ -156,7 +161,9 @@ function requestCell(column: Column, scene: Scene): MapCell {
   const series = requestSeries(scene.drill.context, column.name)
   const recovery = recoveryOf(series, scene, scene.recovery?.isLate === true)
   const flags = [...recovery.flags]
-  if (isFailure(behavior) && scene.mapCase.caller !== null && !isUser(column, scene)) flags.push('collateral')
+  // A cache of failed lookups hides which requests call a third party.
+  const areUsersKnown = scene.mapCase.caller !== null && !(scene.isOfThirdParty && scene.uses.length === 0)
+  if (isFailure(behavior) && areUsersKnown && !isUser(column, scene)) flags.push('collateral')
   if (status !== null && status < 500 && !honestClientErrors.has(status)) flags.push('misleading-status')
   const latencyMs = finding.range
     ? typicalLatencyOf(isFailure(behavior) && !isMostlySlow(finding) ? failures : column.during)
@@ -214,7 +221,8 @@ export function measureRow(drill: DrillMetrics, recovery: AppRecovery | undefine
   const span = faultSpanOf(record.originNs, fault)
   const columns = columnsOf(context, map.discovery.requests, fault)
   const uses = usesOf(map.discovery, mapCase)
-  const scene = { mapCase, uses, drill, fault, span, columns, recovery, timeoutMs: load.timeout }
+  const isOfThirdParty = isThirdParty(map.discovery, mapCase)
+  const scene = { mapCase, uses, isOfThirdParty, drill, fault, span, columns, recovery, timeoutMs: load.timeout }
 
   const cells = columns.map((column) => requestCell(column, scene))
   const jobs = effects && judgeJobs(effects, scene)

@@ -1,6 +1,6 @@
 // The picture of a map: its services, and each dependency with the need that was measured.
 import type { ComponentChild } from 'preact'
-import { type Dependency, isSameDependency, type ResilienceMap } from '#schema/journal/map.ts'
+import { type Dependency, isSameDependency, isThirdParty, type ResilienceMap } from '#schema/journal/map.ts'
 import { type GraphEdge, type GraphNode, serviceGraphView, type Tone, toneView } from './service-graph.tsx'
 
 type Need = ResilienceMap['dependencies'][number]['need']
@@ -27,6 +27,7 @@ const clients: GraphNode = { id: '(clients)', label: 'clients', isExternal: true
 export const dependencyAnchor = ({ caller, callee }: Dependency): string => `dependency/${caller}/${callee}`
 
 export function describePorts({ discovery }: ResilienceMap, dependency: Dependency): string {
+  if (isThirdParty(discovery, dependency)) return 'third party'
   const edges = discovery.edges.filter((edge) => isSameDependency(edge, dependency))
   return edges.map(({ port, protocol }) => `${port}/${protocol}`).join(', ')
 }
@@ -35,6 +36,8 @@ function nodesOf({ discovery }: ResilienceMap, edges: readonly GraphEdge[]): Gra
   const names = new Set([...edges.flatMap(({ from, to }) => [from, to]), ...discovery.services.map(({ name }) => name)])
   return [...names].map((id) => {
     if (id === clients.id) return clients
+    if (discovery.thirdParties?.some(({ callee }) => callee === id))
+      return { id, label: id, caption: 'third party', isExternal: true }
     const count = discovery.services.find(({ name }) => name === id)?.replicas.length ?? 1
     return { id, label: count > 1 ? `${id} ×${count}` : id }
   })

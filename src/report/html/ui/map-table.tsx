@@ -2,6 +2,7 @@
 import type { ComponentChild } from 'preact'
 import {
   isSameDependency,
+  isThirdParty,
   type MapCell,
   type MapFault,
   type MapRow,
@@ -67,7 +68,7 @@ function describeDependency(map: ResilienceMap, dependency: ResilienceMap['depen
   const [most] = usesOf(map.discovery, dependency)
     .filter(({ isBackground, isUncertain }) => !isBackground && !isUncertain)
     .sort((left, right) => right.roundTrips - left.roundTrips)
-  if (most === undefined) return basics
+  if (most === undefined || isThirdParty(map.discovery, dependency)) return basics
   const { latencyMs } = map.discovery.requests.find(({ name }) => name === most.request)!
   const count = formatCount(Math.round(most.roundTrips), 'round trip')
   return `${basics} · ${most.request} makes ${count}: an estimated ${formatRemoteLatency(latencyMs, most)} across regions`

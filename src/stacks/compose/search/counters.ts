@@ -1,5 +1,6 @@
 // Reads the totals of src/containers/pod/firedrill-traffic on demand.
 import type { TrafficCounter } from '#schema/record/traffic.ts'
+import { isThirdPartyAddress } from '#schema/world/third-parties.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import type { ComposeWorld } from '../health.ts'
 import { type ComposeTopology, type Instance, podOf } from '../topology.ts'
@@ -12,7 +13,7 @@ interface Destination {
 type Totals = Destination & Record<TrafficCounter, number>
 
 /** The traffic of one replica to one port of another since its pod started. Both ends are named as in `nodeOf`. */
-export type EdgeTotals = Readonly<Totals & { caller: string; callee: string }>
+export type EdgeTotals = Readonly<Totals & { caller: string; callee: string; isThirdParty?: true }>
 
 /** @param callers by default, all services */
 export type ReadCounters = (
@@ -20,6 +21,8 @@ export type ReadCounters = (
 ) => Promise<Readonly<{ atMs: number; edges: readonly EdgeTotals[] }>>
 
 const tcpProtocol = '6'
+/** Of a set: the address, the protocol, the port and the total. */
+const element = /([\d.]+) \. (\d+) \. (\d+) counter packets (\d+)/g
 /** Linux's default. */
 const firstEphemeralPort = 32_768
 
@@ -38,9 +41,7 @@ export function listNetworkOwners({ instances }: ComposeTopology): readonly Inst
 export function parseTotals(table: string): readonly Totals[] {
   const byDestination = new Map<string, Totals>()
   for (const [, counter, elements = ''] of table.matchAll(/set (connections|messages|replies) \{([^}]*)/g))
-    for (const [, address = '', number, port, total] of elements.matchAll(
-      /([\d.]+) \. (\d+) \. (\d+) counter packets (\d+)/g,
-    )) {
+    for (const [, address = '', number, port, total] of elements.matchAll(element)) {
       const id = [address, number, port].join()
       const protocol = number === tcpProtocol ? 'tcp' : 'udp'
       const totals = byDestination.get(id) ?? {
@@ -64,29 +65,51 @@ function isCall({ messages, connections, port }: Totals): boolean {
 
 const podTarget = ({ site, networkOwner }: Instance) => ({ site, service: podOf(networkOwner) })
 
-async function readTotals(world: ComposeWorld, instance: Instance): Promise<readonly Totals[]> {
+async function readTable(world: ComposeWorld, instance: Instance): Promise<string> {
   const { exitCode, stdout } = await world.exec(podTarget(instance), ['nft', '--numeric', 'list table ip traffic'])
-  if (exitCode === 0) return parseTotals(stdout)
+  if (exitCode === 0) return stdout
   throw new EnvironmentError(
     `this Docker's kernel cannot count the traffic of ${instance.service}. A map needs another kernel; for a drill, state "workload" yourself.`,
   )
 }
 
-/** Omits the traffic between the replicas of one service, and to any host that is not a service of the stack. */
+/** A failed lookup or a blocked connection counts as one call with a reply. */
+function thirdPartyEdge(caller: string, host: string, count: number): EdgeTotals {
+  const totals = { address: host, protocol: 'tcp', port: 0, connections: 0, messages: count, replies: count } as const
+  return { ...totals, caller, callee: host, isThirdParty: true }
+}
+
+function parseBlocked(table: string): readonly { readonly address: string; readonly count: number }[] {
+  const elements = /set blocked \{([^}]*)/.exec(table)?.[1] ?? ''
+  return Array.from(elements.matchAll(element), (match) => ({ address: match[1]!, count: Number(match[4]) }))
+}
+
+/** Omits the traffic between the replicas of one service, and to firedrill's own containers. */
 export async function counterReaderOf(world: ComposeWorld): Promise<ReadCounters> {
   const owners = listNetworkOwners(world.topology)
   const names = new Map<string, string>()
   for (const owner of owners)
     for (const address of await world.addressesOf(owner.site === null ? owner : podTarget(owner)))
       names.set(address, owner.source)
-  const edgesOf = async (instance: Instance): Promise<readonly EdgeTotals[]> =>
-    (await readTotals(world, instance)).flatMap((totals) => {
+  async function edgesOf(instance: Instance): Promise<readonly EdgeTotals[]> {
+    const { source: caller } = instance
+    const table = await readTable(world, instance)
+    const internal = parseTotals(table).flatMap((totals) => {
       const callee = names.get(totals.address)
-      return callee === undefined || callee === instance.source ? [] : { ...totals, caller: instance.source, callee }
+      return callee === undefined || callee === caller ? [] : { ...totals, caller, callee }
     })
+    const blocked = parseBlocked(table).filter(({ address }) => isThirdPartyAddress(address, names))
+    return [...internal, ...blocked.map(({ address, count }) => thirdPartyEdge(caller, address, count))]
+  }
+  async function readLookups(selected: readonly Instance[]): Promise<readonly EdgeTotals[]> {
+    return (await world.wan.readThirdPartyLookups()).flatMap(({ address, host, count }) => {
+      const caller = selected.find(({ source }) => source === names.get(address))?.source
+      return caller === undefined ? [] : thirdPartyEdge(caller, host, count)
+    })
+  }
   return async (callers) => {
     const selected = owners.filter(({ site, source }) => site !== null && callers?.has(source) !== false)
-    const edges = (await Promise.all(selected.map(edgesOf))).flat()
+    const edges = (await Promise.all([...selected.map(edgesOf), readLookups(selected)])).flat()
     return { atMs: performance.now(), edges }
   }
 }
@@ -99,7 +122,7 @@ export async function withoutNewEdges<Result>(
 ): Promise<Result> {
   const readElements = async (): Promise<ReadonlySet<string>> => {
     // The service may have no pod, or a kernel that cannot count.
-    const totals = await readTotals(world, instance).catch(() => [])
+    const totals = await readTable(world, instance).then(parseTotals, () => [])
     return new Set(totals.map(({ address, protocol, port }) => `${address} . ${protocol} . ${port}`))
   }
   const before = await readElements()

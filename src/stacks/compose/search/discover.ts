@@ -1,4 +1,4 @@
-// Finds the dependencies between a stack's services, and those that each request of its workload uses.
+// Finds the dependencies of a stack's services, and those that each request of its workload uses.
 import type { ReadyOptions } from '#stacks/plugin.ts'
 import { requestsOf, type WrittenKey } from '#schema/load/driver.ts'
 import { type HttpTemplate, splitUrl } from '#schema/load/http-template.ts'
@@ -13,6 +13,7 @@ import type { ComposeWorld } from '../health.ts'
 import { findInstances } from '../placement.ts'
 import { counterReaderOf, type EdgeTotals, listNetworkOwners, nodeOf } from './counters.ts'
 import { median, TrafficMeter } from './request-traffic.ts'
+import { limitThirdParties } from './third-parties.ts'
 
 type DiscoveredRequest = Discovery['requests'][number]
 
@@ -111,7 +112,10 @@ export async function discover(
     .toSorted(([, left], [, right]) => Number(isReading(right)) - Number(isReading(left)))
   for (const [name, steps] of ordered) measured.set(name, await measure(name, steps))
   const requests = sequences.map(([name]) => measured.get(name)!)
-  return { services: listServices(world), edges: listEdges((await read()).edges), requests }
+  const { outside = [], inside = [] } = Object.groupBy((await read()).edges, ({ isThirdParty }) =>
+    isThirdParty ? 'outside' : 'inside',
+  )
+  return { services: listServices(world), edges: listEdges(inside), ...limitThirdParties(outside, requests) }
 }
 
 const isReading = (steps: readonly HttpTemplate[]): boolean => steps.every(({ method }) => method === 'GET')

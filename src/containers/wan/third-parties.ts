@@ -1,0 +1,204 @@
+// The WAN is the upstream DNS server of the world's containers. It records the third parties that they look up, fails
+// those lookups, and plays a third party that never answers (contributing/fault-injection.md#third-parties).
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
+import * as dnsPacket from 'dns-packet'
+import type { FastifyInstance } from 'fastify'
+import { z } from 'zod'
+import {
+  hangingPrefix,
+  type HangReply,
+  type HangRequest,
+  hangRequest,
+  probeNameOf,
+  type ThirdPartyLookup,
+} from '#schema/world/third-parties.ts'
+import { expectShape } from '#util/malformed.ts'
+import type { DnsMessageHandler } from '../steering/dns/listener.ts'
+import { byId } from './ledger.ts'
+
+export interface ThirdPartySettings {
+  /** The names of the stack's services, including those that do not run. */
+  readonly stackNames: readonly string[]
+  readonly searchDomains: readonly string[]
+  /** Returns a function that hides the secrets in a name. */
+  readonly readMask: () => (name: string) => string
+  /** Answers a service that has internet access. */
+  readonly forward: (query: Buffer, transport: 'udp' | 'tcp') => Promise<Buffer | null>
+}
+
+interface Lookups {
+  count: number
+  lastMs: number
+}
+
+interface Hang extends HangReply {
+  readonly callers: readonly string[]
+  readonly covers: (name: string) => boolean
+  readonly server: Server
+  readonly sockets: Set<Socket>
+}
+
+const responseCodes = { noError: 0, serverFailure: 2, nameError: 3 }
+/** For each address, because a crawler never runs out of names. */
+const maxNames = 1000
+/** Detects the connections that their clients have closed. */
+const keepAliveMs = 30_000
+/** Without a dot, a name is that of a service. */
+const hostName = /^([a-z\d_-]+\.)+[a-z][a-z\d-]*$/
+const localName = /\.(localhost|localdomain|arpa|firedrill\.test)$/
+
+function decodeQuery(message: Buffer): dnsPacket.Packet | null {
+  try {
+    const query = dnsPacket.decode(message)
+    return query.type === 'query' && query.questions?.length === 1 ? query : null
+  } catch {
+    return null
+  }
+}
+
+/** It has no SOA record, so that no cache may keep a failure (RFC 2308). */
+function respond({ id, flags = 0, questions }: dnsPacket.Packet, code: number, answers: dnsPacket.Answer[] = []) {
+  const own = dnsPacket.AUTHORITATIVE_ANSWER | dnsPacket.RECURSION_AVAILABLE | code
+  return dnsPacket.encode({
+    type: 'response',
+    id,
+    flags: (flags & dnsPacket.RECURSION_DESIRED) | own,
+    questions,
+    answers,
+  })
+}
+
+export class ThirdParties {
+  readonly #settings: ThirdPartySettings
+  /** By address and name. */
+  readonly #lookups = new Map<string, Map<string, Lookups>>()
+  readonly #hangs = new Map<string, Hang>()
+  readonly #healed: Hang[] = []
+  #hangCount = 0
+  /** The addresses that have internet access. */
+  online: readonly string[] = []
+
+  constructor(settings: ThirdPartySettings) {
+    this.#settings = settings
+  }
+
+  readonly answer: DnsMessageHandler = (message, transport, client) => {
+    const query = decodeQuery(message)
+    if (query === null) return null
+    if (this.online.includes(client)) return this.#settings.forward(message, transport)
+    const question = query.questions![0]!
+    const name = question.name.toLowerCase()
+    const isThirdParty = this.#isThirdParty(client, name)
+    const hang = this.#hangs
+      .values()
+      .find((own) => own.callers.includes(client) && (name === probeNameOf(own) || (isThirdParty && own.covers(name))))
+    if (hang !== undefined) {
+      const record = { type: 'A', name: question.name, ttl: 0, data: hang.address } as const
+      return respond(query, responseCodes.noError, question.type === 'A' ? [record] : [])
+    }
+    if (question.type === 'A') this.#record(client, name)
+    // A service that is down may return. For any other name, musl would wait 5 s for a better answer than SERVFAIL.
+    const isUnknown = this.#isOutside(this.#withoutSearchDomain(client, name))
+    return respond(query, isUnknown ? responseCodes.nameError : responseCodes.serverFailure)
+  }
+
+  #record(client: string, name: string): void {
+    const names = this.#lookups.get(client) ?? new Map<string, Lookups>()
+    this.#lookups.set(client, names)
+    const count = names.get(name)?.count ?? 0
+    if (count > 0 || names.size < maxNames) names.set(name, { count: count + 1, lastMs: performance.now() })
+  }
+
+  #isOutside(name: string): boolean {
+    return hostName.test(name) && !localName.test(name) && !this.#settings.stackNames.includes(name)
+  }
+
+  /** A resolver also tries a failed name with each search domain. A real host may be in such a domain too. */
+  #withoutSearchDomain(client: string, name: string): string {
+    const { searchDomains, stackNames } = this.#settings
+    const stems = searchDomains.flatMap((domain) =>
+      name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : [],
+    )
+    return stems.find((stem) => stackNames.includes(stem) || this.#lookups.get(client)?.has(stem)) ?? name
+  }
+
+  #isThirdParty(client: string, name: string): boolean {
+    return this.#isOutside(name) && this.#withoutSearchDomain(client, name) === name
+  }
+
+  #lookupsOf(client: string): readonly (readonly [string, Lookups])[] {
+    return [...(this.#lookups.get(client) ?? [])].filter(([name]) => this.#isThirdParty(client, name))
+  }
+
+  /** Several entries may have the same host, if their names differ only in a secret. */
+  list(): readonly ThirdPartyLookup[] {
+    const mask = this.#settings.readMask()
+    return [...this.#lookups.keys()].flatMap((address) =>
+      this.#lookupsOf(address).map(([name, { count }]) => ({ address, host: mask(name), count })),
+    )
+  }
+
+  /** The server accepts every connection and reads from it, but neither answers nor closes. */
+  async hang(id: string, { callers, host, except }: HangRequest): Promise<HangReply> {
+    const mask = this.#settings.readMask()
+    const covers = (name: string): boolean =>
+      host === undefined ? !except.includes(mask(name)) : [name, mask(name)].includes(host)
+    const sockets = new Set<Socket>()
+    const options = { allowHalfOpen: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs }
+    const server = createServer(options, (socket) => {
+      sockets.add(socket)
+      socket.on('error', () => {})
+      socket.on('close', () => sockets.delete(socket))
+      socket.resume()
+    })
+    await once(server.listen(0, '0.0.0.0'), 'listening')
+    const timesMs = callers
+      .flatMap((caller) => this.#lookupsOf(caller))
+      .flatMap(([name, { lastMs }]) => (covers(name) ? lastMs : []))
+    // A client may have cached the address of an earlier hang.
+    this.#hangCount += 1
+    const reply = {
+      address: `${hangingPrefix}${1 + (this.#hangCount % 254)}`,
+      port: (server.address() as AddressInfo).port,
+      sinceLookupMs: timesMs.length === 0 ? null : performance.now() - Math.max(...timesMs),
+    }
+    this.heal(id)
+    this.#hangs.set(id, { ...reply, callers, covers, server, sockets })
+    return reply
+  }
+
+  /** Leaves the open connections hanging. */
+  heal(id: string): void {
+    const hang = this.#hangs.get(id)
+    if (hang === undefined) return
+    this.#hangs.delete(id)
+    hang.server.close()
+    this.#healed.push(hang)
+  }
+
+  /** Resets the connections of all healed hangs. */
+  closeConnections(): void {
+    for (const { sockets } of this.#healed.splice(0)) for (const socket of sockets) socket.resetAndDestroy()
+  }
+
+  addRoutes(server: FastifyInstance): void {
+    server.get('/third-parties', () => ({ lookups: this.list() }))
+    server.put('/third-parties/online', ({ body }) => {
+      this.online = expectShape(z.object({ addresses: z.array(z.ipv4()) }), body).addresses
+      return {}
+    })
+    server.get('/third-parties/hangs', () => ({ ids: [...this.#hangs.keys()] }))
+    server.put('/third-parties/hangs/:id', ({ params, body }) =>
+      this.hang(expectShape(byId, params).id, expectShape(hangRequest, body)),
+    )
+    server.delete('/third-parties/hangs/:id', ({ params }) => {
+      this.heal(expectShape(byId, params).id)
+      return {}
+    })
+    server.delete('/third-parties/connections', () => {
+      this.closeConnections()
+      return {}
+    })
+  }
+}

@@ -1,0 +1,45 @@
+// Third parties are the hosts outside a stack that its services try to reach (contributing/fault-injection.md#third-parties).
+import { z } from 'zod'
+
+/** A host that hangs gets an address from TEST-NET-3, which the internet does not route, and which most SSRF filters accept. */
+export const hangingPrefix = '203.0.113.'
+
+/** @param services by address. One on another network is unreachable too */
+export function isThirdPartyAddress(address: string, services: ReadonlyMap<string, unknown>): boolean {
+  return !services.has(address) && !address.startsWith(hangingPrefix)
+}
+
+/** Stands for all third parties of a service that a map does not name. A real one has a dot in its name. */
+export const otherHosts = 'other-hosts'
+
+/** A DNS name or an IPv4 address. `***` replaces a part that is secret. */
+export const thirdPartyHost = z
+  .string()
+  .max(253)
+  .regex(/^[a-z\d*_.-]+$/, 'expected a host name in lower case or an IPv4 address, such as api.example.com')
+
+/** The reply to GET /third-parties of the WAN: the names that each address has looked up since the world started. */
+export const thirdPartyLookups = z.object({
+  lookups: z.array(z.object({ address: z.string(), host: thirdPartyHost, count: z.int() })).readonly(),
+})
+export type ThirdPartyLookup = z.infer<typeof thirdPartyLookups>['lookups'][number]
+
+/** The body of PUT /third-parties/hangs/ID. Without `host`, it applies to all but those in `except`. */
+export const hangRequest = z.object({
+  callers: z.array(z.ipv4()).readonly(),
+  host: thirdPartyHost.optional(),
+  except: z.array(thirdPartyHost).readonly().default([]),
+})
+export type HangRequest = z.infer<typeof hangRequest>
+
+export const hangReply = z.object({
+  /** The answer to the lookups. The callers' pods must send its connections to `port` of the WAN. */
+  address: z.ipv4(),
+  port: z.int(),
+  /** The time since a caller's last failed lookup of such a host; null if there was none. */
+  sinceLookupMs: z.number().nullable(),
+})
+export type HangReply = z.infer<typeof hangReply>
+
+/** Resolves like the hosts of this hang, whose own names may be secret. */
+export const probeNameOf = ({ port }: Pick<HangReply, 'port'>): string => `${port}.firedrill.test`

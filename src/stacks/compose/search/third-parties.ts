@@ -1,0 +1,44 @@
+// Limits the third parties of a map, because a feed reader or a crawler may call any number of them. Pure.
+import { type Dependency, type Discovery, formatDependency, isSameDependency, type Use } from '#schema/journal/map.ts'
+import { otherHosts } from '#schema/world/third-parties.ts'
+
+type Requests = Discovery['requests']
+
+/** For each caller. Every one costs a case. */
+const maxNamedHosts = 4
+
+/** Hosts that no request uses come and go, so they are named only if all fit. */
+function selectNamed(own: readonly Dependency[], requests: Requests): readonly Dependency[] {
+  if (own.length <= maxNamedHosts) return own
+  const certain = requests.flatMap(({ uses }) => uses.filter(({ isUncertain }) => !isUncertain))
+  return own.filter((dependency) => certain.some((use) => isSameDependency(use, dependency))).slice(0, maxNamedHosts)
+}
+
+/** Of a request's uses of the unnamed hosts, the most certain one stands for all. */
+function mergeUses(uses: readonly Use[], unnamed: readonly Dependency[]): readonly Use[] {
+  const renamed = uses.map((use) =>
+    unnamed.some((dependency) => isSameDependency(use, dependency)) ? { ...use, callee: otherHosts } : use,
+  )
+  const groups = Map.groupBy(renamed, formatDependency)
+  return [...groups.values()].map((same) => same.find(({ isUncertain }) => !isUncertain) ?? same[0]!)
+}
+
+/** @param found may have duplicates */
+export function limitThirdParties(
+  found: readonly Dependency[],
+  requests: Requests,
+): Pick<Discovery, 'thirdParties' | 'requests'> {
+  const byId = new Map(found.map(({ caller, callee }) => [formatDependency({ caller, callee }), { caller, callee }]))
+  const all = [...byId.keys()].toSorted().map((id) => byId.get(id)!)
+  const named = [...Map.groupBy(all, ({ caller }) => caller).values()].flatMap((own) => selectNamed(own, requests))
+  const unnamed = all.filter((dependency) => !named.includes(dependency))
+  const groups = [...Map.groupBy(unnamed, ({ caller }) => caller)].map(([caller, own]) => ({
+    caller,
+    callee: otherHosts,
+    hostCount: own.length,
+  }))
+  return {
+    thirdParties: [...named, ...groups],
+    requests: requests.map((request) => ({ ...request, uses: mergeUses(request.uses, unnamed) })),
+  }
+}
