@@ -43,7 +43,7 @@ function signsOf({ evidence, logs }: DrillRecord, { service, store }: FailedClie
 function adviseClient(record: DrillRecord, client: FailedClient): readonly Advice[] {
   const { runbook, evidence } = record
   const libraries = librariesOf(runbook.topology)
-  const product = productOf(record, client.store)
+  const product = client.protocol ?? productOf(record, client.store)
   const facts = evidence.clients?.find(({ service, store }) => service === client.service && store === client.store)
   const signs = signsOf(record, client, libraries)
   const recognized = recognizeLibrary(libraries, product ?? anyService, signs)

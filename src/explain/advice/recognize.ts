@@ -31,16 +31,21 @@ const runtimes: Readonly<Record<string, RegExp>> = {
   golang: /^golang\//,
 }
 
-/** An image may contain several languages. If none is running, as between two crashes, any may be the service's. */
-function withoutIdleLanguages(lines: readonly string[]): readonly string[] {
+/**
+ * An image may contain several languages. If none is running, as between two crashes, any may be the service's. Each
+ * that is running gets a line such as `runtime/pypi`, which stands for its standard library.
+ */
+function withRunningLanguages(lines: readonly string[]): readonly string[] {
   const kinds = Object.keys(runtimes)
   const idle = kinds.filter((kind) => !lines.some((line) => runtimes[kind]!.test(line)))
-  return idle.length === kinds.length ? lines : lines.filter((line) => !idle.includes(line.split('/')[0]!))
+  if (idle.length === kinds.length) return lines
+  const running = kinds.filter((kind) => !idle.includes(kind)).map((kind) => `runtime/${kind}`)
+  return [...lines.filter((line) => !idle.includes(line.split('/')[0]!)), ...running]
 }
 
 /** @param listing the output of `firedrill-packages` */
 export function findPackages(libraries: ClientLibraries, listing: string): InstalledPackages {
-  const installed = withoutIdleLanguages(listing.split('\n')).map((line) => line.split(' '))
+  const installed = withRunningLanguages(listing.split('\n')).map((line) => line.split(' '))
   const wanted = Object.values(libraries).flatMap(({ recognize, remedies }) => [
     ...recognize.packages,
     ...recognize.processes.map((name) => `process/${name}`),

@@ -14,6 +14,8 @@ import type { FaultRecord, Journal } from '#schema/journal/journal.ts'
 import { effectColumn, type MapRow } from '#schema/journal/map.ts'
 import { resultOf, wasViolated } from '#schema/journal/rules.ts'
 import { loadClients } from '#schema/record/traffic.ts'
+import { hangingPrefix } from '#schema/world/third-parties.ts'
+import { filterProbePort } from '#schema/world/wan.ts'
 import { connectionsOf } from '#judge/measure/services/pools.ts'
 
 interface Finding {
@@ -23,6 +25,8 @@ interface Finding {
 
 export interface FailedClient extends Finding {
   readonly store: string
+  /** For a third party, in place of the store's product. */
+  readonly protocol?: 'http' | 'unknown'
 }
 
 /** In `new-address`, a pool that is full of one kind of broken connection hides the other kind. */
@@ -168,7 +172,23 @@ function findBlamedClients(record: DrillRecord, journal: Journal): readonly Fail
 }
 
 export function findFailedClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {
-  return [...findBlamedClients(record, journal), ...findUnrecoveredClients(record, journal)]
+  const waiting = record.faults.flatMap((fault) => findWaitingCallers(record, journal, fault))
+  return [...findBlamedClients(record, journal), ...waiting, ...findUnrecoveredClients(record, journal)]
+}
+
+const httpPorts = new Set([80, 443, 8080, 8443])
+
+/** Only the port shows a third party's protocol. */
+function findWaitingCallers({ evidence }: DrillRecord, journal: Journal, fault: FaultRecord): readonly FailedClient[] {
+  const { thirdParty: store, targets, matchedPackets } = fault
+  const hasHung = journal.mapRow?.cells.some(({ behavior }) => behavior === 'hangs') ?? hasFailed(journal, 'rto')
+  if (store === undefined || !matchedPackets || !hasHung) return []
+  const calls = edgesOf(evidence.traffic ?? []).filter(({ callee }) => callee === store || callee.startsWith(hangingPrefix))
+  return targets.flatMap(({ service }): FailedClient | [] => {
+    const ports = calls.flatMap(({ caller, port }) => (caller === service && port !== filterProbePort ? port : []))
+    if (ports.length === 0) return []
+    return { service, store, symptoms: ['blocking'], protocol: ports.some((port) => httpPorts.has(port)) ? 'http' : 'unknown' }
+  })
 }
 
 function findUnrecoveredClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {

@@ -22,7 +22,7 @@ async function readPackages(world: ContainerWorld, target: Service): Promise<Ins
   const { stdout } = await world.execWithTools(target, ['firedrill-packages'], timeoutMs)
   const installed = findPackages(librariesOf(world.topology), stdout)
   // The service may not have loaded its library yet.
-  if (installed.packages.length > 0) known.set(target.service, installed)
+  if (installed.packages.some((name) => !name.startsWith('runtime/'))) known.set(target.service, installed)
   return installed
 }
 

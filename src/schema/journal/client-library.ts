@@ -38,8 +38,8 @@ const link = z.string().regex(/^https?:\/\/[^\s<>]+$/, 'expected a URL that star
 const packageName = z
   .string()
   .regex(
-    /^(npm|pypi|gem|maven|golang|nuget|php|native)\/\S+$/,
-    'expected KIND/NAME, where KIND is npm, pypi, gem, maven, golang, nuget, php or native',
+    /^(npm|pypi|gem|maven|golang|nuget|php|native|runtime)\/\S+$/,
+    'expected KIND/NAME, where KIND is npm, pypi, gem, maven, golang, nuget, php, native or runtime',
   )
 
 /** It is printed from the first column, where `::` would be a CI command and three backticks would end a block. */
