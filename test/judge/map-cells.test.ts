@@ -46,6 +46,14 @@ const examples: readonly (readonly [title: string, app: App, model: MapModel, ce
   ['one hang in three', product({ ms: Infinity }, 3), {}, 'ok, hangs, ok', 12.5],
   ['a hang with 4 workers', hang, { workers: 4 }, 'hangs*, hangs, hangs*', 5.5],
   ['a hang with 16 workers', hang, { workers: 16 }, 'hangs*, hangs, hangs*', 9],
+  [
+    'a third party that is only looked up',
+    healthy,
+    { isThirdParty: true, evidence: { matchedPackets: 0 } },
+    '-, -, -',
+    3.5,
+  ],
+  ['a third party with unknown users', hang, { isThirdParty: true, callee: 'vault' }, 'ok, hangs, ok', 7],
   ['a stuck worker', healthy, stuck, 'ok, ok, ok, stuck', 3.5],
   [
     'a worker with a backlog',
@@ -258,4 +266,21 @@ void test('an error page with status 200 is no success', () => {
 void test('a hang that has not filled the pool is not reported as contained', () => {
   assert.match(renderMarkdown(mapOf(modelledCase(hang))), /whether a longer hang spreads/)
   assert.doesNotMatch(renderMarkdown(mapOf(modelledCase(hang, { workers: 4 }))), /whether a longer hang spreads/)
+})
+
+test('a third party is saved, and is a new dependency, only if a request uses it', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-map-'))
+  for (const [callee, isUsed] of [
+    ['cache', true],
+    ['vault', false],
+  ] as const) {
+    const dependency = `app -> ${callee}`
+    const dependencies = ['app -> cache', 'app -> vault', 'worker -> broker'].filter((own) => own !== dependency)
+    const record = modelledCase(healthy, { callee, isThirdParty: true, saved: { dependencies } })
+    assert.equal(resultOf(measure(record), 'same-dependencies').status, isUsed ? 'fail' : 'pass')
+    const path = join(folder.path, `${callee}.yaml`)
+    await saveMap(path, mapOf(record))
+    const saved = (await readSavedMap(path))!
+    assert.deepEqual([saved.dependencies.includes(dependency), `app-${callee}-silent` in saved.cases], [isUsed, isUsed])
+  }
 })

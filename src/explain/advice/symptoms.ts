@@ -183,11 +183,18 @@ function findWaitingCallers({ evidence }: DrillRecord, journal: Journal, fault: 
   const { thirdParty: store, targets, matchedPackets } = fault
   const hasHung = journal.mapRow?.cells.some(({ behavior }) => behavior === 'hangs') ?? hasFailed(journal, 'rto')
   if (store === undefined || !matchedPackets || !hasHung) return []
-  const calls = edgesOf(evidence.traffic ?? []).filter(({ callee }) => callee === store || callee.startsWith(hangingPrefix))
+  const calls = edgesOf(evidence.traffic ?? []).filter(
+    ({ callee }) => callee === store || callee.startsWith(hangingPrefix),
+  )
   return targets.flatMap(({ service }): FailedClient | [] => {
     const ports = calls.flatMap(({ caller, port }) => (caller === service && port !== filterProbePort ? port : []))
     if (ports.length === 0) return []
-    return { service, store, symptoms: ['blocking'], protocol: ports.some((port) => httpPorts.has(port)) ? 'http' : 'unknown' }
+    return {
+      service,
+      store,
+      symptoms: ['blocking'],
+      protocol: ports.some((port) => httpPorts.has(port)) ? 'http' : 'unknown',
+    }
   })
 }
 

@@ -13,6 +13,7 @@ test('an app, its database and their link are offered only the faults that fit',
       .map(({ label }) => label)
       .join(', ')
   assert.match(labelsOf('db.local'), /Slow by 300 ms.*Kill.*Case: silent/)
+  assert.match(labelsOf('app.local'), /Hang its third parties/)
   assert.doesNotMatch(labelsOf('app.local'), /Case: silent|Disk/)
   assert.equal(
     labelsOf('app.local -> db.local'),

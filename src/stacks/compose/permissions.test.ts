@@ -4,6 +4,8 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
+import { describeThirdParties } from './external-hosts.ts'
+import { readOutline } from './outline.ts'
 import { composeStack } from './stack.ts'
 
 function load(context: TestContext, db3: string, topology = '') {
@@ -51,6 +53,14 @@ for (const [db3, topology, message] of [
   ['volumes: [./data:/d, ./data/big:/b]', 'mounts: { ./data: empty }', /contains the mount/],
 ] as const)
   test(`refuses ${topology} ${db3}`, (context) => assert.rejects(load(context, db3, topology), message))
+
+test('init names the outside hosts that a compose file states, and only the variable of any other', async (context) => {
+  const environment = "{ RATES_URL: 'https://rates.example/v1', HOOK_URL: '${HOOK_URL}', PEER_URL: 'http://db1' }"
+  const files = { 'compose.yaml': `${threeDatabases}    environment: ${environment}` }
+  const path = join(writeProject(context, files), 'compose.yaml')
+  const outline = await readOutline([path], { HOOK_URL: 'https://private.example/hook' })
+  assert.match(describeThirdParties(outline)!, /: rates.example \(RATES_URL of db3\), a host \(HOOK_URL of db3\)\. /)
+})
 
 test('the external hosts of a service with internet access must be confirmed', async (context) => {
   const setting = `environment: ${JSON.stringify({

@@ -10,6 +10,6 @@ remedies:
     timeouts:
       call: { seconds: 2, min: 1 }
     costs:
-      - 'Set it before the client''s first request. A timeout throws `TaskCanceledException`, and not `HttpRequestException`.'
+      - "Set it before the client's first request. A timeout throws `TaskCanceledException`, and not `HttpRequestException`."
       - Each call still waits for {{call}} s, which may occupy every worker under load. A circuit breaker prevents that.
     docs: https://learn.microsoft.com/dotnet/api/system.net.http.httpclient.timeout
