@@ -4,7 +4,8 @@ import { sampleSurvivors } from '#run/final-state/earlier-writes.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { renderTerminalSummary } from '#report/terminal/summary.ts'
 import { measure } from '#test/fixtures/measure.ts'
-import { good, lossy, withReads } from '#test/rules/records.ts'
+import { lostInCrash, withTables } from '#test/rules/key-tables.ts'
+import { at, good, lossy, withFault, withReads } from '#test/rules/records.ts'
 
 const summaryOf = (record: DrillRecord): string =>
   renderTerminalSummary(measure(record), { report: '' }).replaceAll(/\s+/g, ' ')
@@ -15,6 +16,18 @@ const keyAt = (seconds: number): string => good.operations[seconds * 10]!.key
 test('a duplicate suggests a lost reply only if its write met the outage', () => {
   assert.match(summaryOf(withBadRows([keyAt(10)])), /Why .* for 1 write that .* once, which suggests a retry/)
   assert.match(summaryOf(withBadRows([keyAt(40)])), /Why .* for 1 write that the service received once\./)
+})
+
+test('a partial write is blamed on a cut transaction only if it was in progress', () => {
+  const cut = { transactionsCut: 1, firstNs: at(9.5), lastNs: at(10) }
+  const lacking = (lackedS: number) =>
+    withFault(withTables({ orders: (sentS) => Number(sentS !== lackedS), payments: () => 1 }), cut)
+  assert.match(summaryOf(lacking(9.8)), /Why The cut met 1 transaction .* later statements without the earlier ones/)
+  assert.match(summaryOf(lacking(20)), /Why The partial write was acknowledged 10\.\d+ s after the fault began/)
+})
+
+test('a table that lost rows in a crash names the setting', () => {
+  assert.match(summaryOf(lostInCrash), /Why db1 lost 2 acknowledged writes .* Fix In db1: Turn it on/)
 })
 
 test('a wrong value is related to the incident', () => {

@@ -2,7 +2,7 @@
 import type { DrillRecord } from '#judge/measure/record.ts'
 import type { TableRows } from '#schema/load/key-tables.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes, warns } from './examples.ts'
-import { at, emulatedFailover, msOf, withEvidence, withFault, withReads } from './records.ts'
+import { acceptingLoss, at, emulatedFailover, msOf, withEvidence, withFault, withReads } from './records.ts'
 
 /** The number of rows for the write that was sent at `sentS`, as a search at `nowS` finds them. */
 type Rows = (sentS: number, nowS: number) => number
@@ -49,6 +49,9 @@ const lostEarly = withReads(withTables({ orders: acked((sentS) => Number(sentS !
 })
 const kill = { killsProcesses: true, targets: [{ service: 'db1', site: null }] } as const
 
+const lossySettings = [{ setting: 'appendonly no', consequence: 'keeps no log', remedy: 'Turn it on.' }]
+export const lostInCrash = withFault(beside(atCut(0)), { ...kill, crash: { lossySettings, hasReturned: true } })
+
 function withEffects(record: DrillRecord, count: number): DrillRecord {
   const cut = writes.filter(({ sentS }) => isBetween(sentS, 9.6, 10))
   const byKey = Object.fromEntries(cut.map(({ key }) => [key, { absentNs: null, foundNs: null, count }]))
@@ -82,6 +85,7 @@ export const partialWriteExamples: Examples[string] = [
   ),
   fails('a crash emptied a table', withFault(emptied, kill), '50 acknowledged writes are in orders but not in other'),
   passes('a write was lost altogether before the fault', lostEarly, 'none in orders'),
+  passes('the user accepts that loss', acceptingLoss(lostInCrash), 'none in'),
   passes('a job emptied it', emptied, 'none in orders'),
   passes('an outbox is drained', withFault(beside(keptFor(1)), kill), 'none in orders'),
   passes('a log is pruned', withFault(beside(keptFor(45)), kill), 'none in orders'),

@@ -4,6 +4,7 @@ import { findReusedIds } from '#judge/measure/metrics/reused-ids.ts'
 import { findDuplicated, wasCut } from '#judge/measure/workloads/key-tables.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import { writesLostInCrash } from './crash.ts'
 import { asCauses, coincidingErrors, describeTimes, type Explanation, listOf } from './damage.ts'
 import type { Outage } from './outage.ts'
 import { sceneOf } from './scene.ts'
@@ -72,7 +73,7 @@ function splitTransactions(
   return [services.length === 0 ? { summary } : { summary, blame: { symptom: 'split-transaction', services } }]
 }
 
-function partialWrites(outage: Outage): readonly Explanation[] {
+function partialWrites(outage: Outage): Diagnosis['causes'] {
   const { context, failover } = outage
   const isCut = (write: ClientOperation): boolean =>
     failover !== undefined && wasCut(write, failover, context.record.originNs)
@@ -81,15 +82,29 @@ function partialWrites(outage: Outage): readonly Explanation[] {
     .filter((write) => isOwn(outage, write))
   // Where other writes are lost or partial too, those in progress need no cause of their own.
   const isOnlyCut = partial.every(isCut) && (context.lost ?? []).every(isCut)
-  if (isOnlyCut) return splitTransactions(outage, partial, context.lost ?? [])
-  if (partial.length === 0) return []
-  const all = partial.toSorted((left, right) => left.doneMs - right.doneMs)
+  if (isOnlyCut) return asCauses('corruption', splitTransactions(outage, partial, context.lost ?? []))
+  // The diagnosis of the loss covers those that the final read lacks too.
+  const inCrash = writesLostInCrash(
+    outage,
+    partial.filter((write) => !context.lost?.includes(write)),
+  )
+  const all = partial
+    .filter((write) => !inCrash.writes.includes(write))
+    .toSorted((left, right) => left.doneMs - right.doneMs)
+  const known = inCrash.causes.map((cause) => ({ ...cause, topic: 'corruption' as const }))
+  if (all.length === 0) return known
   const summary = `The ${all.length === 1 ? 'partial write was' : 'partial writes were'} acknowledged ${describeTimes(outage, all)}`
-  return [{ summary }, ...coincidingErrors(outage, sceneOf(outage), all)]
+  return [...known, ...asCauses('corruption', [{ summary }, ...coincidingErrors(outage, sceneOf(outage), all)])]
 }
 
 export function corruptionCauses(outage: Outage): Diagnosis['causes'] {
   const service = outage.context.stack.writeHosts?.join(' or ') ?? 'the service'
   const summaries = [reusedIds, duplicateRows, wrongValues].flatMap((describe) => describe(outage, service))
-  return asCauses('corruption', [...partialWrites(outage), ...summaries.map((summary) => ({ summary }))])
+  return [
+    ...partialWrites(outage),
+    ...asCauses(
+      'corruption',
+      summaries.map((summary) => ({ summary })),
+    ),
+  ]
 }

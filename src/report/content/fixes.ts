@@ -181,7 +181,8 @@ const crashRules = ['app-recovery', 'rpo', 'effect', 'earlier-data-survives', 'n
 function fixFor(journal: Journal, { id, defects }: RuleResult): string | undefined {
   // Such writes are missing only because their jobs are.
   if (id === 'rpo' && defects !== undefined) return undefined
-  if (crashRules.includes(id) && diagnosedFixes(journal, 'outage', 'loss', 'jobs').length > 0) return undefined
+  if (crashRules.includes(id) && diagnosedFixes(journal, 'outage', 'loss', 'corruption', 'jobs').length > 0)
+    return undefined
   if (id === 'rto') return fixForOutage(journal)
   if (id === 'rpo') return fixForLoss(journal)
   if (id === 'earlier-data-survives' && settingsBehindLoss(journal).length > 0) return undefined
@@ -233,7 +234,7 @@ export function fixesOf(journal: Journal, drill: readonly Journal[] = [journal])
   const diagnosed = (...topics: DiagnosisTopic[]): readonly Fix[] =>
     failed.length === 0 ? [] : diagnosedFixes(journal, ...topics).map((text) => ({ text }))
   const forData = [
-    ...diagnosed('loss', 'jobs'),
+    ...diagnosed('loss', 'corruption', 'jobs'),
     ...settings.map((setting) => ({ text: `Check the setting ${setting}.` })),
     ...(problems.length > 0 ? fixesForDamage(journal, drill) : []),
     ...generalFixes(chosen.filter(isAboutData)),

@@ -16,17 +16,19 @@ export function findAcceptedCrashes({ faults, runbook }: DrillRecord): readonly 
 }
 
 /**
- * The writes that the server had received before it was killed, and that are missing or lack their effect. Its settings
+ * The writes that the server had received before it was killed, and that are missing or lack their effect or their rows. Its settings
  * cannot explain a later one, which the app acknowledged while the server was down.
  */
 export function findLostInCrash(
   { originNs }: DrillRecord,
-  { lost, effects }: WorkloadResult,
+  { lost, effects, tables }: WorkloadResult,
   fault: FaultRecord,
 ): readonly AckedWrite[] {
   const undone = effects?.waits.flatMap(({ write, isMissing }) => (isMissing ? write : [])) ?? []
   // A cache holds no jobs, and a worker that has stopped leaves all later ones undone too.
   const mayHaveLostJobs = !fault.crash?.isCache && effects?.outstanding === 0
-  const missing = new Set([...(lost ?? []), ...(mayHaveLostJobs ? undone : [])])
+  const isOwn = (store: string): boolean => store === fault.targets[0]!.service
+  const partial = tables?.partial.flatMap(({ writes, stores }) => (stores.every(isOwn) ? writes : [])) ?? []
+  const missing = new Set([...(lost ?? []), ...partial, ...(mayHaveLostJobs ? undone : [])])
   return [...missing].filter(({ sentMs }) => sentMs < sinceMs(originNs, fault.lastNs))
 }

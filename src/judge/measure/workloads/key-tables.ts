@@ -4,7 +4,7 @@ import type { TableReads, TableRows } from '#schema/load/key-tables.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import { returnNsOf } from '../history/fault-spans.ts'
-import { type ClientOperation, toClientOperation } from '../history/operations.ts'
+import { type AckedWrite, type ClientOperation, toClientOperation } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'
 
 export type TableSource = Pick<DrillRecord, 'drill' | 'originNs' | 'markers' | 'faults' | 'finalReads'> & {
@@ -25,19 +25,21 @@ export interface VerifiedTable {
 }
 
 /** Writes that the same tables have and lack. */
-export interface PartialWrites {
-  readonly writes: readonly ClientOperation[]
+export interface PartialWrites<Write = ClientOperation> {
+  readonly writes: readonly Write[]
   /** Empty if only the workload's own read finds them, or if a table has some of their rows. */
   readonly presentIn: readonly string[]
   readonly absentFrom: readonly string[]
   readonly incompleteIn: readonly string[]
+  /** The dependencies with the tables that lack rows. */
+  readonly stores: readonly string[]
 }
 
 export interface TableResult {
   readonly verified: readonly VerifiedTable[]
   /** The other tables in which a key was found, such as a queue or a pruned log. */
   readonly unverified: readonly string[]
-  readonly partial: readonly PartialWrites[]
+  readonly partial: readonly PartialWrites<AckedWrite>[]
   readonly partialUnacked: readonly PartialWrites[]
   readonly problem: string | undefined
 }
@@ -146,15 +148,21 @@ function verifyTable(table: Table, acks: Acks, { evidence }: TableSource): Verif
   }
 }
 
-function groupPartial(
-  writes: readonly ClientOperation[],
+function groupPartial<Write extends ClientOperation>(
+  writes: readonly Write[],
   tables: readonly Table[],
   lacks: (table: Table, key: string) => boolean,
-): readonly PartialWrites[] {
+): readonly PartialWrites<Write>[] {
   function placesOf({ key }: ClientOperation) {
     const namesOf = (isLacking: boolean, hasRow: boolean): readonly string[] =>
       tables.flatMap((table) => (lacks(table, key) === isLacking && key in table.after === hasRow ? table.name : []))
-    return { presentIn: namesOf(false, true), absentFrom: namesOf(true, false), incompleteIn: namesOf(true, true) }
+    const stores = [...new Set(tables.flatMap((table) => (lacks(table, key) ? table.store : [])))]
+    return {
+      stores,
+      presentIn: namesOf(false, true),
+      absentFrom: namesOf(true, false),
+      incompleteIn: namesOf(true, true),
+    }
   }
   const partial = writes.filter(({ key }) => tables.some((table) => lacks(table, key)))
   return [...Map.groupBy(partial, (write) => JSON.stringify(placesOf(write))).values()]
@@ -169,7 +177,7 @@ function groupPartial(
  */
 export function checkTables(
   source: TableSource,
-  acks: readonly ClientOperation[],
+  acks: readonly AckedWrite[],
   unacked: readonly ClientOperation[],
 ): TableResult | undefined {
   const { tables: reads, primary } = source.finalReads
@@ -184,7 +192,7 @@ export function checkTables(
   const verified = chosen.map((table) => verifyTable(table, divided, source))
   const missing = new Map(verified.map((table) => [table.name, new Set(table.missing)]))
   const isIn = (among: readonly Table[], { key }: ClientOperation) => among.some(({ after }) => key in after)
-  const existing = divided.all.filter((write) => isIn(tables, write) || primary?.keys.has(write.key))
+  const existing = acks.filter((write) => isIn(tables, write) || primary?.keys.has(write.key))
   const begun = unacked.filter((write) => isIn(chosen, write))
   return {
     verified,

@@ -1,4 +1,4 @@
-// Compares the verdicts about an app's tables with the rows in each kind of server. The drills of a test share its world.
+// Compares the verdicts about an app's tables with the rows in each kind of server.
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
