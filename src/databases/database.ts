@@ -99,6 +99,8 @@ export interface DraftHints {
   readonly primary?: string
   /** Matches each setting in which the servers of independent clusters differ. It needs the flag `g`. */
   readonly clusterName?: RegExp
+  /** Matches the names, images or settings of a cluster that can promote a replica. If absent, every cluster can. */
+  readonly promoter?: RegExp
   /** Matches a cluster in which every member accepts writes. */
   readonly multiPrimary?: RegExp
   /** Matches a cluster that the driver does not support. */

@@ -62,7 +62,7 @@ export const policy = {
 
   /** The load runs for this long before the first fault, so that pools are open and there are writes to lose. */
   minBaselineMs: 2000,
-  /** Workers and further stores are judged by their typical traffic, and the first second of the load has no reads. */
+  /** Workers and most dependencies are judged by their typical traffic, and the first second of the load has no reads. */
   trafficBaselineMs: 6000,
   /** Without an RPO, the marker keys get this long to reach the other regions. */
   assumedLagMs: 5000,

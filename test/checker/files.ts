@@ -73,7 +73,7 @@ const faultFields = z.object({
   momentary: z.boolean().optional(),
   unmonitoredMs: z.number().optional(),
   mode: z.string().optional(),
-  store: z.object({ isOptional: z.boolean().optional() }).optional(),
+  store: z.object({ isOptional: z.boolean().optional(), isDatabase: z.boolean().optional() }).optional(),
   targets: z
     .array(z.object({ service: text }))
     .readonly()

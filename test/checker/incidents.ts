@@ -260,7 +260,7 @@ export function isReadInDoubt({ record, operations }: Drill['files']): boolean {
   )
   return record.faults.some(
     ({ mode, store, lastNs = '0', databaseDownUntilNs = '0' }) =>
-      store === undefined &&
+      (store === undefined || store.isDatabase === true) &&
       mode !== 'read-only' &&
       hits.some((hit) => BigInt(hit.intendedNs) > BigInt(lastNs) && BigInt(hit.doneNs) < BigInt(databaseDownUntilNs)),
   )
@@ -273,7 +273,9 @@ function isBlind(
   restored: RecoveryResult | null,
 ): boolean {
   const since = (ns: string): number => nanoseconds(ns, BigInt(record.originNs))
-  const fault = record.faults.find(({ firstNs, store }) => store === undefined && since(firstNs) === t0)
+  const fault = record.faults.find(
+    ({ firstNs, store }) => (store === undefined || store.isDatabase === true) && since(firstNs) === t0,
+  )
   if (fault === undefined || record.stack?.isAvailabilityOnly !== true) return false
   const isUnreached = timeline.some(
     ({ kind, detail }) => kind === 'store-unreached' && [detail?.targets].flat().includes(fault.target),

@@ -17,6 +17,7 @@ import { loadClients } from '#schema/record/traffic.ts'
 import { resultOf } from '#schema/journal/rules.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { stackFactsOf } from '#record/stack-facts.ts'
+import { loadDefinition } from '#stacks/compose/definition.ts'
 import { toDrillFiles } from '../checker/as-files.ts'
 import { differences, journalFile } from '../checker/journal-metrics.ts'
 import { computeCheckerMetrics } from '../checker/metrics.ts'
@@ -93,6 +94,19 @@ test('the only listed store can be optional, and the others are named as unteste
   )
 })
 
+test('the order of the dependencies changes nothing else', async (context) => {
+  const entries = Object.entries({ job_queue: { port: 5672 }, cache: { url: 'redis://cache' }, db: { url: 'postgres://db' } })
+  const workload = { write: { put: 'http://app/{key}' }, verify: { query: 'SELECT key FROM orders' } }
+  async function loadInOrder(ordered: typeof entries) {
+    const { topology } = await load(context, { dependencies: Object.fromEntries(ordered), workload })
+    const { clients, topology: own } = await loadDefinition(topology.file!)
+    return { ...own, clients, file: null, label: null, dependencies: new Set(own.dependencies) }
+  }
+  const loaded = await loadInOrder(entries)
+  assert.deepEqual(await loadInOrder(entries.toReversed()), loaded)
+  assert.match(JSON.stringify(loaded.clients), /"verify":\{[^}]*"url":"postgres:/)
+})
+
 for (const [settings, expected] of [
   [{ members: ['db'] }, /describes a cluster/],
   [{ dependencies: { sessions: { url: 'redis://cache' } } }, /this is the service cache/],
@@ -111,7 +125,7 @@ const idleMs = 4000
 function withTraffic(record: DrillRecord, { idle, loaded, after }: Traffic): DrillRecord {
   const fault = record.faults[0]!
   const { service } = fault.targets[0]!
-  const store = { service, port: 1, isOptional: service === 'cache' }
+  const store = { service, port: 1, isOptional: service === 'cache', isDatabase: service === 'db' }
   const replies = Array.from({ length: 30 }, () => after)
     .fill(0, 0, 14)
     .fill(loaded, 0, 8)
@@ -165,6 +179,10 @@ const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[
   ['job-queue', 'stays down', { respond: recoversAfter(Infinity) }, used, /^fail still down/],
   ['job-queue', 'keeps a hung connection', { ...serves, connections: { hung: 1 } }, used, /^fail 1 connection hung/],
   ['job-queue', 'never uses it', serves, { idle: 0, loaded: 0, after: 0 }, /^unknown job_queue was not tested/],
+  ['job-queue', 'fails without it, but also polls it', {}, polled, /^pass recovered/],
+  ['db', 'leaves it to a worker', { ...serves, connections: { spare: 0 } }, used, /^pass .*after db returned/],
+  ['db', 'only polls it', serves, polled, /^unknown db was not tested/],
+  ['db', 'keeps every connection busy', { connections: { spare: 0 } }, used, /^unknown every connection was busy/],
 ]
 for (const [store, behavior, model, traffic, expected] of verdicts)
   test(`the failover of ${store} with an app that ${behavior}`, async (context) => {
@@ -174,7 +192,7 @@ for (const [store, behavior, model, traffic, expected] of verdicts)
     )
     const journal = measure(record)
     const pool = resultOf(journal, 'pool-recovery')
-    const { status, reason } = pool.status === 'fail' ? pool : resultOf(journal, 'app-recovery')
+    const { status, reason } = ['fail', 'unknown'].includes(pool.status) ? pool : resultOf(journal, 'app-recovery')
     assert.match(`${status} ${reason} ${JSON.stringify(journal.incidents[0]!.diagnosis?.causes)}`, expected)
     assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), journalFile.parse(journal)), [])
   })

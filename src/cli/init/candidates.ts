@@ -1,5 +1,6 @@
 // Collects the evidence about each container of a compose file.
 import { type ComposeService, otherNames, statedPorts } from '#stacks/compose/compose-model.ts'
+import { findReplicationSource } from '#stacks/compose/database/roles.ts'
 import type { Outline } from '#stacks/compose/outline.ts'
 import { listInstances } from '#stacks/compose/placement.ts'
 import { commandLine, configurationOf, recognize, type ServiceKind } from '#stacks/compose/recognize.ts'
@@ -11,6 +12,8 @@ export interface Candidate extends Instance {
   readonly kind: ServiceKind | undefined
   /** From `configurationOf`. */
   readonly text: string
+  /** The service that it replicates. */
+  readonly replicaOf: string | undefined
 }
 export type Group = readonly Candidate[]
 
@@ -41,7 +44,8 @@ export function listCandidates(outline: Outline): Group {
       const seemsToExit = jobName.test(instance.source) || onlyPreparesFiles(settings)
       const isJob = instance.role === 'job' || (seemsToExit && !restarts)
       const kind = isJob ? 'job' : recognize(instance.source, settings)
-      return { ...instance, settings, kind, text: configurationOf(settings) }
+      const replicaOf = findReplicationSource(outline, instance.source)
+      return { ...instance, settings, kind, text: configurationOf(settings), replicaOf }
     })
     .toSorted((left, right) => left.service.localeCompare(right.service, 'en', { numeric: true }))
 }

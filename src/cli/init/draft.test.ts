@@ -195,7 +195,7 @@ test('a variable in an unused branch is not missing, although Compose 2 warns ab
     ...(await config(...inputs)),
     stderr,
   }))
-  const { stdout } = await init(context, 'db: { image: redis, user: "${A:+x${A}} ${PW:-${B}} ${PW:+${C}}" }')
+  const { stdout } = await init(context, 'web: {}, db: { image: redis, user: "${A:+x${A}} ${PW:-${B}} ${PW:+${C}}" }')
   assert.match(stdout, /values of C\?/)
 })
 
@@ -251,10 +251,11 @@ const openCases: readonly (readonly [string, string, readonly string[], RegExp])
   ],
   [
     'a literal password',
-    `${web}, db: { command: redis-server --requirepass hunter22 }`,
+    `${web}, db: { image: mysql, command: '--password hunter22' }`,
     ['dependencies.db.url'],
     /DB_PASSWORD/,
   ],
+  ['an unknown database', `${web}, db: { image: custom }`, ['dependencies.db.port'], /which port/],
   [
     'an app in front of a Redis Cluster',
     `${app('curl localhost', 'db1')}, ${pair('db', 'command: redis-server --cluster-enabled yes')}`,
@@ -267,11 +268,9 @@ const openCases: readonly (readonly [string, string, readonly string[], RegExp])
     ['workload.check.get'],
     /^primary: none/m,
   ],
-  ['two databases', `${web}, db: { ${postgres} }, test: { ${postgres} }`, ['dependencies.db.url'], /db or test/],
-  ["MongoDB's cache", `${web}, db: { image: redis }, mongo: {}`, ['dependencies.db.url'], /mongo or db/],
   [
     'an app in front of a cluster',
-    `${app('curl localhost', 'db1')}, ${pair('db', postgres)}`,
+    `${app('curl localhost', 'db1')}, ${pair('db', 'image: patroni')}`,
     ['workload.check.get', 'primary'],
     /example: http:..web/,
   ],
@@ -293,18 +292,65 @@ test('the suggested answers are valid, and name the driver that init wrote', asy
   assert.equal((await loadDefinition(topology, {})).topology.driver, 'command')
 })
 
-for (const services of [
-  `${web}, db: { image: mongo }`,
-  'lb: { image: nginx }, app: { image: shop, deploy: { replicas: 2 } }',
-])
-  test(`init prepares a map if nothing can fail over: ${services}`, async (context) => {
-    const { stdout } = await init(context, services)
-    assert.match(stdout, /next: \S+ map/)
+test('init prepares a map if nothing can fail over', async (context) => {
+  const { stdout } = await init(context, 'lb: { image: nginx }, app: { image: shop, deploy: { replicas: 2 } }')
+  assert.match(stdout, /next: \S+ map/)
+})
+
+const caller = (...variables: string[]): string =>
+  `web: { image: shop, ports: [80], environment: ${JSON.stringify(variables)} }`
+for (const [name, services, expected] of [
+  ['only MongoDB', `${web}, db: { image: mongo }`, 'db 27017'],
+  ['only a broker', `${caller('MQ=amqp://mq')}, mq: { image: rabbitmq }`, 'mq 5672'],
+  ['only another service', `${caller('PRICING=pricing:50051')}, pricing: { build: . }`, 'pricing 50051 app'],
+  [
+    'MongoDB, whose cache is not its database',
+    `${caller()}, cache: { image: redis }, mongo: {}`,
+    'mongo 27017, cache 6379',
+  ],
+  [
+    'a replica that nothing promotes',
+    `${caller('A=db', 'B=replica')}, db: { ${postgres} }, replica: { image: postgres, depends_on: [db] }`,
+    'db 5432 primary, replica 5432 of db',
+  ],
+  [
+    'numbered servers that nothing promotes',
+    `${caller('A=r1', 'B=r2')}, r1: { image: redis }, r2: { command: redis-server --replicaof r1 6379 }`,
+    'r1 6379, r2 6379 of r1',
+  ],
+  ['two databases', `${caller('A=db', 'B=auth')}, db: { ${postgres} }, auth: { ${postgres} }`, 'auth 5432, db 5432'],
+  ['a database that it does not use', `${web}, db: { ${postgres} }, test: { ${postgres} }`, 'db 5432 primary'],
+  ['two memcached servers', `${caller()}, ${pair('cache', 'image: memcached')}`, 'cache1 11211, cache2 11211'],
+  [
+    'mail servers',
+    `${caller('SMTP_HOST=out', 'SMTP_PORT=587')}, out: { image: relay }, mail: { image: axllent/mailpit }`,
+    'mail 1025, out 587',
+  ],
+  [
+    'a backend that knows its frontend',
+    `web: { image: front, ports: [80], depends_on: [api], environment: ['API=http://api/v1'] },
+     api: { build: ., ports: [80], environment: ['ORIGIN=http://web:3000'] }`,
+    'api 80 app',
+  ],
+  [
+    'a worker that knows its address',
+    `${caller()}, worker: { image: shop, environment: ['SITE=http://web:80'] }, db: { image: redis }`,
+    'db 6379 primary',
+  ],
+] as const)
+  test(`init lists the dependencies of an app with ${name}`, async (context) => {
+    const { dependencies, apps } = (await loadDefinition((await init(context, services)).topology, {})).topology
+    const described = dependencies!.map(({ service, port, isPrimary, replicaOf }) =>
+      [service, port, isPrimary && 'primary', replicaOf && `of ${replicaOf}`, apps!.includes(service) && 'app']
+        .filter(Boolean)
+        .join(' '),
+    )
+    assert.equal(described.join(', '), expected)
   })
 
 for (const [services, options, expected] of [
-  ['web: { image: postgrest/postgrest }', [], /found no database.*Add a Postgres/],
-  ['db: { image: mongo }', [], /only for Postgres, MySQL and Redis/],
+  ['web: { image: postgrest/postgrest }', [], /found no database.*COMPOSE_PROFILES/],
+  ['db: { image: mongo }', [], /neither an app nor a replica of db/],
   ['redis: {}', ['--url', 'http://app/?token=hunter2'], /contains a secret/],
 ] as const)
   test(`init writes nothing and reports ${expected.source}`, async (context) => {

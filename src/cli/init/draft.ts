@@ -3,7 +3,7 @@ import { globSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
 import { providersOf } from '#databases/providers.ts'
-import { findScheme, listWithFailover, nameOf, namesWithPurpose } from '#databases/registry.ts'
+import { findScheme, nameOf, namesWithPurpose } from '#databases/registry.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { findSecrets, redactor } from '#util/secrets.ts'
 import { shellQuote } from '#util/shell-quote.ts'
@@ -19,8 +19,8 @@ import { findSourceSecrets } from '#stacks/compose/secrets.ts'
 import { displayPath, type Variables } from '#stacks/compose/source-file.ts'
 import { readVariables } from '#stacks/compose/sources.ts'
 import { type Candidate, type Group, listCandidates, namesOf, portsOf, stemOf, textOf, uses } from './candidates.ts'
+import { type DraftedDependency, findDependencies, standardPortOf } from './dependencies.ts'
 import { findOmissions, findPermissions, warnAboutDockerHost } from './isolation.ts'
-import { canFailOver, findOtherStores } from './stores.ts'
 import { addressOf, type Answer, type Context, databaseUrl, draftHints, sentinelUrl } from './urls.ts'
 
 /** Shows the settings that users most often change, with their default values. */
@@ -75,11 +75,6 @@ function listStoreKinds(): Kinds {
   ]
 }
 
-/** The databases whose failover can be emulated, as a phrase. */
-function describeManaged(type: Intl.ListFormatType): string {
-  return new Intl.ListFormat('en-GB', { type }).format(listWithFailover().map(({ label }) => label))
-}
-
 /** @param key with its indentation @param comment the origin of an established value */
 function entry(key: string, { value, question }: Answer, comment = ''): string {
   const comments = question === undefined ? comment.split('\n') : [question, `For example: ${value}`]
@@ -110,39 +105,28 @@ const setupExample = `# A world starts with empty volumes. If the app needs migr
 # setup:
 #   - { in: SERVICE, command: ./manage.py migrate }`
 
-function dependencyLine([service, settings]: readonly [string, object]): string {
-  return `  ${service}: { ${flow(settings).slice(1, -1)} }`
+function dependencyEntry({ candidate: { service }, key, ...answer }: DraftedDependency): string {
+  if (answer.question !== undefined) return `  ${service}:\n${entry(`    ${key}`, answer)}`
+  return `  ${service}: { ${key}: ${key === 'url' ? flow([answer.value]).slice(1, -1) : answer.value}, optional: false }`
 }
 
-function providerExample(candidate: Candidate | undefined): string {
-  const database = findScheme(candidate?.kind)?.database
-  const names = database === undefined ? [] : providersOf(nameOf(database))
+function providerExample({ candidate: { kind, service }, key }: DraftedDependency): string {
+  const names = key === 'url' ? providersOf(nameOf(findScheme(kind)!.database)) : []
   if (names.length === 0) return ''
-  return `# To drill the failovers that your provider documents, add "provider": ${names.join(', ')}.`
+  return `# To drill only the failovers that its provider documents, give ${service} a "provider": ${names.join(', ')}.`
 }
 
-/** @param stores in order of preference */
-function planApp(context: Context, stores: Group, url: string | undefined): Plan {
-  const database = stores.find(canFailOver)
-  let answer = database && databaseUrl(context, [database])
-  if (answer === undefined || database !== stores[0] || ofKind(stores, database?.kind).length > 1)
-    answer = {
-      value: answer?.value ?? `postgres://USER:\${DB_PASSWORD}@${stores[0]!.service}/DATABASE`,
-      question: `Which is the main database (${namesOf(stores).join(' or ')})? It must be ${describeManaged('disjunction')}.`,
-    }
-  const main = database ?? stores[0]!
-  const dependencies = [
+function planApp(dependencies: readonly DraftedDependency[], url: string | undefined): Plan {
+  const setsPassword = dependencies.some(({ value }) => value.includes(adminPasswordVariable))
+  const lines = [
     '# The services that the app uses, which are drilled in turn. Set "optional: true" if it must keep serving without one.',
-    providerExample(database),
-    answer.value.includes(adminPasswordVariable) ? `# firedrill sets ${adminPasswordVariable} in its own copy.` : '',
+    providerExample(dependencies[0]!),
+    setsPassword ? `# firedrill sets ${adminPasswordVariable} in its own copy.` : '',
     'dependencies:',
-    answer.question === undefined
-      ? dependencyLine([main.service, { url: answer.value, optional: false }])
-      : `  ${main.service}:\n${entry('    url', answer)}`,
-    ...[...findOtherStores(context, main)].map(dependencyLine),
+    ...dependencies.map(dependencyEntry),
   ]
   const sections = [
-    dependencies.filter(Boolean).join('\n'),
+    lines.filter(Boolean).join('\n'),
     setupExample,
     url === undefined ? '' : checkWorkload({ value: url }),
   ]
@@ -321,7 +305,7 @@ function adviseOnMissingDatabase(file: string): string {
   const other = siblings.toSorted().find(hasDatabase)
   if (other !== undefined)
     return `${other} has one; try: ./firedrill init --from ${shellQuote(file)} --from ${shellQuote(other)}`
-  return `Add a ${describeManaged('disjunction')} service, set COMPOSE_PROFILES if it has a profile, or name the file that has it with --from.`
+  return 'Set COMPOSE_PROFILES if one has a profile, or name the file that has it with --from.'
 }
 
 function allowEntry(all: Group): string {
@@ -338,30 +322,54 @@ function omitEntry(omitted: readonly string[]): string {
   return omitted.length === 0 ? '' : entry('omit', { value: flow(omitted) }, comment)
 }
 
+/** A coordinator that the servers use shows a program that their image does not name. */
+function canPromote({ all }: Context, servers: Group): boolean {
+  const { promoter } = draftHints(servers[0]!.kind)
+  const coordinators = all.filter(({ kind }) => kind === 'coordinator' || isCoordinator(kind))
+  if (promoter === undefined || servers.some((server) => uses(server, coordinators))) return true
+  // An app's settings may describe production instead.
+  const helpers = all.filter(
+    (other) => other.kind !== undefined || promoter.test(`${other.service} ${other.settings.image}`),
+  )
+  return helpers.some(({ service, kind, settings, text }) =>
+    promoter.test(`${service} ${kind} ${settings.image} ${text}`),
+  )
+}
+
 function choosePlan(context: Context, file: string, url: string | undefined): Plan {
   const { all } = context
   const byKind = listStoreKinds().map((kind) => ofKind(all, kind))
   const stores = byKind.flat()
-  const cluster = byKind.find(
+  const replicated = byKind.filter(
     (group) =>
       group.length > 1 && (similar(group).length > 0 || replication.test(namesOf(group).join() + textOf(group))),
   )
   const unknown = ofKind(all, undefined)
   // The copies of one service behind a proxy are an app.
   const isProxied = stores.length === 0 && ofKind(all, 'balancer').length > 0
-  const unknownCluster = similar(unknown).find((group) => !isProxied || group[0]!.source !== group[1]!.source)
+  const unknownCluster = similar(unknown)
+    .filter(([first]) => standardPortOf(first!) === undefined || quorumImage.test(first!.settings.image ?? ''))
+    .find((group) => !isProxied || group[0]!.source !== group[1]!.source)
   // A coordinator may only serve a system that we do not know.
   if (unknownCluster !== undefined && stores.every(({ kind }) => isCoordinator(kind)))
     return planCluster(context, unknownCluster, url)
+  const cluster = replicated.find((group) => canPromote(context, group))
   if (cluster !== undefined) return planCluster(context, cluster, url)
-  if (stores.some(canFailOver)) return planApp(context, stores, url)
-  const possible = unknown.filter(({ service }) => /(?<![a-z])(db|database|cache)$/.test(service))
-  if (possible.length > 0) return planApp(context, possible, url)
-  const reason =
-    stores.length === 0
-      ? `found no database among the services of ${file} (${namesOf(all).join(', ')}). ${adviseOnMissingDatabase(file)}`
-      : `the stack has no replica of ${stores[0]!.service}, and a failover can be emulated only for ${describeManaged('conjunction')}.`
-  if (all.length === 1 || all.length === stores.length) throw new EnvironmentError(reason)
+  const dependencies = findDependencies(context)
+  const hasApp = unknown.some((app) => standardPortOf(app) === undefined)
+  // Without an app, replicas can only be drilled as a cluster. Their image may contain a program that promotes one.
+  if (!hasApp && replicated[0] !== undefined) {
+    const plan = planCluster(context, replicated[0], url)
+    const warning = `found nothing that promotes one of ${namesOf(replicated[0]).join(', ')}. Unless their image does, region-loss fails.`
+    return { ...plan, warnings: [...plan.warnings, warning] }
+  }
+  if (dependencies.length > 0 && all.length > 1) return planApp(dependencies, url)
+  if (!hasApp && stores.length > 0)
+    throw new EnvironmentError(
+      `${file} has neither an app nor a replica of ${stores[0]!.service}. Add one, or name another file with --from.`,
+    )
+  const reason = `found no database or other dependency among the services of ${file} (${namesOf(all).join(', ')}). ${adviseOnMissingDatabase(file)}`
+  if (all.length === 1) throw new EnvironmentError(reason)
   return {
     sections: [setupExample, url === undefined ? '' : checkWorkload({ value: url })],
     warnings: [`the stack can be mapped, but has no failover drill: ${reason}`],

@@ -17,6 +17,7 @@ export const database: Database = {
       password: ['MONGO_INITDB_ROOT_PASSWORD', 'MONGODB_INITDB_ROOT_PASSWORD', 'MONGODB_ROOT_PASSWORD'],
     },
     clusterName: /(?<=--replSet[ =]|REPLICA_SET_NAME=)[\w-]+/g,
+    promoter: /repl(ica)?.?set|shardsvr/i,
     proxyPorts: [27_017],
     primary: "{ exec: [mongosh, --quiet, --eval, 'quit(db.hello().isWritablePrimary ? 0 : 1)'] }",
     hasQuorum: true,

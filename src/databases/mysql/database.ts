@@ -26,6 +26,7 @@ export const database: Database = {
     defaultDatabase: 'mysql',
     noPassword: /ALLOW_EMPTY_(ROOT_)?PASSWORD=(y|true|1)/i,
     port: /^(?:MYSQL_TCP_PORT|(?:MYSQL|MARIADB)_PORT_NUMBER)=(\d+)/m,
+    promoter: /galera|wsrep|xtradb-cluster|group.replication|mysql-?router|orchestrator|maxscale|replication-manager/i,
     proxyPorts: [3306, 6033, 6446, 4006],
     primary: `{ exec: [sh, -c, 'mysql -p"$MYSQL_ROOT_PASSWORD" -Ne "SELECT @@read_only" | grep -qx 0'] }`,
     multiPrimary: /galera|wsrep|xtradb-cluster/i,

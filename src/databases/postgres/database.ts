@@ -36,6 +36,7 @@ export const database: Database = {
     noPassword: /\btrust\b|ALLOW_EMPTY_PASSWORD=yes/,
     port: /(?:^PGPORT=|^POSTGRESQL_PORT_NUMBER=|^(?:postgres )?-p |-c port=)(\d+)/m,
     clusterName: /^(PATRONI_SCOPE|SCOPE|PATRONI_CITUS_GROUP)=.+/gm,
+    promoter: /patroni|spilo|repmgr|pg_?auto_?(ctl|failover)|stolon|pgpool|pacemaker/i,
     proxyPorts: [5432, 6432, 5000, 9999],
     primary: "{ http: ':8008/primary', standby: ':8008/replica' } # with Patroni",
   },

@@ -5,7 +5,7 @@ import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { CommitGate, FailoverSession } from '../database.ts'
 import { connectPostgres, type Run } from './driver.ts'
 import { listUnlogged, readDurability } from './durability.ts'
-import { standbyName, startStandby, stopStandby } from './standby.ts'
+import { startStandby, stopStandby } from './standby.ts'
 
 const reload = 'SELECT pg_reload_conf()'
 /** A commit that waits for this standby, which does not exist, is already durable. */
@@ -28,9 +28,9 @@ const listSubscribers = String.raw`SELECT host(client_addr), client_port, CASE
   WHEN state = 'idle' AND query_start < backend_start + interval '5s' AND query !~* '^\s*(commit|rollback|;|$)'
     AND count(*) OVER (PARTITION BY client_addr, query) = 1 THEN '${possibleSubscription}' END
   FROM pg_stat_activity WHERE client_port > 0`
-/** The port is null in the sessions that this user may not end. */
+/** The port is null in the sessions that this user may not end. A standby's session has no database. */
 const endSessions = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-  WHERE client_port > 0 AND pid <> pg_backend_pid() AND application_name <> '${standbyName}'`
+  WHERE client_port > 0 AND pid <> pg_backend_pid() AND datname IS NOT NULL`
 
 /** Canceling the wait for a standby completes the commit with a warning. */
 function commitGate(run: Run, attempt: Attempt): CommitGate {

@@ -7,7 +7,7 @@ import { shellQuote } from '#util/shell-quote.ts'
 import type { Run } from './driver.ts'
 
 /** The `application_name` of the standby's replication connection. */
-export const standbyName = 'firedrill_standby'
+const standbyName = 'firedrill_standby'
 
 /** Relative to the data directory. Backups skip this folder, and Postgres deletes it at its next start. */
 const folder = 'base/pgsql_tmp/pgsql_tmp_firedrill'

@@ -35,6 +35,7 @@ export const database: Database = {
     variables: { password: ['REDIS_PASSWORD', 'VALKEY_PASSWORD'] },
     passwordOption: /requirepass[ "']*([^\s"']*)/,
     port: /^(?:REDIS|VALKEY)_PORT_NUMBER=(\d+)/m,
+    promoter: /sentinel|(redis|valkey)-cluster|cluster[-_]enabled[ ="']+yes/i,
     proxyPorts: [6379],
     primary: "{ exec: [sh, -c, 'redis-cli role | grep -qx master'] }",
     unsupported: clusterMode,

@@ -2,8 +2,10 @@
 import { isRefusedWrite } from '#judge/measure/services/demotion.ts'
 import { isOverdue, type Pool, poolLimitMs, poolsOf } from '#judge/measure/services/pools.ts'
 import { heldIn, isClean, ownersOf, totalOf } from '#schema/record/connections.ts'
+import { isOfDatabase, isOfSoleDatabase, nameOfStore } from '#schema/faults/database-failover.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import { isNeededByRequests } from '../measure/history/downtime.ts'
 import type { Drill } from '../measure/measure.ts'
 import { policy } from '../policy.ts'
 import { defect, fail, type Outcome, pass, pending, provisional, type Rule, unknown } from './rule.ts'
@@ -63,7 +65,7 @@ function findFailure({ context }: Drill, fault: FaultRecord, pool: Pool): Outcom
     defects.push(`${formatCount(totalOf(active), 'read-only connection')} in use in ${ownersOf(active)}`)
   if (count.isServerFull) defects.push("the app used up the database's connections")
   if (defects.length === 0) return null
-  const event = awaitsHeal ? 'the promotion' : `${fault.store?.service ?? 'the database'} returned`
+  const event = awaitsHeal ? 'the promotion' : `${nameOfStore(fault)} returned`
   const reason = `${defects.join(' and ')}, ${formatMs(count.atMs - returnMs)} after ${event} (limit ${formatMs(dueMs - returnMs)})`
   // Waiting for a CPU delays a timeout only by a moment, and makes no server refuse a request.
   const failure = fail(reason, [{ kind: 'event', fromMs: returnMs, toMs: count.atMs }])
@@ -77,7 +79,7 @@ function judgeRemaining(fault: FaultRecord, { count, awaitsHeal }: Pool): Outcom
   const active = heldIn(count, 'active')
   if (active.length > 0)
     return unknown(
-      `${ownersOf(active)} kept using a read-only connection; it hides the errors, or the workload never makes it write to ${fault.store?.service ?? 'the database'}`,
+      `${ownersOf(active)} kept using a read-only connection; it hides the errors, or the workload never makes it write to ${nameOfStore(fault)}`,
     )
   if (held.length === 0) return unknown('the database had no free connection; hold for longer')
   const kept = `${ownersOf(held)} kept ${formatCount(totalOf(held), 'broken connection')}`
@@ -89,9 +91,13 @@ function judgeRemaining(fault: FaultRecord, { count, awaitsHeal }: Pool): Outcom
   return areSpare ? pass('only idle connections remained') : unknown(`${kept}; use requests that go through its pool`)
 }
 
-/** Describes why an emulated failover of the main database did not test the pool; null if it did. */
-function findUntestedPool({ context: { record } }: Drill, { pool, store }: FaultRecord): string | null {
-  if (pool === undefined || store !== undefined) return null
+/** Describes why an emulated failover of a database did not test the pool; null if it did. */
+function findUntestedPool({ context }: Drill, fault: FaultRecord): string | null {
+  const { record } = context
+  const { pool } = fault
+  // The load does not control the pool of a worker.
+  const isOfRequests = isOfSoleDatabase(fault) || (isOfDatabase(fault) && isNeededByRequests(context, fault))
+  if (pool === undefined || !isOfRequests) return null
   const { open, used, spare } = pool
   if (spare === 0) return 'every connection was busy, so the reset of an idle one was not tested; lower load.rate'
   // A health check may open a connection of its own. A write takes the app's real path.

@@ -50,7 +50,9 @@ export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupp
   }
   const store = isReadOnlyFailover(fault) ? findStore(topology, fault.target) : undefined
   if (store !== undefined && store.product === undefined)
-    return { path: ['mode'], message: 'the read-only mode needs a store with a "url"' }
+    return { path: ['mode'], message: 'the read-only mode needs the "url" of a Postgres, MySQL or Redis server' }
+  if (store?.replicaOf !== undefined)
+    return { path: ['mode'], message: `${store.service} is a replica, so it is always read-only` }
   const wanted = 'class' in fault ? fault.class : undefined
   if (wanted === undefined || listServices(topology).some(({ linkClass }) => linkClass === wanted)) return null
   const hasPods = listServices(topology).some(({ kind }) => kind === 'pod')

@@ -3,10 +3,13 @@ import type { Runbook } from '#schema/runbook/runbook.ts'
 import { crashesIn, emulatedFailovers } from '#schema/runbook/runbook-steps.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 
-/** @param target of a `database-failover`. A role means the main database. */
+/** @param target of a `database-failover`. A role means the app's only database. */
 export function findStore(topology: Topology, target: string) {
   const { dependencies = [] } = topology
-  return dependencies.find(({ service }) => service === target.split('.')[0]) ?? dependencies[0]
+  return (
+    dependencies.find(({ service }) => service === target.split('.')[0]) ??
+    dependencies.find(({ isPrimary }) => isPrimary)
+  )
 }
 
 /** The stores that the runbook fails over or kills. */
@@ -17,8 +20,9 @@ function storesIn(runbook: Runbook) {
   return [...emulatedFailovers(runbook).flatMap(({ fault }) => findStore(topology, fault!.target) ?? []), ...killed]
 }
 
-/** Only its traffic shows whether the workload reaches an optional or a further store. */
+/** Only its traffic shows whether the workload reaches a dependency, unless that is a database and nothing else is required. */
 export function needsIdleStart(runbook: Runbook): boolean {
   const stores = runbook.hasOpenMethod ? (runbook.topology.dependencies ?? []) : storesIn(runbook)
-  return stores.some((store) => store.isOptional || store !== findStore(runbook.topology, 'primary'))
+  const required = (runbook.topology.dependencies ?? []).filter(({ isOptional }) => !isOptional)
+  return stores.some(({ isPrimary }) => !isPrimary || required.length > 1)
 }

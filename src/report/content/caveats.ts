@@ -1,4 +1,5 @@
 // Divides the findings into doubts about this drill, and things that every such drill leaves untested.
+import { isOfSoleDatabase } from '#schema/faults/database-failover.ts'
 import { manuallyStarted } from '#judge/rules/findings.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import type { RuleResult } from '#schema/journal/rules.ts'
@@ -39,7 +40,7 @@ function untestedRetries(journal: Journal, drill: readonly Journal[]): readonly 
   const tested = drill
     .flatMap(({ faults }) => faults)
     .filter(({ target, commitsInDoubt }) => commitsInDoubt && journal.faults.some((own) => own.target === target))
-  const store = journal.faults.find((fault) => fault.store)?.store?.service
+  const store = journal.faults.find((fault) => !isOfSoleDatabase(fault))?.store?.service
   const retries = store === undefined ? 'retries' : `retries with ${store}`
   // A reset spares a worker's only connection.
   if (tested.length > 0)

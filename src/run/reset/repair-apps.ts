@@ -1,5 +1,6 @@
 // Readies the apps for an emulated failover, and repairs them after one. A restart is the surest way, so the others are
 // used only for apps that start slowly.
+import { isOfSoleDatabase } from '#schema/faults/database-failover.ts'
 import { faultOfWorld } from '#chaos/library.ts'
 import { exitsOf } from '#judge/measure/history/exits.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
@@ -113,8 +114,8 @@ export async function repairApps(
   // The connections to a killed server are counted only for some products.
   const held = count === undefined && failover.crash !== undefined ? null : describeDamage(count)
   if (held !== null) {
-    // Requests show only the state of the main database's pool, and a leak would fill the server again.
-    const mayReconnect = startsSlowly(context) && failover.store === undefined && !count?.isServerFull
+    // Requests show only the state of a sole database's pool, and a leak would fill the server again.
+    const mayReconnect = startsSlowly(context) && isOfSoleDatabase(failover) && !count?.isServerFull
     if (mayReconnect && (await reconnect(context, runbook, failover).catch(() => false)))
       return { restarts: [], hasReconnected: true }
     return { restarts: await restart(held) }
@@ -133,7 +134,7 @@ export function mayBeDamaged(journal: Journal, hasReconnected: boolean): boolean
   if (isFlawless(journal) || restarts.some(({ when }) => when === 'after')) return false
   // Successful requests can hide these.
   const hasLostData = Boolean(staleReads) || Object.values(rpo).some(({ lostCount }) => lostCount)
-  if (hasLostData || faults.some(({ store }) => store)) return true
+  if (hasLostData || !faults.every(isOfSoleDatabase)) return true
   if (['effect', 'world-recovered'].some((id) => !['pass', 'not-applicable'].includes(resultOf(journal, id).status)))
     return true
   if (hasReconnected) return false

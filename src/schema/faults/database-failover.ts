@@ -33,11 +33,30 @@ export const demotionDoubts = z.object({
 })
 export type DemotionDoubts = z.infer<typeof demotionDoubts>
 
+const failedDependency = z.object({
+  service: z.string(),
+  port: z.number(),
+  isOptional: z.boolean(),
+  /** It keeps the app's data, so a read or a check that succeeds without it proves little. */
+  isDatabase: z.boolean().optional(),
+  /** It is a database, and the only required dependency, so the workload must need it. */
+  isSole: z.boolean().optional(),
+})
+type OfDependency = Readonly<{ store?: z.infer<typeof failedDependency> | undefined }>
+
+/** A fault that names no dependency is one of a cluster, or of a whole region. */
+export const isOfDatabase = ({ store }: OfDependency): boolean => store === undefined || store.isDatabase === true
+export const isOfSoleDatabase = ({ store }: OfDependency): boolean => store === undefined || store.isSole === true
+
+/** For messages. */
+export function nameOfStore(fault: OfDependency): string {
+  return isOfSoleDatabase(fault) ? 'the database' : fault.store!.service
+}
+
 /** The fields that `database-failover` adds to its fault record once it is proven. */
 export const failoverEvidence = z.object({
   mode: z.enum(failoverModes).optional(),
-  /** Absent for the main database, unless that is optional. Requests may succeed without any other store. */
-  store: z.object({ service: z.string(), port: z.number(), isOptional: z.boolean() }).optional(),
+  store: failedDependency.optional(),
   /** From `lastNs` to this time, the database was certainly down. In the mode `read-only`, it could still be read. */
   databaseDownUntilNs: z.string().optional(),
   /** The commits whose replies were dropped before the cut. The cut itself may add others by chance. */
@@ -66,7 +85,7 @@ export function isOfOptionalStores({
   return failovers.length > 0 && failovers.every(({ store }) => store?.isOptional)
 }
 
-/** A drill of an optional or a further store begins without load, which shows the traffic that the workload does not cause. */
+/** A drill of any dependency but a sole database begins without load, which shows the traffic that the workload does not cause. */
 export const idleBeforeLoadMs = 3100
 
 /** In a store's pod. Connections to `admin` reach the database even during a failover. */

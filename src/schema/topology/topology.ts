@@ -11,6 +11,17 @@ import { type hostSettings, type SwarmPlacement, swarmPlacement } from './hosts.
 import { type Layout, layoutSchema } from './layout.ts'
 import { type Region, regionName } from './sites.ts'
 
+interface Dependency {
+  readonly service: string
+  readonly isOptional: boolean
+  /** Absent if only its network can fail. */
+  readonly product?: string
+  /** Set for the one that the target `primary` means. */
+  readonly isPrimary?: true
+  /** Set for a read replica: the service that it follows. */
+  readonly replicaOf?: string | undefined
+}
+
 /** Plain JSON without secrets, because it is stored in journals and in the environment of containers. */
 export type Topology = Layout &
   Readonly<z.infer<typeof hostSettings>> &
@@ -27,8 +38,8 @@ export type Topology = Layout &
     /** The user's own advice. */
     libraries?: ClientLibraries | undefined
     ignore?: IgnoreSettings | undefined
-    /** The targets of `database-failover`, starting with the main database. One without a `product` has no driver. */
-    dependencies?: readonly Readonly<{ service: string; isOptional: boolean; product?: string }>[] | undefined
+    /** The targets of `database-failover`. */
+    dependencies?: readonly Dependency[] | undefined
     /** The providers of the managed stores that name one, by service. */
     providers?: Readonly<Record<string, string>> | undefined
     /** The dependencies with `accept-data-loss`. */

@@ -21,8 +21,8 @@ import { includesTarget, type Service } from '#schema/topology/service.ts'
 import type { LedgerEntry } from '#schema/world/wan.ts'
 import { pollFor } from '#util/wait.ts'
 import { administer, probe, readDurability } from './database/control.ts'
-import { describeStore } from './database/failover.ts'
 import { controlLoad } from './database/pool.ts'
+import { factsOf } from './database/roles.ts'
 import type { ComposeWorld } from './health.ts'
 import { internetAccessOf } from './permissions.ts'
 import { type ComposeTopology, type ManagedStore, serviceOf } from './topology.ts'
@@ -201,7 +201,7 @@ export const containerCrash: Fault<ComposeTopology> = {
       delete own.keptNames
       delete own.keptAddresses
     }
-    return store === undefined ? own : { ...own, ...describeStore(world.topology, store) }
+    return store === undefined ? own : { ...own, store: factsOf(world.topology.dependencies!, store) }
   },
 
   async heal(world, entry, claimOwners = noClaims) {

@@ -58,11 +58,6 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
     /topology.yaml:7:.*db3 is a proxy/,
   ],
   [
-    'a managed etcd',
-    topology(/$/, 'dependencies: { db1: { url: etcd://db1 } }'),
-    /topology.yaml:7:.*only for a postgres:/,
-  ],
-  [
     'a real database',
     topology(/$/, 'dependencies: { db1: { url: redis://:hunter2@example.com } }'),
     /topology.yaml:7:.*not a service/,

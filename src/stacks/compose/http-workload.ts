@@ -225,7 +225,8 @@ function effectOf(context: Context, stated: z.infer<typeof effect>, session: str
 function verifyOf({ file, databaseUrl }: Context, stated: { url?: string | undefined; query: string } | undefined) {
   if (stated === undefined) return undefined
   const url = stated.url ?? databaseUrl
-  if (url === undefined) reject(file, ['workload', 'verify'], 'no dependency has a URL. Add "url" here.')
+  if (url === undefined)
+    reject(file, ['workload', 'verify'], '"dependencies" does not show which database has the keys. Add "url" here.')
   return { ...stated, url }
 }
 

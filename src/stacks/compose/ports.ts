@@ -9,7 +9,9 @@ export function listeningPortsIn(sockets: string): readonly number[] {
   return [...new Set(reachable.map(([, , port = '']) => Number.parseInt(port, 16)))]
 }
 
-export async function readListeningPorts(world: ComposeWorld, instance: Instance): Promise<readonly number[]> {
+type Listener = Pick<Instance, 'service' | 'site' | 'networkOwner'>
+
+export async function readListeningPorts(world: ComposeWorld, instance: Listener): Promise<readonly number[]> {
   const { site, networkOwner } = instance
   const owner = site === null ? instance : { site, service: podOf(networkOwner) }
   const sockets = await world.exec(owner, ['cat', '/proc/net/tcp', '/proc/net/tcp6']).catch(() => null)

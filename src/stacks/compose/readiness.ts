@@ -18,6 +18,7 @@ import { topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { EditNeeded, EnvironmentError, messageOf } from '#util/errors.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { retryUntilSuccess, waitUntil } from '#util/wait.ts'
+import { waitForDependencies } from './database/reachable.ts'
 import { type Definition, reloadDefinition } from './definition.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, type HealthProblem } from './health.ts'
 import { findInstances } from './placement.ts'
@@ -258,6 +259,7 @@ async function applyDefinition(world: ComposeWorld, stated: Definition, options:
   const isSkipped = options.recreated?.length === 0 || topologyDifferences(stated.topology, world.topology).length > 0
   const settings = isSkipped ? { ...stated.settings, setup: [] } : stated.settings
   const setup = await finishSetup(world, { ...stated, settings }, options)
+  if (await isStarting(world)) await waitForDependencies(world, stated, options)
   if (!isSkipped && [stated.topology, world.topology].every(hasHttpWorkload))
     return completeWorkload(world, stated, setup, options)
   if (await isStarting(world)) await waitUntilUsable(world, stated, options, 'starting')

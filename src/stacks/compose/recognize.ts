@@ -86,6 +86,42 @@ export function recognize(name: string, service: ComposeService): ServiceKind | 
   return others.find((kind) => kind === 'balancer' || kind === 'coordinator') ?? byName ?? others.find(Boolean)
 }
 
+/** The default ports of products without a driver, by the name of their image, program or service. */
+const defaultPorts: readonly (readonly [RegExp, number])[] = [
+  [/memcached/, 11_211],
+  [/rabbit/, 5672],
+  [/\bnats/, 4222],
+  [/mosquitto|emqx/, 1883],
+  [/activemq/, 61_616],
+  [/beanstalkd/, 11_300],
+  [/redpanda$/, 9092],
+  [/dragonfly/, 6379],
+  [/clickhouse/, 8123],
+  [/(elastic|open)search(?!.dashboards)/, 9200],
+  [/meilisearch/, 7700],
+  [/typesense/, 8108],
+  [/qdrant/, 6333],
+  [/\bsolr/, 8983],
+  [/\bminio$/, 9000],
+  [/cassandra|scylla/, 9042],
+  [/cockroach/, 26_257],
+  [/couchdb/, 5984],
+  [/neo4j/, 7687],
+  [/influxdb/, 8086],
+  [/mssql/, 1433],
+  [/mail(hog|pit|dev|catcher)/, 1025],
+  [/postfix|exim|smtp4dev/, 25],
+]
+
+/** Undefined unless the service is a known product that apps use, such as a database, a broker or a mail server. */
+export function defaultPortOf(name: string, service: ComposeService): number | undefined {
+  const kind = recognize(name, service)
+  if (![undefined, 'database', 'broker'].includes(kind)) return findScheme(kind)?.port
+  const [program = ''] = commandLine(service['entrypoint'], service['command']).split(/\s/)
+  const names = [service.image?.replace(/[:@][^/]*$/, '') ?? '', program, name]
+  return defaultPorts.find(([pattern]) => names.some((own) => pattern.test(own)))?.[1]
+}
+
 /** The command and the environment, followed by the mounted configuration files without their comments. */
 export function configurationOf({ entrypoint, command, environment, volumes }: ComposeService): string {
   const line = commandLine(entrypoint, command).replaceAll(

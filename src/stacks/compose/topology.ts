@@ -33,16 +33,22 @@ export interface Instance extends Pick<
   readonly hasStaticAddress?: boolean
 }
 
-/** A container that stands in for a managed database, cache or broker. */
+/** A dependency: a container that stands in for a managed database, cache or broker, or another service of the app. */
 export interface ManagedStore {
   readonly service: string
   readonly site: Region
   readonly networkOwner: string
-  /** The scheme of its URL. Absent if it has no driver, so that only its network can fail. */
+  /** The scheme of its URL. Absent if its product has no emulated failover, so that only its network can fail. */
   readonly product?: string
   readonly port: number
   /** The app must keep serving without it. */
   readonly isOptional: boolean
+  /** Set for the app's only database, which is the stack's only member. */
+  readonly isPrimary?: true
+  /** Set for a read replica: the service that it follows. */
+  readonly replicaOf?: string | undefined
+  /** The network owners of its replicas. A provider keeps them connected, so a failover spares them. */
+  readonly replicas: readonly string[]
   /** The services whose connections a failover cannot break or count. */
   readonly unobserved: readonly string[]
 }
@@ -59,7 +65,7 @@ export type ComposeTopology = Omit<Topology, 'dependencies'> &
     instances: readonly Instance[]
     /** A database URL's scheme, `http`, `check` or `command`. */
     driver: string
-    /** The first is the main database, which is the only member. Absent for a cluster. */
+    /** Absent for a cluster. */
     dependencies?: readonly ManagedStore[]
     /** The proxies and apps that the workload does not pass through. */
     bypassed?: readonly string[]
@@ -162,6 +168,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     pod: podOf(owner ?? own.service),
     hostname: clients.find(({ service, site }) => service === owner && site === own.site)?.hostname ?? own.hostname,
   }))
+  const isApp = ({ service }: Instance): boolean => topology.apps?.includes(service) === true
   const entryHosts = Object.values(topology.entryPoints?.hosts ?? {})
   const instances = topology.instances.map((instance) => ({
     ...serviceOf(instance),
@@ -172,10 +179,10 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     isOffline: internetAccessOf(topology.allow, instance.source) !== 'always',
     isDormant: instance.isDormant,
     restartPolicy: instance.restartPolicy,
-    isAppOrProxy: instance.isAppOrProxy === true && !isStore(topology, instance),
+    isAppOrProxy: instance.isAppOrProxy === true && (!isStore(topology, instance) || isApp(instance)),
     canMove: canMove(topology, instance),
     isBypassed: topology.bypassed?.includes(instance.service) === true,
-    isApp: topology.apps?.includes(instance.service) === true && !instance.isDormant,
+    isApp: isApp(instance) && !instance.isDormant,
     isEntryPoint: entryHosts.includes(instance.networkOwner),
     clock: topology.clocks?.includes(instance.service) ? {} : undefined,
   }))

@@ -1,7 +1,7 @@
 // Derives each load client's driver settings, and the database members, from a topology's `workload`.
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { databaseOf, findScheme, listDatabases, listWithFailover, nameOf, requireScheme } from '#databases/registry.ts'
+import { databaseOf, findScheme, listDatabases, nameOf, requireScheme } from '#databases/registry.ts'
 import { canEmulateFailover, memberUrl, parseDatabaseUrl } from '#databases/url.ts'
 import { databaseUrlOf, type DriverSettings, requestsOf } from '#schema/load/driver.ts'
 import type { DatabaseHost } from '#schema/topology/database-url.ts'
@@ -13,6 +13,7 @@ import { didYouMean } from '#util/did-you-mean.ts'
 import { messageOf } from '#util/errors.ts'
 import type { SourceFile } from '#stacks/plugin.ts'
 import { mapStrings } from '#util/json-strings.ts'
+import { findReplicationSource, primaryAmong } from './database/roles.ts'
 import { httpDriverOf } from './http-workload.ts'
 import type { Outline } from './outline.ts'
 import { findInstances } from './placement.ts'
@@ -133,7 +134,7 @@ function driverFor(context: Context, region: Region): DriverSettings {
       urls.length === 0
         ? undefined
         : { urls: Object.fromEntries(urls), ignored: context.settings.ignore?.tables ?? [] },
-    databaseUrl: stores.map(({ endpoint }) => endpoint).find((endpoint) => typeof endpoint === 'string'),
+    databaseUrl: defaultDatabaseUrl(stores),
     captured: setup.flatMap(({ capture }) => Object.keys(capture)),
   })
 }
@@ -192,6 +193,13 @@ interface ResolvedStore extends Member {
   readonly store: ManagedStore
   /** For the load clients: its URL, or its address if it has no driver. */
   readonly endpoint: string | DatabaseHost
+  readonly url?: string | undefined
+}
+
+/** That of the app's database, or else the only URL among its dependencies. */
+function defaultDatabaseUrl(dependencies: readonly ResolvedStore[]): string | undefined {
+  const withUrl = dependencies.filter(({ url }) => url !== undefined)
+  return withUrl.find(({ store }) => store.isPrimary || withUrl.length === 1)?.url
 }
 
 function resolveDependencies(context: Context): readonly ResolvedStore[] {
@@ -207,22 +215,20 @@ function resolveDependencies(context: Context): readonly ResolvedStore[] {
   for (const key of ['members', 'primary'] as const)
     if (found.length > 0 && settings[key] !== undefined)
       reject(file, [key], `this key describes a cluster, and "dependencies" an app. Remove one of the two.`)
-  return found
+  const primary = primaryAmong(found.map(({ store }) => store))
+  return found.map((own) => (own.store === primary ? { ...own, store: { ...primary, isPrimary: true } } : own))
 }
 
 function resolveDependency(context: Context, name: string, stated: DependencySettings): ResolvedStore {
   const { file, outline, instances } = context
   const path = ['dependencies', name]
-  if (stated.url !== undefined && !canEmulateFailover(stated.url)) {
-    const schemes = listWithFailover().map((database) => `${nameOf(database)}://`)
-    const choices = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(schemes)
-    reject(file, path, `a failover can be emulated only for a ${choices} URL. Replace "url" with "port".`)
-  }
+  if (stated.url !== undefined && findScheme(stated.url.split(':')[0]) === undefined)
+    reject(file, path, 'firedrill has no driver for this URL. Replace "url" with "port", which is enough.')
   const url = stated.url === undefined ? undefined : checkDatabaseUrl(context, stated.url, path)
   const hosts = url === undefined ? [{ host: name, port: stated.port! }] : parseDatabaseUrl(url).hosts
   const [instance, ...others] = hosts.flatMap(({ host }) => requireHost(context, host, path))
   if (instance === undefined || others.length > 0)
-    reject(file, path, `it must name one container. For a cluster, remove "${path[0]}" and list its "members".`)
+    reject(file, path, `it must name one container. For a cluster, replace "dependencies" with "members".`)
   if (name !== instance.service)
     reject(file, path, `this is the service ${instance.service}. Use that name as the key.`)
   if (instance.site === null) reject(file, path, `${instance.service} is not in a region. Place it in one.`)
@@ -234,10 +240,15 @@ function resolveDependency(context: Context, name: string, stated: DependencySet
     .map(({ service }) => service)
   const { service, site, networkOwner } = instance
   const { port } = hosts[0]!
-  const store = { service, site, networkOwner, port, isOptional: stated.optional, unobserved }
-  if (url === undefined) return { instance, port, store, endpoint: { host: networkOwner, port } }
+  const replicas = instances
+    .filter(({ source }) => findReplicationSource(outline, source) === instance.source)
+    .map((replica) => replica.networkOwner)
+  const replicaOf = findReplicationSource(outline, instance.source)
+  const store = { service, site, networkOwner, port, isOptional: stated.optional, replicaOf, replicas, unobserved }
+  if (url === undefined || !canEmulateFailover(url))
+    return { instance, port, url, store, endpoint: { host: networkOwner, port } }
   const product = parseDatabaseUrl(url).scheme
-  return { instance, port, store: { ...store, product }, endpoint: memberUrl(url, networkOwner, port) }
+  return { instance, port, url, store: { ...store, product }, endpoint: memberUrl(url, networkOwner, port) }
 }
 
 /** The words of a workload that may name its hosts: all but credentials, schemes and paths. */
@@ -367,6 +378,19 @@ interface Cluster {
   readonly isSharded?: boolean
 }
 
+function clusterOfApp(database: Member | undefined): Cluster {
+  return database === undefined ? { members: [], primary: 'none' } : { members: [database] }
+}
+
+/** The workload may keep its keys in another dependency. A host that is none is presumed to be a proxy. */
+function leadsToPrimary({ outline, instances }: Context, url: string, stores: readonly ResolvedStore[]): boolean {
+  const { scheme, hosts } = parseDatabaseUrl(url)
+  const named = hosts.flatMap(({ host }) => findInstances(outline, instances, host))
+  const { store } =
+    stores.find(({ instance }) => named.includes(instance)) ?? stores.find((own) => own.store.isPrimary) ?? {}
+  return store?.isPrimary === true && store.product === scheme
+}
+
 /** An app whose topology names no database has no members. */
 function findCluster(context: Context, drivers: readonly DriverSettings[]): Cluster {
   const { file, settings, outline, instances } = context
@@ -388,10 +412,10 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
   const drivers = layout.regions.map((region) => driverFor(context, region))
   const urls = drivers.flatMap((driver) => databaseUrlOf(driver) ?? [])
   const stores = resolveDependencies(context)
-  const [managed] = stores
-  // The workload may keep its keys in another store than the managed database.
-  const url = urls.find((text) => managed === undefined || parseDatabaseUrl(text).scheme === managed.store.product)
-  const { members, primary, isSharded }: Cluster = managed ? { members: [managed] } : findCluster(context, drivers)
+  const isApp = stores.length > 0
+  const managed = stores.find(({ store }) => store.isPrimary)
+  const url = urls.find((text) => !isApp || leadsToPrimary(context, text, stores))
+  const { members, primary, isSharded } = isApp ? clusterOfApp(managed) : findCluster(context, drivers)
   if (members.length > 0 && members.every(({ instance }) => instance.isDormant))
     reject(file, ['dormant'], 'every database member is dormant, so the workload cannot start. Remove the primary.')
   const roleProbe: ComposeTopology['roleProbe'] =
@@ -411,7 +435,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
   )
   const clientOf = (area: Area) => ({
     replicas,
-    ...(managed && { stores: Object.fromEntries(stores.map(({ store, endpoint }) => [store.service, endpoint])) }),
+    ...(isApp && { stores: Object.fromEntries(stores.map(({ store, endpoint }) => [store.service, endpoint])) }),
     driver: driverFor(context, nearestRegion(layout, area)),
     members: members
       .filter(({ instance }) => roleProbe === 'client' && String(instance.site) === area)
@@ -434,6 +458,6 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     bypassed: findBypassed(context, members),
     ...describeWorkers(context, stores),
     roleProbe,
-    ...(managed && { dependencies: stores.map(({ store }) => store) }),
+    ...(isApp && { dependencies: stores.map(({ store }) => store) }),
   }
 }

@@ -305,7 +305,10 @@ class WorldFile {
     const { dependencies } = this.#input.definition.topology
     const reachable = this.#storeInterfaces.filter(({ network }) => interfaces.some((own) => own.network === network))
     const store = dependencies?.find(({ networkOwner }) => networkOwner === owner.hostname)
-    if (dependencies !== undefined) Object.assign(entry.environment, podVariables(reachable, store))
+    const replicas = (store?.replicas ?? [])
+      .flatMap((hostname) => this.#hostOf({ hostname })?.interfaces ?? [])
+      .map(({ address }) => address)
+    if (dependencies !== undefined) Object.assign(entry.environment, podVariables(reachable, store, replicas))
     const start = store === undefined ? 'start-peer' : 'start'
     if (reachable.length > 0) Object.assign(entry, { command: ['firedrill-database', start] })
     return [composeKey(pod), entry]

@@ -1,4 +1,5 @@
 // Evidence about an app's reads during and after an emulated database failover.
+import { isOfDatabase } from '#schema/faults/database-failover.ts'
 import { isNamedRequest } from '#schema/load/http-template.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
@@ -15,9 +16,9 @@ export function downtimeOf({ record }: History, { lastNs, databaseDownUntilNs = 
   return spanSince(record.originNs, { fromNs: lastNs, toNs: databaseDownUntilNs })
 }
 
-/** Whether a read found its key while the main database was unreadable. */
+/** Whether a read found its key while a database was unreadable. */
 export function hasCachedReads(history: History, fault: FaultRecord): boolean {
-  if (fault.store !== undefined) return false
+  if (!isOfDatabase(fault)) return false
   if (history.record.stack.isAvailabilityOnly || fault.mode === undefined || fault.mode === 'read-only') return false
   const { fromMs, toMs } = downtimeOf(history, fault)
   return history.operations.some(
@@ -43,12 +44,24 @@ export function countMisses(
 }
 
 /** Whether some of the operations succeeded before `backMs`, and no request among them always failed or waited. */
-export function bypassDatabase(sentWhileDown: readonly ClientOperation[], backMs: number): boolean {
-  const served = sentWhileDown.filter(({ outcome, doneMs }) => outcome === 'ok' && doneMs < backMs)
+export function bypassDatabase(sent: readonly ClientOperation[], backMs: number): boolean {
+  const served = sent.filter(({ outcome, doneMs }) => outcome === 'ok' && doneMs < backMs)
   const bypassing = new Set(served.map(({ request }) => request))
   const needsDatabase = ({ request, shed, outcome, sentMs, doneMs }: ClientOperation): boolean =>
     !bypassing.has(request) && !shed && (outcome !== 'ok' || doneMs - sentMs > policy.minInterruptionMs)
-  return served.length > 0 && !sentWhileDown.some(needsDatabase)
+  return served.length > 0 && !sent.some(needsDatabase)
+}
+
+/** The operations of the second half of the downtime. Earlier ones may be answered from a brief cache. */
+export function sentWhileDown(history: History, fault: FaultRecord, operations = history.operations) {
+  const { fromMs, toMs } = downtimeOf(history, fault)
+  return operations.filter(({ sentMs }) => sentMs >= (fromMs + toMs) / 2 && sentMs < toMs)
+}
+
+/** Whether some request always failed or waited while the dependency was down, which proves that it needs it. */
+export function isNeededByRequests(history: History, fault: FaultRecord): boolean {
+  const sent = sentWhileDown(history, fault).filter(({ shed }) => !shed)
+  return sent.length > 0 && !bypassDatabase(sent, downtimeOf(history, fault).toMs)
 }
 
 /**
@@ -56,12 +69,9 @@ export function bypassDatabase(sentWhileDown: readonly ClientOperation[], backMs
  * @param restoredMs the time that the check would give
  */
 export function whyCheckIsBlind(history: History, fault: FaultRecord, restoredMs: number | null): string | null {
-  const { record, operations } = history
-  if (!record.stack.isAvailabilityOnly || fault.store !== undefined) return null
-  const { fromMs, toMs } = downtimeOf(history, fault)
-  // A health check may be cached briefly.
-  const sent = operations.filter(({ sentMs }) => sentMs >= (fromMs + toMs) / 2 && sentMs < toMs)
-  if (bypassDatabase(sent, toMs)) return readsBypassDatabase
+  const { record } = history
+  if (!record.stack.isAvailabilityOnly || !isOfDatabase(fault)) return null
+  if (bypassDatabase(sentWhileDown(history, fault), downtimeOf(history, fault).toMs)) return readsBypassDatabase
   // The downtime of an emulated failover is better evidence, and a check that never recovered has found an outage.
   if (fault.mode !== undefined || restoredMs === null) return null
   const warning = record.events.find(({ kind }) => kind === 'store-unreached')

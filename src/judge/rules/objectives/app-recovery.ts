@@ -1,7 +1,7 @@
 // How an app recovered from each emulated database failover, and from each other fault that the plan waits out.
 import { hasBacklog } from '#judge/measure/services/backlog.ts'
 import { findUnexercised } from '#judge/measure/services/exercised.ts'
-import { isOfOptionalStores } from '#schema/faults/database-failover.ts'
+import { isOfDatabase, isOfOptionalStores, isOfSoleDatabase, nameOfStore } from '#schema/faults/database-failover.ts'
 import { isNamedRequest } from '#schema/load/http-template.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
@@ -11,7 +11,14 @@ import { crashesIn, emulatedFailovers, timedFaultIds } from '#schema/runbook/run
 import { formatCount, formatMs } from '#schema/values.ts'
 import type { AppRecovery } from '../../measure/app-recoveries.ts'
 import { formatTiming } from '../../measure/format.ts'
-import { bypassDatabase, countMisses, downtimeOf, readsBypassDatabase } from '../../measure/history/downtime.ts'
+import {
+  bypassDatabase,
+  countMisses,
+  downtimeOf,
+  isNeededByRequests,
+  readsBypassDatabase,
+  sentWhileDown,
+} from '../../measure/history/downtime.ts'
 import { exitsDuring } from '../../measure/history/exits.ts'
 import { timedFaultOf } from '../../measure/incidents/causes.ts'
 import { recoveryIn, requestOf, requestSeries } from '../../measure/incidents/series.ts'
@@ -161,7 +168,6 @@ function judgeEvidence(drill: Drill, recovery: AppRecovery): Outcome {
     return missesSince(drill.context.load.toMs - policy.windowMs) > 0 ? whileDown(fault, doubt) : doubt
   }
   if (fault.returnsBeforeHeal) {
-    const findUseDoubt = fault.store === undefined ? findRequestDoubt : findTrafficDoubt
     const doubt = findUseDoubt(drill, fault) ?? findRecoveryDoubt(drill, fault, healMs)
     if (doubt !== null) return unknown(doubt)
   }
@@ -174,7 +180,7 @@ function describeRecovery({ timing, lateErrors, fault }: AppRecovery): string {
     const { servedAfterMs, bad, total } = lateErrors
     return `served again after ${formatMs(servedAfterMs)}, but ${bad} of ${total} later requests failed or were slow`
   }
-  const subject = isOfDependency(fault) ? (fault.store?.service ?? 'the database') : fault.backlog?.workers.join(', ')
+  const subject = isOfDependency(fault) ? nameOfStore(fault) : fault.backlog?.workers.join(', ')
   const event = subject === undefined ? 'the fault ended' : `${subject} returned`
   if (timing.ongoingOutageMs !== null) return `still down ${formatMs(timing.lowMs)} after ${event}`
   const isMeasured = timing.unknown === null && timing.unverified === undefined
@@ -230,6 +236,15 @@ function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecove
   return pass(`kept serving without ${store}, p99 ${formatMs(percentile(latenciesMs, 1 - policy.slowRatio))}`)
 }
 
+/** Requests that fail prove that the fault tested the app. They need not fail if a worker or a fallback takes its place. */
+function findUseDoubt(drill: Drill, fault: FaultRecord): string | null {
+  if (isOfSoleDatabase(fault)) return findRequestDoubt(drill, fault)
+  const isNeeded = isOfDatabase(fault)
+    ? findRequestDoubt(drill, fault) === null
+    : isNeededByRequests(drill.context, fault)
+  return isNeeded ? null : findTrafficDoubt(drill, fault)
+}
+
 /** Describes why the traffic does not show that the fault tested the app; null if it does. */
 function findTrafficDoubt({ context }: Drill, fault: FaultRecord): string | null {
   const store = fault.store!.service
@@ -239,15 +254,14 @@ function findTrafficDoubt({ context }: Drill, fault: FaultRecord): string | null
   return `${store} was not tested: the workload does not reach it; add a request that does, or remove it from "dependencies"`
 }
 
-/** Describes why the requests do not show that they need the main database; null if they do. */
+/** Describes why the requests do not show that they need a database; null if they do. */
 function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null {
   const { record, account } = context
   const operations = [...context.operations, ...account.probes].filter(({ shed }) => !shed)
   const down = downtimeOf(context, fault)
-  // A health check may be cached briefly, and an app that writes may serve its reads from a cache.
-  const secondHalf = { ...down, fromMs: (down.fromMs + down.toMs) / 2 }
+  // An app that writes may serve its reads from a cache.
   const relevantKind = record.runbook.load.reads === 1 ? 'read' : 'write'
-  const sent = operations.filter(({ kind, sentMs }) => kind === relevantKind && isWithin(sentMs, secondHalf))
+  const sent = sentWhileDown(context, fault, operations).filter(({ kind }) => kind === relevantKind)
   if (sent.length === 0) return 'too few requests while the database was down; raise load.rate'
   // A write that only enqueues a job needs no database.
   if (!record.stack.effect?.isRead && bypassDatabase(sent, down.toMs))

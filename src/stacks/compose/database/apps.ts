@@ -2,12 +2,13 @@
 import { stringsIn } from '#util/json-strings.ts'
 import type { Outline } from '../outline.ts'
 import { findInstances } from '../placement.ts'
-import { recognize } from '../recognize.ts'
+import { defaultPortOf, recognize } from '../recognize.ts'
 import type { Instance, ManagedStore } from '../topology.ts'
 
 /**
  * An app is in a region, and names a store, receives the workload, or is the user's own program, whose code may
- * name a store. Other services, such as caches and brokers, are slow to start or would lose their data.
+ * name a store. Other services, such as caches and brokers, are slow to start or would lose their data. A dependency
+ * can be an app too, as a backend is.
  */
 export function findApps(
   outline: Outline,
@@ -15,7 +16,13 @@ export function findApps(
   stores: readonly ManagedStore[],
   workload: unknown,
 ): readonly string[] {
-  const isStore = ({ service }: Instance): boolean => stores.some((store) => store.service === service)
+  const dependencyOf = ({ service }: Instance) => stores.find((store) => store.service === service)
+  const isStore = (instance: Instance): boolean => {
+    const dependency = dependencyOf(instance)
+    if (dependency === undefined) return false
+    return (dependency.product ?? defaultPortOf(instance.source, outline.services.get(instance.source)!)) !== undefined
+  }
+  const isReplica = ({ service }: Instance): boolean => stores.some(({ replicas }) => replicas.includes(service))
   const namedIn = (settings: unknown): readonly Instance[] =>
     stringsIn(settings)
       .flatMap(({ text }) => text.split(/[^\w.-]+/))
@@ -26,10 +33,10 @@ export function findApps(
     const service = outline.services.get(instance.source)!
     const named = namedIn([Object.keys(service.depends_on), service.environment, service.command, service.links])
     const isOwn = service.build !== undefined && recognize(instance.source, service) === undefined
-    return isOwn || entryPoints.includes(instance) || named.some(isStore)
+    return isOwn || entryPoints.includes(instance) || named.some((other) => other !== instance && dependencyOf(other))
   }
   return instances
     .filter(({ role, site }) => role === 'service' && site !== null)
-    .filter((instance) => !isStore(instance) && isApp(instance))
+    .filter((instance) => !isStore(instance) && !isReplica(instance) && isApp(instance))
     .map(({ service }) => service)
 }

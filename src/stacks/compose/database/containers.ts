@@ -15,14 +15,21 @@ export interface StoreInterface {
  * The variables of src/containers/pod/firedrill-database.
  * @param reachable the stores' interfaces on the networks of that pod
  * @param own the store in that pod, if any
+ * @param replicas the addresses of its replicas
  */
-export function podVariables(reachable: readonly StoreInterface[], own: ManagedStore | undefined) {
+export function podVariables(
+  reachable: readonly StoreInterface[],
+  own: ManagedStore | undefined,
+  replicas: readonly string[],
+) {
   const rows = reachable.map(({ store, address, spare }) => [store.service, address, spare, store.port].join())
   const common = { STORES: rows.join(' ') }
   if (own === undefined) return common
   return {
     ...common,
     STORE: own.service,
+    // A set of nftables cannot be empty.
+    REPLICAS: ['0.0.0.0', ...replicas].join(),
     DATABASE_PORT: String(own.port),
     ADMIN_PORT: String(failoverPorts.admin),
     SERVER_PORT: String(hasRelay(own) ? failoverPorts.relay : own.port),

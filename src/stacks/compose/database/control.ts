@@ -49,11 +49,12 @@ export function storeOf({ dependencies = [] }: ComposeTopology, fault: { readonl
 
 export const storePod = ({ site, networkOwner }: ManagedStore): Target => ({ site, service: podOf(networkOwner) })
 
-/** The running pods other than the store's. */
+/** The running pods other than those of the store and its replicas. */
 export async function otherPods(world: ComposeWorld, store: ManagedStore): Promise<readonly Service[]> {
   const running = await runningContainerNames(world)
   const pods = composeServices(world.topology).filter((pod) => pod.kind === 'pod' && running.has(targetName(pod)))
-  return pods.filter(({ service }) => service !== storePod(store).service)
+  const spared = [store.networkOwner, ...store.replicas].map(podOf)
+  return pods.filter(({ service }) => !spared.includes(service))
 }
 
 /** Returns the concatenated outputs. @throws EnvironmentError */

@@ -11,7 +11,7 @@ import { retryUntilSuccess } from '#util/wait.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import type { ComposeWorld } from '../health.ts'
 import { internetAccessOf } from '../permissions.ts'
-import { type ComposeTopology, failoverOf, type ManagedStore, membersOf } from '../topology.ts'
+import { type ComposeTopology, failoverOf, type ManagedStore } from '../topology.ts'
 import {
   administer,
   expectState,
@@ -26,6 +26,7 @@ import {
 } from './control.ts'
 import { type InDoubt, putCommitsInDoubt } from './in-doubt.ts'
 import { closeConnections, controlLoad, findDnsCaches, keepConnectionsBusy, useIdleConnections } from './pool.ts'
+import { factsOf } from './roles.ts'
 import {
   type AppSocket,
   countSpare,
@@ -50,6 +51,7 @@ const detail = z.object({
   downtime: z.number(),
   pooled: z.array(z.object({ service: z.string(), inode: z.string() })),
   used: z.number(),
+  isReplica: z.boolean(),
   mark: z.string(),
 })
 
@@ -71,8 +73,6 @@ const kernelNeeds = {
   'read-only': null,
 } as const
 const proofMs = 5000
-/** A server that the apps have filled with connections is reachable too. */
-const reachable = ['writable', 'over the limit'] as const
 /** A connection that lasts this long belongs to a pool, not to one slow request. */
 const pooledAfterMs = 1000
 /** So few do not fill a server, and are not worth a probe. */
@@ -113,7 +113,8 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
   missingSetting: ({ dependencies }) =>
     dependencies === undefined ? 'a dependency, such as dependencies: { cache: { port: 6379 } }' : null,
   claims: () => ['broken:database'],
-  affectedRegions: (topology) => membersOf(topology).map(({ site }) => site),
+  affectedRegions: ({ dependencies = [] }, target) =>
+    dependencies.filter((store) => targetName(store) === target).map(({ site }) => site),
   sparesProcesses: true,
   traits: { returnsBeforeHeal: true },
   validate(topology, { target, downtime, for: durationMs = Infinity }) {
@@ -121,7 +122,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     if (stores === undefined) return []
     const names = stores.map(targetName)
     if (!names.includes(target))
-      return [{ key: 'target', expected: `expected a managed store (${names.join(', ')})`, found: target }]
+      return [{ key: 'target', expected: `expected a dependency (${names.join(', ')})`, found: target }]
     const store = storeOf(topology, { target })
     if (store.unobserved.length > 0) {
       const expected = "expected every service in a region, and not in the database's network namespace"
@@ -130,7 +131,11 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     // It may be a proxy for a real database, whose tables must not be emptied.
     if (internetAccessOf(topology.allow, store.service) === 'always')
       return [{ key: 'target', expected: 'expected a store without internet access during drills', found: target }]
-    if (driver === stores[0]!.product && apps.length > 0 && apps.every((app) => bypassed.includes(app)))
+    if (
+      stores.some(({ product }) => product === driver) &&
+      apps.length > 0 &&
+      apps.every((app) => bypassed.includes(app))
+    )
       return [{ key: 'kind', expected: 'expected a workload with requests to the app', found: "the database's URL" }]
     if (durationMs >= downtime + proofMs) return []
     const expected = `expected at least ${formatMs(proofMs)} more than the downtime`
@@ -154,15 +159,19 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     // Copying takes time, which must not count against the fault's duration. No app reaches the standby yet.
     if (sequence === 'restart') await administer(world, store, 'startStandby')
     const first = await readEstablished(world, store)
-    await expectState(world, store, 'canary', 'writable')
+    // The compose file does not always show that a server is a replica.
+    const isReadOnly = (await probe(world, store, 'canary')).state === 'read-only'
+    const isReplica = store.replicaOf !== undefined || (isReadOnly && spec.mode !== 'read-only')
+    await expectState(world, store, 'canary', ...servingStates({ isReplica }))
     // A cut that closes the connections must meet an idle one, if there is a pool.
     if (closesConnections(sequence) && first.length > 0 && world.topology.driver !== 'check')
       await world.sleep(pooledAfterMs)
-    return { ...findPooled(first, await readEstablished(world, store)), mark: String(randomInt(1, 2 ** 31)) }
+    const pool = findPooled(first, await readEstablished(world, store))
+    return { ...pool, isReplica, mark: String(randomInt(1, 2 ** 31)) }
   },
   async inject(world, entry) {
     const store = storeOf(world.topology, entry)
-    const { mode, mark, pooled, downtime } = detail.parse(entry.detail)
+    const { mode, mark, pooled, downtime, isReplica } = detail.parse(entry.detail)
     const isMultiplexed = failoverOf(store)?.isMultiplexed === true
     const sequence = sequenceOf(store, mode)
     const keepsIdle = closesConnections(sequence) && pooled.length > (isMultiplexed ? 1 : 0)
@@ -170,7 +179,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const pausesLoad = closesConnections(sequence) && !store.isOptional && (keepsIdle || !isMultiplexed)
     if (expectedStates[sequence].old === 'silent' && world.topology.driver === 'check')
       await keepConnectionsBusy(world, store)
-    const inDoubt = await putCommitsInDoubt(world, store, { mode, mark, downtime, keepsIdle })
+    const inDoubt = await putCommitsInDoubt(world, store, { mode, mark, downtime, keepsIdle, isReplica })
     const beganNs = inDoubt.firstNs ?? (await world.wan.clockNs())
     if (pausesLoad) await controlLoad(world, 'pause', { hanging: inDoubt.mutedPorts.length })
     const ports = keepsIdle && pausesLoad ? await readIntactPorts(world, store, inDoubt) : []
@@ -188,13 +197,13 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
   },
   async prove(world, entry) {
     const store = storeOf(world.topology, entry)
-    const { mode, mark, downtime } = detail.parse(entry.detail)
+    const { mode, mark, downtime, isReplica } = detail.parse(entry.detail)
     const cut = cuts.get(mark)!
     const sequence = sequenceOf(store, mode)
     const [broken, during] = await Promise.all([readEstablished(world, store), proveDowntime(world, store, sequence)])
     if (!store.isOptional) useIdleConnections(world, store, broken)
     // After a demotion in place, the old sessions still use those tables.
-    const emptiedTables = sequence === 'in-place' ? [] : await loseVolatileState(world, store)
+    const emptiedTables = sequence === 'in-place' || isReplica ? [] : await loseVolatileState(world, store)
     await world.sleep(Math.max(0, downtime - (await elapsedMs(world, cut.atNs))))
     // Probes would overlap the load's requests, which can make a pool replace a connection that it would have kept.
     if (mode === 'read-only') await controlLoad(world, 'suspend-probes')
@@ -203,7 +212,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const { firstNs, lastNs } = await reopen(world, entry)
     const proofs = [
       expectState(world, store, 'old', mode === 'read-only' ? 'read-only' : expectedStates[mode].old),
-      expectState(world, store, 'new', ...reachable),
+      expectReachable(world, entry),
     ]
     if (mode === 'new-address') proofs.push(expectState(world, store, 'old-address', 'silent'))
     const after = await Promise.all(proofs)
@@ -221,7 +230,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     if (stage === 'proven')
       return {
         mode,
-        ...describeStore(world.topology, store),
+        store: factsOf(world.topology.dependencies!, store),
         databaseDownUntilNs: `${downUntilNs}`,
         availableNs: `${backNs}`,
         commitsInDoubt: inDoubt.commits,
@@ -246,9 +255,8 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     else await administer(world, store, 'release').catch(() => {})
   },
   async isHealed(world, entry) {
-    const store = storeOf(world.topology, entry)
     if ((await runInPods(world, await changedPods(world, entry), 'changes')) !== '') return null
-    return `no rule is left, and ${await expectState(world, store, 'new', ...reachable)}`
+    return `no rule is left, and ${await expectReachable(world, entry)}`
   },
 }
 
@@ -270,8 +278,14 @@ export async function surveyAfterFailover(
   return { sockets, discardedBy: findDiscarding(pooled, current), isServerFull: isServerFull || undefined }
 }
 
-export function describeStore({ dependencies }: ComposeTopology, { service, port, isOptional }: ManagedStore) {
-  return isOptional || service !== dependencies![0]!.service ? { store: { service, port, isOptional } } : {}
+function servingStates({ isReplica }: { readonly isReplica: boolean }): readonly ('writable' | 'read-only')[] {
+  return isReplica ? ['read-only', 'writable'] : ['writable']
+}
+
+/** A server that the apps have filled with connections is reachable too. */
+function expectReachable(world: ComposeWorld, entry: LedgerEntry): Promise<string> {
+  const states = servingStates(detail.parse(entry.detail))
+  return expectState(world, storeOf(world.topology, entry), 'new', ...states, 'over the limit')
 }
 
 function sequenceOf(store: ManagedStore, mode: FailoverMode): Sequence {

@@ -62,10 +62,11 @@ async function cutTransactions(world: ComposeWorld, store: ManagedStore, change:
 export async function putCommitsInDoubt(
   world: ComposeWorld,
   store: ManagedStore,
-  failover: Readonly<{ mode: FailoverMode; mark: string; downtime: number; keepsIdle: boolean }>,
+  failover: Readonly<{ mode: FailoverMode; mark: string; downtime: number; keepsIdle: boolean; isReplica: boolean }>,
 ): Promise<InDoubt> {
-  const { mode, mark, downtime, keepsIdle } = failover
-  if (mode === 'read-only' || store.isOptional || failoverOf(store) === undefined || world.topology.driver === 'check')
+  const { mode, mark, downtime, keepsIdle, isReplica } = failover
+  const takesWrites = !isReplica && world.topology.driver !== 'check'
+  if (mode === 'read-only' || store.isOptional || failoverOf(store) === undefined || !takesWrites)
     return { commits: 0, mutedPorts: [] }
   const delay = await planDelay(world, store, `delay-${mark}`)
   await runInPods(world, [storePod(store)], 'allow-muting', mark, ...(delay?.routes ?? []))

@@ -6,6 +6,7 @@ import type { Area } from '#schema/topology/sites.ts'
 import type { ComposeWorld } from '../health.ts'
 import type { ManagedStore } from '../topology.ts'
 import { otherPods, runInPods } from './control.ts'
+import { factsOf } from './roles.ts'
 import type { AppSocket } from './sockets.ts'
 
 /** More requests would leave a slow app with a backlog. */
@@ -24,9 +25,9 @@ export async function controlLoad(world: ComposeWorld, action: LoadAction, body 
 
 /** Does not wait, because the requests are meant to fail. */
 function startRequests(world: ComposeWorld, store: ManagedStore, clients: number, forMs: number): void {
-  const { driver, requests = [], dependencies } = world.topology
-  // A write uses the pool of the main database. Otherwise, any of the requests may be the one that uses the pool.
-  const needsAll = driver === 'check' || (store.service !== dependencies![0]!.service && requests.length > 0)
+  const { driver, requests = [], dependencies = [] } = world.topology
+  // A write uses the pool of an app's sole dependency. Otherwise, any of the requests may be the one that uses the pool.
+  const needsAll = driver === 'check' || (!factsOf(dependencies, store).isSole && requests.length > 0)
   const names: readonly (string | undefined)[] = needsAll ? requests.map(({ name }) => name) : [undefined]
   async function send(area: Area, choice: Pick<ExtraRequests, 'request' | 'written'>): Promise<void> {
     const call = extraRequestsCall({ clients, forMs, reads: 0, timeoutMs, ...choice })

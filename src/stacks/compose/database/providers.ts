@@ -13,7 +13,11 @@ export function resolveProviders(file: SourceFile, settings: TopologySettings, s
     if (provider === undefined) return []
     const path = ['dependencies', service, 'provider']
     if (product === undefined)
-      reject(file, path, 'the product of this dependency is unknown. Replace "port" with "url", or remove "provider".')
+      reject(
+        file,
+        path,
+        'a provider needs the URL of a Postgres, MySQL or Redis server. Replace "port" with "url", or remove "provider".',
+      )
     const database = databaseOf(product)
     const suitable = providersOf(nameOf(database))
     if (suitable.includes(provider)) return [[service, provider] as const]

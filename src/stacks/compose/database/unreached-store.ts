@@ -5,10 +5,11 @@ import { counterReaderOf, nodeOf } from '../search/counters.ts'
 import { RequestSender } from '../search/discover.ts'
 import { calleesOf, TrafficMeter } from '../search/request-traffic.ts'
 
-/** Returns the main database if no request queries it every time. @throws if a request or a counter fails */
+/** Returns the app's primary if no request queries it every time. @throws if a request or a counter fails */
 export async function findUnreachedStore(world: ComposeWorld): Promise<Target | undefined> {
-  const { driver, dependencies: [store] = [], instances, requests = [] } = world.topology
-  if (driver !== 'check' || store === undefined || store.isOptional) return undefined
+  const { driver, dependencies, instances, requests = [] } = world.topology
+  const store = dependencies?.find(({ isPrimary }) => isPrimary)
+  if (driver !== 'check' || store === undefined) return undefined
   const meter = new TrafficMeter(await counterReaderOf(world), (ms) => world.sleep(ms))
   const sender = new RequestSender(world)
   const entries = instances.map(({ source }) => source)

@@ -24,13 +24,15 @@ export interface Server {
 
 /** One replica of each proxy and app, in the order in which users would reach them. */
 function listApps({ topology, outline }: Definition): readonly Instance[] {
-  const { instances, dependencies = [] } = topology
+  const { instances, dependencies = [], apps = [] } = topology
   const kindOf = ({ source }: Instance) => recognize(source, outline.services.get(source)!)
   const isPublished = ({ source }: Instance): number => Number('ports' in outline.services.get(source)!)
+  const isDependency = ({ networkOwner }: Instance): number =>
+    Number(dependencies.some((store) => store.networkOwner === networkOwner))
   const candidates = instances
     .filter(({ role, site, replica, isDormant }) => role === 'service' && site !== null && replica === 1 && !isDormant)
-    .filter(({ networkOwner }) => dependencies.every((store) => store.networkOwner !== networkOwner))
-    .toSorted((left, right) => isPublished(right) - isPublished(left))
+    .filter((instance) => !isDependency(instance) || apps.includes(instance.service))
+    .toSorted((left, right) => isDependency(left) - isDependency(right) || isPublished(right) - isPublished(left))
   const byKind = Map.groupBy(candidates, kindOf)
   // A tool that queries the database says nothing about the app, unless it is the app.
   return [...(byKind.get('balancer') ?? []), ...(byKind.get(undefined) ?? byKind.get('tool') ?? [])]

@@ -7,6 +7,7 @@ import { redactMarked } from '#util/issued-secrets.ts'
 import { startOfBody } from '#util/page-text.ts'
 import { wrapLine } from '#util/text-table.ts'
 import { pause, throwIfInterrupted, waitUntil } from '#util/wait.ts'
+import { databasesAmong } from '../database/roles.ts'
 import type { Definition } from '../definition.ts'
 import type { ComposeWorld } from '../health.ts'
 import { reservedRequestNames } from '../http-workload.ts'
@@ -19,7 +20,7 @@ import { findServers, type Server } from './entrances.ts'
 import { counterReaderOf, nodeOf } from './counters.ts'
 import { calleesOf, TrafficMeter } from './request-traffic.ts'
 
-/** The other stores get less time than the main database, and further combinations of dependencies still less. */
+/** The other dependencies get less time than the databases, and further combinations of dependencies still less. */
 const limits = { totalMs: 90_000, otherStoresMs: 30_000, varietyMs: 5000, pages: 150 }
 /** Beyond this number, a request must reach a new service. Each one lowers the rate of the others. */
 const enoughRequests = 4
@@ -44,8 +45,9 @@ class RequestSearch {
   readonly #world: ComposeWorld
   readonly #definition: Definition
   readonly #options: ReadyOptions
-  /** The main database comes first. */
   readonly #stores: readonly string[]
+  /** A workload must reach one of these: the app's databases, or else any of its dependencies. */
+  readonly #wanted: readonly string[]
   readonly #findings: Finding[] = []
   /** The reason why each page was not chosen. */
   readonly #tried = new Map<Page, string>()
@@ -57,6 +59,8 @@ class RequestSearch {
     this.#options = options
     const { topology } = world
     this.#stores = (topology.dependencies ?? []).map((store) => nodeOf(topology, store))
+    const databases = databasesAmong(topology.dependencies ?? []).map((store) => nodeOf(topology, store))
+    this.#wanted = databases.length > 0 ? databases : this.#stores
   }
 
   get unreached(): readonly string[] {
@@ -67,10 +71,9 @@ class RequestSearch {
     return this.#findings.some(({ callees }) => callees.includes(service))
   }
 
-  /** In a stack without a database, any request is enough. */
+  /** In a stack without dependencies, any request is enough. */
   get #isSufficient(): boolean {
-    const [database] = this.#stores
-    return database === undefined ? this.#findings.length > 0 : this.#reaches(database)
+    return this.#wanted.length === 0 ? this.#findings.length > 0 : this.#wanted.some((store) => this.#reaches(store))
   }
 
   get #isOver(): boolean {
@@ -92,7 +95,7 @@ class RequestSearch {
     )
   }
 
-  /** @throws EditNeeded if no request reaches the main database */
+  /** @throws EditNeeded if no request reaches a dependency that it must */
   async run(): Promise<readonly Finding[]> {
     const servers = await this.#waitForServers()
     const meter = new TrafficMeter(await counterReaderOf(this.#world), (ms) => pause(ms, this.#options.signal))
@@ -119,8 +122,7 @@ class RequestSearch {
       reply: visitReply,
       timeoutMs: 30_000,
     } as const
-    const { dependencies, home } = this.#world.topology
-    return this.#world.gateway.control(`client.${dependencies?.[0]?.site ?? home}`, call)
+    return this.#world.gateway.control(`client.${this.#world.topology.home}`, call)
   }
 
   /** An app without a health check may still be starting. After the time limit, the search uses what is there. */
@@ -172,7 +174,7 @@ class RequestSearch {
   }
 
   async #measure(meter: TrafficMeter, { instance }: Server, page: Page): Promise<void> {
-    this.#tried.set(page, `does not query ${this.#stores[0]} every time`)
+    this.#tried.set(page, `does not query ${this.#wanted.join(' or ')} every time`)
     const send = async (count: number): Promise<number> => {
       const { succeeded, problem, response } = await this.#visit(page, count)
       if (problem === null) return succeeded
@@ -225,8 +227,7 @@ class RequestSearch {
     if (tried.length > 0) details.push('These were tried:', ...tried)
     else details.push('No app listens for other containers. Bind it to 0.0.0.0, or raise "ready-within".')
     if (failed !== undefined) details.push(this.#describe(failed))
-    const [database] = this.#stores
-    const demand = database === undefined ? 'succeeds' : `queries ${database}`
+    const demand = this.#wanted.length === 0 ? 'succeeds' : `queries ${this.#wanted.join(' or ')}`
     return this.#failure(`found no request that ${demand}. Which URL of your app does? Add it:`, details)
   }
 }
@@ -265,7 +266,7 @@ function formatFindings(findings: readonly Finding[]): readonly string[] {
   )
 }
 
-/** @throws EditNeeded if the app is not set up, or if no request reaches the main database */
+/** @throws EditNeeded if the app is not set up, or if no request reaches a dependency that it must */
 export async function addRequests(world: ComposeWorld, definition: Definition, options: ReadyOptions): Promise<void> {
   const search = new RequestSearch(world, definition, options)
   const findings = await search.run()

@@ -133,6 +133,14 @@ class Setup {
     const hasPrimary = async () => (await readMembers(world)).some(({ role }) => role === 'primary')
     if (instance.role !== 'replica' && membersOf(world.topology).length > 0)
       await this.#waitAWhile('setup waits for the database', hasPrimary)
+    const { dependencies = [], apps = [] } = world.topology
+    const stores = dependencies.filter(({ service, isPrimary }) => !isPrimary && !apps.includes(service))
+    // A store's own commands may be those that another store needs.
+    if (!dependencies.some(({ service }) => service === instance.service && !apps.includes(service)))
+      for (const store of stores)
+        await this.#waitAWhile(`setup waits for ${store.service}`, async () =>
+          (await readListeningPorts(world, store)).includes(store.port),
+        )
     // It may have lacked only the database, or the previous command.
     await this.#restartCrashed([instance])
     let listensSinceMs: number | undefined
