@@ -40,7 +40,11 @@ async function load(context: TestContext, settings: object = {}) {
       cache: { url: 'redis://cache', optional: true },
       job_queue: { port: 5672 },
     },
-    workload: { write: { put: 'http://app/{key}' }, read: { get: 'http://app/{key}' } },
+    workload: {
+      write: { put: 'http://app/{key}' },
+      read: { get: 'http://app/{key}' },
+      verify: { query: 'SELECT key FROM notes' },
+    },
     ...settings,
   }
   const files = { 'docker-compose.yml': JSON.stringify({ services }), 'topology.yaml': JSON.stringify(topology) }
@@ -95,11 +99,15 @@ test('the only listed store can be optional, and the others are named as unteste
 })
 
 test('the order of the dependencies changes nothing else', async (context) => {
-  const entries = Object.entries({ job_queue: { port: 5672 }, cache: { url: 'redis://cache' }, db: { url: 'postgres://db' } })
+  const entries = Object.entries({
+    job_queue: { port: 5672 },
+    cache: { url: 'redis://cache' },
+    db: { url: 'postgres://db' },
+  })
   const workload = { write: { put: 'http://app/{key}' }, verify: { query: 'SELECT key FROM orders' } }
   async function loadInOrder(ordered: typeof entries) {
     const { topology } = await load(context, { dependencies: Object.fromEntries(ordered), workload })
-    const { clients, topology: own } = await loadDefinition(topology.file!)
+    const { clients, topology: own } = await loadDefinition(String(topology.file))
     return { ...own, clients, file: null, label: null, dependencies: new Set(own.dependencies) }
   }
   const loaded = await loadInOrder(entries)

@@ -18,7 +18,14 @@ async function init(context: TestContext) {
   await firedrill('init', folder.path, '--from', 'test/fixtures/mongodb-app/compose.yaml')
   const file = join(folder.path, 'firedrill.yaml')
   async function run(...options: string[]): Promise<string> {
-    const { exitCode, stdout, stderr } = await firedrill('run', '--topology', file, '--no-dashboard', ...world, ...options)
+    const { exitCode, stdout, stderr } = await firedrill(
+      'run',
+      '--topology',
+      file,
+      '--no-dashboard',
+      ...world,
+      ...options,
+    )
     return `exit ${exitCode}\n${stderr}${stdout}`
   }
   return { file, run }
