@@ -124,7 +124,7 @@ function driverFor(context: Context, region: Region): DriverSettings {
   }
   const stores = resolveDependencies(context)
   const urls = stores.flatMap(({ store, endpoint }) =>
-    typeof endpoint === 'string' && !store.isOptional ? [[store.service, endpoint] as const] : [],
+    typeof endpoint === 'string' && !store.isOptional && !store.replicaOf ? [[store.service, endpoint] as const] : [],
   )
   return httpDriverOf({
     file,
