@@ -69,7 +69,8 @@ export function comparePair(pair: Pair): void {
         const variables = Object.entries(environment).map(
           ([key, value]) => `environment.${key}=${JSON.stringify(value)}`,
         )
-        const journal = await emulate(caseName, topology, [...variables, ...(pair.settings ?? [])], command)
+        const settings = command === 'run' ? (pair.settings ?? []) : []
+        const journal = await emulate(caseName, topology, [...variables, ...settings], command)
         context.diagnostic(describeVerdict(journal))
         assert.equal(verdictFor(pair, journal), expected, describeVerdict(journal))
       })

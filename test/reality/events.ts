@@ -1,5 +1,6 @@
 // The real events: failovers of a replicated database, and events that affect one service of any stack.
 import type { Answer, Cluster, Endpoint } from './cluster.ts'
+import type { Demands } from './outcome.ts'
 import type { Project } from './project.ts'
 
 export interface Failover {
@@ -51,12 +52,10 @@ export const events = {
   },
 } satisfies Record<string, Failover>
 
-export interface ServiceEvent {
+export interface ServiceEvent extends Demands {
   readonly fail: (project: Project, target: string) => Promise<unknown>
   readonly downtimeMs: number
   readonly repair?: (project: Project, target: string) => Promise<unknown>
-  /** Set if requests must succeed during the downtime too. */
-  readonly mustKeepServing?: true
 }
 
 const crash: ServiceEvent = {

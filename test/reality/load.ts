@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type Dispatcher, Pool } from 'undici'
 import { eventually } from '#test/rigs/rig.ts'
-import { type Call, classify, type Finding, isServed, type Promises, recoveryLimitMs, timeoutMs } from './outcome.ts'
+import { type Call, classify, type Finding, isServed, type Demands, defaultLimitMs, timeoutMs } from './outcome.ts'
 
 export interface Requests {
   /** Requests per second. With both kinds, half of them are reads. */
@@ -24,7 +24,7 @@ export interface RunningApp extends Requests {
   log(): Promise<string>
 }
 
-export interface Sequence extends Promises {
+export interface Sequence extends Demands {
   fail(): Promise<unknown>
   /** Returns once the downtime is over. */
   repair(): Promise<unknown>
@@ -32,7 +32,7 @@ export interface Sequence extends Promises {
 }
 
 const steadyMs = 5000
-const watchMs = recoveryLimitMs + 10_000
+const afterLimitMs = 10_000
 
 function isSteady(calls: readonly Call[]): boolean {
   const untilMs = performance.now() - timeoutMs
@@ -109,7 +109,7 @@ export async function underLoad(
   const failedMs = performance.now()
   await sequence.repair()
   const backMs = performance.now()
-  await Promise.all([sequence.verify?.(), delay(watchMs)])
+  await Promise.all([sequence.verify?.(), delay((sequence.recoveryLimitMs ?? defaultLimitMs) + afterLimitMs)])
   loading.abort()
   await delay(timeoutMs)
 

@@ -23,11 +23,12 @@ export interface Observation {
 }
 
 /** The ways in which events differ in what they demand of an app. */
-export interface Promises {
+export interface Demands {
   /** Set if the last writes before the failure may be lost. */
   readonly isAsynchronous?: boolean
   /** Set if requests must succeed during the downtime too. */
-  readonly mustKeepServing?: boolean | undefined
+  readonly mustKeepServing?: boolean
+  readonly recoveryLimitMs?: number
 }
 
 export interface Finding {
@@ -36,7 +37,7 @@ export interface Finding {
 }
 
 /** The objective and the request timeout of `database-failover`. */
-export const recoveryLimitMs = 10_000
+export const defaultLimitMs = 10_000
 export const timeoutMs = 3000
 /** Asynchronous replication may lose the last writes before a failure, whatever the app does. */
 const replicationLagMs = 1000
@@ -45,7 +46,7 @@ export const isServed = ({ isOk, sentMs, answeredMs }: Call): boolean => isOk &&
 
 export function classify(
   { calls, rows, hasExited, failingMs, failedMs, backMs }: Observation,
-  { isAsynchronous = false, mustKeepServing = false }: Promises,
+  { isAsynchronous = false, mustKeepServing = false, recoveryLimitMs = defaultLimitMs }: Demands,
 ): Finding {
   const dueMs = backMs + recoveryLimitMs
   const stored = Map.groupBy(rows, (key) => key)

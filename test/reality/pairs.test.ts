@@ -8,15 +8,15 @@ import { failoverPairs, servicePairs } from './pairs.ts'
 
 const pairs = [...failoverPairs, ...servicePairs]
 
-for (const [command, selection] of [
-  ['run', 'inRun'],
-  ['map', 'inMap'],
-] as const)
+const defaults = {
+  run: caseTable.filter(({ inRun }) => inRun !== undefined),
+  map: caseTable.filter((row) => row.inMap !== undefined && row.isOnRequestInMap !== true),
+}
+
+for (const command of ['run', 'map'] as const)
   void test(`each default case of ${command} has a real event (see "Real events" in HACKING.md)`, () => {
-    const defaults = caseTable
-      .filter((row) => row[selection] !== undefined && !(command === 'map' && row.isOnRequestInMap))
-      .map(({ name }) => name)
-    const missing = defaults.filter((name) => !pairs.some(({ cases }) => cases[command]?.endsWith(`-${name}`)))
+    const names = defaults[command].map(({ name }) => name)
+    const missing = names.filter((name) => !pairs.some(({ cases }) => cases[command]?.endsWith(`-${name}`)))
     assert.deepEqual(missing, [])
   })
 

@@ -17,7 +17,7 @@ interface PairBase {
   readonly sound: Variant
   /** The real event's effect on the broken app. */
   readonly harm: readonly Outcome[]
-  /** Further `--set` options for firedrill. */
+  /** The `--set` options that give `run` the load or the limit of the real event. */
   readonly settings?: readonly string[]
 }
 
@@ -100,6 +100,39 @@ export const failoverPairs: readonly FailoverPair[] = [
 ]
 
 export const servicePairs: readonly ServicePair[] = [
+  {
+    title: 'a store without persistence',
+    cases: { run: 'redis-crash' },
+    ...variants('examples/pitfalls/client-gives-up/fixed.yaml', 'APPENDONLY', 'no', 'yes'),
+    event: serviceEvents.crash,
+    target: 'redis',
+    workload: { ...notes, rows: ['redis', 'redis-cli --scan'] },
+    harm: ['lost'],
+  },
+  {
+    title: 'a cold cache',
+    cases: { run: 'cache-crash' },
+    ...pitfall('cold-cache'),
+    settings: ['load.rate=20/s'],
+    event: serviceEvents.crash,
+    target: 'cache',
+    workload: { ...get('/'), rate: 20 },
+    harm: ['down'],
+  },
+  {
+    title: 'a worker that acknowledges early',
+    cases: { run: 'worker-crash' },
+    ...pitfall('worker-killed'),
+    event: serviceEvents.crash,
+    target: 'worker',
+    workload: {
+      // A job takes 0.2 s, so the kill all but certainly meets one.
+      rate: 25,
+      write: (key) => ({ method: 'PUT', path: `/orders/${key}` }),
+      rows: ['db', `psql -U shop -Atc 'SELECT key FROM receipts'`],
+    },
+    harm: ['lost'],
+  },
   {
     title: 'an optional cache without a timeout',
     cases: { run: 'cache-silent' },

@@ -79,7 +79,7 @@ export async function performOnStack(
     log: () => project.log(),
   }
   const sequence = {
-    mustKeepServing: event.mustKeepServing,
+    ...event,
     fail: () => event.fail(project, target),
     repair: () => delay(event.downtimeMs).then(() => event.repair?.(project, target)),
   }

@@ -11,5 +11,5 @@ services:
 
   redis:
     build: .
-    command: redis-server --protected-mode no
+    command: redis-server --protected-mode no --appendonly ${APPENDONLY:-no}
     healthcheck: { test: [CMD, redis-cli, ping], interval: 1s }
