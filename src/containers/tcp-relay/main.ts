@@ -3,9 +3,9 @@
 // Usage: node main.ts STORE_PORT STORE_HOST
 import { connect, createServer, type Socket } from 'node:net'
 import { failoverPorts } from '#schema/faults/database-failover.ts'
+import { closeIfRefused, listenOnceServerDoes } from '#util/relay-port.ts'
 
 const store = { port: Number(process.argv[2]), host: process.argv[3], noDelay: true, allowHalfOpen: true }
-const pollMs = 100
 const sockets = new Set<Socket>()
 
 function forward(from: Socket, to: Socket): void {
@@ -17,18 +17,10 @@ function forward(from: Socket, to: Socket): void {
 
 const relay = createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
   const server = connect({ ...store, host: client.localAddress })
+  server.once('error', (error) => closeIfRefused(relay, store, error))
   forward(client, server)
   forward(server, client)
 })
-
-/** An app may wait for the port to open before it starts. */
-function listenOnceStoreDoes(): void {
-  const probe = connect(store, () => {
-    probe.destroy()
-    relay.listen(failoverPorts.relay, '0.0.0.0')
-  })
-  probe.on('error', () => setTimeout(listenOnceStoreDoes, pollMs))
-}
 
 createServer((control) => {
   control.on('error', () => {})
@@ -37,4 +29,5 @@ createServer((control) => {
     control.end()
   })
 }).listen(failoverPorts.relayControl, '0.0.0.0')
-listenOnceStoreDoes()
+// An app may wait for the port to open before it starts.
+listenOnceServerDoes(relay, failoverPorts.relay, store)

@@ -90,3 +90,21 @@ void test('the relay lists the address of each client by its own port at the ser
   await once(client, 'data')
   assert.match(await exchange(client, command(relayCommand, 'addresses')), /ECHO\r\n.*\r\n\{"\d+":"127\.0\.0\.1"\}/)
 })
+
+void test('the relay refuses connections while the server does', async (context) => {
+  const server = createServer((socket) => socket.pipe(socket))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const serverPort = (server.address() as AddressInfo).port
+  const relay = createRelay(serverPort)
+  context.after(() => [server, relay].forEach((own) => own.close()))
+  await once(relay.listen(0, '127.0.0.1'), 'listening')
+  const { port } = relay.address() as AddressInfo
+  const open = (): Socket => connect({ port, host: '127.0.0.1' })
+
+  server.close()
+  await once(open(), 'close')
+  await assert.rejects(once(open(), 'connect'), { code: 'ECONNREFUSED' })
+  server.listen(serverPort, '127.0.0.1')
+  await once(relay, 'listening')
+  assert.equal(await exchange(open(), 'PING\r\n'), 'PING\r\n')
+})

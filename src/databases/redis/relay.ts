@@ -3,6 +3,7 @@
 // is the server's role.
 import { connect, createServer, type Server } from 'node:net'
 import { pipeline } from 'node:stream'
+import { closeIfRefused } from '#util/relay-port.ts'
 import { gateCommand, type GatedClient, RelayGate } from './relay-gate.ts'
 
 /**
@@ -11,9 +12,6 @@ import { gateCommand, type GatedClient, RelayGate } from './relay-gate.ts'
  * from which Redis sees it.
  */
 export const relayCommand = 'firedrill-role'
-
-/** The relay's event when Redis refuses a connection. Its argument is the address. */
-export const serverDown = 'server-down'
 
 const unknownCommand = 'firedrill-readonly'
 const refusal =
@@ -138,10 +136,9 @@ export function createRelay(port: number): Server {
 
   const relay = createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
     accepted += 1
-    const server = connect({ host: client.localAddress, port, noDelay: true })
-    server.once('error', (error: NodeJS.ErrnoException) => {
-      if (error.code === 'ECONNREFUSED' && relay.listening) relay.emit(serverDown, client.localAddress)
-    })
+    const address = { host: client.localAddress, port }
+    const server = connect({ ...address, noDelay: true })
+    server.once('error', (error) => closeIfRefused(relay, address, error))
     server.once('connect', () => {
       const { localPort } = server
       addresses.set(localPort, client.remoteAddress?.replace(/^::ffff:/, ''))

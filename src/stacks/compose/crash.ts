@@ -25,7 +25,7 @@ import { controlLoad } from './database/pool.ts'
 import { factsOf } from './database/roles.ts'
 import type { ComposeWorld } from './health.ts'
 import { internetAccessOf } from './permissions.ts'
-import { type ComposeTopology, type ManagedStore, serviceOf } from './topology.ts'
+import { type ComposeTopology, hasRelay, type ManagedStore, serviceOf } from './topology.ts'
 import { findWorkers } from './workers.ts'
 
 /** Long enough to queue about a hundred jobs, and shorter than the common heartbeats and timeouts. */
@@ -191,6 +191,14 @@ export const containerCrash: Fault<ComposeTopology> = {
     const backlog = { workers: workers.map(({ service }) => service), resumedNs: `${resumedNs}` }
     evidence.set(entry, { crash, backlog })
     return { firstNs, lastNs }
+  },
+
+  async prove(world, entry) {
+    const proof = await kill.prove(world, entry)
+    const store = killedStore(world.topology, entry.target)
+    // A relay notices the kill at its next connection, and must not answer the heal's probe in the server's place.
+    if (store !== undefined && hasRelay(store)) await probe(world, store, 'new').catch(() => {})
+    return proof
   },
 
   async observe(world, entry, stage) {
