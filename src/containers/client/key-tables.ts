@@ -21,7 +21,7 @@ const queryTimeoutMs = 30_000
 /** Polls repeat a search of all tables only after a pause that is this many times as long as it took. */
 const pauseRatio = 10
 /** An ID or a date in the name of a shard, a rotated table or a Redis key. */
-const variablePart = /(?<=[_:.-])([\da-f]{8}-[\da-f-]{27}|[\da-f]{16,}|\d+)(?![a-z\d])/gi
+const variablePart = /(?<=[_:.-])([\da-f]{8}-[\da-f-]{27}|(?=[a-z]*\d)[a-z\d]{16,}|\d+)(?![a-z\d])/gi
 
 type LoadServer = (url: string) => Promise<() => DatabaseConnection>
 

@@ -20,7 +20,11 @@ export async function searchTables(
   const keys = [...markers, ...operations].flatMap(({ kind, key }) => (kind === 'write' ? key : []))
   const stems = [...new Set(keys.filter((key) => key.startsWith(`${drill}-`)).map(stemOf))]
   if (stems.length === 0) return 'no write was sent'
-  return world.gateway
-    .control(`client.${region}`, { ...call, body: { stems, isPoll } })
-    .catch((error: unknown) => `the tables could not be read: ${world.redact(reasonOf(error))}`)
+  try {
+    const { tables, isOnlyRead } = await world.gateway.control(`client.${region}`, { ...call, body: { stems, isPoll } })
+    // The name of a Redis key may contain a token.
+    return { tables: tables.map((table) => ({ ...table, name: world.redact(table.name) })), isOnlyRead }
+  } catch (error) {
+    return `the tables could not be read: ${world.redact(reasonOf(error))}`
+  }
 }

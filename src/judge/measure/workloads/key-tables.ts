@@ -37,7 +37,7 @@ export interface PartialWrites<Write = ClientOperation> {
 
 export interface TableResult {
   readonly verified: readonly VerifiedTable[]
-  /** The other tables in which a key was found, such as a queue or a pruned log. */
+  /** The other tables with several keys, such as a queue or a pruned log. */
   readonly unverified: readonly string[]
   readonly partial: readonly PartialWrites<AckedWrite>[]
   readonly partialUnacked: readonly PartialWrites[]
@@ -196,7 +196,7 @@ export function checkTables(
   const begun = unacked.filter((write) => isIn(chosen, write))
   return {
     verified,
-    unverified: tables.flatMap((table) => (chosen.includes(table) ? [] : table.name)),
+    unverified: tables.flatMap((table) => (chosen.includes(table) || Object.keys({ ...table.before, ...table.after }).length < 2 ? [] : table.name)),
     partial: groupPartial(existing, tables, ({ name }, key) => missing.get(name)?.has(key) === true),
     partialUnacked: groupPartial(begun, chosen, ({ after }, key) => !(key in after)),
     problem: reads.problem,
