@@ -196,7 +196,9 @@ export function checkTables(
   const begun = unacked.filter((write) => isIn(chosen, write))
   return {
     verified,
-    unverified: tables.flatMap((table) => (chosen.includes(table) || Object.keys({ ...table.before, ...table.after }).length < 2 ? [] : table.name)),
+    unverified: tables.flatMap((table) =>
+      chosen.includes(table) || Object.keys({ ...table.before, ...table.after }).length < 2 ? [] : table.name,
+    ),
     partial: groupPartial(existing, tables, ({ name }, key) => missing.get(name)?.has(key) === true),
     partialUnacked: groupPartial(begun, chosen, ({ after }, key) => !(key in after)),
     problem: reads.problem,
