@@ -11,6 +11,8 @@ import { isWhileDown, type Scene, sceneOf } from './scene.ts'
 export type Writes = readonly ClientOperation[]
 export type Explanation = Pick<Diagnosis['causes'][number], 'summary' | 'blame'> & { readonly evidence?: Evidence }
 
+/** A job that was accepted this shortly before an event may still be running. */
+export const runningMs = 2000
 /** A timeout reports its error this long after the return of a store. */
 const errorDelayMs = 10_000
 /** Names one job, as in `job 17 failed` or `Task mail[…] raised`, unlike an error about fetching any. */
@@ -18,12 +20,13 @@ const aboutOneJob = /\b(?:task|job|jid)(?:_?id)?\b"?[ =:#]*[^\s\d*]*[\d*]/i
 
 export const listOf = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
 
-/** Such as `from 180 ms before the fault to 5 ms after it`. @param writes in chronological order */
-export function describeTimes({ t0Ms }: Outage, writes: Writes): string {
+/** @param subject such as `2 late jobs` @param writes in chronological order */
+export function describeAcceptance({ t0Ms }: Outage, subject: string, writes: Writes): string {
   const [first, last] = [writes[0]!, writes.at(-1)!].map(({ doneMs }) => {
     return `${formatMs(Math.abs(doneMs - t0Ms))} ${doneMs < t0Ms ? 'before' : 'after'}`
   })
-  return first === last ? `${first} the fault began` : `from ${first} the fault began to ${last}`
+  if (writes.length === 1) return `${subject} was accepted ${first} the fault began`
+  return `${subject} were accepted between ${first} and ${last} the fault began`
 }
 
 /** The new errors of some services, until shortly after both the fault and the writes. */

@@ -123,7 +123,14 @@ const situations: readonly (readonly [title: string, blamed: string, Situation])
   ],
   ['nothing keeps jobs for an absent worker', 'not-queued worker', { target: 'worker', effectAtS: delaying(10.1, 30) }],
   ['a worker is merely slow', '', { target: 'worker', effectAtS: (sentS) => (sentS < 10 ? sentS : 10 + 2 * sentS) }],
-  ['a worker resumes late', 'stopped worker', { target: 'worker', effectAtS: delaying(10, 50, 70) }],
+  ['a worker resumes late', 'stopped worker', { target: 'queue', effectAtS: delaying(10, 50, 70) }],
+  ['a restarted worker starts late', '', { target: 'worker', effectAtS: delaying(10, 50, 70) }],
+  ['no job follows a missing one', '', { target: 'queue', periods: [['down', 10, 50]], effectAtS: delaying(9.9, 10) }],
+  [
+    'two copies repeat jobs during the fault',
+    'two-leaders worker,worker-2',
+    { target: 'db', repeated: [12, 28], rates: copy },
+  ],
   [
     'a killed app had jobs in memory',
     'unconfirmed web',

@@ -1,6 +1,7 @@
 // Explains missing, late and repeated jobs by the time at which they were accepted (docs/reference/diagnosis.md#jobs).
 import { exitsDuring } from '#judge/measure/history/exits.ts'
 import { type ClientOperation, toClientOperation } from '#judge/measure/history/operations.ts'
+import { intervalMs } from '#judge/measure/services/dependencies.ts'
 import type { EffectResult } from '#judge/measure/workloads/effect.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -9,28 +10,27 @@ import { jobsLostInCrash } from './crash.ts'
 import {
   asCauses,
   coincidingErrors,
-  describeTimes,
+  describeAcceptance,
   errorsAround,
   type Explanation,
   jobErrorsIn,
   listOf,
   quoteError,
+  runningMs,
   wereAcknowledgedBlindly,
   type Writes,
 } from './damage.ts'
-import { evidenceOf } from './logs.ts'
+import type { Line } from './logs.ts'
 import type { Outage } from './outage.ts'
+import { explainRepeats } from './repeats.ts'
 import { isWhileDown, rateOf, type Scene, sceneOf } from './scene.ts'
 
-/** A job that was accepted this shortly before a fault may still be running, and so belongs to that fault. */
-const runningMs = 2000
 /** A route with less than this fraction of its usual traffic carries only heartbeats and retransmissions. */
 const idleRatio = 0.25
 /** Of several stores that handlers and workers share, the jobs are in one of these kinds. */
 const queueKinds = ['broker', 'kafka', 'redis']
-/** Fewer repeats after the recovery may be the last retries. */
-const minLastingRepeats = 3
-const leadershipWords = /leader|elected|\block\b|\blease\b/i
+/** A queue that has not noticed the death of a worker passes it one job for each of its threads. */
+const minUnqueuedJobs = 10
 
 interface Case {
   readonly outage: Outage
@@ -49,8 +49,13 @@ function isOwn({ context: { causes }, incident }: Outage, { doneMs }: ClientOper
   return (causes.findLast(({ t0Ms }) => t0Ms - runningMs <= doneMs) ?? causes[0])?.id === incident.cause.id
 }
 
-const countMissing = ({ length }: Writes): string => formatCount(length, 'missing job')
-const were = ({ length }: Writes): string => (length === 1 ? 'was' : 'were')
+function describeMissing(outage: Outage, jobs: Writes): string {
+  return describeAcceptance(outage, formatCount(jobs.length, 'missing job'), jobs)
+}
+
+function jobErrorsOf({ outage, scene }: Case, jobs: Writes): readonly Line[] {
+  return jobErrorsIn(errorsAround(outage, scene, scene.workers, jobs), jobs)
+}
 
 /** Whether the workers went on receiving from another store, so that the dependency is not their queue. */
 function keptReceiving(scene: Scene): boolean {
@@ -82,26 +87,23 @@ function findOneWaySenders({ outage, scene }: Case): readonly string[] {
 }
 
 const unconfirmed: Finder = (own, missing) => {
-  const { outage, scene } = own
-  const { dependency: store, handlers, callers, workers } = scene
+  const { outage, scene, effects } = own
+  const { dependency: store, handlers, callers } = scene
   const jobs = missing.filter(({ doneMs }) => doneMs >= outage.t0Ms)
   if (store === undefined || jobs.length === 0 || !scene.map.isStore(store)) return undefined
-  const failures = jobErrorsIn(errorsAround(outage, scene, workers, jobs), jobs)
-  if (failures.length * 2 >= jobs.length) return undefined
+  // The jobs that failed in a worker, or wait for a stopped one, did reach the queue.
+  const mayBeQueued = effects.backlog === null ? keptPublishing(scene, outage) : effects.backlog * 2 >= jobs.length
+  if (jobErrorsOf(own, jobs).length * 2 >= jobs.length || (effects.outstanding > 0 && mayBeQueued)) return undefined
   const publishers = handlers.filter((name) => callers.includes(name))
   const isBlind = publishers.length > 0 && !keptReceiving(scene) && wereAcknowledgedBlindly(outage, scene, jobs)
   const services = isBlind ? publishers : findOneWaySenders(own)
-  // The jobs that wait for a stopped consumer are not lost.
-  const hasDrained = own.effects.outstanding === 0 || (own.effects.backlog ?? 0) * 2 < jobs.length
-  if (services.length === 0 || !hasDrained) return undefined
-  if (own.effects.outstanding > 0 && own.effects.backlog === null && keptPublishing(scene, outage)) return undefined
+  if (services.length === 0) return undefined
   const whileDown = jobs.filter((job) => isWhileDown(scene, job))
-  const times = `${countMissing(jobs)} ${were(jobs)} accepted ${describeTimes(outage, jobs)}`
   const proof = isBlind
-    ? `${listOf(services)} acknowledged ${whileDown.length} of them while it could not reach ${store}`
-    : `${listOf(services)} sends jobs to ${store} without getting a reply`
+    ? `acknowledged ${whileDown.length} of them while it could not reach ${store}`
+    : `never gets a reply to the jobs that it sends to ${store}`
   const explanation: Explanation = {
-    summary: `${times}. ${proof}, so it publishes without waiting for a confirmation`,
+    summary: `${describeMissing(outage, jobs)}. ${listOf(services)} ${proof}, so it publishes without a confirmation`,
     blame: { symptom: 'unconfirmed', services, store },
     ...quoteError(errorsAround(outage, scene, services, jobs), jobs),
   }
@@ -115,138 +117,121 @@ function keptPublishing(scene: Scene, { incident }: Outage): boolean {
   return !(after < idleRatio * rateOf(scene, route, 'messages', scene.baseline))
 }
 
-/** The services among the candidates whose processes ended, and the time by which they had. */
-function findDeaths({ outage, scene: { fault, targets, down } }: Case, candidates: readonly string[]) {
+const wereKilled = ({ fault, targets }: Scene, services: readonly string[]): boolean =>
+  fault.killsProcesses === true && targets.every((name) => services.includes(name))
+
+/** The workers whose processes ended. A queue that has not noticed a kill may pass on jobs until the restart. */
+function findDeaths({ outage, scene }: Case) {
   const { record } = outage.context
-  if (fault.killsProcesses && targets.every((name) => candidates.includes(name)))
-    return { services: targets, atMs: down.fromMs, event: 'was killed' }
-  const exits = exitsDuring(record, fault).flatMap(({ container, atNs }) => {
-    const service = candidates.find((name) => container.startsWith(`${name}.`))
+  if (wereKilled(scene, scene.workers)) return { services: scene.targets, untilMs: scene.backMs, event: 'was killed' }
+  const exits = exitsDuring(record, scene.fault).flatMap(({ container, atNs }) => {
+    const service = scene.workers.find((name) => container.startsWith(`${name}.`))
     return service === undefined ? [] : { service, atMs: sinceMs(record.originNs, atNs) }
   })
   if (exits.length === 0) return undefined
-  return { services: [...new Set(exits.map(({ service }) => service))], atMs: exits.at(-1)!.atMs, event: 'exited' }
+  return { services: [...new Set(exits.map(({ service }) => service))], untilMs: exits.at(-1)!.atMs, event: 'exited' }
 }
 
-/** A broker that has not noticed the death of a worker may pass it a few more jobs, but not most of them. */
-const notQueued: Finder = ({ outage, scene, effects }, missing) => {
-  const { fault, targets, workers } = scene
-  const isCutOff =
-    fault.links !== undefined && scene.callers.length > 0 && scene.callers.every((name) => workers.includes(name))
-  const isKilled = fault.killsProcesses === true && targets.every((name) => workers.includes(name))
-  const jobs = missing.filter((job) => isWhileDown(scene, job))
-  const accepted = outage.context.acks.filter((job) => isWhileDown(scene, job))
-  if (!(isKilled || isCutOff) || effects.outstanding > 0 || effects.backlog) return undefined
-  if (jobs.length < 2 || jobs.length < (1 - idleRatio) * accepted.length) return undefined
-  const services = isKilled ? targets : scene.callers
-  if (
-    !isKilled &&
-    (!mayHoldJobs({ outage, scene, effects }) ||
-      jobErrorsIn(errorsAround(outage, scene, services, jobs), jobs).length > 0)
-  )
-    return undefined
-  const summary = `${jobs.length} of the ${accepted.length} jobs that were accepted while ${listOf(services)} was unavailable are missing, so no queue kept them for it`
-  return { jobs, explanations: [{ summary, blame: { symptom: 'not-queued', services } }] }
+/** Blames the workers that had lost the dependency. One that was restarted has no old connection to blame. */
+function explainPause({ outage, scene }: Case, jobs: Writes, predicate: string): readonly Explanation[] {
+  if (wereKilled(scene, scene.workers))
+    return [{ summary: `${listOf(scene.targets)} ${predicate}` }, ...coincidingErrors(outage, scene, jobs)]
+  const services = scene.workers.filter((name) => scene.callers.includes(name))
+  if (services.length === 0) return []
+  const errors = errorsAround(outage, scene, services, jobs)
+  const afterwards = errors.filter(({ atMs }) => outage.t0Ms + atMs > scene.backMs)
+  const quote = quoteError(afterwards.length > 0 ? afterwards : errors, jobs)
+  return [{ summary: `${listOf(services)} ${predicate}`, blame: { symptom: 'stopped', services }, ...quote }]
 }
 
-const diedWithWorker: Finder = (own, missing) => {
-  const { outage, scene, effects } = own
-  const death = findDeaths(own, scene.workers)
-  const jobs = missing.filter(({ sentMs }) => death && sentMs < Math.max(death.atMs, scene.backMs))
-  if (death === undefined || jobs.length === 0) return undefined
-  const { services, event } = death
-  const worker = listOf(services)
-  const held = `${worker} ${event} while it held ${countMissing(jobs)}, accepted ${describeTimes(outage, jobs)}`
-  const queued = Math.min(effects.backlog ?? 0, jobs.length)
-  const explanations: Explanation[] = []
-  if (queued < jobs.length) {
-    const proof =
-      effects.backlog === null
-        ? 'Nothing delivered them again'
-        : `The queue no longer has ${jobs.length - queued} of them`
-    const inference = effects.backlog === null ? 'which suggests that' : 'so'
-    explanations.push({
-      summary: `${held}. ${proof}, ${inference} ${worker} acknowledges a job before it is done`,
-      blame: { symptom: 'acknowledged-early', services },
-    })
-  }
-  if (queued > 0)
-    explanations.push({
-      summary: `${explanations.length === 0 ? `${held}. ` : ''}The queue still has ${formatCount(queued, 'job')}, but has not delivered them again`,
-      blame: { symptom: 'redelivered-late', services },
-    })
-  return { jobs, explanations }
-}
-
-const diedWithHandler: Finder = ({ outage, scene: { fault, targets, handlers, down }, effects }, missing) => {
-  const jobs = missing.filter(({ sentMs }) => sentMs < down.fromMs)
-  const isKilled = fault.killsProcesses && targets.every((name) => handlers.includes(name))
-  if (!isKilled || jobs.length === 0 || effects.backlog) return undefined
-  const summary = `${countMissing(jobs)} ${were(jobs)} accepted ${describeTimes(outage, jobs)}, and disappeared when ${listOf(targets)} was killed, which suggests that they were only in its memory`
-  return { jobs, explanations: [{ summary, blame: { symptom: 'unconfirmed', services: targets } }] }
-}
-
-/** A worker logs errors whenever it loses its queue, so only one about a single job is evidence then. */
-const dropped: Finder = (own, jobs) => {
-  const { outage, scene } = own
-  const errors = errorsAround(outage, scene, scene.workers, jobs)
-  const jobErrors = jobErrorsIn(errors, jobs)
-  const hasLostOtherStore = scene.dependency !== undefined && !mayHoldJobs(own)
-  const others = hasLostOtherStore ? errors.filter(({ service }) => scene.callers.includes(service)) : []
-  // A few failed jobs do not account for many missing ones.
-  const evidence = jobErrors.length * 2 >= jobs.length ? jobErrors : others
-  const isTimely = jobs.filter(({ doneMs }) => doneMs > outage.t0Ms - errorLeadMs(own)).length * 2 > jobs.length
-  if (evidence.length === 0 || !isTimely) return undefined
-  const services = [...new Set(evidence.map(({ service }) => service))]
-  const explanation: Explanation = {
-    summary: `${countMissing(jobs)} ${were(jobs)} accepted ${describeTimes(outage, jobs)}. ${listOf(services)} failed at that time, and did not try again`,
-    blame: { symptom: 'dropped', services },
-    ...quoteError(evidence, jobs),
-  }
-  return { jobs, explanations: [explanation] }
-}
-
-/** A job that was accepted earlier than this before the fault would normally have been done by then. */
-function errorLeadMs({ outage, effects }: Case): number {
-  const done = effects.waits.filter(({ foundMs }) => foundMs < outage.t0Ms)
-  return done.reduce((longest, { write, foundMs }) => Math.max(longest, foundMs - write.doneMs), 0) + runningMs
-}
-
-function blameWorkers(
-  { outage, scene }: Case,
-  jobs: Writes,
-  describe: (workers: string) => string,
-): Finding | undefined {
-  const affected = scene.workers.filter((name) => scene.callers.includes(name) || scene.targets.includes(name))
-  if (affected.length === 0) return undefined
-  const afterwards = errorsAround(outage, scene, affected, jobs).filter(({ atMs }) => outage.t0Ms + atMs > scene.backMs)
-  const explanation: Explanation = {
-    summary: describe(listOf(affected)),
-    blame: { symptom: 'stopped', services: affected },
-    ...quoteError(afterwards.length > 0 ? afterwards : errorsAround(outage, scene, affected, jobs), jobs),
-  }
-  return { jobs, explanations: [explanation] }
-}
-
-/** The last jobs are missing too if they never reached the queue, so there must be a sign that they did. */
+/** The last jobs are also missing if they never reached the queue, or if they were dropped and no other followed. */
 const stopped: Finder = (own, missing) => {
   const { outage, scene, effects } = own
   const newestMs = effects.waits.findLast(({ isMissing }) => !isMissing)?.write.sentMs ?? -Infinity
   const jobs = missing.filter(({ doneMs }) => doneMs >= newestMs)
   if (effects.outstanding === 0 || jobs.length === 0 || effects.backlog === 0) return undefined
-  const wereQueued =
-    effects.backlog !== null || keptPublishing(scene, outage) || jobs.every(({ doneMs }) => doneMs < scene.down.fromMs)
-  if (!wereQueued) return undefined
-  return blameWorkers(
-    own,
-    jobs,
-    (workers) =>
-      `${workers} stopped working: it did none of the last ${formatCount(jobs.length, 'job')}, accepted ${describeTimes(outage, jobs)}, even after the fault had ended`,
-  )
+  const afterwards = { fromMs: scene.backMs - intervalMs, toMs: outage.incident.untilMs }
+  const isSilent = rateOf(scene, [scene.workers, scene.sharedStores], 'replies', afterwards) === 0
+  const hasSign = jobs.at(-1)!.sentMs > scene.backMs ? keptPublishing(scene, outage) : isSilent
+  if (effects.backlog === null && !hasSign) return undefined
+  const predicate = `stopped working: it did none of the last ${formatCount(jobs.length, 'job')}, although the fault had ended`
+  const explanations = explainPause(own, jobs, predicate)
+  return explanations.length === 0 ? undefined : { jobs, explanations }
+}
+
+const notQueued: Finder = (own, missing) => {
+  const { outage, scene, effects } = own
+  const jobs = missing.filter((job) => isWhileDown(scene, job))
+  const accepted = outage.context.acks.filter((job) => isWhileDown(scene, job))
+  if (jobs.length < Math.max(minUnqueuedJobs, (1 - idleRatio) * accepted.length) || effects.backlog) return undefined
+  const isKilled = wereKilled(scene, scene.workers)
+  const areOnlyWorkers = scene.callers.length > 0 && scene.callers.every((name) => scene.workers.includes(name))
+  const isCutOff = areOnlyWorkers && scene.sharedStores.includes(scene.dependency!) && mayHoldJobs(own)
+  if (!isKilled && (!isCutOff || jobErrorsOf(own, jobs).length > 0)) return undefined
+  const services = isKilled ? scene.targets : scene.callers
+  const summary = `${jobs.length} of the ${accepted.length} jobs that were accepted while ${listOf(services)} was unavailable are missing, so no queue kept them for it`
+  return { jobs, explanations: [{ summary, blame: { symptom: 'not-queued', services } }] }
+}
+
+const diedWithWorker: Finder = (own, missing) => {
+  const { outage, effects } = own
+  const death = findDeaths(own)
+  const held = missing.filter(({ sentMs }) => death !== undefined && sentMs < death.untilMs)
+  const { length } = held.slice(effects.backlog ?? 0)
+  if (death === undefined || length === 0) return undefined
+  const { services, event } = death
+  const worker = listOf(services)
+  const proof =
+    effects.backlog === null
+      ? 'nothing delivered them again, which suggests that'
+      : `the queue no longer has ${length} of them, so`
+  const explanation: Explanation = {
+    summary: `${describeMissing(outage, held)}. ${worker} ${event} then, and ${proof} ${worker} acknowledges a job before it is done`,
+    blame: { symptom: 'acknowledged-early', services },
+  }
+  return { jobs: held, explanations: [explanation] }
+}
+
+const diedWithHandler: Finder = ({ outage, scene, effects }, missing) => {
+  const jobs = missing.filter(({ sentMs }) => sentMs < scene.down.fromMs)
+  if (!wereKilled(scene, scene.handlers) || jobs.length === 0 || effects.backlog) return undefined
+  const summary = `${describeMissing(outage, jobs)}. ${listOf(scene.targets)} was killed then, which suggests that they were only in its memory`
+  return { jobs, explanations: [{ summary, blame: { symptom: 'unconfirmed', services: scene.targets } }] }
+}
+
+/** A worker logs errors whenever it loses its queue, so only one about a single job is evidence then. */
+const dropped: Finder = (own, jobs) => {
+  const { outage, scene, effects } = own
+  const jobErrors = jobErrorsOf(own, jobs)
+  const hasLostOtherStore = scene.dependency !== undefined && !mayHoldJobs(own) && (effects.backlog ?? 0) < jobs.length
+  const affected = hasLostOtherStore ? scene.workers.filter((name) => scene.callers.includes(name)) : []
+  // A few failed jobs do not account for many missing ones.
+  const errors = jobErrors.length * 2 >= jobs.length ? jobErrors : errorsAround(outage, scene, affected, jobs)
+  if (errors.length === 0) return undefined
+  const services = [...new Set(errors.map(({ service }) => service))]
+  const explanation: Explanation = {
+    summary: `${describeMissing(outage, jobs)}. ${listOf(services)} failed at that time, and did not try again`,
+    blame: { symptom: 'dropped', services },
+    ...quoteError(errors, jobs),
+  }
+  return { jobs, explanations: [explanation] }
+}
+
+const stillQueued: Finder = ({ outage, scene: { workers }, effects }, jobs) => {
+  if ((effects.backlog ?? 0) < jobs.length || effects.outstanding > 0 || workers.length === 0) return undefined
+  const summary = `${describeMissing(outage, jobs)}. The queue still has as many, but delivered only later jobs`
+  return { jobs, explanations: [{ summary, blame: { symptom: 'redelivered-late', services: workers } }] }
 }
 
 /** Each finder sees only the jobs that the earlier ones have left. */
-const finders = [unconfirmed, stopped, notQueued, diedWithWorker, diedWithHandler, dropped]
+const finders = [unconfirmed, stopped, notQueued, diedWithWorker, diedWithHandler, dropped, stillQueued]
+
+/** False if most of the jobs should have been done before the fault. */
+function coincideWithFault({ t0Ms }: Outage, { waits }: EffectResult, jobs: Writes): boolean {
+  const done = waits.filter(({ foundMs }) => foundMs < t0Ms)
+  const longestMs = done.reduce((longest, { write, foundMs }) => Math.max(longest, foundMs - write.doneMs), 0)
+  return jobs.filter(({ doneMs }) => doneMs + longestMs + runningMs > t0Ms).length * 2 > jobs.length
+}
 
 function explainMissing(
   outage: Outage,
@@ -262,15 +247,16 @@ function explainMissing(
   if (missing.length === 0 || effects.doubt !== null) return []
   const explanations: Explanation[] = []
   let rest = missing
-  for (const find of scene === undefined || scene.fault.emptiedTables?.length ? [] : finders) {
-    const finding = rest.length === 0 ? undefined : find({ outage, scene: scene!, effects }, rest)
+  const isOpen =
+    scene !== undefined && !scene.fault.emptiedTables?.length && coincideWithFault(outage, effects, missing)
+  for (const find of finders) {
+    const finding = isOpen && rest.length > 0 ? find({ outage, scene, effects }, rest) : undefined
     const explained = new Set(finding?.jobs)
     explanations.push(...(finding?.explanations ?? []))
     rest = rest.filter((job) => !explained.has(job))
   }
   if (rest.length * 2 < missing.length) return explanations
-  const summary = `${countMissing(rest)} ${were(rest)} accepted ${describeTimes(outage, rest)}`
-  return [...explanations, { summary }, ...coincidingErrors(outage, scene, rest)]
+  return [...explanations, { summary: describeMissing(outage, rest) }, ...coincidingErrors(outage, scene, rest)]
 }
 
 /** A worker that is merely slow keeps finishing jobs in their order, and gets no cause. */
@@ -278,7 +264,7 @@ function explainLate(outage: Outage, scene: Scene | undefined, effects: EffectRe
   const late = effects.late.filter(({ isMissing, write }) => !isMissing && isOwn(outage, write))
   if (late.length === 0) return []
   const jobs = late.map(({ write }) => write).toSorted((left, right) => left.doneMs - right.doneMs)
-  const summary = `${formatCount(jobs.length, 'late job')} ${were(jobs)} accepted ${describeTimes(outage, jobs)}`
+  const summary = describeAcceptance(outage, formatCount(jobs.length, 'late job'), jobs)
   if (scene === undefined) return [{ summary }]
   const own = { outage, scene, effects }
   const resumedMs = late.reduce((first, { absentMs }) => Math.min(first, absentMs), Infinity)
@@ -287,49 +273,15 @@ function explainLate(outage: Outage, scene: Scene | undefined, effects: EffectRe
   )
   const pause = formatMs(resumedMs - scene.backMs)
   if (meanwhile.length === 0 && resumedMs > scene.backMs && keptPublishing(scene, outage)) {
-    const finding = blameWorkers(own, jobs, (workers) => `${workers} did no job for ${pause} after the fault had ended`)
-    if (finding !== undefined) return finding.explanations
+    const explanations = explainPause(own, jobs, `did no job for ${pause} after the fault had ended`)
+    if (explanations.length > 0) return explanations
   }
-  const death = findDeaths(own, scene.workers)
+  const death = findDeaths(own)
   if (death === undefined || !meanwhile.some(({ write }) => write.sentMs > jobs.at(-1)!.doneMs))
     return [{ summary }, ...coincidingErrors(outage, scene, jobs)]
   const { services, event } = death
   const redelivery = `${listOf(services)} ${event}, and the queue delivered them again only after later jobs`
   return [{ summary: `${summary}. ${redelivery}`, blame: { symptom: 'redelivered-late', services } }]
-}
-
-/** A retry repeats only the work that the fault interrupted. Repeats that begin with it and continue need two workers. */
-function explainRepeats(outage: Outage, scene: Scene | undefined, jobs: Writes): readonly Explanation[] {
-  if (jobs.length === 0) return []
-  const summary = `${formatCount(jobs.length, 'repeated job')} ${were(jobs)} accepted ${describeTimes(outage, jobs)}`
-  if (scene === undefined) return [{ summary }]
-  const { workers, backMs, map, fault } = scene
-  const { effects, record } = outage.context
-  const foundMs = new Map(effects?.waits.map((wait) => [wait.write.key, wait.foundMs]))
-  const earlier = jobs.filter(({ key, doneMs }) => (foundMs.get(key) ?? doneMs + runningMs) < outage.t0Ms)
-  const later = jobs.filter(({ sentMs }) => sentMs > backMs + runningMs)
-  if (later.length === 0) {
-    const inference =
-      fault.commitsInDoubt && earlier.length === 0
-        ? 'a retry after the reply to a commit was lost'
-        : 'that the fault caused a retry or a second delivery'
-    const services = workers.length > 0 ? workers : scene.handlers
-    return [{ summary: `${summary}, which suggests ${inference}`, blame: { symptom: 'repeated', services } }]
-  }
-  const programOf = (name: string) =>
-    record.evidence.services!.services.find((service) => service.name === name)?.copyOf ?? map.peersOf(name)[0]
-  const groups = Map.groupBy(workers.length > 0 ? workers : scene.handlers, programOf)
-  const [services, ...others] = [...groups.values()].filter(({ length }) => length > 1)
-  if (later.length < minLastingRepeats || earlier.length > 0 || services === undefined || others.length > 0)
-    return [{ summary }, ...coincidingErrors(outage, scene, jobs)]
-  const line = outage.lines.findLast(
-    ({ service, isRoutine, text }) => services.includes(service) && !isRoutine && leadershipWords.test(text),
-  )
-  const explanation: Explanation = {
-    summary: `${summary}. The repeats began with the fault and outlasted it, which suggests that ${listOf(services)} now do the same work as two leaders`,
-    blame: { symptom: 'two-leaders', services },
-  }
-  return [line === undefined ? explanation : { ...explanation, evidence: evidenceOf(line) }]
 }
 
 export function jobCauses(outage: Outage): Diagnosis['causes'] {
