@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Journal } from '#schema/journal/journal.ts'
+import { proofs } from '../harm/workers.ts'
 import { catalog, pitfalls } from '../rigs/pitfalls.ts'
 
 /** It follows from the construction of the system or the state of its servers, never from firedrill's answer. */
@@ -80,6 +81,11 @@ function variantOf(name: string, runbook: string, variable: string, truth: Truth
 function kill(name: string, service: string, truth: Truth): Entry {
   const command = ['run', '--topology', `${notes}/with-mail.yaml`, '--set', `service=${service}`]
   return { name, runbook: `${notes}/kill.yaml`, command, truth }
+}
+
+function brokenWorker(name: string, cause: RegExp, why: string): Entry {
+  const { runbook, topology } = proofs.find((proof) => proof.name === name)!
+  return { name, command: ['run', runbook, '--topology', topology], truth: { verdict: 'fail', cause, why } }
 }
 
 /** The rates are those of docs/applications.md. */
@@ -284,5 +290,11 @@ export const entries: readonly Entry[] = [
   ...realAppEntries('synapse', 10),
   ...realAppEntries('gitea', 5),
   ...realAppEntries('wordpress', 3),
+  brokenWorker('celery-hung', /worker stopped working/, 'The worker waits forever on its connection to the lost host.'),
+  brokenWorker(
+    'celery-dropped',
+    /did not try again \(worker: .*raised unexpected.*autoretry_for/,
+    'By default, Celery does not retry a task that raises an exception.',
+  ),
   ...pitfalls.flatMap(pitfallEntries),
 ]

@@ -1,5 +1,6 @@
 // Ties the advice that is marked as tested to the apps in examples/clients, and to their stored drills.
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { librariesOf } from '#explain/advice/libraries.ts'
@@ -7,6 +8,7 @@ import { instructionsOf } from '#explain/advice/remedies.ts'
 import { loadDefinition } from '#experiments/definition.ts'
 import { readResult } from '#experiments/result.ts'
 import { checkout } from '#world/host/checkout.ts'
+import { confirmChannel, proofs, remedyOf } from '../harm/workers.ts'
 import { casesOf, clientsOf, findUnprovenAdvice, readAppFile } from './client-tables.ts'
 
 const clients = clientsOf(await readResult(join(checkout, 'docs/results/clients.json')))
@@ -34,8 +36,16 @@ for (const client of clients)
 
 void test('no other advice is marked as tested', () => {
   const remedies = Object.values(librariesOf({})).flatMap((library) => library.remedies)
-  const unproven = remedies.filter((remedy) => remedy.tested && !clients.some((client) => client.remedy === remedy))
-  assert.deepEqual(unproven, [])
+  const proven = [...clients.map(({ remedy }) => remedy), ...proofs.map(remedyOf), confirmChannel]
+  assert.deepEqual(
+    remedies.filter((remedy) => remedy.tested && !proven.includes(remedy)),
+    [],
+  )
+})
+
+void test("the fixed variant of publisher-confirms follows amqplib's advice", () => {
+  const source = readFileSync(join(checkout, 'examples/pitfalls/publisher-confirms/shop.cjs'), 'utf8')
+  assert.ok(unindent(source).includes(unindent(confirmChannel.snippet)))
 })
 
 void test('the stored result has every client of the experiment', async () => {

@@ -1,0 +1,20 @@
+name: Sidekiq
+databases: [redis]
+recognize:
+  errors: ['\bSidekiq\b']
+  processes: [sidekiq]
+  packages: [gem/sidekiq]
+remedies:
+  - cures: [acknowledged-early]
+    limitation: No setting of the open-source edition helps, because it removes a job from Redis before running it. Sidekiq Pro has `super_fetch`.
+    where: in an initializer, and write `enqueue_unfinished_jobs`, which finds the unfinished work in your database
+    snippet: |-
+      Sidekiq.configure_server do |config|
+        config.on(:startup) { enqueue_unfinished_jobs }
+      end
+    costs:
+      - Work that is still queued or running is enqueued a second time, so the jobs must be idempotent, even when two copies run at once.
+      - An exception in the hook keeps Sidekiq from starting, so give its container a restart policy.
+      - The hook runs only when a process starts. If a dead worker may not be replaced, also call the method on a schedule.
+    docs: https://github.com/sidekiq/sidekiq/wiki/Reliability
+    tested: true

@@ -1,0 +1,77 @@
+// The broken systems on which the advice for job queues and gRPC is proven. Paths are relative to the checkout.
+import { librariesOf } from '#explain/advice/libraries.ts'
+import type { Remedy, Symptom } from '#schema/journal/client-library.ts'
+
+export interface Proof {
+  readonly name: string
+  readonly library: string
+  readonly symptom: Symptom
+  readonly runbook: string
+  /** Its compose file passes the variable ADVICE to the app. */
+  readonly topology: string
+  /** Set if the cured system can still miss a job that it was fetching, which no setting prevents. */
+  readonly missesFetchedJob?: true
+}
+
+export const advised = 'test/fixtures/advised'
+
+export const proofs: readonly Proof[] = [
+  {
+    name: 'celery-hung',
+    library: 'celery',
+    symptom: 'hung',
+    runbook: `${advised}/lose-broker.yaml`,
+    topology: `${advised}/celery/redis.yaml`,
+    missesFetchedJob: true,
+  },
+  {
+    name: 'celery-unconfirmed',
+    library: 'celery',
+    symptom: 'unconfirmed',
+    runbook: `${advised}/lose-broker.yaml`,
+    topology: `${advised}/celery/rabbitmq.yaml`,
+  },
+  {
+    name: 'celery-acknowledged-early',
+    library: 'celery',
+    symptom: 'acknowledged-early',
+    runbook: `${advised}/kill-worker.yaml`,
+    topology: `${advised}/celery/rabbitmq.yaml`,
+  },
+  {
+    name: 'celery-dropped',
+    library: 'celery',
+    symptom: 'dropped',
+    runbook: `${advised}/reset-database.yaml`,
+    topology: `${advised}/celery/redis.yaml`,
+  },
+  {
+    name: 'sidekiq-acknowledged-early',
+    library: 'sidekiq',
+    symptom: 'acknowledged-early',
+    runbook: `${advised}/kill-worker.yaml`,
+    topology: `${advised}/sidekiq/topology.yaml`,
+  },
+  {
+    name: 'redis-py-worker-hung',
+    library: 'redis-py',
+    symptom: 'hung',
+    runbook: `${advised}/lose-broker.yaml`,
+    topology: `${advised}/redis-py/topology.yaml`,
+  },
+  {
+    name: 'grpc-hung',
+    library: 'grpc-js',
+    symptom: 'hung',
+    runbook: `${advised}/grpc/lose-server.yaml`,
+    topology: `${advised}/grpc/topology.yaml`,
+  },
+]
+
+/** The last remedy for a symptom is that for workers, if there are two. */
+export function remedyOf({ library, symptom }: Pick<Proof, 'library' | 'symptom'>): Remedy {
+  return librariesOf({})[library]!.remedies.findLast(({ cures }) => cures.includes(symptom))!
+}
+
+/** The pitfall publisher-confirms proves it. */
+export const confirmChannel = remedyOf({ library: 'amqplib', symptom: 'unconfirmed' })

@@ -1,0 +1,49 @@
+// Pastes the printed advice into a broken app. The drill must then pass, and a stalled broker must lose no job.
+import assert from 'node:assert/strict'
+import { afterEach, test } from 'node:test'
+import { instructionsOf } from '#explain/advice/remedies.ts'
+import { journal, type Journal } from '#schema/journal/journal.ts'
+import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
+import { advised, proofs, remedyOf } from '#test/harm/workers.ts'
+import { firedrill, firedrillWith } from '#test/rigs/firedrill.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
+
+const world = testWorldName('advice')
+const down = () => firedrill('down', '--world', world)
+afterEach(down)
+
+async function drill(advice: string, runbook: string, topology: string, ...settings: string[]): Promise<Journal> {
+  const options = ['--topology', topology, '--world', world, '--no-dashboard', '--json', ...settings]
+  const { stdout, stderr } = await firedrillWith({ ADVICE: advice }, 'run', runbook, ...options)
+  assert.notEqual(stdout, '', stderr)
+  return journal.parse(JSON.parse(stdout))
+}
+
+async function assertHarmless(advice: string, topology: string, ...settings: string[]): Promise<void> {
+  const { status, reason } = resultOf(
+    await drill(advice, `${advised}/stall-broker.yaml`, topology, ...settings),
+    'effect',
+  )
+  assert.equal(status, 'pass', reason)
+}
+
+for (const proof of proofs)
+  void test(`${proof.name} is cured by its advice`, async () => {
+    const { runbook, topology } = proof
+    const { snippet } = instructionsOf(remedyOf(proof))
+    const broken = await drill('', runbook, topology)
+    assert.equal(broken.verdict, 'fail')
+    assert.ok(
+      broken.advice?.some(({ remedy }) => remedy?.snippet === snippet),
+      JSON.stringify(broken.advice),
+    )
+    await down()
+    const fixed = await drill(snippet, runbook, topology)
+    const unmet = fixed.rules.filter(withholdsPass).filter(({ id }) => id !== 'effect' || !proof.missesFetchedJob)
+    assert.deepEqual(unmet, [])
+    assert.doesNotMatch(resultOf(fixed, 'effect').reason, / late,/)
+    if (fixed.stack.effect !== undefined) await assertHarmless(snippet, topology)
+  })
+
+void test("amqplib's confirm channel loses no job while the broker stalls", () =>
+  assertHarmless('', 'examples/pitfalls/publisher-confirms/fixed.yaml', '--set', 'broker=rabbitmq'))
