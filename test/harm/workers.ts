@@ -44,6 +44,7 @@ export const proofs: readonly Proof[] = [
     symptom: 'dropped',
     runbook: `${advised}/reset-database.yaml`,
     topology: `${advised}/celery/redis.yaml`,
+    missesFetchedJob: true,
   },
   {
     name: 'sidekiq-acknowledged-early',
@@ -51,6 +52,7 @@ export const proofs: readonly Proof[] = [
     symptom: 'acknowledged-early',
     runbook: `${advised}/kill-worker.yaml`,
     topology: `${advised}/sidekiq/topology.yaml`,
+    missesFetchedJob: true,
   },
   {
     name: 'redis-py-worker-hung',

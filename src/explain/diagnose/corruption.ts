@@ -5,8 +5,9 @@ import { findDuplicated, wasCut } from '#judge/measure/workloads/key-tables.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { writesLostInCrash } from './crash.ts'
-import { asCauses, coincidingErrors, describeTimes, type Explanation, listOf } from './damage.ts'
+import { asCauses, coincidingErrors, describeAcceptance, type Explanation, listOf } from './damage.ts'
 import type { Outage } from './outage.ts'
+import { explainRepeats } from './repeats.ts'
 import { sceneOf } from './scene.ts'
 
 /** A write belongs to the last incident that began before it completed, or else to the first. */
@@ -35,13 +36,17 @@ function reusedIds(outage: Outage, service: string): readonly string[] {
   ]
 }
 
-function duplicateRows(outage: Outage, service: string): readonly string[] {
+/** A request that met the outage may have been retried. Any other duplicate is repeated background work. */
+function duplicateRows(outage: Outage, service: string): readonly Explanation[] {
   const writes = ownWrites(outage, findDuplicated(outage.context.record, outage.context.tables))
   if (writes.length === 0) return []
   const summary = `The database has several rows for ${formatCount(writes.length, 'write')} that ${service} received once`
   const { t0Ms, durationMs } = outage
   const wereInterrupted = writes.every(({ sentMs, doneMs }) => doneMs >= t0Ms && sentMs <= t0Ms + durationMs)
-  return [wereInterrupted ? `${summary}, which suggests a retry after the reply to a commit was lost` : summary]
+  if (wereInterrupted) return [{ summary: `${summary}, which suggests a retry after the reply to a commit was lost` }]
+  const scene = sceneOf(outage)
+  const jobs = writes.toSorted((left, right) => left.doneMs - right.doneMs)
+  return [{ summary }, ...(scene?.workers.length ? explainRepeats(outage, scene, jobs) : [])]
 }
 
 function wrongValues(outage: Outage, service: string): readonly string[] {
@@ -93,15 +98,16 @@ function partialWrites(outage: Outage): Diagnosis['causes'] {
     .toSorted((left, right) => left.doneMs - right.doneMs)
   const known = inCrash.causes.map((cause) => ({ ...cause, topic: 'corruption' as const }))
   if (all.length === 0) return known
-  const summary = `The ${all.length === 1 ? 'partial write was' : 'partial writes were'} acknowledged ${describeTimes(outage, all)}`
+  const summary = describeAcceptance(outage, formatCount(all.length, 'partial write'), all)
   return [...known, ...asCauses('corruption', [{ summary }, ...coincidingErrors(outage, sceneOf(outage), all)])]
 }
 
 export function corruptionCauses(outage: Outage): Diagnosis['causes'] {
   const service = outage.context.stack.writeHosts?.join(' or ') ?? 'the service'
-  const summaries = [reusedIds, duplicateRows, wrongValues].flatMap((describe) => describe(outage, service))
+  const summaries = [reusedIds, wrongValues].flatMap((describe) => describe(outage, service))
   return [
     ...partialWrites(outage),
+    ...asCauses('corruption', duplicateRows(outage, service)),
     ...asCauses(
       'corruption',
       summaries.map((summary) => ({ summary })),

@@ -15,6 +15,6 @@ remedies:
     costs:
       - Work that is still queued or running is enqueued a second time, so the jobs must be idempotent, even when two copies run at once.
       - An exception in the hook keeps Sidekiq from starting, so give its container a restart policy.
-      - The hook runs only when a process starts. If a dead worker may not be replaced, also call the method on a schedule.
+      - The hook runs only when a process starts. Also call the method on a schedule, because Sidekiq loses a job that it was fetching when Redis stalls, too.
     docs: https://github.com/sidekiq/sidekiq/wiki/Reliability
     tested: true

@@ -4,7 +4,7 @@ import { afterEach, test } from 'node:test'
 import { instructionsOf } from '#explain/advice/remedies.ts'
 import { journal, type Journal } from '#schema/journal/journal.ts'
 import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
-import { advised, proofs, remedyOf } from '#test/harm/workers.ts'
+import { advised, type Proof, proofs, remedyOf } from '#test/harm/workers.ts'
 import { firedrill, firedrillWith } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
@@ -19,12 +19,12 @@ async function drill(advice: string, runbook: string, topology: string, ...setti
   return journal.parse(JSON.parse(stdout))
 }
 
-async function assertHarmless(advice: string, topology: string, ...settings: string[]): Promise<void> {
-  const { status, reason } = resultOf(
-    await drill(advice, `${advised}/stall-broker.yaml`, topology, ...settings),
-    'effect',
-  )
-  assert.equal(status, 'pass', reason)
+const stall = `${advised}/stall-broker.yaml`
+
+function assertCured(result: Journal, { missesFetchedJob }: Pick<Proof, 'missesFetchedJob'> = {}): void {
+  const unmet = result.rules.filter(withholdsPass).filter(({ id }) => id !== 'effect' || !missesFetchedJob)
+  assert.deepEqual(unmet, [])
+  assert.doesNotMatch(resultOf(result, 'effect').reason, / late,| repeated/)
 }
 
 for (const proof of proofs)
@@ -33,17 +33,14 @@ for (const proof of proofs)
     const { snippet } = instructionsOf(remedyOf(proof))
     const broken = await drill('', runbook, topology)
     assert.equal(broken.verdict, 'fail')
-    assert.ok(
-      broken.advice?.some(({ remedy }) => remedy?.snippet === snippet),
-      JSON.stringify(broken.advice),
-    )
+    assert.ok(broken.advice?.some(({ remedy }) => remedy?.snippet === snippet), JSON.stringify(broken.advice))
     await down()
     const fixed = await drill(snippet, runbook, topology)
-    const unmet = fixed.rules.filter(withholdsPass).filter(({ id }) => id !== 'effect' || !proof.missesFetchedJob)
-    assert.deepEqual(unmet, [])
-    assert.doesNotMatch(resultOf(fixed, 'effect').reason, / late,/)
-    if (fixed.stack.effect !== undefined) await assertHarmless(snippet, topology)
+    // Only a fault of the broker interrupts a fetch.
+    assertCured(fixed, proof.symptom === 'hung' ? proof : {})
+    if (fixed.stack.effect !== undefined) assertCured(await drill(snippet, stall, topology), proof)
   })
 
-void test("amqplib's confirm channel loses no job while the broker stalls", () =>
-  assertHarmless('', 'examples/pitfalls/publisher-confirms/fixed.yaml', '--set', 'broker=rabbitmq'))
+void test("amqplib's confirm channel loses no job while the broker stalls", async () => {
+  assertCured(await drill('', stall, 'examples/pitfalls/publisher-confirms/fixed.yaml', '--set', 'broker=rabbitmq'))
+})
