@@ -296,6 +296,10 @@ export const entries: readonly Entry[] = [
     /did not try again \(worker: .*raised unexpected.*autoretry_for/,
     'By default, Celery does not retry a task that raises an exception.',
   ),
-  brokenWorker('celery-acknowledged-early', /worker acknowledges a job before it is done.*task_acks_late/, 'By default, Celery acknowledges a task when it starts.'),
+  brokenWorker(
+    'celery-acknowledged-early',
+    /worker acknowledges a job before it is done.*task_acks_late/,
+    'By default, Celery acknowledges a task when it starts.',
+  ),
   ...pitfalls.flatMap(pitfallEntries),
 ]

@@ -50,7 +50,6 @@ remedies:
       - '`confirm_publish` makes `delay()` wait until the broker has the task, which takes a round trip and a disk write.'
       - The timeouts close a connection that does not answer for {{read}} s. Celery then sends the task again, so it may run twice.
     docs: https://docs.celeryq.dev/en/stable/userguide/calling.html#advanced-options
-    tested: true
   - cures: [acknowledged-early]
     where: where you configure Celery, if all tasks are idempotent
     snippet: |-
@@ -62,7 +61,6 @@ remedies:
       - RabbitMQ closes the channel of a task that outlasts its `consumer_timeout`, which is 30 min by default.
       - Redis returns the tasks of a dead worker only after `visibility_timeout`, which is 1 h by default, and still loses one that the worker was fetching. No setting prevents that, so also enqueue unfinished work again from your own records.
     docs: https://docs.celeryq.dev/en/stable/userguide/configuration.html#task-acks-late
-    tested: true
   - cures: [redelivered-late]
     drivers: [redis-py]
     where: where you configure Celery, with the duration of your longest task
@@ -87,4 +85,3 @@ remedies:
       - A task that raises an exception runs again from its start, for about two minutes. Replace `Exception` with the errors that can be temporary.
       - A retry is a new message, so the task is still lost if the broker is down at that moment.
     docs: https://docs.celeryq.dev/en/stable/userguide/tasks.html#automatic-retry-for-known-exceptions
-    tested: true

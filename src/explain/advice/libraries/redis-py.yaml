@@ -47,4 +47,3 @@ remedies:
       - '`retry` resends nothing, so the worker must catch `redis.RedisError` and continue.'
       - '`BLPOP` loses a job whose reply is lost. `BLMOVE` or a stream keeps it.'
     docs: https://redis.readthedocs.io/en/stable/connections.html
-    tested: true

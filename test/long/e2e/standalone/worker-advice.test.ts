@@ -33,7 +33,10 @@ for (const proof of proofs)
     const { snippet } = instructionsOf(remedyOf(proof))
     const broken = await drill('', runbook, topology)
     assert.equal(broken.verdict, 'fail')
-    assert.ok(broken.advice?.some(({ remedy }) => remedy?.snippet === snippet), JSON.stringify(broken.advice))
+    assert.ok(
+      broken.advice?.some(({ remedy }) => remedy?.snippet === snippet),
+      JSON.stringify(broken.advice),
+    )
     await down()
     const fixed = await drill(snippet, runbook, topology)
     // Only a fault of the broker interrupts a fetch.
