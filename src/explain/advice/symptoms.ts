@@ -91,7 +91,7 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
   if (connections?.isServerFull) for (const service of handlers) observed.push({ service, symptoms: ['unlimited'] })
   // No client setting explains a write that was acknowledged without being stored.
   if (observed.length > 0 || Object.values(journal.rpo).some(({ lostCount }) => lostCount)) return observed
-  if (diagnosedFixes(journal, 'outage').length > 0 || hasBacklog(record, fault)) return []
+  if (hasBacklog(record, fault)) return []
   const symptoms = inferSymptoms(mode, hasRecovered)
   return handlers.map((service) => ({ service, symptoms }))
 }
@@ -118,6 +118,8 @@ function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultR
 }
 
 function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly FailedClient[] {
+  // No client setting fills an empty cache or restores a server's tables.
+  if (diagnosedFixes(journal, 'outage').length > 0 && exitsDuring(record, fault).length === 0) return []
   const store = storeOf(fault)
   const hasMissed = ['app-recovery', 'pool-recovery'].some((rule) => hasFailedIn(journal, rule, fault))
   const findings = hasMissed ? [...findFailedRequests(record, journal, fault)] : []
