@@ -46,7 +46,8 @@ const memcachedPort = 11_211
 const dataFolders = /^\/(var\/lib|data|bitnami)(\/|$)/
 
 const detail = z.object({
-  signal: z.string(),
+  /** Absent if a person has killed the container. */
+  signal: z.string().optional(),
   /** The addresses of each paused worker's brokers. */
   workers: z.record(z.string(), z.array(z.string())).default({}),
   crash: crashEvidence.shape.crash,
