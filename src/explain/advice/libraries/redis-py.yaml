@@ -31,6 +31,7 @@ remedies:
     where: in the arguments of `redis.Redis()` or `from_url()`, and import `socket`
     snippet: |-
       socket_connect_timeout={{connect}},
+      socket_timeout=None,
       socket_keepalive=True,
       socket_keepalive_options={
           socket.TCP_KEEPIDLE: 2,
@@ -43,7 +44,7 @@ remedies:
       network: { seconds: 5, min: 3 }
     costs:
       - '`socket_connect_timeout` fails a connection that takes over {{connect}} s to open.'
-      - The keepalive options (Linux only) close a connection after a network stall of {{network}} s. Unlike `socket_timeout`, they spare blocking commands and subscribers.
+      - The keepalive options (Linux only) close a connection after a network stall of {{network}} s. Unlike `socket_timeout`, which recent versions set by default, they spare blocking commands and subscribers.
       - '`retry` resends nothing, so the worker must catch `redis.RedisError` and continue.'
       - '`BLPOP` loses a job whose reply is lost. `BLMOVE` or a stream keeps it.'
     docs: https://redis.readthedocs.io/en/stable/connections.html
