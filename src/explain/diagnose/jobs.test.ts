@@ -19,6 +19,7 @@ interface Situation {
   readonly periods?: readonly Period[]
   readonly effectAtS?: (sentS: number) => number
   readonly backlog?: number
+  readonly workerExitsAtS?: number
   readonly repeated?: readonly [fromS: number, toS: number]
   readonly rates?: Parameters<typeof application>[0]
   readonly log?: readonly (readonly [seconds: number, service: string, text: string])[]
@@ -46,7 +47,14 @@ function measure(situation: Situation, objectives = {}): Journal {
     },
   )
   const logs = log.map(([seconds, service, text]) => ({ atNs: at(seconds), service, text }))
-  return computeJournal({ ...record, logs }, {}, diagnoseWithProducts)
+  const detail = { container: 'worker.local', exitCode: 1, lastLines: [] }
+  const exits = [situation.workerExitsAtS ?? []]
+    .flat()
+    .map(
+      (seconds) =>
+        ({ source: 'harness', site: 'local', reason: '', kind: 'container-died', atNs: at(seconds), detail }) as const,
+    )
+  return computeJournal({ ...record, logs, events: [...exits, ...record.events] }, {}, diagnoseWithProducts)
 }
 
 const reset = [10.1, 'worker', 'Error: read ECONNRESET'] as const
@@ -109,6 +117,16 @@ const situations: readonly (readonly [title: string, blamed: string, Situation])
     'jobs were missing long before the fault',
     '',
     { target: 'db', periods: webDown, effectAtS: delaying(2, 3), log: [reset] },
+  ],
+  [
+    'a worker exits without its database',
+    'acknowledged-early worker',
+    { target: 'db', periods: webDown, effectAtS: delaying(9.5, 10), workerExitsAtS: 10.2 },
+  ],
+  [
+    'a worker exits when its queue is killed',
+    '',
+    { target: 'queue', periods: webDown, effectAtS: delaying(9.5, 10), workerExitsAtS: 10.2 },
   ],
   ['a killed worker held jobs', 'acknowledged-early worker', { target: 'worker', effectAtS: delaying(9.5, 10) }],
   [

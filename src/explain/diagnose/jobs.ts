@@ -178,7 +178,9 @@ const diedWithWorker: Finder = (own, missing) => {
   const death = findDeaths(own)
   const held = missing.filter(({ sentMs }) => death !== undefined && sentMs < death.untilMs)
   const { length } = held.slice(effects.backlog ?? 0)
-  if (death === undefined || length === 0) return undefined
+  // A queue that was killed may have lost them itself.
+  const wasQueueKilled = wereKilled(own.scene, own.scene.sharedStores) && mayHoldJobs(own)
+  if (death === undefined || length === 0 || wasQueueKilled) return undefined
   const { services, event } = death
   const worker = listOf(services)
   const proof =
@@ -186,7 +188,7 @@ const diedWithWorker: Finder = (own, missing) => {
       ? 'nothing delivered them again, which suggests that'
       : `the queue no longer has ${length} of them, so`
   const explanation: Explanation = {
-    summary: `${describeMissing(outage, held)}. ${worker} ${event} then, and ${proof} ${worker} acknowledges a job before it is done`,
+    summary: `${describeMissing(outage, held)}. ${worker} ${event} before it had done them, and ${proof} ${worker} acknowledges a job before it is done`,
     blame: { symptom: 'acknowledged-early', services },
   }
   return { jobs: held, explanations: [explanation] }
