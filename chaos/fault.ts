@@ -75,6 +75,10 @@ export interface FaultStep {
   readonly job?: string | undefined
   /** Aborted on Ctrl-C, by an abort condition or by a failed heal. */
   readonly signal: AbortSignal
+  /** Whether the latest requests meet the steady-state hypothesis, and all began after the fault took effect. */
+  readonly isServing?: () => Promise<boolean>
+  /** Replaces the wait for a fixed downtime. Never rejects. */
+  readonly holdDowntime?: (() => Promise<unknown>) | undefined
 }
 
 /**

@@ -5,12 +5,11 @@ import type { FaultSpec } from '#schema/faults/faults.ts'
 import { anyOf, serviceNamePattern, servicesPattern } from '#schema/faults/fault-target.ts'
 import { targetName } from '#schema/topology/service.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
-import { withCallerRestart } from './faults/caller-restart.ts'
-import { connectionRefused } from './faults/connection-refused.ts'
 import { containerKill } from './faults/container-kill.ts'
 import { containerPause, regionFreeze } from './faults/container-pause.ts'
 import { cpuStarvation } from './faults/cpu-starvation.ts'
 import { diskError, diskFull, diskLoss, diskStall } from './faults/disk-faults.ts'
+import { lateDependency } from './faults/late-dependency.ts'
 import { linkDegrade } from './faults/link-degrade.ts'
 import { memoryLimit } from './faults/memory-limit.ts'
 import { withNameRemoval } from './faults/name-removal.ts'
@@ -44,7 +43,7 @@ const genericFaults: readonly Fault[] = [
   diskLoss,
 ]
 /** Only the services of a compose stack have pods. */
-const podFaults: readonly Fault[] = [withCallerRestart(connectionRefused), rollingRestart, thirdPartyHang]
+const podFaults: readonly Fault[] = [lateDependency, rollingRestart, thirdPartyHang]
 const steeringFaults: readonly Fault[] = [dnsFail, healthCheckBlind]
 
 const faultsByStack = new Map<string, readonly Fault[]>()

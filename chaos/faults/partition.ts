@@ -11,7 +11,6 @@ import {
 } from '#schema/faults/fault-target.ts'
 import { isRemoteArea, otherRegions, remoteAreasOf } from '#schema/topology/layout.ts'
 import { targetName } from '#schema/topology/service.ts'
-import { untilHealedMs } from '#schema/world/wan.ts'
 import { formatExactMs } from '#schema/values.ts'
 import { classOption, flapOption, maxTargetLength, portOption } from '#schema/faults/faults.ts'
 import { faultDurationMs } from '#schema/faults/fault-lease.ts'
@@ -19,7 +18,6 @@ import { linkFaultStatus } from '#schema/faults/fault-status.ts'
 import type { Fault, FaultOptionError, SpecWith } from '../fault.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
 import { containersOf, expandLinks, type Link, linkName, parseCutTarget, regionsOfLinks } from '../proof/targets.ts'
-import { selectsTraffic } from './service-traffic.ts'
 
 function cuts(topology: Topology, { target, clients = 'cut' }: SpecWith<typeof options>): readonly Link[] {
   return parseOrDefault(() => expandLinks(parseCutTarget(topology, target, clients).cut), [])
@@ -61,8 +59,6 @@ function validate(topology: Topology, fault: SpecWith<typeof options>): readonly
       expected: read.form === 'one-way' ? 'expected a link between two sites' : 'expected each site in one group',
       found: `${twice} twice in ${found}`,
     })
-  if (fault.buffer === true && (flap !== undefined || !selectsTraffic(fault)))
-    flaws.push({ key: 'buffer', expected: 'expected services, such as "app|cache", and no flap', found })
   if (flap !== undefined && (fault.for ?? Infinity) <= flap.down)
     flaws.push({
       key: 'for',
@@ -98,10 +94,6 @@ const options = {
   class: classOption,
   port: portOption,
   flap: flapOption,
-  buffer: z.boolean().optional().meta({
-    description:
-      'Deliver the packets at the heal, so that the recovery does not wait for TCP to retransmit. Only between services.',
-  }),
 }
 
 export const partition: Fault<Topology, typeof options> = {
@@ -119,8 +111,7 @@ export const partition: Fault<Topology, typeof options> = {
     const when =
       spec.flap === undefined ? '' : `, alternating between ${spec.flap.down} ms down and ${spec.flap.up} ms up`
     const stay = spec.clients === 'stay' && remoteAreasOf(topology).length > 0 ? ' Client areas still reach it.' : ''
-    const fate = spec.buffer === true ? 'withheld until the heal' : 'dropped silently'
-    return `${packets}${port} are ${fate}${when}: open connections hang, nothing is refused.${stay}`
+    return `${packets}${port} are dropped silently${when}: open connections hang, nothing is refused.${stay}`
   },
 
   touches: (topology, spec) => cuts(topology, spec).map(linkName),
@@ -131,7 +122,6 @@ export const partition: Fault<Topology, typeof options> = {
 
   detail: (topology, spec) => ({
     ...parseCutTarget(topology, spec.target, spec.clients ?? 'cut'),
-    ...(spec.buffer && { set: { delayMs: untilHealedMs } }),
     ...(spec.class && { class: spec.class }),
     ...(spec.flap && { turns: { onMs: spec.flap.down, offMs: spec.flap.up } }),
     expiresInMs: faultDurationMs(spec),

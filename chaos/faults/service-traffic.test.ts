@@ -44,7 +44,6 @@ void test('a site stands for its other containers, and only paths within a site 
 
 for (const [situation, world, fault] of [
   ['a handshake crosses the cut', worldWith('1000\n'), spec('partition', 'db1|db2')],
-  ['a handshake crosses the buffer', worldWith('1000\n'), spec('partition', 'db1|db2', { buffer: true })],
   ['the WAN sees no probe', worldWith('', 0), spec('partition', 'db1|db2')],
   ['a handshake is too fast', worldWith('1000\n'), spec('link-degrade', 'db1 -> db2', { delay: '50ms' })],
   ['no connection is closed', worldWith(''), spec('link-degrade', 'all', { reset: true })],
@@ -67,9 +66,8 @@ void test('forms that could have no effect are refused', () => {
     [plainTopology, 'link-degrade', 'db1 <-> db1', { delay: '1s' }, /do not share a network namespace/],
     [plainTopology, 'link-degrade', 'db1 <-> db2', { jitter: 0.5 }, /expected a delay/],
     [plainTopology, 'partition', 'db1|db2', { class: 'app' }, /expected no class/],
-    [plainTopology, 'partition', 'region of primary', { buffer: true }, /expected services/],
-    [plainTopology, 'connection-refused', 'db1 -> db1', {}, /do not share a network namespace/],
-    [plainTopology, 'connection-refused', 'db1 -> primary', {}, /expected services on each side/],
+    [plainTopology, 'late-dependency', 'db1 -> db1', {}, /do not share a network namespace/],
+    [plainTopology, 'late-dependency', 'db1 -> primary', {}, /expected services on each side/],
     [defaultTopology, 'partition', 'app.a|postgres.a', {}, /sites and an optional class/],
     [defaultTopology, 'power-loss', 'region a', { 'remove-names': true }, /compose stack/],
   ] as const) {

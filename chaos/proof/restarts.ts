@@ -24,9 +24,12 @@ const restartDetail = z.object({
   before: z.record(z.string(), z.object({ sinceMs: z.number(), ports: z.int() })),
 })
 
-/** Ports are counted instead of compared, because some are chosen at random. */
-function countPorts(lines: readonly string[]): number {
-  return new Set(lines.flatMap((line) => /^LISTEN.*?:(\d+)\s/.exec(line)?.[1] ?? [])).size
+function portsIn(lines: readonly string[]): number[] {
+  return [...new Set(lines.flatMap((line) => /^LISTEN.*?:(\d+)\s/.exec(line)?.[1] ?? []))].map(Number)
+}
+
+export async function listeningPorts(world: ContainerWorld, services: readonly Service[]): Promise<number[]> {
+  return portsIn(await runInEach(world, podsOf(services), listListeners))
 }
 
 function stateBefore({ detail }: LedgerEntry, service: Service) {
@@ -38,7 +41,8 @@ export async function surveyRestart(world: ContainerWorld, services: readonly Se
   const states = services.map(async (service) => {
     const sinceMs = await world.runningSinceMs(service)
     if (sinceMs === null) throw new NothingToBreak(`${targetName(service)} is not running. Heal its fault first`)
-    const ports = countPorts(await runInPod(world, namespaceOwner(service), listListeners))
+    // Ports are counted instead of compared, because some are chosen at random.
+    const ports = (await listeningPorts(world, [service])).length
     return [targetName(service), { sinceMs, ports }] as const
   })
   return { before: Object.fromEntries(await Promise.all(states)) }
@@ -62,7 +66,7 @@ export async function readActivity(world: ContainerWorld, entry: LedgerEntry, se
   const script = `${listListeners}; nft list table ${tableOf(entry)} || true`
   const lines = await runInPod(world, namespaceOwner(service), script)
   return {
-    isListening: countPorts(lines) >= stateBefore(entry, service).ports,
+    isListening: portsIn(lines).length >= stateBefore(entry, service).ports,
     replies: packetsIn(lines, 'replies'),
     requests: packetsIn(lines, 'requests'),
   }

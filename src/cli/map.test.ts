@@ -87,7 +87,7 @@ for (const [options, files, expected] of [
   [['--set', 'load.timeout=soon'], {}, /--set load.timeout=soon: /],
   [[], { 'docker-compose.yml': threeDatabases, 'topology.yaml': threeRegions }, /several regions/],
   [[], { 'topology.yaml': 'external: redis://example.com' }, /external system of/],
-  [['--resume'], {}, /no map of this topology/],
+  [['--resume'], {}, /no finished case of map/],
   [['--topology', 'standard'], {}, /only a compose stack/],
   [[], { 'firedrill-map.yaml': '[' }, /firedrill-map.yaml/],
   [[], withWorkload('redis://s1x\nmembers: [s1x]'), /needs HTTP requests/],

@@ -35,7 +35,7 @@ export interface CasesOptions extends DrillOptions {
   readonly recreateWorld?: (why: string) => Promise<RunningWorld>
   /** Lets a rule ask for a longer healthy period. The drill's own world is not touched. */
   readonly withFreshWorld?: WithFreshWorld | undefined
-  /** The results of an earlier run, by case. They are copied, and these cases do not run again. */
+  /** The results of an earlier run, by case. They are copied even if they are not selected, and these cases do not run again. */
   readonly finished?: ReadonlyMap<string, DrillResult> | undefined
 }
 
@@ -53,7 +53,7 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   using exits = await monitorExits(options.world)
   if (loaded.runbook.cases === undefined) return await runDrill({ ...options, exits })
   const cases = casesOf(loaded.runbook)
-  const kept = cases.filter(willRun).flatMap(({ name }) => options.finished?.get(name) ?? [])
+  const kept = cases.flatMap(({ name }) => options.finished?.get(name) ?? [])
   const running = cases.filter((own) => willRun(own) && !options.finished?.has(own.name) && !obstacles.has(own.name))
   if (kept.length > 0) progress.announce?.(`keeping ${formatCount(kept.length, 'finished case')}`)
   progress.casesPlanned?.(running.map(({ runbook }) => runbook))

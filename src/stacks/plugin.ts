@@ -28,7 +28,7 @@ export { monitorRivalPrimaries } from '#run/final-state/recovery-wait.ts'
 
 // Faults.
 export { claimsOfOtherFaults } from '#chaos/conflicts.ts'
-export { type Fault, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
+export { type Fault, type FaultOnset, type FaultOptionError, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
 export { clockSkew } from '#chaos/faults/clock-skew.ts'
 export { commandFault } from '#chaos/faults/command.ts'
 export { diskLoss } from '#chaos/faults/disk-faults.ts'
@@ -42,6 +42,15 @@ export { thaw } from '#chaos/proof/pausing.ts'
 export { podsOf, removeTable, runInEach, tableOf } from '#chaos/proof/pod-rules.ts'
 export { ContainerProcesses } from '#chaos/proof/processes.ts'
 export { awaitRequest, countMessages } from '#chaos/proof/restarts.ts'
+export {
+  linkSurvey,
+  type LinkSurvey,
+  linkTarget,
+  regionsOfLink,
+  ServiceLink,
+  surveyLink,
+  validateLink,
+} from '#chaos/proof/service-link.ts'
 export { servicesOf } from '#chaos/proof/targets.ts'
 export { proveWanPath } from '#chaos/proof/wan-path.ts'
 

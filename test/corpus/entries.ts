@@ -187,6 +187,16 @@ export const entries: readonly Entry[] = [
     truth: { verdict: 'fail', caughtBy: /recovery .*product/, why: 'After one error, `product` fails forever.' },
   },
   {
+    name: 'map-connect-timeout',
+    command: ['map', '--topology', 'test/fixtures/mapped-app/topology.yaml', '--case', 'startup'],
+    environment: { DEFECT: 'gives-up' },
+    truth: {
+      verdict: 'fail',
+      caughtBy: /recovery .*product/,
+      why: 'At startup, the app tries to connect for 30 s, and then never again.',
+    },
+  },
+  {
     name: 'map-not-found',
     command: ['map', '--topology', `${notes}/with-reads.yaml`, '--case', 'app-db-reset'],
     truth: { verdict: 'pass', why: 'The app is healthy. A 404 is the right answer for a key whose write failed.' },

@@ -206,6 +206,7 @@ function casesPage(): string {
     ['|Case|Event|Commands|', '|---|---|---|', ...rows].join('\n'),
     'The cases run in this order, each for the most important dependency first. An optional dependency gets only `reset`, `silent` and `crash` under `run`, and a [provider](providers.md) selects the failovers that it documents. [`crash`](compose-stacks.md#crashes) also applies to each worker, and a map has it only with `--case crash`.',
     'Both commands take the same options. `--case reset` selects a case for every dependency, `--case db-reset` for one, and `--service db` selects every case of one dependency or caller. A case must match both options.',
+    'Both state the total time before the first case. After Ctrl-C, the report has the finished cases, and `--resume` keeps them and runs the others, or only those that you now select. It refuses if the stack or its settings have changed.',
   )
 }
 

@@ -6,6 +6,7 @@ import type { ClientOperation } from '#judge/measure/history/operations.ts'
 import { measureHistory } from '#judge/measure/measure.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { withStackFacts } from '#record/stack-facts.ts'
+import { mapOf } from '#judge/journal/map.ts'
 import { verdictOf } from '#judge/rules/apply.ts'
 import { applyRules } from '#judge/rules/table.ts'
 import { casesOf } from '#plan/runbook/cases.ts'
@@ -19,6 +20,7 @@ import { resultOf } from '#schema/journal/rules.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import { createRandom } from '#util/random.ts'
 import { loadOf, ns, toNumberedOperations } from '../fixtures/histories.ts'
+import { measure } from '../fixtures/measure.ts'
 import { modelledFailover, withWrites } from '../fixtures/modelled-failovers.ts'
 
 type Reply = 'ok' | 'error' | 'slow' | 'hang'
@@ -35,7 +37,7 @@ const [faultMs, backMs, endMs] = [firstNs, availableNs!, `${failover.load!.toNs}
   number,
 ]
 
-async function mapRunbook(): Promise<Runbook> {
+async function mapRunbook(kind: string, set = settings.set): Promise<Runbook> {
   const use = { caller: 'app', callee: 'db' }
   const discovery: Discovery = {
     services: ['app', 'db'].map((name) => ({ name, replicas: [name] })),
@@ -43,15 +45,15 @@ async function mapRunbook(): Promise<Runbook> {
     requests: [{ name: 'write', label: 'PUT /notes', entry: 'app', latencyMs: 5, uses: [{ ...use, roundTrips: 1 }] }],
   }
   const { topology } = failover.runbook
-  const cases = listMapCases(discovery, topology, []).filter(({ fault }) => fault === 'reset')
-  const { runbook } = await loadMapRunbook({ discovery, cases }, cases, topology, { ...settings, topology })
+  const cases = listMapCases(discovery, topology, []).filter(({ fault }) => fault === kind)
+  const { runbook } = await loadMapRunbook({ discovery, cases }, cases, topology, { set, topology })
   return casesOf(runbook)[0]!.runbook
 }
 
 async function gameDayRunbook(): Promise<Runbook> {
   const options = { ...settings, set: [...settings.set, 'objectives.rto=10m'], durationMs: 60_000 }
-  const fault = { id: 'reset', kind: 'connection-refused', target: 'app -> db', 'wait-out': true }
-  return parseGameDay((await loadGameDay(options)).runbook, [{ fault }, { hold: '5s' }, { heal: 'reset' }], options)
+  const fault = { id: 'cut', kind: 'partition', target: 'app|db', 'wait-out': true }
+  return parseGameDay((await loadGameDay(options)).runbook, [{ fault }, { hold: '5s' }, { heal: 'cut' }], options)
 }
 
 /** The link fault is healed at the moment at which the database returns from the failover. */
@@ -68,7 +70,14 @@ function withLinkFault(runbook: Runbook): DrillRecord {
   return { ...failover, runbook, steps, faults: [fault] }
 }
 
-const plans = { run: failover, map: withLinkFault(await mapRunbook()), gameday: withLinkFault(await gameDayRunbook()) }
+/** A map injects the same fault as a drill, for one caller. */
+function asMapCase(record: DrillRecord, runbook: Runbook): DrillRecord {
+  const { target } = runbook.method[0]!.fault!
+  const store = { service: 'db', port: 5432, isOptional: false }
+  return { ...record, runbook, faults: [{ ...record.faults[0]!, target, store, matchedPackets: 10 }] }
+}
+
+const plans = { run: failover, map: asMapCase(failover, await mapRunbook('silent')), gameday: withLinkFault(await gameDayRunbook()) }
 
 function judgeEverywhere(behavior: Behavior) {
   const requests: ClientOperation[] = []
@@ -141,4 +150,15 @@ void test('one request in 50 that keeps failing fails under every command, and i
     verdictsOf((afterMs) => (afterMs < 500 ? 'error' : 'ok')),
     ['pass', 'pass', 'pass'],
   )
+})
+
+void test("connections that hang while requests succeed fail a drill, and are a weakness under a map's default limits", async () => {
+  const hung = await modelledFailover({ holdMs: 40_000, connections: { hung: 3 } })
+  const judgeMap = async (...set: string[]) => measure(withStackFacts(asMapCase(hung, await mapRunbook('silent', set))))
+  const [byDefault, withLimit] = [await judgeMap(), await judgeMap('objectives.app-recovery=30s')]
+  assert.deepEqual(
+    [measure(hung), byDefault, withLimit].map((journal) => resultOf(journal, 'pool-recovery').status),
+    ['fail', 'warning', 'fail'],
+  )
+  assert.ok(mapOf([byDefault])!.weaknesses.some(({ summary }) => summary.includes('3 connections hung in app')))
 })

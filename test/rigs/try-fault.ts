@@ -29,6 +29,7 @@ export async function waitUntilHealthy(world: DockerWorld): Promise<void> {
 /**
  * The world may need a while to be healthy again afterwards.
  * @param meanwhile runs while the fault is active
+ * @param holdDowntime replaces the downtime of an emulated failover
  * @returns the proof that the fault was active
  * @throws AssertionError if the active fault is reported as healed, or if the heal leaves anything behind
  */
@@ -37,9 +38,10 @@ export async function tryFault(
   { kind, options }: FaultExample,
   context: TestContext,
   meanwhile?: () => Promise<unknown>,
+  holdDowntime?: () => Promise<unknown>,
 ): Promise<string> {
   const spec = parseFault({ ...options, kind, id: 'tried', for: '10m' })
-  const [{ entry }, injectSeconds] = await timed(injectFault(world, manualDrill, spec))
+  const [{ entry }, injectSeconds] = await timed(injectFault(world, manualDrill, spec, { secrets: [], signal: context.signal, holdDowntime }))
   const [proof, proofSeconds] = await timed(
     proveFault(world, entry).catch(async (error: unknown) => {
       await healFault(world, entry)

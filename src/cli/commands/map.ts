@@ -1,25 +1,22 @@
-import { hash } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { redactCommand } from '#record/redaction.ts'
-import { type EarlierMap, findEarlierMap, requireSameInputs } from '#run/resume-map.ts'
+import { findEarlierDrill } from '#run/resume.ts'
 import { readSavedMap, saveMap } from '#record/saved-map.ts'
 import { describeStack, monitoredServicesOf } from '#plugins/registry.ts'
 import { describeDuration } from '#plan/cases/estimate.ts'
 import { type CaseSelection, runbooksToRun } from '#plan/runbook/cases.ts'
 import { listMapCases, requireMappedKinds, selectMapCases } from '#plan/map/map-cases.ts'
-import { loadMapRunbook, loadProvisionalMap } from '#plan/map/map-runbook.ts'
+import { loadMapRunbook, loadProvisionalMap, mapRunbookName } from '#plan/map/map-runbook.ts'
 import { topologyName } from '#plan/runbook/project.ts'
 import { isWholeTopology, loadTopology } from '#plan/topology/topology-file.ts'
-import type { Discovery, MapPlan } from '#schema/journal/map.ts'
+import type { Discovery } from '#schema/journal/map.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import type { ComposeWorld } from '#stacks/compose/health.ts'
 import { discover } from '#stacks/compose/search/discover.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { renderTable } from '#util/text-table.ts'
-import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { listSteps, showStep } from '#world/host/progress.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { caseOption, serviceOption } from '../options/case-options.ts'
@@ -48,7 +45,7 @@ export function registerMap(program: Command): void {
     .addOption(caseOption())
     .addOption(serviceOption())
     .option('--save', `accept the result, and write it to ${savedMapName}; later maps fail if they are worse`)
-    .option('--resume', 'keep the finished cases of the latest map, which must have the same options')
+    .option('--resume', 'keep the finished cases of the latest map, which must have the same settings')
     .addOption(dryRun.conflicts(['json', 'junit', 'save', 'resume']))
     .addOption(worldOption())
     .addOption(runbookSettingOption())
@@ -63,7 +60,7 @@ async function map(options: MapOptions, command: Command): Promise<void> {
   const provisional = await loadProvisionalMap(settings)
   const savedFile = join(dirname(options.topology!), savedMapName)
   const saved = await readSavedMap(savedFile)
-  const earlier = options.resume && (await findEarlierMap(options.out, settings.topology))
+  const earlier = options.resume && (await findEarlierDrill(options.out, mapRunbookName, settings.topology))
   await prepareOutput(options)
 
   const interrupted = createInterruptSignal('healing the fault, and keeping the finished cases')
@@ -71,13 +68,17 @@ async function map(options: MapOptions, command: Command): Promise<void> {
   const world = await manager.ready(provisional.topology, provisional)
   // The search for requests may have edited the file.
   settings.topology = await loadMappableTopology(options.topology)
-  const basis = { inputs: await hashInputs(manager, world, options), saved: options.save ? undefined : saved }
-  const loaded = await planMap(world, basis, earlier, { ...options, signal: manager.signal })
-    .then((plan) => loadMapRunbook(plan, selectMapCases(plan, options), world.topology, settings))
-    .catch((error: unknown) => {
-      printNotice(stillRunningHint(options.world))
-      throw error
-    })
+  const planMap = async () => {
+    const discovery = earlier?.runbook.map!.discovery ?? (await findDependencies(world, manager.signal))
+    const gate = options.save ? undefined : saved
+    const named = [...(options.case ?? []), ...Object.keys(gate?.cases ?? {}), ...(earlier?.finished.keys() ?? [])]
+    const plan = { discovery, cases: listMapCases(discovery, world.topology, named), saved: gate }
+    return loadMapRunbook(plan, selectMapCases(plan, options), world.topology, settings)
+  }
+  const loaded = await planMap().catch((error: unknown) => {
+    printNotice(stillRunningHint(options.world))
+    throw error
+  })
   if (options.dryRun) {
     print(renderMapPlan(loaded.runbook))
     return printNotice(stillRunningHint(options.world))
@@ -90,8 +91,7 @@ async function map(options: MapOptions, command: Command): Promise<void> {
     command: ['./firedrill', 'map', '--topology', options.topology!, ...settings.set.flatMap((own) => ['--set', own])],
     drillsFolder: options.out,
     approve: null,
-    speed: earlier?.speed,
-    finished: earlier?.finished,
+    earlier,
   })
   const typed = ['./firedrill', ...command.parent!.args.filter((word) => word !== '--resume')]
   const format = (argv: readonly string[]): string => redactCommand(argv, (text) => world.redact(text))
@@ -124,28 +124,10 @@ async function loadMappableTopology(file: string | undefined): Promise<Topology>
   return topology
 }
 
-/** Short, because the inputs include passwords, which a full hash could confirm. */
-async function hashInputs(manager: WorldManager, world: DockerWorld, options: MapOptions): Promise<string> {
-  const stated = [settingsOf(options), options.service, options.case]
-  const inputs = [await manager.readFingerprint(), await readFile(world.topology.file!, 'utf8'), stated]
-  return hash('sha256', JSON.stringify(inputs)).slice(0, 4)
-}
-
-async function planMap(
-  world: ContainerWorld,
-  basis: Pick<MapPlan, 'inputs' | 'saved'>,
-  earlier: EarlierMap | undefined,
-  { signal, case: selected = [] }: Pick<MapOptions, 'case'> & { readonly signal: AbortSignal },
-): Promise<MapPlan> {
-  if (earlier !== undefined) {
-    requireSameInputs(earlier, basis)
-    return earlier.plan
-  }
-  const discovery = await showStep('Find the dependencies', (note) =>
-    discover(world as ComposeWorld, { note, signal }),
-  ).finally(() => signal.throwIfAborted())
-  const named = [...selected, ...Object.keys(basis.saved?.cases ?? {})]
-  return { ...basis, discovery, cases: listMapCases(discovery, world.topology, named) }
+function findDependencies(world: ContainerWorld, signal: AbortSignal): Promise<Discovery> {
+  return showStep('Find the dependencies', (note) => discover(world as ComposeWorld, { note, signal })).finally(() =>
+    signal.throwIfAborted(),
+  )
 }
 
 function renderDependencies({ edges, thirdParties = [], requests }: Discovery): string {

@@ -10,6 +10,7 @@ import {
   worstExitCode,
 } from '#run/suite.ts'
 import type { ConfirmPrompt } from '#run/live-drill.ts'
+import { type EarlierDrill, findEarlierDrill } from '#run/resume.ts'
 import { renderPlan } from '#run/dry-run.ts'
 import { redactCommand, redactRunbook, runbookRedactor } from '#record/redaction.ts'
 import { renderJunit } from '#report/ci/junit.ts'
@@ -128,6 +129,7 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
   if (options.dryRun === true && options.json === true)
     throw new EnvironmentError('--dry-run cannot be combined with --json, because a dry run produces no journal')
   if (options.dryRun === true) return print((await Promise.all(runbooks.map(planOf))).join('\n\n\n'))
+  const earlier = options.resume && (await findDrillToResume(runbooks, options))
   await prepareOutput(options)
   const interrupted = createInterruptSignal('rolling back and healing the injected faults')
   const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
@@ -138,9 +140,13 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
   const started = present === null ? await findInheritedTopology(options) : null
   if (started !== null) runbooks = await loadAll(names, options, started)
   if (options.all !== true && runbooks.length === 1 && runbooks[0] !== undefined) {
-    const typed = ['./firedrill', ...withoutCaseSelection(command.parent!.args)]
-    const rerun = redactCommand(typed, runbookRedactor(runbooks[0].runbook))
-    return printResult(await drillIn(manager, runbooks[0], opening), options, rerun)
+    const typed = ['./firedrill', ...command.parent!.args.filter((word) => word !== '--resume')]
+    const redact = runbookRedactor(runbooks[0].runbook)
+    const result = await drillIn(manager, runbooks[0], opening, earlier)
+    await printResult(result, options, redactCommand(withoutCaseSelection(typed), redact))
+    if (manager?.signal.aborted && result.journal.cases !== undefined && options.failed !== true)
+      printNotice(`to finish the drill, run ${redactCommand([...typed, '--resume'], redact)}`)
+    return
   }
   const ordered = groupByTopology(runbooks)
   const outcomes = await runSuite({
@@ -161,6 +167,17 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
   else printSuite(outcomes)
   if (!isExternal) printNotice(stillRunningHint(options.world))
   process.exitCode = worstExitCode(outcomes)
+}
+
+/** @throws EnvironmentError */
+function findDrillToResume(
+  [loaded, ...others]: readonly LoadedRunbook[],
+  { out, all }: RunOptions,
+): Promise<EarlierDrill> {
+  const { name, runbook } = loaded!
+  if (all || others.length > 0 || runbook.cases === undefined || runbook.topology.external)
+    throw new EnvironmentError('--resume continues one runbook with cases, in a world of containers; name that runbook')
+  return findEarlierDrill(out, name, runbook.topology)
 }
 
 function printSuite(outcomes: readonly SuiteOutcome[]): void {
@@ -243,6 +260,7 @@ async function drillIn(
   manager: WorldManager | null,
   loaded: LoadedRunbook,
   options: RunOptions & ExternalOptions,
+  earlier?: EarlierDrill,
 ): Promise<DrillResult> {
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
   const command = commandOf(loaded, options, seed)
@@ -259,7 +277,7 @@ async function drillIn(
     await requireHealedCommands(loaded.runbook.topology.external!.hosts, null, options.interrupted).finally(() =>
       options.interrupted.throwIfAborted(),
     )
-  const result = await (manager?.drill(drill) ?? drillExternal(drill, options))
+  const result = await (manager?.drill({ ...drill, earlier }) ?? drillExternal(drill, options))
   // The drill has written its summaries without the logs.
   if (options.quoteLogs) await reportDrill(options.out, result.folder, options)
   if (await manager?.isDueForRecreation())

@@ -70,7 +70,10 @@ export function addExperimentOptions(command: Command): Command {
       'try comma-separated values of a --set key or of "topology", or target=each (repeatable)',
       parseVary,
     )
-    .option('--resume', 'continue the latest experiment of the same command')
+    .option(
+      '--resume',
+      'continue the latest experiment of the same command, or keep the finished cases of its latest drill',
+    )
     .option('--markdown <file>', "write the experiment's summary for a pull request")
 }
 
@@ -81,8 +84,8 @@ export function addGateOptions(command: Command): Command {
     .option('--metric <name>', 'metric to plot and test (default: rto)', parseMetric)
 }
 
-export function isExperiment({ runs, vary, baseline, margin, metric, resume, markdown }: ExperimentOptions): boolean {
-  return [runs, vary, baseline, margin, metric, resume, markdown].some((value) => value !== undefined)
+export function isExperiment({ runs, vary, baseline, margin, metric, markdown }: ExperimentOptions): boolean {
+  return [runs, vary, baseline, margin, metric, markdown].some((value) => value !== undefined)
 }
 
 export function planWithOptions(

@@ -19,6 +19,7 @@ import { maxWorldNameLength } from '#schema/names.ts'
 import { bringUp } from '#world/up.ts'
 import type { LockOwner } from '#schema/world/locks.ts'
 import type { CasesOptions } from '#run/run-cases.ts'
+import { type EarlierDrill, hashInputs, requireSameInputs } from '#run/resume.ts'
 import type { DrillResult } from '#run/run-drill.ts'
 import { ensureDashboard } from '#dashboard/address.ts'
 import { canPrompt, promptYesNo } from '../output/prompt.ts'
@@ -62,6 +63,11 @@ function withCompletedWorkload(runbook: Runbook, actual: Topology): Runbook {
     (isAvailabilityOnly || topology.requests?.length === actual.requests?.length)
   if (isOfSameKind) return { ...runbook, topology: withWorkloadOf(topology, actual) }
   throw new EnvironmentError(`the workload in ${topology.file} was edited after this command began; run it again`)
+}
+
+interface DrillRequest extends Omit<CasesOptions, 'world' | 'progress' | 'signal' | 'lost' | 'finished'> {
+  /** Its finished cases are kept. */
+  readonly earlier?: EarlierDrill | undefined
 }
 
 export class WorldManager implements AsyncDisposable {
@@ -134,18 +140,20 @@ export class WorldManager implements AsyncDisposable {
   }
 
   /** Prepares the world and runs one drill in it. */
-  async drill(
-    options: Omit<CasesOptions, 'world' | 'progress' | 'signal' | 'lost'>,
-    progress = drillProgress,
-  ): Promise<DrillResult> {
+  async drill({ earlier, ...options }: DrillRequest, progress = drillProgress): Promise<DrillResult> {
     const { runbook } = options.loaded
     const world = await this.ready(runbook.topology, runbook)
+    const completed = withCompletedWorkload(runbook, world.topology)
+    if (runbook.cases !== undefined) completed.inputs = await hashInputs(completed, await this.#readFingerprint())
+    if (earlier !== undefined) requireSameInputs(earlier, completed.inputs!)
     // Dry runs and invalid runbooks do not need the database clients.
     const { runCases } = await import('#run/run-cases.ts')
     const resetWorld = (): Promise<DockerWorld> => this.ready(runbook.topology)
     return runCases({
       ...options,
-      loaded: { ...options.loaded, runbook: withCompletedWorkload(runbook, world.topology) },
+      loaded: { ...options.loaded, runbook: completed },
+      speed: earlier?.runbook.calibration ?? options.speed,
+      finished: earlier?.finished,
       world,
       resetWorld,
       recreateWorld: (why) => this.recreate(why, runbook.topology),
@@ -165,7 +173,7 @@ export class WorldManager implements AsyncDisposable {
   }
 
   /** The hash of the files, variables and images from which the started world was created. */
-  async readFingerprint(): Promise<string | undefined> {
+  async #readFingerprint(): Promise<string | undefined> {
     const wan = (await this.#world!.containers()).find(({ service }) => service === 'wan')!
     return (await this.engine.docker.getContainer(wan.id).inspect()).Config.Labels[fingerprintLabel]
   }

@@ -155,6 +155,7 @@ function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly
   if (productOf(record, row.callee) === undefined || replicas.length === 0) return []
   const symptoms: Symptom[] = []
   if (row.exited?.some((service) => replicas.includes(service))) symptoms.push('exited')
+  else if (hasFailed(journal, 'pool-recovery')) symptoms.push('hung')
   else if (recoveryRules.some((id) => hasFailed(journal, id))) symptoms.push('stays-down')
   const hangs = row.cells.some(({ request, behavior }) => behavior === 'hangs' && request !== effectColumn)
   if (hangs && row.fault === 'silent') symptoms.push('blocking')

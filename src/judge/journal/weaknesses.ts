@@ -72,7 +72,20 @@ function failed(id: string, symptom?: Weakness['symptom']): Finder {
 /** The rules that show that an app did not return to normal after the heal. */
 export const recoveryRules = ['app-recovery', 'error-rate', 'latency-after-recovery', 'service-recovery']
 
-const missedRecovery: Finder = (own) => recoveryRules.map((id) => failed(id, 'stays-down')(own)).find(Boolean) ?? null
+const hungConnections = failed('pool-recovery', 'hung')
+
+/** `crash` describes an app that exited. */
+const missedRecovery: Finder = (own) => {
+  const symptom = hungConnections(own) === null ? 'stays-down' : 'hung'
+  const rules = recoveryRules.filter((id) => !resultOf(own.journal, id).impacts?.includes('crash'))
+  return rules.map((id) => failed(id, symptom)(own)).find(Boolean) ?? null
+}
+
+/** They use up the pool sooner or later. */
+const hungWhileServing: Finder = (own) => {
+  const finding = missedRecovery(own) === null ? hungConnections(own) : null
+  return finding && { ...finding, text: `requests recover, but ${finding.text}` }
+}
 
 /** A third party never answers the calls that it has accepted, so one defect causes the hang and prevents the recovery. */
 const endlessHang: Finder = (own) => {
@@ -212,6 +225,7 @@ const finders: readonly Finder[] = [
   errorsOnlyIfSilent,
   misleadingStatus,
   stuckWorker,
+  hungWhileServing,
   slowWithout,
   slowRecovery,
   manyRoundTrips,

@@ -21,7 +21,7 @@ export const poolRecovery: Rule = {
   id: 'pool-recovery',
   kind: 'liveness',
   summary:
-    'Once a store is back or another member has replaced it, the apps give up their broken connections within the recovery limit.',
+    'Once a store is back or another member has replaced it, the apps give up their broken connections within the recovery limit. Unless you state that limit, a map only warns, after 10 s.',
   remedy: 'Set timeouts that close their connection, and discard connections that are broken or read-only.',
   excusedBy: ['outside-fault'],
   notApplicable: (drill) => (judgedFaults(drill).length > 0 ? null : "the apps' connections were not counted"),
@@ -44,6 +44,8 @@ function judgePool(drill: Drill, fault: FaultRecord, pool: Pool): Outcome {
   if (isClean(count)) return pass('no broken connection remained')
   const { runbook, evidence } = drill.context.record
   const outcome = (count.atMs >= dueMs ? findFailure(drill, fault, pool) : null) ?? judgeRemaining(fault, pool)
+  if (runbook.toleratesBrokenConnections && count.atMs >= dueMs)
+    return { status: 'warning', reason: outcome.reason, impacts: outcome.impacts }
   if (isOverdue(pool)) return { ...outcome, isDecisive: fault.returnsBeforeHeal === true }
 
   const isHealing = fault.healBeganNs !== null && (awaitsHeal || fault.returnsBeforeHeal)

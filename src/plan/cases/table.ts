@@ -42,27 +42,27 @@ export type Case = MappedCase | (CaseBase & { readonly name: string; readonly in
 /** The parameters that the steps use. A runbook with `cases: built-in` declares them. */
 export const caseParameters = ['downtime', 'long-downtime']
 
-/** A map ends this hold once its cells are measured, so the duration is only an upper bound. */
-const holdForCells = { hold: '2m' }
+/** A map ends this hold or downtime once its cells are measured, so the duration is only an upper bound. */
+const untilMeasured = '2m'
 const holdForRecovery = { hold: '20s', until: 'recovered' }
 
 /** Holds a fault until the requests under it are measured. */
 function heldFault(id: string, fault: FaultSettings): CaseSteps {
-  return [{ fault: { id, ...fault, 'wait-out': true } }, holdForCells, { heal: id }]
+  return [{ fault: { id, ...fault, 'wait-out': true } }, { hold: untilMeasured }, { heal: id }]
 }
 
 /** An optional dependency is judged while it is down, and needs no recovery. */
-function failover(id: string, mode: FailoverMode, { target, isOptional }: Subject, downtime = 'downtime'): CaseSteps {
+function failover(id: string, mode: FailoverMode, subject: Subject, downtime = 'downtime'): CaseSteps {
+  const { callers, target, isOptional } = subject
   const fault = { id, kind: 'database-failover', target, mode, downtime: `\${${downtime}}` }
-  return [{ fault }, isOptional ? { heal: id } : holdForRecovery]
+  if (callers === undefined) return [{ fault }, isOptional ? { heal: id } : holdForRecovery]
+  return [{ fault: { ...fault, target: `${callers} -> ${target}`, downtime: untilMeasured } }, holdForRecovery]
 }
 
 /** The case is skipped where the stack does not support its fault. */
 function ifSupported([first, ...others]: CaseSteps): CaseSteps {
   return [{ ...first, optional: true }, ...others]
 }
-
-const refusal = ({ callers, target }: Subject) => ({ kind: 'connection-refused', target: `${callers} -> ${target}` })
 
 /** The most important first: a drill runs one case for all of its subjects before the next. */
 export const caseTable: readonly Case[] = [
@@ -72,7 +72,7 @@ export const caseTable: readonly Case[] = [
     inRun: dependencies,
     inMap: edges,
     isInGameDay: true,
-    steps: (subject) => (subject.callers ? heldFault('reset', refusal(subject)) : failover('reset', 'reset', subject)),
+    steps: (subject) => failover('reset', 'reset', subject),
     typicalMs: 18_000,
   },
   {
@@ -82,10 +82,9 @@ export const caseTable: readonly Case[] = [
     inMap: (discovery) => [...edges(discovery), ...thirdParties(discovery)],
     isInGameDay: true,
     steps(subject) {
-      const { callers, target, port, thirdParty } = subject
+      const { callers, thirdParty } = subject
       if (thirdParty) return heldFault('silent', { kind: 'third-party-hang', target: callers!, ...thirdParty })
-      if (callers === undefined) return failover('silent', 'silent', subject)
-      return heldFault('silent', { kind: 'partition', target: `${callers}|${target}`, buffer: true, port })
+      return failover('silent', 'silent', subject)
     },
     typicalMs: 21_000,
   },
@@ -144,10 +143,12 @@ export const caseTable: readonly Case[] = [
   },
   {
     name: 'startup',
-    summary: 'The caller starts while its dependency refuses connections',
+    summary:
+      'The caller starts while its dependency refuses connections, for longer than the common connect timeouts of 30 s',
     inMap: edges,
-    steps: (subject) => heldFault('startup', { ...refusal(subject), 'restart-caller': true }),
-    typicalMs: 19_000,
+    steps: ({ callers, target }) =>
+      heldFault('startup', { kind: 'late-dependency', target: `${callers} -> ${target}` }),
+    typicalMs: 45_000,
   },
   {
     name: 'rolling-restart',

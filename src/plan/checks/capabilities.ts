@@ -2,6 +2,7 @@
 import { faultOf, supportsFault } from '#chaos/library.ts'
 import { appsOf, describeStack, supportedCommands } from '#plugins/registry.ts'
 import { isSharedWorkload } from '#schema/load/workload.ts'
+import { isOneWayTarget } from '#schema/faults/fault-target.ts'
 import type { FaultSpec } from '#schema/faults/faults.ts'
 import type { Runbook, SingleStep } from '#schema/runbook/runbook.ts'
 import { applyCommand, noOverrides, type Overrides, type TrafficCommand } from '#schema/steering/commands.ts'
@@ -140,7 +141,9 @@ export function capabilityProblems(
   const { topology, load } = runbook
   const { workloads: writable, hasEpochs, isAvailabilityOnly } = describeStack(topology)
   const workloads = isAvailabilityOnly ? ['set'] : writable
-  const failover = allLeaves(runbook).find(({ step }) => step.fault?.kind === 'database-failover' && !step.skipped)
+  const failover = allLeaves(runbook).find(
+    ({ step: { fault, skipped } }) => fault?.kind === 'database-failover' && !isOneWayTarget(fault.target) && !skipped,
+  )
   if (failover !== undefined && appsOf(topology).length === 0) {
     const message =
       'this runbook needs an app with a dependency. List it under "dependencies" in a compose topology, or run firedrill init beside your compose file.'

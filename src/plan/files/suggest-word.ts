@@ -18,9 +18,9 @@ const synonyms: Readonly<Record<string, string>> = {
   'disk-error': 'io-error eio',
   'clock-skew': 'clock time clock-drift time-skew time-travel',
   'dns-fail': 'dns dns-error dns-outage',
-  'connection-refused': 'refuse refused reject econnrefused',
+  'late-dependency': 'startup',
   'rolling-restart': 'rollout deploy rolling-update sigterm',
-  'database-failover': 'failover db-failover',
+  'database-failover': 'failover db-failover refuse refused connection-refused',
   // The keys of a step.
   hold: 'sleep wait pause delay duration',
   'wait-for': 'await wait-until',

@@ -4,6 +4,7 @@ import type { MapCase, MapPlan } from '#schema/journal/map.ts'
 import type { Runbook, Step } from '#schema/runbook/runbook.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { RunbookInvalid } from '../files/problems.ts'
+import { builtInSource } from '../runbook/limit-origins.ts'
 import { loadBuiltInContent, type LoadedRunbook } from '../runbook/validate.ts'
 import { labelsOf } from './map-cases.ts'
 import { stepsOfMapCase, whyImpossible } from './map-steps.ts'
@@ -67,8 +68,12 @@ export async function loadMapRunbook(
     const omitted = { name, firstStep: 0, stepCount: 0, isSelected: obstacles.has(name), skipped: obstacles.get(name) }
     return runbook.cases!.find((own) => own.name === name) ?? omitted
   })
-  const method = runbook.method.map((step): Step => (step.hold === undefined ? step : { ...step, until: 'measured' }))
+  const method = runbook.method.map((step): Step => (lastsUntilMeasured(step) ? { ...step, until: 'measured' } : step))
   return { ...loaded, runbook: planMap({ ...runbook, cases, method }, map) }
+}
+
+function lastsUntilMeasured({ hold, until, fault }: Step): boolean {
+  return until === undefined && (hold ?? fault?.['downtime']) !== undefined
 }
 
 /** Adds what the syntax of a runbook file cannot state. */
@@ -80,6 +85,8 @@ export function planMap(runbook: Runbook, map: MapPlan): Runbook {
     repairsServices: true,
     knownDefects: map.saved?.['known-defects'] ?? {},
   }
+  const limit = runbook.objectiveSources?.find(({ name, status }) => name === 'app-recovery' && status === 'applied')
+  if (limit?.source === builtInSource) planned.toleratesBrokenConnections = true
   if (runbook.adjustable !== undefined) planned.rateAfterHeal = Math.max(rateAfterHeal, runbook.load.rate)
   if (!describeStack(runbook.topology).isAvailabilityOnly) planned.objectives = { ...runbook.objectives, rpo: 0 }
   return planned

@@ -13,20 +13,20 @@ const discovery: Discovery = {
   edges: [call],
   requests: [],
 }
-const silent: MapCase = { name: 'app-db-silent', fault: 'silent', caller: 'app', callee: 'db' }
+const slow: MapCase = { name: 'app-db-slow', fault: 'slow', caller: 'app', callee: 'db' }
 
 void test('a fault covers all replicas, and names a port only to spare calls in the other direction', () => {
-  const stepsWith = (...edges: Discovery['edges']) => stepsOfMapCase(plainTopology, { ...discovery, edges }, silent)
+  const stepsWith = (...edges: Discovery['edges']) => stepsOfMapCase(plainTopology, { ...discovery, edges }, slow)
   const [first, second, third] = plainTopology.regions
-  const target = `db1.${first},db2.${second}|db3.${third}`
-  const fault = { id: 'silent', kind: 'partition', target, buffer: true, port: undefined, 'wait-out': true }
+  const target = `db1.${first},db2.${second} <-> db3.${third}`
+  const fault = { id: 'slow', kind: 'link-degrade', target, delay: '40ms', port: undefined, 'wait-out': true }
   assert.deepEqual(stepsWith(call)[0], { fault })
   const callback = { ...call, caller: 'db', callee: 'app', port: 80 }
   assert.deepEqual(stepsWith(call, callback)[0], { fault: { ...fault, port: 5432 } })
 })
 
 void test('a case that no fault can produce has a reason', () => {
-  const reasonFor = (callee: string) => whyImpossible(plainTopology, discovery, { ...silent, callee })
+  const reasonFor = (callee: string) => whyImpossible(plainTopology, discovery, { ...slow, callee })
   assert.equal(reasonFor('db'), null)
   assert.equal(reasonFor('app'), 'the replicas of app call each other')
   assert.equal(reasonFor('mail'), 'mail does not run in a region')

@@ -19,13 +19,14 @@ interface RunbookOrigin {
   readonly hasOpenMethod?: true
 }
 
+export const builtInSource = 'the built-in runbook'
 const byOption: Origin = { kind: 'option', source: '--set' }
 const shown = (value: unknown): string => truncate(toPrintable(String(value)))
 const isWithin = (path: Path, changedPath: string): boolean => `${formatPath(path)}.`.startsWith(`${changedPath}.`)
 
 function originOfFile({ file, isShipped, generatedBy }: RunbookOrigin): Origin {
   if (generatedBy !== undefined) return { kind: 'option', source: generatedBy }
-  return isShipped ? { kind: 'built-in', source: 'the built-in runbook' } : { kind: 'file', source: file }
+  return isShipped ? { kind: 'built-in', source: builtInSource } : { kind: 'file', source: file }
 }
 
 function originInTopology(topology: Topology | null, path: Path): Origin {

@@ -1,10 +1,12 @@
 // The managed stores that a runbook fails over.
+import { isOneWayTarget } from '#schema/faults/fault-target.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import { crashesIn, emulatedFailovers } from '#schema/runbook/runbook-steps.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 
 /** @param target of a `database-failover`. A role means the app's only database. */
 export function findStore(topology: Topology, target: string) {
+  if (isOneWayTarget(target)) return undefined
   const { dependencies = [] } = topology
   return (
     dependencies.find(({ service }) => service === target.split('.')[0]) ??

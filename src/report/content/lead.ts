@@ -22,7 +22,7 @@ const predicates: Readonly<Record<string, string>> = {
   'region-freeze': 'froze',
   partition: 'was cut off',
   'link-degrade': 'was degraded',
-  'connection-refused': 'refused connections',
+  'late-dependency': 'refused connections at startup',
   'container-kill': 'went down',
   'container-pause': 'froze',
   'process-crash': 'lost a process',

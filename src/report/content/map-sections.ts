@@ -14,7 +14,7 @@ import {
   usesOf,
   type Weakness,
 } from '#schema/journal/map.ts'
-import { withholdsPass } from '#schema/journal/rules.ts'
+import { resultOf, wasViolated, withholdsPass } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { caseJournals } from './cases.ts'
 import { nameHosts } from './caveats.ts'
@@ -96,12 +96,9 @@ export function verdictFacts(whole: Journal): readonly Fact[] {
     const where = id === 'same-dependencies' ? '' : ` (${nameCases(same.map(({ name }) => name))})`
     return { level: status, label: id, text: reason + where }
   })
-  // The remedy for a late recovery concerns a pool, and a third party's weakness has the one that fits.
-  const isOfThirdParty = (name: string): boolean =>
-    whole.map!.rows.some((row) => row.name === name && isThirdParty(whole.map!.discovery, row))
-  const remedies = problems.flatMap(({ id, status, name }) =>
-    (status === 'fail' && id !== 'service-recovery' && !(id === 'app-recovery' && isOfThirdParty(name))) ||
-    id === 'same-dependencies'
+  // A missed recovery is also a weakness, whose fix fits its cause.
+  const remedies = problems.flatMap(({ id, status }) =>
+    (status === 'fail' && !['app-recovery', 'service-recovery'].includes(id)) || id === 'same-dependencies'
       ? (coreRules.find((rule) => rule.id === id)?.remedy ?? [])
       : [],
   )
@@ -113,7 +110,8 @@ export function verdictFacts(whole: Journal): readonly Fact[] {
   ]
 }
 
-function untestedOf({ map, cases = [], stack }: Journal): readonly string[] {
+function untestedOf(whole: Journal): readonly string[] {
+  const { map, cases = [], stack } = whole
   const { discovery, dependencies } = map!
   const reached = discovery.requests.flatMap(({ entry, uses }) => [
     entry,
@@ -138,6 +136,12 @@ function untestedOf({ map, cases = [], stack }: Journal): readonly string[] {
     ({ reason }) => reason,
   )
   for (const [reason, same] of skipped) parts.push(`${nameCases(same.map(({ name }) => name))} (${reason})`)
+  const withIdle = caseJournals(whole).filter((own) => {
+    const pools = resultOf(own, 'pool-recovery')
+    return pools.status === 'warning' && !wasViolated(pools)
+  })
+  if (withIdle.length > 0)
+    parts.push(`idle connections that no request used after ${nameCases(withIdle.map((own) => own.case!))}`)
   const mayStillSpread = map!.rows.some(({ cells }) => {
     const behaviors = cells.filter(({ request }) => request !== effectColumn).map(({ behavior }) => behavior)
     return behaviors.includes('hangs') && behaviors.includes('ok')

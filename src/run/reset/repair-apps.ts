@@ -2,6 +2,8 @@
 // used only for apps that start slowly.
 import { isOfSoleDatabase } from '#schema/faults/database-failover.ts'
 import { faultOfWorld } from '#chaos/library.ts'
+import { endsOf } from '#chaos/proof/service-link.ts'
+import { isOneWayTarget } from '#schema/faults/fault-target.ts'
 import { exitsOf } from '#judge/measure/history/exits.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { appsOf } from '#plugins/registry.ts'
@@ -107,7 +109,9 @@ export async function repairApps(
   const repairs = await repairServices(context, runbook, faults).catch(() => [])
   if (failover === undefined || repairs.length > 0) return { restarts: repairs }
 
-  const restart = (reason: string) => restartApps(context, 'after', reason).catch(() => [])
+  // The caller of a link need not be known as an app.
+  const callers = isOneWayTarget(failover.target) ? endsOf(context.world.topology, failover.target).callers : undefined
+  const restart = (reason: string) => restartApps(context, 'after', reason, callers).catch(() => [])
   const exit = exitsOf({ events }).find(({ atNs }) => BigInt(atNs) >= BigInt(failover.firstNs))
   if (exit !== undefined) return { restarts: await restart(`${exit.container} exited`) }
   const count = evidence.connections?.findLast(({ fault }) => fault === failover.id)

@@ -51,6 +51,7 @@ import {
   runCustomStep,
   summarizeCustomStep,
 } from './custom-steps.ts'
+import { faultStepOf } from './fault-step.ts'
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
 import { confirmManualStep } from './manual-step.ts'
@@ -335,7 +336,7 @@ export class StepRunner {
       else if (step.until === 'measured') await this.judge.waitForRules('fault', step.hold, { ...branch, note })
       else await this.#holdUntilRecovered(step.hold, branch, note)
     }
-    if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
+    if (step.fault !== undefined) await this.#inject(leaf, step.fault, branch, note)
     if (step['wait-for'] !== undefined)
       await this.#waitFor(step['wait-for'].event, step['wait-for'].within, branch, note)
     if (step.note !== undefined) await this.#context.collector.note('note', this.#context.redact(step.note))
@@ -423,7 +424,7 @@ export class StepRunner {
     note(summary)
   }
 
-  async #inject(at: string, requested: FaultSpec, branch: Branch, note: Note): Promise<void> {
+  async #inject({ at, step }: LeafStep, requested: FaultSpec, branch: Branch, note: Note): Promise<void> {
     await this.#beforeDisturbance(branch, branch.followsFault, note)
     const { world, choose } = this.scopeOf(at)
     const roles = hasRole(requested) ? await readRoles(world) : { members: [] }
@@ -431,8 +432,9 @@ export class StepRunner {
     if (spec.for !== undefined) this.survivors.readBefore(spec.for)
     if (!spec.background) await startBurst(world, this.#context.collector.loads, branch.followsFault)
     const members = describeMembers(world.topology, spec.target, roles)
-    const step = { secrets: this.#context.secrets ?? [], job: this.#context.job, signal: branch.signal }
-    const onset = await this.liveFaults.inject(spec, note, requested.target, members, step)
+    const faultStep = faultStepOf(step, this.#context, this.judge, { ...branch, note })
+    const onset = await this.liveFaults.inject(spec, note, requested.target, members, faultStep)
+    if (step.until === 'measured') for (const load of this.#context.collector.loads) await load.raiseRate()
     // Writes acked during the injection do not show recovery.
     if (onset !== null) branch.disturbedNs = onset.lastNs
     if (onset && spec.kind === 'command' && !spec.background) this.#events.expectOnset(onset.firstNs)

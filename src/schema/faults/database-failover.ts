@@ -42,7 +42,8 @@ const failedDependency = z.object({
   /** It is a database, and the only required dependency, so the workload must need it. */
   isSole: z.boolean().optional(),
 })
-type OfDependency = Readonly<{ store?: z.infer<typeof failedDependency> | undefined }>
+export type FailedDependency = z.infer<typeof failedDependency>
+type OfDependency = Readonly<{ store?: FailedDependency | undefined }>
 
 /** A fault that names no dependency is one of a cluster, or of a whole region. */
 export const isOfDatabase = ({ store }: OfDependency): boolean => store === undefined || store.isDatabase === true

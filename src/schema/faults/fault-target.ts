@@ -78,6 +78,8 @@ export function parseFaultTarget(text: string): FaultTarget {
   return { form, services }
 }
 
+export const isOneWayTarget = (text: string): boolean => parseFaultTarget(text).form === 'one-way'
+
 /** Returns an empty list if the target is not a list of services. */
 export function servicesInTarget(text: string): readonly NamedService[] {
   const target = parseFaultTarget(text)

@@ -17,7 +17,7 @@ const replicaRestart = z.object({
 export type ReplicaRestart = z.infer<typeof replicaRestart>
 
 export const restartEvidence = z.object({
-  /** With `restart-caller`, the behavior of the caller while its dependency was down. */
+  /** For a `late-dependency`, the behavior of the caller while its dependency was down. */
   startup: startupOutcome.optional(),
   /** For a `rolling-restart`, in order. */
   restarts: z.array(replicaRestart).optional(),

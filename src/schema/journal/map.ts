@@ -88,8 +88,6 @@ export const mapPlan = z.object({
   discovery,
   cases: z.array(mapCase).readonly(),
   saved: savedMap.optional(),
-  /** A hash of the stack, the topology and the options, which must be the same for `--resume`. */
-  inputs: z.string().optional(),
   /** The case that judges what concerns the whole map. Set when the runbook is split into cases. */
   firstCase: entryName.optional(),
 })

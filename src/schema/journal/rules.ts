@@ -26,7 +26,7 @@ export const ruleResult = z.object({
   ...outcome,
   /** In a case of a map, the names under which the saved map can list the failures as known. */
   defects: z.array(z.string()).readonly().optional(),
-  /** Classifies the failures of `app-recovery` in one case. */
+  /** Classifies the failures of `app-recovery` and `pool-recovery` in one case, including those that only warn. */
   impacts: z.array(z.enum(impacts)).readonly().optional(),
   /** For an unknown result, the length of a period without a fault that could decide it. */
   neededHealthyMs: z.number().optional(),
@@ -47,9 +47,9 @@ export function withholdsPass({ status }: Pick<RuleResult, 'status'>): boolean {
   return status === 'fail' || status === 'unknown'
 }
 
-/** Whether the rule was violated, even if a saved map lists that as known. */
-export function wasViolated({ status, defects }: RuleResult): boolean {
-  return status === 'fail' || defects !== undefined
+/** Whether the rule was violated, even if the plan tolerates that, as a saved map does. */
+export function wasViolated(result: RuleResult): boolean {
+  return result.status === 'fail' || (result.defects ?? result.impacts) !== undefined
 }
 
 /** @throws RangeError if there is no such rule */

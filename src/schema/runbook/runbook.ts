@@ -205,7 +205,10 @@ function stepOf<Keys extends z.ZodRawShape>(keys: Keys, kinds: readonly string[]
       hasFittingAssertions,
       'expected "expect" with failed in a hold or an action, with acked in a hold, or with reached in a wait-for',
     )
-    .refine((value) => !('until' in value) || 'hold' in value, 'expected "until" only in a hold step')
+    .refine(
+      (value) => !('until' in value) || 'hold' in value || value.until === 'measured',
+      'expected "until" only in a hold step',
+    )
     .refine(
       (value) => !('until' in value && 'expect' in value),
       'expected "expect" only in a hold of fixed length, without "until"',
@@ -227,7 +230,7 @@ function parallelKey<Single extends z.ZodType>(single: Single) {
 
 /** `skipped` is the reason why an optional step does not run. */
 const loadedKeys = { 'wait-for': awaited.optional(), skipped: z.string().optional() }
-/** A hold until `measured` lasts while a rule is pending under the fault, whether or not service recovers. */
+/** A hold or a downtime until `measured` lasts while a rule is pending under the fault, whether or not service recovers. */
 const until = z.enum(['recovered', 'measured']).optional()
 const singleStep = stepOf({ ...singleKeys, ...loadedKeys, until }, singleKinds)
 /** Any step other than `parallel`. */
@@ -473,15 +476,19 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   hasUnannouncedFaults: z.literal(true).optional(),
   /** The record is saved every second, so that another process can make the final reads and the report. */
   isResumable: z.literal(true).optional(),
+  /** With cases, a hash of the stack, the topology and the plan, which must be the same for `--resume`. */
+  inputs: z.string().optional(),
   /** Set by `map`. */
   map: mapPlan.optional(),
-  /** Operations per second from the first heal on, so that a load which must be light under the fault ends sooner. */
+  /** Operations per second from the first heal or the end of a downtime on, so that a load which must be light under the fault ends sooner. */
   rateAfterHeal: z.number().positive().optional(),
   /**
    * Set if the cases are expected to break services. After each, the services that exited are started, the apps and
    * proxies are restarted if necessary, and a world that stays broken is replaced.
    */
   repairsServices: z.literal(true).optional(),
+  /** Set if a connection that stays broken gives only a warning, after the default limit of `app-recovery`. */
+  toleratesBrokenConnections: z.literal(true).optional(),
   /** The failures that only give a warning, by case. If it is set, the journal names the defect of each failure. */
   knownDefects: z.record(z.string(), z.array(z.string())).optional(),
   /** The reasons why rules do not apply, by the ID or the kind of the rule. */

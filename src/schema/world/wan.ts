@@ -4,13 +4,10 @@ import { z } from 'zod'
 import { type LinkClass, linkClasses, type Site, siteName } from '../topology/sites.ts'
 import { bandwidthBps, delayMs, flapPhaseMs, fraction } from '../values.ts'
 
-/** A delay that outlasts any fault. The packets arrive when it is removed. */
-export const untilHealedMs = 1e9
-
 /** Settings of one directed link, for all traffic or one class. Absent fields stay as they are. */
 export const linkSetting = z.strictObject({
   up: z.boolean().optional(),
-  delayMs: delayMs.or(z.literal(untilHealedMs)).optional(),
+  delayMs: delayMs.optional(),
   /** Uniform variation as a fraction of the delay: 0.1 means ±10 %. */
   jitter: fraction.optional(),
   /** Probability 0..1 that a packet is dropped. */

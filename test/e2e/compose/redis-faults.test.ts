@@ -96,25 +96,30 @@ void test('a port is cut within a region, connections are reset, and a service m
   await tryFault(world, toMoved, context, async () => assert.equal(await ping(), ''))
 })
 
-void test('a server refuses one caller and closes its connections, but serves others and can call back', async (context) => {
-  const blocked = shell('redis2.b', 'redis-cli -h redis1 blpop never 60')
-  const listClients = () => shell('redis1.a', 'redis-cli client list')
-  await pollUntil(listClients, (clients) => clients.includes('cmd=blpop'), 30_000, 100)
-  await tryFault(
-    world,
-    { kind: 'connection-refused', options: { target: 'redis2.b -> redis1.a' } },
-    context,
-    async () => {
-      assert.match(await blocked, /reset by peer/)
+for (const [mode, newConnection, oldConnection] of [
+  ['reset', /Connection refused/, /reset by peer/],
+  ['silent', /^$/, /still waiting/],
+] as const)
+  void test(`a server fails one caller (${mode}), but serves others and can call back`, async (context) => {
+    const blocked = shell('redis2.b', 'redis-cli -h redis1 blpop never 60')
+    const listClients = () => shell('redis1.a', 'redis-cli client list')
+    const ping = () => shell('redis2.b', 'timeout 1 redis-cli -h redis1 ping')
+    await pollUntil(listClients, (clients) => clients.includes('cmd=blpop'), 30_000, 100)
+    async function checkDowntime(): Promise<void> {
       assert.doesNotMatch(await listClients(), /cmd=blpop/)
-      assert.match(await shell('redis2.b', 'redis-cli -h redis1 ping'), /Connection refused/)
+      assert.match(await ping(), newConnection)
       assert.equal(await shell('redis1.a', 'redis-cli -h redis2 ping'), 'PONG')
       const other = { site: world.topology.home, service: 'pod-client' }
       assert.equal((await world.exec(other, ['bash', '-c', ': </dev/tcp/redis1/6379'])).exitCode, 0)
-    },
-  )
-  assert.equal(await shell('redis2.b', 'redis-cli -h redis1 ping'), 'PONG')
-})
+    }
+    async function checkReturn(): Promise<void> {
+      assert.equal(await pollUntil(ping, (reply) => reply === 'PONG', 30_000, 100), 'PONG')
+      assert.match(await Promise.race([blocked, 'still waiting']), oldConnection)
+    }
+    blocked.catch(() => {})
+    const fault = { kind: 'database-failover', options: { target: 'redis2.b -> redis1.a', mode } }
+    await tryFault(world, fault, context, checkReturn, checkDowntime)
+  })
 
 void test('a rolling restart stops each server gracefully, and waits until it listens', async (context) => {
   const readRunIds = () =>

@@ -32,7 +32,8 @@ export const hasFailed = ({ outcome, status }: ClientOperation): boolean =>
 export function faultSpanOf(originNs: bigint, fault: FaultRecord | undefined): Span {
   const at = (ns: string | null | undefined): number => (ns ? sinceMs(originNs, ns) : Infinity)
   if (fault?.restarts !== undefined) return { fromMs: at(fault.firstNs), toMs: at(fault.lastNs) }
-  return { fromMs: at(fault?.lastNs), toMs: Math.min(at(fault?.healBeganNs), at(fault?.endedNs)) }
+  const ends = [fault?.databaseDownUntilNs, fault?.healBeganNs, fault?.endedNs]
+  return { fromMs: at(fault?.lastNs), toMs: Math.min(...ends.map(at)) }
 }
 
 /** A read that misses an acknowledged write has failed, unless writes become visible only later. */

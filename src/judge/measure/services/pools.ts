@@ -18,7 +18,8 @@ export interface Pool {
   readonly awaitsHeal: boolean
 }
 
-export function poolLimitMs({ objectives }: Runbook): number {
+export function poolLimitMs({ objectives, toleratesBrokenConnections }: Runbook): number {
+  if (toleratesBrokenConnections) return appRecoveryLimitMs({})
   return objectives['app-recovery'] ?? objectives['service-recovery'] ?? appRecoveryLimitMs(objectives)
 }
 

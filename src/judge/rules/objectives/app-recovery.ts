@@ -238,6 +238,8 @@ function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecove
 
 /** Requests that fail prove that the fault tested the app. They need not fail if a worker or a fallback takes its place. */
 function findUseDoubt(drill: Drill, fault: FaultRecord): string | null {
+  // The packets that the fault of a link has met are judged by `fault-tested`, or by the cells of a map.
+  if (fault.matchedPackets !== undefined) return null
   if (isOfSoleDatabase(fault)) return findRequestDoubt(drill, fault)
   const isNeeded = isOfDatabase(fault)
     ? findRequestDoubt(drill, fault) === null

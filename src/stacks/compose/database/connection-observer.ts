@@ -63,8 +63,6 @@ function countableFromMs(record: DrillRecord, topology: ComposeTopology, fault: 
 
 export function observeConnections(world: ComposeWorld): ReturnType<Observer['start']> {
   const { topology } = world
-  const hasPools = appsOf(topology).length > 0 && storesOf(topology).length > 0
-  if (!hasPools && topology.dependencies === undefined) return Promise.resolve(undefined)
   const counts: ConnectionCount[] = []
 
   async function count(record: DrillRecord, fault: FaultRecord): Promise<void> {

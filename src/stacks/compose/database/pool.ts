@@ -1,17 +1,19 @@
 // Brings an app's connections into a known state, whatever the load's rate (contributing/fault-injection.md#the-state-of-the-pool).
 import { countClosed } from '#stacks/plugin.ts'
+import type { FailedDependency } from '#schema/faults/database-failover.ts'
 import { areasOf } from '#schema/topology/layout.ts'
 import { type ExtraRequests, extraRequestsCall, loadStatus } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import type { ComposeWorld } from '../health.ts'
 import type { ManagedStore } from '../topology.ts'
 import { otherPods, runInPods } from './control.ts'
-import { factsOf } from './roles.ts'
 import type { AppSocket } from './sockets.ts'
 
 /** More requests would leave a slow app with a backlog. */
 const maxClients = 32
 const timeoutMs = 3000
+/** By then, extra requests have taken their connections. */
+const arrivalMs = 200
 /** Fewer lookups could be those of a cache that has expired a few times. */
 const minLookups = 10
 
@@ -24,10 +26,10 @@ export async function controlLoad(world: ComposeWorld, action: LoadAction, body 
 }
 
 /** Does not wait, because the requests are meant to fail. */
-function startRequests(world: ComposeWorld, store: ManagedStore, clients: number, forMs: number): void {
-  const { driver, requests = [], dependencies = [] } = world.topology
+function startRequests(world: ComposeWorld, { isSole }: FailedDependency, clients: number, forMs: number): void {
+  const { driver, requests = [] } = world.topology
   // A write uses the pool of an app's sole dependency. Otherwise, any of the requests may be the one that uses the pool.
-  const needsAll = driver === 'check' || (!factsOf(dependencies, store).isSole && requests.length > 0)
+  const needsAll = driver === 'check' || (!isSole && requests.length > 0)
   const names: readonly (string | undefined)[] = needsAll ? requests.map(({ name }) => name) : [undefined]
   async function send(area: Area, choice: Pick<ExtraRequests, 'request' | 'written'>): Promise<void> {
     const call = extraRequestsCall({ clients, forMs, reads: 0, timeoutMs, ...choice })
@@ -40,14 +42,20 @@ function startRequests(world: ComposeWorld, store: ManagedStore, clients: number
 }
 
 /** Lasts until the cut, which would otherwise meet the connection of a single request only by chance. */
-export async function keepConnectionsBusy(world: ComposeWorld, store: ManagedStore): Promise<void> {
+export async function keepConnectionsBusy(world: ComposeWorld, store: FailedDependency): Promise<void> {
   startRequests(world, store, 3, timeoutMs)
-  await world.sleep(200)
+  await world.sleep(arrivalMs)
 }
 
 /** Sends one request for each broken connection at once, which reaches the bottom of a last-in, first-out pool. */
-export function useIdleConnections(world: ComposeWorld, store: ManagedStore, broken: readonly AppSocket[]): void {
-  if (broken.some(({ isWaiting }) => !isWaiting)) startRequests(world, store, Math.min(broken.length, maxClients), 0)
+export async function useIdleConnections(
+  world: ComposeWorld,
+  store: FailedDependency,
+  broken: readonly AppSocket[],
+): Promise<void> {
+  if (broken.every(({ isWaiting }) => isWaiting)) return
+  startRequests(world, store, Math.min(broken.length, maxClients), 0)
+  await world.sleep(arrivalMs)
 }
 
 async function appPods(world: ComposeWorld, store: ManagedStore) {

@@ -51,7 +51,7 @@ for (const [situation, caller, outcome] of [
   ["the other containers of the caller's namespace restart too", 'owner', 'waited'],
 ] as const)
   void test(situation, async () => {
-    const fault = { kind: 'connection-refused', target: `${caller} -> store`, 'restart-caller': true }
+    const fault = { kind: 'late-dependency', target: `${caller} -> store` }
     const { startup, matchedPackets } = await injectAndHeal(fault)
     assert.equal(startup, outcome)
     assert.ok(matchedPackets! > 0)
@@ -59,7 +59,7 @@ for (const [situation, caller, outcome] of [
   })
 
 void test('the proof of a refusal does not count as traffic', async () => {
-  assert.deepEqual(await injectAndHeal({ kind: 'connection-refused', target: 'web-1 -> store' }), { matchedPackets: 0 })
+  assert.equal((await injectAndHeal({ kind: 'late-dependency', target: 'web-1 -> store' })).matchedPackets, 0)
 })
 
 for (const caseName of ['startup', 'rolling'])
@@ -78,7 +78,7 @@ for (const caseName of ['startup', 'rolling'])
     assert.ok((await world.runningSinceMs(container('stubborn')))! > formerMs!)
     assert.ok(await pollFor(() => isListening('stubborn'), 30_000))
     for (const pod of ['pod-stubborn', 'pod-store'])
-      assert.doesNotMatch((await world.exec(container(pod), ['nft', 'list', 'tables'])).stdout, /fault_/)
+      assert.doesNotMatch((await world.exec(container(pod), ['nft', 'list', 'tables'])).stdout, /fault_|failover/)
   })
 
 void test('a rollout ends at a replica that cannot start', async () => {

@@ -1,0 +1,67 @@
+// Finds the cases that an earlier drill or map has finished. It reads only their own folders, so the command may have been killed.
+import { hash } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
+import { caseFolder, checkManifest, listCases } from '#record/drill-manifest.ts'
+import { listDrillFolders } from '#record/drill-folder.ts'
+import { readJournal } from '#report/stored/past-drill.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { displayPath } from '#util/files.ts'
+import { readRecord } from './recompute.ts'
+import type { DrillResult } from './run-drill.ts'
+
+export interface EarlierDrill {
+  readonly folder: string
+  /** That of one case, with the drill's inputs, calibration and map. */
+  readonly runbook: Runbook
+  /** By name. A case whose verdict is unknown is not among them. */
+  readonly finished: ReadonlyMap<string, DrillResult>
+}
+
+async function readIntactCases(drillFolder: string): Promise<readonly DrillResult[]> {
+  const cases: DrillResult[] = []
+  for (const name of await listCases(drillFolder)) {
+    const folder = caseFolder(drillFolder, name)
+    const journal = await readJournal(folder)
+    if ((await checkManifest(folder)).changed.length === 0) cases.push({ folder, journal })
+  }
+  return cases
+}
+
+/** Returns the latest drill of this runbook and topology. @throws EnvironmentError if there is none */
+export async function findEarlierDrill(drillsFolder: string, name: string, { file }: Topology): Promise<EarlierDrill> {
+  for (const folder of await listDrillFolders(drillsFolder, name)) {
+    const cases = await readIntactCases(folder)
+    if (cases[0]?.journal.runbook !== name) continue
+    const { runbook } = await readRecord(cases[0].folder)
+    if (runbook.topology.file !== file) continue
+    const decided = cases.filter(({ journal }) => journal.interruption === null && journal.verdict !== 'unknown')
+    return { folder, runbook, finished: new Map(decided.map((result) => [result.journal.case!, result])) }
+  }
+  throw new EnvironmentError(
+    `${displayPath(drillsFolder)} has no finished case of ${name} with this topology to resume; run without --resume`,
+  )
+}
+
+/**
+ * Omits the selection, so that a drill can be continued with other cases. Short, because the inputs include passwords,
+ * which a full hash could confirm.
+ * @param fingerprint that of the world
+ */
+export async function hashInputs(runbook: Runbook, fingerprint: string | undefined): Promise<string> {
+  const { topology, map, method, load, objectives, 'steady-state-hypothesis': hypothesis } = runbook
+  const stack = topology.file === undefined ? topology : [await readFile(topology.file, 'utf8'), topology.overrides]
+  // A map has only the steps of its selection, which follow from the dependencies that it keeps.
+  const plan = map === undefined ? method : map.saved
+  return hash('sha256', JSON.stringify([fingerprint, stack, plan, load, objectives, hypothesis])).slice(0, 4)
+}
+
+/** Cases of different versions must not appear as one result. @throws EnvironmentError */
+export function requireSameInputs({ folder, runbook }: EarlierDrill, inputs: string): void {
+  if (runbook.inputs === inputs) return
+  const plan = runbook.map === undefined ? 'the runbook' : 'the saved map'
+  throw new EnvironmentError(
+    `cannot resume ${displayPath(folder)}, because the stack, the topology, ${plan} or an option has changed since; undo that, or run without --resume`,
+  )
+}

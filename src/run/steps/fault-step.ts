@@ -1,0 +1,31 @@
+// Lets a fault wait for the evidence of a running drill, instead of for the clock.
+import type { FaultStep } from '#chaos/fault.ts'
+import { findUnsteadyAreas } from '#judge/measure/incidents/steady-state.ts'
+import type { Note } from '#plugins/progress.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import type { SingleStep } from '#schema/runbook/runbook.ts'
+import type { Condition, LiveJudge } from '../live-judge.ts'
+import type { StepsContext } from './steps-context.ts'
+
+export function faultStepOf(
+  { fault, until }: SingleStep,
+  { secrets = [], job }: StepsContext,
+  judge: LiveJudge,
+  wait: { readonly signal: AbortSignal; readonly note: Note },
+): FaultStep {
+  const isSteadyUnderFault: Condition = (context) => {
+    const { originNs, faults } = context.record
+    return findUnsteadyAreas(context, sinceMs(originNs, faults.find(({ id }) => id === fault!.id)!.lastNs))
+  }
+  async function holdDowntime(): Promise<void> {
+    // The next step reports an interruption.
+    await judge.waitForRules('fault', Number(fault!['downtime']), wait).catch(() => [])
+  }
+  return {
+    secrets,
+    job,
+    signal: wait.signal,
+    isServing: async () => (await judge.check(isSteadyUnderFault)).length === 0,
+    holdDowntime: until === 'measured' ? holdDowntime : undefined,
+  }
+}
