@@ -33,7 +33,7 @@ for (const [line, expected] of [
   [`${sentinel} --margin 1s --metric lost-writes`, /not a time/],
   [`${sentinel} --metric cost`, /unknown --metric/],
   [`${sentinel} --runs 100`, /100 drills, about \d+ min; pass --yes/],
-  [`${sentinel} --rate 17 --resume`, /has no experiment/],
+  [`${sentinel} --rate 17 --runs 2 --resume`, /has no experiment/],
   [`${sentinel} --vary environment.DOWN_AFTER=1,2 --set topology.environment.DOWN_AFTER=3`, /both set and varied/],
   ['compare caches --set topology.cache=ttl', /both set and varied/],
   ['compare steering --vary topology.steering=glb,dns', /both set and varied/],

@@ -77,7 +77,11 @@ function asMapCase(record: DrillRecord, runbook: Runbook): DrillRecord {
   return { ...record, runbook, faults: [{ ...record.faults[0]!, target, store, matchedPackets: 10 }] }
 }
 
-const plans = { run: failover, map: asMapCase(failover, await mapRunbook('silent')), gameday: withLinkFault(await gameDayRunbook()) }
+const plans = {
+  run: failover,
+  map: asMapCase(failover, await mapRunbook('silent')),
+  gameday: withLinkFault(await gameDayRunbook()),
+}
 
 function judgeEverywhere(behavior: Behavior) {
   const requests: ClientOperation[] = []

@@ -41,7 +41,9 @@ export async function tryFault(
   holdDowntime?: () => Promise<unknown>,
 ): Promise<string> {
   const spec = parseFault({ ...options, kind, id: 'tried', for: '10m' })
-  const [{ entry }, injectSeconds] = await timed(injectFault(world, manualDrill, spec, { secrets: [], signal: context.signal, holdDowntime }))
+  const [{ entry }, injectSeconds] = await timed(
+    injectFault(world, manualDrill, spec, { secrets: [], signal: context.signal, holdDowntime }),
+  )
   const [proof, proofSeconds] = await timed(
     proveFault(world, entry).catch(async (error: unknown) => {
       await healFault(world, entry)

@@ -11,7 +11,7 @@ import { blamesOf, diagnosedFixes } from '#schema/journal/diagnosis.ts'
 import { heldIn, type HeldState } from '#schema/record/connections.ts'
 import type { FailoverMode } from '#schema/faults/database-failover.ts'
 import type { FaultRecord, Journal } from '#schema/journal/journal.ts'
-import { effectColumn, type MapRow } from '#schema/journal/map.ts'
+import { effectColumn, isThirdParty, type MapRow } from '#schema/journal/map.ts'
 import { resultOf, wasViolated } from '#schema/journal/rules.ts'
 import { loadClients } from '#schema/record/traffic.ts'
 import { hangingPrefix } from '#schema/world/third-parties.ts'
@@ -149,10 +149,11 @@ export function productOf({ runbook, evidence }: DrillRecord, store: string): st
   return evidence.services?.services.find(({ name }) => name === store)?.product
 }
 
-/** Only the clients of a known store have advice. One replica stands for all. */
+/** `findWaitingCallers` has the callers of a third party. One replica stands for all. */
 function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly FailedClient[] {
-  const replicas = record.runbook.map!.discovery.services.find(({ name }) => name === row.caller)?.replicas ?? []
-  if (productOf(record, row.callee) === undefined || replicas.length === 0) return []
+  const { discovery } = record.runbook.map!
+  const replicas = discovery.services.find(({ name }) => name === row.caller)?.replicas ?? []
+  if (isThirdParty(discovery, row) || replicas.length === 0) return []
   const symptoms: Symptom[] = []
   if (row.exited?.some((service) => replicas.includes(service))) symptoms.push('exited')
   else if (hasFailed(journal, 'pool-recovery')) symptoms.push('hung')

@@ -9,7 +9,7 @@ import { loadClients, type TrafficCounter } from '#schema/record/traffic.ts'
 import type { Outage } from './outage.ts'
 
 /** Apart from a failover and a kill, these faults let no request through. */
-const blockingKinds = ['partition', 'connection-refused', 'container-pause']
+const blockingKinds = ['partition', 'late-dependency', 'container-pause']
 
 export interface Scene {
   readonly fault: FaultRecord

@@ -20,7 +20,9 @@ export function applyRule<Input>(rule: Rule<Input>, input: Input, drill: Drill):
       .flat()
       .map((outcome) => unlessExcused(unlessKnown(outcome, drill), rule, drill))
     const result: RuleResult = withTarget({ id, kind, ...combine(outcomes) }, target)
-    const impacts = outcomes.flatMap((outcome) => (['fail', 'warning'].includes(outcome.status) ? (outcome.impacts ?? []) : []))
+    const impacts = outcomes.flatMap((outcome) =>
+      ['fail', 'warning'].includes(outcome.status) ? (outcome.impacts ?? []) : [],
+    )
     if (impacts.length > 0) result.impacts = [...new Set(impacts)]
     const healthyMs = Math.max(...outcomes.map(({ neededHealthyMs = 0 }) => neededHealthyMs))
     if (result.status === 'unknown' && healthyMs > 0) result.neededHealthyMs = Math.ceil(healthyMs)

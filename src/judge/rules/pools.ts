@@ -45,7 +45,7 @@ function judgePool(drill: Drill, fault: FaultRecord, pool: Pool): Outcome {
   const { runbook, evidence } = drill.context.record
   const outcome = (count.atMs >= dueMs ? findFailure(drill, fault, pool) : null) ?? judgeRemaining(fault, pool)
   if (runbook.toleratesBrokenConnections && count.atMs >= dueMs)
-    return { status: 'warning', reason: outcome.reason, impacts: outcome.impacts }
+    return { status: 'warning', reason: outcome.reason, impacts: outcome.impacts ?? [] }
   if (isOverdue(pool)) return { ...outcome, isDecisive: fault.returnsBeforeHeal === true }
 
   const isHealing = fault.healBeganNs !== null && (awaitsHeal || fault.returnsBeforeHeal)

@@ -122,7 +122,7 @@ export const caseTable: readonly Case[] = [
     isInGameDay: true,
     steps: ({ target, isInMap }) => [
       { fault: { id: 'crash', kind: 'container-kill', target, backlog: true, 'wait-out': true } },
-      isInMap ? holdForCells : { hold: '${downtime}' },
+      { hold: isInMap ? untilMeasured : '${downtime}' },
       { heal: 'crash' },
     ],
     typicalMs: 32_000,

@@ -21,7 +21,6 @@ import {
 import { backupWaitMs } from '#plan/runbook/duration.ts'
 import { kindOf, titleOf } from '#schema/runbook/titles.ts'
 import { dataSetsOf, readRoles, stackOfWorld } from '#plugins/registry.ts'
-import type { FaultSpec } from '#schema/faults/faults.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import type { ActionSpec, AwaitedEvent } from '#schema/runbook/runbook.ts'
 import type { Overrides, TrafficCommand } from '#schema/steering/commands.ts'
@@ -336,7 +335,7 @@ export class StepRunner {
       else if (step.until === 'measured') await this.judge.waitForRules('fault', step.hold, { ...branch, note })
       else await this.#holdUntilRecovered(step.hold, branch, note)
     }
-    if (step.fault !== undefined) await this.#inject(leaf, step.fault, branch, note)
+    if (step.fault !== undefined) await this.#inject(leaf, branch, note)
     if (step['wait-for'] !== undefined)
       await this.#waitFor(step['wait-for'].event, step['wait-for'].within, branch, note)
     if (step.note !== undefined) await this.#context.collector.note('note', this.#context.redact(step.note))
@@ -424,16 +423,16 @@ export class StepRunner {
     note(summary)
   }
 
-  async #inject({ at, step }: LeafStep, requested: FaultSpec, branch: Branch, note: Note): Promise<void> {
+  async #inject({ at, step }: LeafStep, branch: Branch, note: Note): Promise<void> {
     await this.#beforeDisturbance(branch, branch.followsFault, note)
     const { world, choose } = this.scopeOf(at)
-    const roles = hasRole(requested) ? await readRoles(world) : { members: [] }
-    const spec = resolveTarget(world.topology, requested, roles, choose)
+    const roles = hasRole(step.fault!) ? await readRoles(world) : { members: [] }
+    const spec = resolveTarget(world.topology, step.fault!, roles, choose)
     if (spec.for !== undefined) this.survivors.readBefore(spec.for)
     if (!spec.background) await startBurst(world, this.#context.collector.loads, branch.followsFault)
     const members = describeMembers(world.topology, spec.target, roles)
     const faultStep = faultStepOf(step, this.#context, this.judge, { ...branch, note })
-    const onset = await this.liveFaults.inject(spec, note, requested.target, members, faultStep)
+    const onset = await this.liveFaults.inject(spec, note, step.fault!.target, members, faultStep)
     if (step.until === 'measured') for (const load of this.#context.collector.loads) await load.raiseRate()
     // Writes acked during the injection do not show recovery.
     if (onset !== null) branch.disturbedNs = onset.lastNs

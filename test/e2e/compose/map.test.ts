@@ -7,7 +7,10 @@ void test('a map is interrupted, resumed and saved, and then fails a worse app t
   const { stack, map, out, inApp, readLatest } = copyMappedApp(context)
   await expectExit(0, 'up', ...stack)
 
-  const { exitCode, stderr } = await runAndInterrupt([...map, '--save'], { at: /• Fault: database-failover \(silent\)/, by: 'SIGINT' })
+  const { exitCode, stderr } = await runAndInterrupt([...map, '--save'], {
+    at: /• Fault: database-failover \(silent\)/,
+    by: 'SIGINT',
+  })
   assert.equal(exitCode, 2, stderr)
   assert.match(stderr, /4 cases: about 2 min.*Fault:.*nothing was saved.*--save .*--resume/s)
   assert.ok(stderr.includes(`--out ${out} `), stderr)

@@ -114,7 +114,7 @@ for (const [mode, newConnection, oldConnection] of [
     }
     async function checkReturn(): Promise<void> {
       assert.equal(await pollUntil(ping, (reply) => reply === 'PONG', 30_000, 100), 'PONG')
-      assert.match(await Promise.race([blocked, 'still waiting']), oldConnection)
+      assert.match(await Promise.race([blocked, Promise.resolve('still waiting')]), oldConnection)
     }
     blocked.catch(() => {})
     const fault = { kind: 'database-failover', options: { target: 'redis2.b -> redis1.a', mode } }
