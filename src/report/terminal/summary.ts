@@ -296,7 +296,7 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
   )
   if (unexercised?.length) untested.add(`${unexercised.join(', ')} (not exercised)`)
   for (const [reason, same] of Map.groupBy(unselected, ({ provider }) => describeOmission(provider)))
-    untested.add(`${same.map(({ name }) => name).join(', ')} (${reason})`)
+    untested.add(`${listCases(same)} (${reason})`)
   const watchedMs = measured.flatMap(({ verdict, finalObservation }) =>
     verdict === 'pass' ? (finalObservation?.watchedMs ?? []) : [],
   )
@@ -311,6 +311,11 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
     { label: 'Not tested', text: [...untested].join('; ') },
   ]
   return [...unique(unapplied), ...rows.filter(({ text }) => text !== '')]
+}
+
+function listCases(cases: readonly CaseResult[]): string {
+  const maxNames = 5
+  return cases.length > maxNames ? formatCount(cases.length, 'case') : cases.map(({ name }) => name).join(', ')
 }
 
 function retryRows({ verdict, map, cases = [] }: Journal, rerun: string | undefined): readonly Row[] {
