@@ -73,7 +73,7 @@ const faultFields = z.object({
   momentary: z.boolean().optional(),
   unmonitoredMs: z.number().optional(),
   mode: z.string().optional(),
-  store: z.object({ isOptional: z.boolean().optional(), isDatabase: z.boolean().optional() }).optional(),
+  store: z.object({ service: text, isOptional: z.boolean().optional(), isDatabase: z.boolean().optional() }).optional(),
   targets: z
     .array(z.object({ service: text }))
     .readonly()
@@ -168,6 +168,7 @@ const storeContents = z.object({
 const finalReadsFile = z.object({
   primary: z.object({ keys: z.array(text), ids: z.array(text).optional() }).nullable(),
   isDeferred: z.boolean().optional(),
+  tables: z.object({ after: z.array(z.object({ store: text, rows: z.record(text, natural) })).readonly() }).optional(),
   sides: z.record(text, z.array(text).nullable()).optional(),
   derived: z.record(text, z.record(text, storeContents).nullable()),
 })

@@ -253,14 +253,18 @@ export function isOfNext(drill: Drill, op: Op, until: number): boolean {
   return until < drill.load.to && outcomeTime(op, drill.thresholds) >= until
 }
 
-export function isReadInDoubt({ record, operations }: Drill['files']): boolean {
+export function isReadInDoubt({ record, operations, finalReads }: Drill['files']): boolean {
   if (record.stack?.isReadIndirectly !== true) return false
   const hits = operations.filter(
     ({ kind, request = kind, outcome, stale }) => request === 'read' && outcome === 'ok' && !stale,
   )
+  const found = new Set(finalReads.primary?.keys)
+  const stored = operations.filter(({ kind, outcome, key }) => kind === 'write' && outcome === 'ok' && found.has(key))
+  const confirming = (finalReads.tables?.after ?? []).filter(({ rows }) => stored.every(({ key }) => key in rows))
   return record.faults.some(
     ({ mode, store, lastNs = '0', databaseDownUntilNs = '0' }) =>
       (store === undefined || store.isDatabase === true) &&
+      confirming.every((table) => table.store !== store?.service) &&
       mode !== 'read-only' &&
       hits.some((hit) => BigInt(hit.intendedNs) > BigInt(lastNs) && BigInt(hit.doneNs) < BigInt(databaseDownUntilNs)),
   )

@@ -205,6 +205,25 @@ for (const [store, behavior, model, traffic, expected] of verdicts)
     assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), journalFile.parse(journal)), [])
   })
 
+test('reads that succeed without the database are doubted, unless one of its tables has every key', async (context) => {
+  const workload = { write: { put: 'http://app/{key}' }, read: { get: 'http://app/{key}' } }
+  const record = withTraffic(
+    await modelledFailover({ ...serves, case: 'db-silent' }, await load(context, { workload })),
+    used,
+  )
+  function statusWith(store: string, keys: readonly string[]): string {
+    const after = [{ store, name: 'notes', rows: Object.fromEntries(keys.map((key) => [key, 1])) }]
+    const own = { ...record, finalReads: { ...record.finalReads, tables: { beforeNs: null, before: [], after } } }
+    const journal = measure(own)
+    assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(own)), journalFile.parse(journal)), [])
+    return resultOf(journal, 'app-recovery').status
+  }
+  const keys = [...record.finalReads.primary!.keys]
+  assert.equal(statusWith('db', keys), 'pass')
+  assert.equal(statusWith('db', keys.slice(0, keys.length / 2)), 'unknown')
+  assert.equal(statusWith('cache', keys), 'unknown')
+})
+
 test('an app that only polls its queue after the failover has not recovered', async (context) => {
   const record = await modelledFailover({ ...serves, case: 'job-queue-silent' }, await load(context))
   const { status, reason } = resultOf(measure(withTraffic(record, { ...used, after: 1 })), 'service-recovery')

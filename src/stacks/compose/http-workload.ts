@@ -263,7 +263,7 @@ export function httpDriverOf(context: Context): DriverSettings {
     reject(
       file,
       ['workload'],
-      'the written keys can be searched only in a dependency with a URL. Add "read" or "verify".',
+      'the written keys can be searched only in a required Postgres, MySQL or Redis with a URL. Add "read" or "verify".',
     )
   if (read.slice(0, -1).some(({ found, value }) => (found ?? value) !== undefined))
     reject(

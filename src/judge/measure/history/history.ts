@@ -1,6 +1,6 @@
 // Stage 1: the operations that clients performed, and the acknowledged writes that were lost.
 import type { Consistency } from '#schema/journal/consistency.ts'
-import type { Stall } from '#schema/journal/journal.ts'
+import type { FaultRecord, Stall } from '#schema/journal/journal.ts'
 import type { Operation } from '#schema/load/operation.ts'
 import { type Span, spanSince } from '#schema/nanoseconds.ts'
 import type { StackFacts } from '#schema/record/stack-facts.ts'
@@ -56,6 +56,13 @@ function lateSpans(operations: readonly ClientOperation[]): readonly Span[] {
     .map(({ intendedMs, startedMs }) => ({ fromMs: intendedMs, toMs: startedMs ?? intendedMs }))
 }
 
+/** Whether a table of the failed database has each write that the final read found, which a cache or a replica may have answered. */
+function isReadConfirmed({ finalReads }: DrillRecord, { store }: FaultRecord, acks: readonly AckedWrite[]): boolean {
+  const found = acks.filter(({ key }) => finalReads.primary?.keys.has(key))
+  const tables = finalReads.tables?.after.filter((table) => table.store === store?.service) ?? []
+  return tables.some(({ rows }) => found.every(({ key }) => key in rows))
+}
+
 /**
  * A client that reads a write relies on it as on an ack, so a vanished write counts as acked when it was sent, and as lost.
  * With epochs it remains only an anomaly, because its epoch is unknown.
@@ -64,7 +71,10 @@ function checkWrites(record: DrillRecord, account: OperationAudit, forfeitedKeys
   const isOwed = ({ key }: ClientOperation): boolean => !forfeitedKeys.has(key)
   const acks = ackedWrites([...account.operations, ...account.probes]).filter(isOwed)
   let result = checkWorkload(record, account, acks)
-  const isCached = record.faults.some((fault) => hasCachedReads({ record, operations: account.operations }, fault))
+  const isCached = record.faults.some(
+    (fault) =>
+      hasCachedReads({ record, operations: account.operations }, fault) && !isReadConfirmed(record, fault, acks),
+  )
   if (isCached && record.stack.isReadIndirectly)
     result = { ...result, lossDoubt: 'a cache may have answered the final read; add "verify"' }
   if (record.stack.hasEpochs || result.lost === null) return { ...result, acks }
