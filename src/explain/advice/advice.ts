@@ -53,7 +53,8 @@ function adviseClient(record: DrillRecord, client: FailedClient): readonly Advic
   if (candidates.length === 0 || isInDoubt) candidates.push({ library: null, remedies: [] })
   const { workers: all } = new DependencyMap(evidence.services?.services ?? [], evidence.traffic ?? [])
   const isWorker = all.includes(client.service)
-  const mustFailFast = runbook.map !== undefined || client.symptoms.includes('not-optional')
+  const mustFailFast =
+    runbook.map !== undefined || client.symptoms.some((symptom) => ['not-optional', 'no-fallback'].includes(symptom))
   const goal = mustFailFast ? 'shortest' : appRecoveryLimitMs(runbook.objectives)
 
   return client.symptoms.flatMap((symptom) => {

@@ -81,7 +81,9 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
   const crashes = exits.map(({ container }): Finding => ({ service: serviceOf(container), symptoms: ['exited'] }))
   const handlers = requestHandlers(record, storeOf(fault))
   if (store?.isOptional) {
-    const symptoms = mode === 'silent' ? (['hung', 'not-optional'] as const) : (['not-optional'] as const)
+    const { replicaOf } = record.runbook.topology.dependencies?.find(({ service }) => service === store.service) ?? {}
+    const need = replicaOf === undefined ? 'not-optional' : 'no-fallback'
+    const symptoms: readonly Symptom[] = mode === 'silent' ? ['hung', need] : [need]
     return crashes.length > 0 ? crashes : handlers.map((service) => ({ service, symptoms }))
   }
   const held = heldIn(connections, 'hung', 'connecting', 'active')

@@ -59,6 +59,8 @@ const generalRemedies: Record<Exclude<Symptom, DamageSymptom>, string> = {
   duplicates: 'Retry only idempotent writes, for example those with a unique key',
   'not-optional':
     "Give the cache's client short timeouts, no retries and no offline queue. Treat a failed read as a miss, and let entries expire, because an invalidation can fail too",
+  'no-fallback':
+    "Give the replica's pool short timeouts, and repeat a failed read on the primary, if that can carry the load",
 }
 
 export function describeMinimum(packageName: string, version: string): string {

@@ -30,6 +30,7 @@ export const symptom = z.enum([
   'unlimited',
   'duplicates',
   'not-optional',
+  'no-fallback',
 ])
 export type Symptom = z.infer<typeof symptom>
 
