@@ -30,6 +30,8 @@ export interface Database {
   readonly negotiatesTls?: true
   /** @throws RangeError whose message quotes no value of the URL */
   checkUrl?(url: DatabaseUrl): void
+  /** Its client libraries keep connections that only watch the server, and whose long timeout delays no request. */
+  readonly hasMonitorConnections?: true
   /** Default: only `set`. The shared workloads need the connection's `items`. */
   readonly workloads?: readonly WorkloadName[]
   /** The values of `load.consistency`, starting with the default. A `serializable` read goes to the nearest server. */

@@ -224,6 +224,26 @@ test('reads that succeed without the database are doubted, unless one of its tab
   assert.equal(statusWith('cache', keys), 'unknown')
 })
 
+test("a hung connection that may be MongoDB's monitor only warns, unless requests hang too", async (context) => {
+  async function judge(model: AppModel): Promise<readonly string[]> {
+    const record = withTraffic(
+      await modelledFailover({ ...model, case: 'job-queue-silent' }, await load(context)),
+      used,
+    )
+    const faults = record.faults.map((fault) => ({
+      ...fault,
+      store: { ...fault.store!, hasMonitorConnections: true as const },
+    }))
+    const journal = measure({ ...record, faults })
+    return [resultOf(journal, 'pool-recovery').status, resultOf(journal, 'app-recovery').status]
+  }
+  assert.deepEqual(await judge({ connections: { hung: 1 } }), ['warning', 'pass'])
+  assert.deepEqual(await judge({ connections: { hung: 1 }, respond: recoversAfter(Infinity, 'hang') }), [
+    'warning',
+    'fail',
+  ])
+})
+
 test('an app that only polls its queue after the failover has not recovered', async (context) => {
   const record = await modelledFailover({ ...serves, case: 'job-queue-silent' }, await load(context))
   const { status, reason } = resultOf(measure(withTraffic(record, { ...used, after: 1 })), 'service-recovery')

@@ -9,6 +9,7 @@ export const database: Database = {
     { name: 'mongodb+srv', port: 27_017, discoversServers: true },
   ],
   tlsSchemes: ['mongodb+srv'],
+  hasMonitorConnections: true,
   workloads: databaseWorkloads,
   service: { image: /mongo/, shard: /shardsvr/, purpose: 'database', isPresumedMember: true },
   init: {

@@ -44,6 +44,9 @@ function judgePool(drill: Drill, fault: FaultRecord, pool: Pool): Outcome {
   if (isClean(count)) return pass('no broken connection remained')
   const { runbook, evidence } = drill.context.record
   const outcome = (count.atMs >= dueMs ? findFailure(drill, fault, pool) : null) ?? judgeRemaining(fault, pool)
+  // Such a driver discards its pool once its monitor has timed out, and `app-recovery` judges the requests until then.
+  if (fault.store?.hasMonitorConnections && count.atMs >= dueMs)
+    return { status: 'warning', reason: `${outcome.reason}. The driver may use them only to monitor the server.` }
   if (runbook.toleratesBrokenConnections && count.atMs >= dueMs)
     return { status: 'warning', reason: outcome.reason, impacts: outcome.impacts ?? [] }
   if (isOverdue(pool)) return { ...outcome, isDecisive: fault.returnsBeforeHeal === true }

@@ -41,6 +41,8 @@ const failedDependency = z.object({
   isDatabase: z.boolean().optional(),
   /** It is a database, and the only required dependency, so the workload must need it. */
   isSole: z.boolean().optional(),
+  /** Its clients keep connections that only watch the server, and that look like those of a pool. */
+  hasMonitorConnections: z.literal(true).optional(),
 })
 export type FailedDependency = z.infer<typeof failedDependency>
 type OfDependency = Readonly<{ store?: FailedDependency | undefined }>

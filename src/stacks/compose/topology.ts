@@ -47,6 +47,8 @@ export interface ManagedStore {
   readonly isPrimary?: true
   /** Set for a read replica: the service that it follows. */
   readonly replicaOf?: string | undefined
+  /** See `Database`. */
+  readonly hasMonitorConnections?: true | undefined
   /** The network owners of its replicas. A provider keeps them connected, so a failover spares them. */
   readonly replicas: readonly string[]
   /** The services whose connections a failover cannot break or count. */

@@ -244,7 +244,19 @@ function resolveDependency(context: Context, name: string, stated: DependencySet
     .filter(({ source }) => findReplicationSource(outline, source) === instance.source)
     .map((replica) => replica.networkOwner)
   const replicaOf = findReplicationSource(outline, instance.source)
-  const store = { service, site, networkOwner, port, isOptional: stated.optional, replicaOf, replicas, unobserved }
+  const { hasMonitorConnections } = findScheme(url?.split(':')[0] ?? kindOf(outline, instance))?.database ?? {}
+  const isOptional = stated.optional
+  const store = {
+    service,
+    site,
+    networkOwner,
+    port,
+    isOptional,
+    replicaOf,
+    replicas,
+    hasMonitorConnections,
+    unobserved,
+  }
   if (url === undefined || !canEmulateFailover(url))
     return { instance, port, url, store, endpoint: { host: networkOwner, port } }
   const product = parseDatabaseUrl(url).scheme

@@ -53,8 +53,8 @@ export function primaryAmong(dependencies: readonly ManagedStore[]): ManagedStor
 
 /** The facts about a dependency that the judge needs. */
 export function factsOf(dependencies: readonly ManagedStore[], store: ManagedStore) {
-  const { service, port, isOptional } = store
+  const { service, port, isOptional, hasMonitorConnections } = store
   const isDatabase = databasesAmong(dependencies).includes(store)
   const isSole = isDatabase && dependencies.filter(isRequired).length === 1
-  return { service, port, isOptional, isDatabase, isSole }
+  return { service, port, isOptional, isDatabase, isSole, hasMonitorConnections }
 }
