@@ -244,6 +244,32 @@ test("a hung connection that may be MongoDB's monitor only warns, unless request
   ])
 })
 
+for (const [traffic, expected] of [
+  [used, 'pass'],
+  [{ idle: 0, loaded: 0, after: 0 }, 'unknown'],
+] as const)
+  test(`a replica that follows a busy server, with ${traffic.loaded} reads per second, is ${expected}`, async (context) => {
+    const record = withTraffic(
+      await modelledFailover({ ...serves, case: 'cache-silent' }, await load(context)),
+      traffic,
+    )
+    const [clients, app, replica] = record.evidence.traffic!
+    const toSource = { ...clients!.flows[0]!, callee: 'source' }
+    const services = record.evidence.services!
+    const stores = ['cache', 'source'].map((name) => ({ name, product: 'redis', sinceMs: -1000, errors: [] }))
+    const evidence = {
+      ...record.evidence,
+      services: { ...services, services: [services.services[0]!, ...stores] },
+      traffic: [
+        clients!,
+        { ...app!, flows: [...app!.flows, toSource] },
+        { ...replica!, flows: [toSource] },
+        { ...replica!, caller: 'source' },
+      ],
+    }
+    assert.equal(resultOf(measure({ ...record, evidence }), 'app-recovery').status, expected)
+  })
+
 test('an app that only polls its queue after the failover has not recovered', async (context) => {
   const record = await modelledFailover({ ...serves, case: 'job-queue-silent' }, await load(context))
   const { status, reason } = resultOf(measure(withTraffic(record, { ...used, after: 1 })), 'service-recovery')

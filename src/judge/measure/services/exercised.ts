@@ -29,6 +29,21 @@ export function findUnexercised(record: ServiceRecord): readonly string[] | null
     .filter((name) => isCounted(name) && !map.peersOf(name).some((peer) => exercised.includes(peer)))
 }
 
+/** Whether the load reaches the dependency itself, and not only a server that it replicates. Null if that is unknown. */
+export function isExercised(record: ServiceRecord, name: string): boolean | null {
+  const { services, traffic = [] } = record.evidence
+  const productOf = (service: string) => services?.services.find((own) => own.name === service)?.product
+  const product = productOf(name)
+  const isReplication = (caller: string, callee: string): boolean =>
+    caller === name && product !== undefined && productOf(callee) === product
+  const withoutReplication = traffic.map((own) => ({
+    ...own,
+    flows: own.flows.filter(({ callee }) => !isReplication(own.caller, callee)),
+  }))
+  const idle = findUnexercised({ ...record, evidence: { ...record.evidence, traffic: withoutReplication } })
+  return idle && !idle.includes(name)
+}
+
 /** The services through which the load reaches a store. */
 export function findUsersOf(record: ServiceRecord, store: string): readonly string[] {
   const idle = findUnexercised(record) ?? [store]

@@ -1,6 +1,6 @@
 // How an app recovered from each emulated database failover, and from each other fault that the plan waits out.
 import { hasBacklog } from '#judge/measure/services/backlog.ts'
-import { findUnexercised } from '#judge/measure/services/exercised.ts'
+import { isExercised } from '#judge/measure/services/exercised.ts'
 import { isOfDatabase, isOfOptionalStores, isOfSoleDatabase, nameOfStore } from '#schema/faults/database-failover.ts'
 import { isNamedRequest } from '#schema/load/http-template.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
@@ -250,9 +250,9 @@ function findUseDoubt(drill: Drill, fault: FaultRecord): string | null {
 /** Describes why the traffic does not show that the fault tested the app; null if it does. */
 function findTrafficDoubt({ context }: Drill, fault: FaultRecord): string | null {
   const store = fault.store!.service
-  const unexercised = findUnexercised(context.record)
-  if (unexercised === null) return `the traffic to ${store} could not be counted`
-  if (!unexercised.includes(store)) return null
+  const isReached = isExercised(context.record, store)
+  if (isReached === null) return `the traffic to ${store} could not be counted`
+  if (isReached) return null
   return `${store} was not tested: the workload does not reach it; add a request that does, or remove it from "dependencies"`
 }
 
