@@ -2,6 +2,7 @@
 import { recoveryRules } from '#judge/journal/weaknesses.ts'
 import { databaseOf, nameOf } from '#databases/registry.ts'
 import { exitsDuring } from '#judge/measure/history/exits.ts'
+import { hasTimedOut, toClientOperation } from '#judge/measure/history/operations.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { edgesOf } from '#judge/measure/services/dependencies.ts'
 import { clientsBehindError, findAffectedServices } from '#judge/measure/services/services.ts'
@@ -185,10 +186,15 @@ export function findFailedClients(record: DrillRecord, journal: Journal): readon
 const httpPorts = new Set([80, 443, 8080, 8443])
 
 /** Only the port shows a third party's protocol. */
-function findWaitingCallers({ evidence }: DrillRecord, journal: Journal, fault: FaultRecord): readonly FailedClient[] {
+function findWaitingCallers(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly FailedClient[] {
   const { thirdParty: store, targets, matchedPackets } = fault
-  const hasHung = journal.mapRow?.cells.some(({ behavior }) => behavior === 'hangs') ?? hasFailed(journal, 'rto')
-  if (store === undefined || !matchedPackets || !hasHung) return []
+  if (store === undefined || !matchedPackets) return []
+  const { evidence, operations, originNs, runbook } = record
+  const hasHung =
+    journal.mapRow?.cells.some(({ behavior }) => behavior === 'hangs') ??
+    (journal.verdict === 'fail' &&
+      operations.some((operation) => hasTimedOut(toClientOperation(operation, originNs), runbook.load.timeout)))
+  if (!hasHung && !['effect', 'service-recovery'].some((rule) => hasFailed(journal, rule))) return []
   const calls = edgesOf(evidence.traffic ?? []).filter(
     ({ callee }) => callee === store || callee.startsWith(hangingPrefix),
   )

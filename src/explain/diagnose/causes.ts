@@ -257,25 +257,32 @@ function hungConnections(count: ConnectionCount | undefined): Causes {
   )
 }
 
-/** Names the services that needed a store which should be optional. The outage shows the need even if the traffic does not. */
-function neededStore({ context, t0Ms, durationMs }: Outage, failover: FaultRecord): Causes {
-  if (durationMs === 0) return []
-  const users = findUsersOf(context.record, failover.store!.service).join(', ') || 'The app'
+function hasWaited({ context, t0Ms, durationMs }: Outage): boolean {
   const patienceMs = Math.min(context.thresholds.p99Ms, context.record.runbook.load.timeout)
-  const hasWaited = context.operations.some(
+  return context.operations.some(
     ({ intendedMs, doneMs }) => doneMs > t0Ms && intendedMs < t0Ms + durationMs && doneMs - intendedMs >= patienceMs,
   )
-  const reaction = hasWaited ? 'waited for' : 'passed on the errors of'
+}
+
+/** Names the services that needed a store which should be optional. The outage shows the need even if the traffic does not. */
+function neededStore(outage: Outage, failover: FaultRecord): Causes {
+  const { context, durationMs } = outage
+  if (durationMs === 0) return []
+  const users = findUsersOf(context.record, failover.store!.service).join(', ') || 'The app'
+  const reaction = hasWaited(outage) ? 'waited for' : 'passed on the errors of'
   return observed(`${users} ${reaction} ${failover.store!.service} instead of continuing without it`)
 }
 
 /** The host is unreachable in a healthy world too, so only the wait for it can have caused the outage. */
-function waitedForThirdParty({ context, incident, durationMs }: Outage): Causes {
+function waitedForThirdParty(outage: Outage): Causes {
+  const { context, incident } = outage
   const fault = context.record.faults.find(({ id }) => id === incident.cause.id)
-  if (fault?.thirdParty === undefined || !fault.matchedPackets || durationMs === 0) return []
+  if (fault?.thirdParty === undefined || !fault.matchedPackets || outage.durationMs === 0 || !hasWaited(outage))
+    return []
   const callers = fault.targets.map(({ service }) => service).join(', ')
   const host = fault.thirdParty === otherHosts ? 'third parties' : fault.thirdParty
-  return observed(`${callers} waited for ${host}, which accepted connections but never answered`)
+  const summary = `${callers} waited for ${host}, which accepted connections but never answered`
+  return [{ summary, evidence: null, setting: null, fix: `Give each call from ${callers} to ${host} a deadline.` }]
 }
 
 function failingApp({ context, t0Ms, availableMs, durationMs }: Outage): Causes {

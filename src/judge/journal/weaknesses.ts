@@ -87,6 +87,18 @@ const hungWhileServing: Finder = (own) => {
   return finding && { ...finding, text: `requests recover, but ${finding.text}` }
 }
 
+const deadlineFix = ({ caller, callee }: MapRow, limit: string): string =>
+  `Give each call from ${caller} to ${callee} a deadline${limit}. A connect timeout is not enough, because the host accepts the connection.`
+
+/** For a finder of work that has stopped. If a third party stopped it, the remedies for a store do not fit. */
+function unlessWaiting(find: Finder): Finder {
+  return (own) => {
+    const finding = find(own)
+    if (finding === null || !isThirdParty(own.discovery, own.row) || own.row.exited) return finding
+    return { ...finding, fix: deadlineFix(own.row, ''), symptom: 'blocking' }
+  }
+}
+
 /** A third party never answers the calls that it has accepted, so one defect causes the hang and prevents the recovery. */
 const endlessHang: Finder = (own) => {
   const finding = isThirdParty(own.discovery, own.row) && missedRecovery(own) ? hangDuringFault(own) : null
@@ -98,7 +110,7 @@ const endlessHang: Finder = (own) => {
   )
 }
 
-const noRecovery: Finder = (own) => endlessHang(own) ?? missedRecovery(own)
+const noRecovery: Finder = (own) => endlessHang(own) ?? unlessWaiting(missedRecovery)(own)
 const hang: Finder = (own) => (endlessHang(own) ? null : hangDuringFault(own))
 
 /** The diagnosis may know the cause, which has its own fix. */
@@ -133,8 +145,7 @@ const hangDuringFault: Finder = ({ row, requests, journal, discovery }) => {
     row.fault === 'silent'
       ? `Set connect and read timeouts for ${row.callee} in ${row.caller}, below the client's ${timeout} (load.timeout). They must close the connection and resend no write.`
       : `Limit how long ${row.caller} retries or queues its calls to ${row.callee}.`
-  if (isOutside)
-    fix = `Give each call from ${row.caller} to ${row.callee} a deadline below the client's ${timeout} (load.timeout). A connect timeout is not enough, because the host accepts the connection.`
+  if (isOutside) fix = deadlineFix(row, ` below the client's ${timeout} (load.timeout)`)
   if (collateral.length > 0) fix += ' Add a circuit breaker, so that waiting calls cannot occupy every worker.'
   // A team expects an outage without its database, but not without its cache.
   const surprises = Number(isDeceptive) + Number(collateral.length > 0)
@@ -216,7 +227,7 @@ const manyRoundTrips: Finder = ({ row, requests, discovery }) => {
 /** From the worst to the mildest. A prompt error without a required dependency is no weakness. */
 const finders: readonly Finder[] = [
   loss,
-  damage('effect'),
+  unlessWaiting(damage('effect')),
   noRecovery,
   crash,
   failed('graceful-restart'),
@@ -224,7 +235,7 @@ const finders: readonly Finder[] = [
   collateralErrors,
   errorsOnlyIfSilent,
   misleadingStatus,
-  stuckWorker,
+  unlessWaiting(stuckWorker),
   hungWhileServing,
   slowWithout,
   slowRecovery,

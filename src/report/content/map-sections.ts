@@ -16,6 +16,7 @@ import {
 } from '#schema/journal/map.ts'
 import { resultOf, wasViolated, withholdsPass } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
+import { otherHosts } from '#schema/world/third-parties.ts'
 import { caseJournals } from './cases.ts'
 import { nameHosts } from './caveats.ts'
 import type { Fact, ReportTable, Section } from './content.ts'
@@ -128,6 +129,9 @@ function untestedOf(whole: Journal): readonly string[] {
   if (unreached.length > 0) parts.push(`${unreached.join(', ')} (reached by no request)`)
   const hosts = discovery.thirdParties?.map(({ callee }) => callee) ?? []
   if (hosts.length > 0) parts.push(`the normal answers of ${nameHosts(hosts)} (unreachable in a drill)`)
+  const seen = cases.flatMap(({ journal }) => journal?.thirdParties ?? [])
+  const late = hosts.includes(otherHosts) ? [] : seen.filter((host) => !hosts.includes(host))
+  if (late.length > 0) parts.push(`calls to ${nameHosts(late)} (first seen during a case; run the map again)`)
   if (workers.size > 0) parts.push(`the background work of ${[...workers].join(', ')} (add an effect to the workload)`)
   if (stack.isAvailabilityOnly) parts.push('data loss (add a write to the workload)')
   if (unselected.length > 0) parts.push(`${formatCount(unselected.length, 'case')} (not selected)`)

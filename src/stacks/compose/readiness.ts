@@ -130,6 +130,17 @@ async function findUnmigrated(
   return undefined
 }
 
+/** The most frequent lookup is the likeliest to belong to a request that keeps failing. */
+async function suspectThirdParties({ wan }: ComposeWorld): Promise<readonly string[]> {
+  const [first] = (await wan.readThirdPartyLookups().catch(() => [])).toSorted(
+    (left, right) => right.count - left.count,
+  )
+  if (first === undefined) return []
+  return [
+    `A service tried to reach ${first.host}, which is outside the stack. If the app needs it, add a stub with that network alias to the compose file.`,
+  ]
+}
+
 async function refusalOf(world: ComposeWorld, definition: Definition, problem: WorkloadProblem): Promise<Error> {
   const { response, remedy, isOfContainer } = problem
   const error = await explain(world, definition, problem)
@@ -142,6 +153,8 @@ async function refusalOf(world: ComposeWorld, definition: Definition, problem: W
   else if (response !== undefined && response.status >= 500)
     lines.push('See ./firedrill logs SERVICE. If the app is still starting, raise "ready-within".')
   else if (!isOfContainer) lines.push('Edit the workload, and test it with ./firedrill try-workload.')
+  if (hint === undefined && (isOfContainer || (response?.status ?? 0) >= 500))
+    lines.push(...(await suspectThirdParties(world)))
   return new EditNeeded(lines.join('\n'))
 }
 

@@ -191,7 +191,11 @@ export async function finishSetup(
   definition: Definition,
   options: ReadyOptions,
 ): Promise<SetupResult> {
-  if (!options.isNew) await world.storeSecrets(definition.secrets)
+  if (!options.isNew) {
+    await world.storeSecrets(definition.secrets)
+    // An interrupted drill or a manual fault may have left the app waiting for a third party.
+    await world.wan.closeHungConnections()
+  }
   const result = await runSetup(world, definition, options)
   const online = internetUsers({ ...definition, topology: world.topology }, 'startup')
   if (online.length > 0 && (await isStarting(world))) await waitUntilResolved(world, definition, options, findStarting)
