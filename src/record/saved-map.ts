@@ -76,14 +76,14 @@ function merge({ map, mapBasis, cases: results = [] }: Journal, previous: SavedM
   const kept = isComplete ? undefined : previous
   const cases = new Map(Object.entries(kept?.cases ?? {}))
   const isBad = ({ cells }: MapRow): boolean => cells.some(({ range }) => range && range[1] !== 'ok')
-  const lasting = map!.dependencies.filter((dependency) => !isIncidental(map!.discovery, dependency))
+  // A saved case that a later map does not find makes it unknown.
   for (const row of map!.rows.filter((own) => isBad(own) || !isIncidental(map!.discovery, own))) {
     const entry = savedCase(row, previous?.cases[row.name])
     if (entry !== undefined) cases.set(row.name, entry)
   }
   return {
     rate: kept?.rate ?? mapBasis!.rate,
-    dependencies: [...new Set([...(kept?.dependencies ?? []), ...lasting.map(formatDependency)])].toSorted(),
+    dependencies: [...new Set([...(kept?.dependencies ?? []), ...map!.dependencies.map(formatDependency)])].toSorted(),
     cases: Object.fromEntries([...cases.keys()].toSorted().map((name) => [name, cases.get(name)!])),
     'known-defects': knownDefectsOf(results, previous),
   }
