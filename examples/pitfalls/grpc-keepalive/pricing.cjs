@@ -1,0 +1,7 @@
+const { Server, ServerCredentials } = require('@grpc/grpc-js')
+
+const server = new Server()
+server.register('/Pricing/Price', (_call, reply) => reply(null, '4.20'), Buffer.from, String, 'unary')
+server.bindAsync('0.0.0.0:50051', ServerCredentials.createInsecure(), (error) => {
+  if (error) throw error
+})
