@@ -8,18 +8,18 @@ void test('a map is interrupted, resumed and saved, and then fails a worse app t
   await expectExit(0, 'up', ...stack)
 
   const { exitCode, stderr } = await runAndInterrupt([...map, '--save'], {
-    at: /• Fault: database-failover \(silent\)/,
+    at: /• Fault: link-degrade/,
     by: 'SIGINT',
   })
   assert.equal(exitCode, 2, stderr)
   assert.match(stderr, /4 cases: about 2 min.*Fault:.*nothing was saved.*--save .*--resume/s)
   assert.ok(stderr.includes(`--out ${out} `), stderr)
-  const [reset, silent] = readLatest().cases!
-  assert.ok(silent!.journal!.faults[0]!.healedNs)
+  const [reset, silent, slow] = readLatest().cases!
+  assert.ok(slow!.journal!.faults[0]!.healedNs)
 
   await expectExit(0, ...map, '--save', '--resume')
   const whole = readLatest()
-  assert.deepEqual(whole.cases![0], reset)
+  assert.deepEqual(whole.cases!.slice(0, 2), [reset, silent])
   assert.deepEqual(whole.map!.discovery.edges, [{ caller: 'app', callee: 'prices', protocol: 'tcp', port: 8080 }])
   assert.deepEqual(describeRows(whole), [
     'reset: pass, ok ok',
@@ -27,6 +27,7 @@ void test('a map is interrupted, resumed and saved, and then fails a worse app t
     'slow: pass, ok ok',
     'startup: pass, ok ok',
   ])
+  assert.ok(whole.map!.weaknesses.some(({ summary }) => /requests recover, but .* hung in app/.test(summary)))
   await expectExit(0, 'report', '--out', out, '--recompute')
 
   await inApp('touch /tmp/fails /tmp/calls-out')
