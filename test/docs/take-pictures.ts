@@ -84,7 +84,7 @@ async function recordDrill(): Promise<void> {
 
 const takers: Record<string, (browser: Browser) => Promise<void>> = {
   recording: recordDrill,
-  map: (browser) => takeReport(browser, 'map', 'pass', mapOfShop),
+  map: (browser) => takeReport(browser, 'map', 'fail', mapOfShop),
   report: (browser) => takeReport(browser, 'report', 'fail', failoverOfApp),
   dashboard: takeDashboard,
 }

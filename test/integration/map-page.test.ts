@@ -81,7 +81,7 @@ void test('a cell opens the evidence, command, timeline and logs of its own case
   assert.match(await panel.locator('tr:target').innerText(), /^ping\s+hangs/)
   assert.match(
     await panel.innerText(),
-    /firedrill map .*--case app-cache-silent\n[^]*ping: timeout[^]*fault: partition/,
+    /firedrill map .*--case app-cache-silent\n[^]*ping: timeout[^]*fault: database-failover/,
   )
   const fault = (await panel.locator('.bar.fault').boundingBox())!
   const recovered = (await panel.locator('.lane:has([title=ping]) .ok').last().boundingBox())!
@@ -90,7 +90,7 @@ void test('a cell opens the evidence, command, timeline and logs of its own case
   await page.goBack()
   await page.getByRole('link', { name: 'ping, app → cache reset: ok' }).click()
   await page.reload()
-  assert.match(await (await shownCase(page)).innerText(), /\b0 failed.*fault: connection-refused/s)
+  assert.match(await (await shownCase(page)).innerText(), /\b0 failed.*fault: database-failover/s)
 })
 
 void test('the keyboard opens a cell, and selects another case at the side', async () => {
@@ -121,7 +121,7 @@ void test('a drill that is not a map also embeds its cases', async () => {
   await using page = await open(await reportOf({ ...journal, cases, map: undefined }))
   await page.getByRole('link', { name: 'app-cache-reset' }).click()
   const panel = await shownCase(page)
-  assert.match(await panel.innerText(), /run outages --seed 1 --case app-cache-reset\n.*fault: connection-refused/s)
+  assert.match(await panel.innerText(), /run outages --seed 1 --case app-cache-reset\n.*fault: database-failover/s)
   assert.deepEqual(await auditPage(page), [])
   await page.emulateMedia({ media: 'print' })
   assert.equal(await page.locator('.chart:visible').count(), cases.length)

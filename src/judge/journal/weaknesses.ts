@@ -81,12 +81,6 @@ const missedRecovery: Finder = (own) => {
   return rules.map((id) => failed(id, symptom)(own)).find(Boolean) ?? null
 }
 
-/** They use up the pool sooner or later. */
-const hungWhileServing: Finder = (own) => {
-  const finding = missedRecovery(own) === null ? hungConnections(own) : null
-  return finding && { ...finding, text: `requests recover, but ${finding.text}` }
-}
-
 const deadlineFix = ({ caller, callee }: MapRow, limit: string): string =>
   `Give each call from ${caller} to ${callee} a deadline${limit}. A connect timeout is not enough, because the host accepts the connection.`
 
@@ -187,7 +181,7 @@ const stuckWorker: Finder = ({ row, discovery }) => {
   }
 }
 
-const slowRecovery: Finder = ({ row }) => {
+const lateRecovery: Finder = ({ row }) => {
   const cells = row.cells.filter(
     ({ request, behavior, recoveryMs }) =>
       (recoveryMs ?? 0) > slowRecoveryMs && (request !== effectColumn || behavior !== 'ok'),
@@ -200,6 +194,15 @@ const slowRecovery: Finder = ({ row }) => {
     weight,
   }
 }
+
+/** They also explain a late recovery. Otherwise they use up the pool sooner or later. */
+const lastingHang: Finder = (own) => {
+  const finding = missedRecovery(own) === null ? hungConnections(own) : null
+  const effect = lateRecovery(own)?.text.concat(':') ?? 'requests recover, but'
+  return finding && { ...finding, text: `${effect} ${finding.text}` }
+}
+
+const slowRecovery: Finder = (own) => (hungConnections(own) === null ? lateRecovery(own) : null)
 
 const slowWithout: Finder = ({ row, requests }) => {
   const slow = requests.filter((cell) => cell.behavior === 'slow' || isMostlySlow(cell))
@@ -236,7 +239,7 @@ const finders: readonly Finder[] = [
   errorsOnlyIfSilent,
   misleadingStatus,
   unlessWaiting(stuckWorker),
-  hungWhileServing,
+  lastingHang,
   slowWithout,
   slowRecovery,
   manyRoundTrips,

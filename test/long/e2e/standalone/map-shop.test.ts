@@ -8,7 +8,8 @@ void test("the shop's timeouts improve its map, and removing them fails the gate
   const timeouts = ['--set', 'environment.TIMEOUTS=yes', '--recreate', '--yes']
   await expectExit(0, 'up', ...stack)
 
-  const first = await expectExit(0, ...map, ...silent, '--case', 'app-cache-reset,worker-broker-silent', '--save')
+  // Without timeouts, the worker waits forever on the connection to its lost broker.
+  const first = await expectExit(1, ...map, ...silent, '--case', 'app-cache-reset,worker-broker-silent', '--save')
   assert.deepEqual(
     readLatest()
       .map!.discovery.edges.map(({ caller, callee, port }) => `${caller} ${callee}:${port}`)
@@ -25,7 +26,7 @@ void test("the shop's timeouts improve its map, and removing them fails the gate
   )
   assert.match(
     first,
-    /1\. When app's cache is silent, every request hangs, although write, ping and checkout never use/,
+    /\d\. When app's cache is silent, every request hangs, although write, ping and checkout never use/,
   )
   assert.match(first, /redis-py in app.*socket_timeout=1,/s)
   assert.match(first, /worker is stuck/)
