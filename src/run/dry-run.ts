@@ -16,7 +16,8 @@ import {
   rollbackLeaves,
 } from '#schema/runbook/runbook-steps.ts'
 import { formatExactPercent } from '#report/format/format-metrics.ts'
-import { casesOf, type RunbookCase } from '#plan/runbook/cases.ts'
+import { describeDuration } from '#plan/cases/estimate.ts'
+import { casesOf, type RunbookCase, runbooksToRun } from '#plan/runbook/cases.ts'
 import { durationOf } from '#plan/runbook/duration.ts'
 import { titleOf } from '#schema/runbook/titles.ts'
 import { describeTopology } from '#plan/topology/describe-topology.ts'
@@ -175,6 +176,7 @@ export function renderPlan(
   const parameters = parameterValues(runbook)
   const sent = stated.topology.external ? describeConsent(stated.topology, secrets, stated) : []
   const { minMs, maxMs } = durationOf(runbook)
+  const estimate = describeDuration(runbooksToRun(runbook))
   const questions = methodLeaves(runbook).filter(({ step }) => step.manual !== undefined)
   const row = (title: string, text: string): string => `${title.padEnd(12)} ${text}`
   const sources = [...describeAppliedSources(runbook.objectiveSources), ...describeUnapplied(runbook.objectiveSources)]
@@ -195,6 +197,7 @@ export function renderPlan(
       'steady state',
       `success >= ${formatExactPercent(hypothesis['success-rate'])}, p99 <= ${formatExactMs(hypothesis.p99)}`,
     ),
+    ...(estimate === null ? [] : [row('estimate', estimate)]),
     ...describeProviders(runbook.cases ?? []).map((text) => row('provider', text)),
     row('objectives', describeObjectives(runbook)),
     ...sources.map((text) => row('', text)),
