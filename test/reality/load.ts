@@ -40,6 +40,14 @@ function isSteady(calls: readonly Call[]): boolean {
   return untilMs - sinceMs >= steadyMs
 }
 
+/** A worker may still have a backlog, which is no loss. */
+async function readFinalRows(app: RunningApp): Promise<readonly string[]> {
+  const earlier = await app.readRows()
+  await delay(timeoutMs)
+  const rows = await app.readRows()
+  return rows.length > earlier.length ? readFinalRows(app) : rows
+}
+
 async function connect(app: RunningApp, resources: AsyncDisposableStack) {
   const pool = resources.adopt(new Pool(`http://${await app.address()}`), (pool) => pool.destroy())
   const calls: Call[] = []
@@ -117,7 +125,7 @@ export async function underLoad(
   for (const { app, calls } of running) {
     // The calls are copied first, so that a write that is acknowledged after the query does not count as lost.
     const observed = { calls: [...calls], failingMs, failedMs, backMs }
-    const rows = await app.readRows()
+    const rows = await readFinalRows(app)
     findings.set(app.name, classify({ ...observed, rows, hasExited: await app.hasExited() }, sequence))
   }
   return findings
