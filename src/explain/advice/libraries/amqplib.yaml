@@ -21,6 +21,7 @@ remedies:
       - A message may be delivered although `publish()` failed, so the consumer must be idempotent if you send it again.
       - The broker also confirms a message that it routes to no queue, so declare the durable queue and its bindings first.
     docs: https://www.rabbitmq.com/docs/confirms#publisher-confirms
+    tested: true
   - cures: [hung, blocking, old-address]
     where: in place of your call of `connect()`; use `&` if the URL has a query
     snippet: |-

@@ -61,6 +61,7 @@ remedies:
       - RabbitMQ closes the channel of a task that outlasts its `consumer_timeout`, which is 30 min by default.
       - Redis returns the tasks of a dead worker only after `visibility_timeout`, which is 1 h by default, and still loses one that the worker was fetching. No setting prevents that, so also enqueue unfinished work again from your own records.
     docs: https://docs.celeryq.dev/en/stable/userguide/configuration.html#task-acks-late
+    tested: true
   - cures: [redelivered-late]
     drivers: [redis-py]
     where: where you configure Celery, with the duration of your longest task
@@ -85,3 +86,4 @@ remedies:
       - A task that raises an exception runs again from its start, for about two minutes. Replace `Exception` with the errors that can be temporary.
       - A retry is a new message, so the task is still lost if the broker is down at that moment.
     docs: https://docs.celeryq.dev/en/stable/userguide/tasks.html#automatic-retry-for-known-exceptions
+    tested: true

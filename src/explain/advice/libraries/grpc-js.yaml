@@ -19,3 +19,4 @@ remedies:
       - All calls on a connection fail if a ping gets no answer for {{reply}} s, as when the server pauses for that long.
       - Each call still needs a deadline.
     docs: https://grpc.io/docs/guides/keepalive/
+    tested: true
