@@ -66,9 +66,7 @@ export function comparePair(pair: Pair): void {
       const expected = name === 'broken' ? 'fail' : 'pass'
       void test(`${pair.title}: ${command} --case ${caseName} makes the ${name} app ${expected}`, async (context) => {
         const { topology, environment = {} } = pair[name]
-        const variables = Object.entries(environment).map(
-          ([key, value]) => `environment.${key}=${JSON.stringify(value)}`,
-        )
+        const variables = Object.entries(environment).map(([key, value]) => `environment.${key}=${value}`)
         const settings = command === 'run' ? (pair.settings ?? []) : []
         const journal = await emulate(caseName, topology, [...variables, ...settings], command)
         context.diagnostic(describeVerdict(journal))

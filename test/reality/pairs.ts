@@ -134,6 +134,16 @@ export const servicePairs: readonly ServicePair[] = [
     harm: ['lost'],
   },
   {
+    title: 'a gRPC channel without keepalives',
+    cases: { run: 'pricing-silent', map: 'app-pricing-silent' },
+    ...pitfall('grpc-keepalive'),
+    settings: ['objectives.app-recovery=30s'],
+    event: { ...serviceEvents.lostHost, recoveryLimitMs: 30_000 },
+    target: 'pricing',
+    workload: get('/price'),
+    harm: ['down'],
+  },
+  {
     title: 'an optional cache without a timeout',
     cases: { run: 'cache-silent' },
     ...pitfall('optional-cache'),

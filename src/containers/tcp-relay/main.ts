@@ -1,5 +1,5 @@
-// Stands in front of a store without a driver, so that a failover can close its connections. `ss --kill` would need
-// CONFIG_INET_DIAG_DESTROY, which some kernels lack. Any data on the port `relayControl` closes them.
+// Stands in front of a store without a driver, so that a failover can close its connections.
+// Any data on the port `relayControl` closes them.
 // Usage: node main.ts STORE_PORT STORE_HOST
 import { connect, createServer, type Socket } from 'node:net'
 import { failoverPorts } from '#schema/faults/database-failover.ts'
