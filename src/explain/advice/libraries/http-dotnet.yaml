@@ -8,7 +8,7 @@ remedies:
     snippet: |-
       httpClient.Timeout = TimeSpan.FromSeconds({{call}});
     timeouts:
-      call: { seconds: 2, min: 1 }
+      call: { seconds: 1, min: 1 }
     costs:
       - "Set it before the client's first request. A timeout throws `TaskCanceledException`, and not `HttpRequestException`."
       - Each call still waits for {{call}} s, which may occupy every worker under load. A circuit breaker prevents that.

@@ -10,7 +10,7 @@ remedies:
       urlConnection.setConnectTimeout({{call_ms}}); urlConnection.setReadTimeout({{call_ms}});
       new OkHttpClient.Builder().callTimeout(Duration.ofSeconds({{call}})).build();
     timeouts:
-      call: { seconds: 2, min: 1 }
+      call: { seconds: 1, min: 1 }
     costs:
       - 'Only the timeout of OkHttp limits a body that trickles in.'
       - Each call still waits for {{call}} s, which may occupy every worker under load. A circuit breaker prevents that.

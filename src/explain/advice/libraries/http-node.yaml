@@ -10,7 +10,7 @@ remedies:
       axios.get(url, { signal: AbortSignal.timeout({{call_ms}}) })
       https.get(url, { signal: AbortSignal.timeout({{call_ms}}) }, onResponse).on('error', onError)
     timeouts:
-      call: { seconds: 2, min: 1 }
+      call: { seconds: 1, min: 1 }
     costs:
       - 'Create a signal for each call, because its time starts at once. It also limits the download of the body.'
       - Each call still waits for {{call}} s, which may occupy every worker under load. A circuit breaker prevents that.

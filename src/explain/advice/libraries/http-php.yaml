@@ -10,7 +10,7 @@ remedies:
       new GuzzleHttp\Client(['timeout' => {{call}}]);
       wp_remote_get($url, ['timeout' => {{call}}]);
     timeouts:
-      call: { seconds: 2, min: 1 }
+      call: { seconds: 1, min: 1 }
     costs:
       - 'On Linux, `max_execution_time` usually does not count the time that a script waits for the network.'
       - Each call still waits for {{call}} s, which may occupy every worker under load. A circuit breaker prevents that.

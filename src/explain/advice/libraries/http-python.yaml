@@ -11,7 +11,7 @@ remedies:
       httpx.get(url, timeout={{call}})
       aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total={{call}}))
     timeouts:
-      call: { seconds: 2, min: 1 }
+      call: { seconds: 1, min: 1 }
     costs:
       - 'Except in aiohttp, the timeout limits each wait, so a response that trickles in can take longer. Catch its exception as you do a connection error.'
       - Each call still waits for {{call}} s, which may occupy every worker under load. A circuit breaker prevents that.

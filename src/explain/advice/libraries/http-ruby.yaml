@@ -10,7 +10,7 @@ remedies:
         open_timeout: {{call}}, read_timeout: {{call}}, max_retries: 0) { |http| http.get(uri.request_uri) }
       Faraday.new(url, request: { timeout: {{call}} })
     timeouts:
-      call: { seconds: 2, min: 1 }
+      call: { seconds: 1, min: 1 }
     costs:
       - 'The timeouts limit each wait. Do not use `Timeout.timeout` instead, which can interrupt any code.'
       - Each call still waits for {{call}} s, which may occupy every worker under load. A circuit breaker prevents that.
