@@ -144,6 +144,16 @@ export const servicePairs: readonly ServicePair[] = [
     harm: ['down'],
   },
   {
+    title: 'a third party without a timeout',
+    cases: { map: 'app-api-rates-example-silent' },
+    ...pitfall('third-party-timeout'),
+    outside: 'test/reality/third-party.compose.yaml',
+    event: serviceEvents.frozenServer,
+    target: 'rates',
+    workload: get('/price'),
+    harm: ['interrupted'],
+  },
+  {
     title: 'an optional cache without a timeout',
     cases: { run: 'cache-silent' },
     ...pitfall('optional-cache'),
