@@ -23,7 +23,7 @@ test('a partial write is blamed on a cut transaction only if it was in progress'
   const lacking = (lackedS: number) =>
     withFault(withTables({ orders: (sentS) => Number(sentS !== lackedS), payments: () => 1 }), cut)
   assert.match(summaryOf(lacking(9.8)), /Why The cut met 1 transaction .* later statements without the earlier ones/)
-  assert.match(summaryOf(lacking(20)), /Why The partial write was acknowledged 10\.\d+ s after the fault began/)
+  assert.match(summaryOf(lacking(20)), /Why 1 partial write was accepted 10\.\d+ s after the fault began/)
 })
 
 test('a table that lost rows in a crash names the setting', () => {
