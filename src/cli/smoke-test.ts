@@ -38,7 +38,8 @@ firedrill-pod >/dev/null & firedrill-pod wait; kill $!
 firedrill-pod disconnect
 if ip route get 192.0.2.1 ipproto 6 >/dev/null 2>&1; then echo 'a blackhole rule has no effect' >&2; exit 1; fi
 firedrill-pod reconnect`
-const nftablesScript = 'ADMIN_PORT=1 SERVER_PORT=2 firedrill-database fail reset 1; firedrill-database heal'
+const nftablesScript = `ADMIN_PORT=1 SERVER_PORT=2 REPLICAS=0.0.0.0 firedrill-database fail reset 1
+firedrill-database heal`
 
 const probes: readonly Probe[] = [
   {
