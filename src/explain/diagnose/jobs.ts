@@ -183,12 +183,14 @@ const diedWithWorker: Finder = (own, missing) => {
   if (death === undefined || length === 0 || wasQueueKilled) return undefined
   const { services, event } = death
   const worker = listOf(services)
-  const proof =
+  const early = `${worker} acknowledges a job before it is done`
+  // Only the queue's length distinguishes an early acknowledgment from a long lease.
+  const conclusion =
     effects.backlog === null
-      ? 'nothing delivered them again, which suggests that'
-      : `the queue no longer has ${length} of them, so`
+      ? `nothing delivered them again in time. Either ${early}, or the queue still reserves them for the dead worker`
+      : `the queue no longer has ${length} of them, so ${early}`
   const explanation: Explanation = {
-    summary: `${describeMissing(outage, held)}. ${worker} ${event} before it had done them, and ${proof} ${worker} acknowledges a job before it is done`,
+    summary: `${describeMissing(outage, held)}. ${worker} ${event} before it had done them, and ${conclusion}`,
     blame: { symptom: 'acknowledged-early', services },
   }
   return { jobs: held, explanations: [explanation] }

@@ -35,7 +35,7 @@ const damageRemedies: Record<DamageSymptom, (store: string) => string> = {
   unconfirmed: (store) =>
     `acknowledge a request only after ${store} has confirmed its write or job, and fail it otherwise`,
   'acknowledged-early': () =>
-    'leave each job in the queue until it is done, so that it is delivered again after a crash. Make the jobs idempotent first',
+    'leave each job in the queue until it is done, so that it is delivered again after a crash. If the queue reserves a job for its worker, let that reservation expire soon after the worker dies. Make the jobs idempotent first',
   'not-queued': () => 'consume from a durable queue or subscription, and acknowledge each job when it is done',
   dropped: () => 'retry a job after an error, instead of dropping it. Make the jobs idempotent first',
   'two-leaders': () =>
