@@ -2,6 +2,7 @@
 import { findLateErrors } from '#judge/measure/app-recoveries.ts'
 import { isErrorLine, isStackFrame } from '#judge/measure/services/error-lines.ts'
 import type { AckedWrite } from '#judge/measure/history/operations.ts'
+import { nameOfStore } from '#schema/faults/database-failover.ts'
 import type { Diagnosis, DiagnosisTopic } from '#schema/journal/diagnosis.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { formatOverlap, termsAt } from '#judge/measure/metrics/roles.ts'
@@ -285,10 +286,11 @@ function waitedForThirdParty(outage: Outage): Causes {
   return [{ summary, evidence: null, setting: null, fix: `Give each call from ${callers} to ${host} a deadline.` }]
 }
 
-function failingApp({ context, t0Ms, availableMs, durationMs }: Outage): Causes {
+function failingApp({ context, failover, t0Ms, availableMs, durationMs }: Outage): Causes {
   if (durationMs - availableMs < settleMs) return []
   const lateErrors = findLateErrors(context, { fromMs: t0Ms + availableMs, toMs: context.load.toMs })
-  return lateErrors !== undefined ? [] : observed('Requests kept failing after the database was back')
+  if (lateErrors !== undefined) return []
+  return observed(`Requests kept failing after ${nameOfStore(failover ?? {})} was back`)
 }
 
 /**
