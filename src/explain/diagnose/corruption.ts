@@ -8,7 +8,7 @@ import { writesLostInCrash } from './crash.ts'
 import { asCauses, coincidingErrors, describeAcceptance, type Explanation, listOf } from './damage.ts'
 import type { Outage } from './outage.ts'
 import { explainRepeats } from './repeats.ts'
-import { sceneOf } from './scene.ts'
+import { findServiceRoles } from './service-roles.ts'
 
 /** A write belongs to the last incident that began before it completed, or else to the first. */
 function isOwn({ context: { causes }, incident }: Outage, { doneMs }: ClientOperation): boolean {
@@ -44,9 +44,9 @@ function duplicateRows(outage: Outage, service: string): readonly Explanation[] 
   const { t0Ms, durationMs } = outage
   const wereInterrupted = writes.every(({ sentMs, doneMs }) => doneMs >= t0Ms && sentMs <= t0Ms + durationMs)
   if (wereInterrupted) return [{ summary: `${summary}, which suggests a retry after the reply to a commit was lost` }]
-  const scene = sceneOf(outage)
+  const roles = findServiceRoles(outage)
   const jobs = writes.toSorted((left, right) => left.doneMs - right.doneMs)
-  return [{ summary }, ...(scene?.workers.length ? explainRepeats(outage, scene, jobs) : [])]
+  return [{ summary }, ...(roles?.workers.length ? explainRepeats(outage, roles, jobs) : [])]
 }
 
 function wrongValues(outage: Outage, service: string): readonly string[] {
@@ -66,8 +66,8 @@ function splitTransactions(
   lost: readonly ClientOperation[],
 ): readonly Explanation[] {
   if (partial.length + lost.length === 0) return []
-  const scene = sceneOf(outage)
-  const services = scene?.handlers.filter((name) => scene.callers.includes(name)) ?? []
+  const roles = findServiceRoles(outage)
+  const services = roles?.handlers.filter((name) => roles.callers.includes(name)) ?? []
   const app = services.length === 0 ? 'the app' : listOf(services)
   const cut = `The cut met ${formatCount(outage.failover!.transactionsCut!, 'transaction')} between two statements`
   const outcome =
@@ -99,7 +99,10 @@ function partialWrites(outage: Outage): Diagnosis['causes'] {
   const known = inCrash.causes.map((cause) => ({ ...cause, topic: 'corruption' as const }))
   if (all.length === 0) return known
   const summary = describeAcceptance(outage, formatCount(all.length, 'partial write'), all)
-  return [...known, ...asCauses('corruption', [{ summary }, ...coincidingErrors(outage, sceneOf(outage), all)])]
+  return [
+    ...known,
+    ...asCauses('corruption', [{ summary }, ...coincidingErrors(outage, findServiceRoles(outage), all)]),
+  ]
 }
 
 export function corruptionCauses(outage: Outage): Diagnosis['causes'] {

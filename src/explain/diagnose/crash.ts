@@ -12,7 +12,7 @@ import { formatCount } from '#schema/values.ts'
 import { errorsAround, jobErrorsIn, type Writes } from './damage.ts'
 import { evidenceOf } from './logs.ts'
 import type { Outage } from './outage.ts'
-import type { Scene } from './scene.ts'
+import type { ServiceRoles } from './service-roles.ts'
 
 type Cause = Omit<Diagnosis['causes'][number], 'topic'>
 
@@ -57,11 +57,11 @@ function lostWithQueue({ context, failover, t0Ms }: Outage, missing: Writes): Cr
 }
 
 /** A worker that failed these jobs, or died with them, would have lost them with a durable server too. */
-export function jobsLostInCrash(outage: Outage, scene: Scene | undefined, missing: Writes): CrashLoss {
+export function jobsLostInCrash(outage: Outage, roles: ServiceRoles | undefined, missing: Writes): CrashLoss {
   const { context, failover } = outage
-  if (failover?.crash === undefined || scene === undefined || missing.length === 0) return noLoss
+  if (failover?.crash === undefined || roles === undefined || missing.length === 0) return noLoss
   const loss = canLoseWrites(failover) ? lostThroughSettings(outage, missing, 'job') : lostWithQueue(outage, missing)
-  const failures = jobErrorsIn(errorsAround(outage, scene, scene.workers, missing), missing)
+  const failures = jobErrorsIn(errorsAround(outage, roles, roles.workers, missing), missing)
   const hasExited = exitsDuring(context.record, failover).length > 0 && !canLoseWrites(failover)
   return hasExited || failures.length * 2 >= loss.writes.length ? noLoss : loss
 }

@@ -6,7 +6,7 @@ import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
 import { formatMs } from '#schema/values.ts'
 import { evidenceOf, type Line } from './logs.ts'
 import type { Outage } from './outage.ts'
-import { isWhileDown, type Scene, sceneOf } from './scene.ts'
+import { isWhileDown, type ServiceRoles, findServiceRoles } from './service-roles.ts'
 
 export type Writes = readonly ClientOperation[]
 export type Explanation = Pick<Diagnosis['causes'][number], 'summary' | 'blame'> & { readonly evidence?: Evidence }
@@ -30,8 +30,8 @@ export function describeAcceptance({ t0Ms }: Outage, subject: string, writes: Wr
 }
 
 /** The new errors of some services, until shortly after both the fault and the writes. */
-export function errorsAround(outage: Outage, scene: Scene, services: readonly string[], writes: Writes) {
-  const untilMs = Math.max(scene.backMs, writes.at(-1)!.doneMs) + errorDelayMs - outage.t0Ms
+export function errorsAround(outage: Outage, roles: ServiceRoles, services: readonly string[], writes: Writes) {
+  const untilMs = Math.max(roles.backMs, writes.at(-1)!.doneMs) + errorDelayMs - outage.t0Ms
   return outage.lines.filter(
     ({ service, atMs, isRoutine, raw }) =>
       services.includes(service) && atMs <= untilMs && !isRoutine && isErrorLine(raw) && !isStackFrame(raw),
@@ -51,10 +51,14 @@ export function quoteError(errors: readonly Line[], writes: Writes): Pick<Explan
 }
 
 /** Quotes an error of each service, for damage that has no known cause. */
-export function coincidingErrors(outage: Outage, scene: Scene | undefined, writes: Writes): readonly Explanation[] {
-  if (scene === undefined) return []
-  const errors = errorsAround(outage, scene, [...scene.workers, ...scene.handlers], writes)
-  const quotes = [...Map.groupBy(errors, ({ service }) => scene.map.peersOf(service)[0]).values()]
+export function coincidingErrors(
+  outage: Outage,
+  roles: ServiceRoles | undefined,
+  writes: Writes,
+): readonly Explanation[] {
+  if (roles === undefined) return []
+  const errors = errorsAround(outage, roles, [...roles.workers, ...roles.handlers], writes)
+  const quotes = [...Map.groupBy(errors, ({ service }) => roles.map.peersOf(service)[0]).values()]
   return quotes.map((own) => ({ summary: 'A new error was logged at that time', ...quoteError(own, writes) }))
 }
 
@@ -62,27 +66,27 @@ export function coincidingErrors(outage: Outage, scene: Scene | undefined, write
  * Whether handlers acknowledged writes without the dependency, and that accounts for the damage: either most of the
  * damaged writes are among those, or most of those are damaged.
  */
-export function wereAcknowledgedBlindly({ context }: Outage, scene: Scene, damaged: Writes): boolean {
-  const count = (writes: Writes): number => writes.filter((write) => isWhileDown(scene, write)).length
+export function wereAcknowledgedBlindly({ context }: Outage, roles: ServiceRoles, damaged: Writes): boolean {
+  const count = (writes: Writes): number => writes.filter((write) => isWhileDown(roles, write)).length
   return count(damaged) > 0 && count(damaged) * 2 >= Math.min(damaged.length, count(context.acks))
 }
 
 /** Explains lost writes that no server had. `jobs.ts` explains those that a worker should have stored. */
 export function explainLoss(outage: Outage, lost: Writes): readonly Explanation[] {
   const { stack } = outage.context
-  const scene = lost.length === 0 ? undefined : sceneOf(outage)
-  if (scene === undefined || stack.hasOwnClient || stack.effect?.isRead || outage.canFailOver) return []
+  const roles = lost.length === 0 ? undefined : findServiceRoles(outage)
+  if (roles === undefined || stack.hasOwnClient || stack.effect?.isRead || outage.canFailOver) return []
   // corruption.ts explains these.
-  if (lost.every((write) => wasCut(write, scene.fault, outage.context.record.originNs))) return []
-  const services = scene.handlers.filter((name) => scene.callers.includes(name))
-  if (services.length === 0 || !wereAcknowledgedBlindly(outage, scene, lost))
-    return scene.fault.killsProcesses ? [] : coincidingErrors(outage, scene, lost)
-  const { length } = lost.filter((write) => isWhileDown(scene, write))
+  if (lost.every((write) => wasCut(write, roles.fault, outage.context.record.originNs))) return []
+  const services = roles.handlers.filter((name) => roles.callers.includes(name))
+  if (services.length === 0 || !wereAcknowledgedBlindly(outage, roles, lost))
+    return roles.fault.killsProcesses ? [] : coincidingErrors(outage, roles, lost)
+  const { length } = lost.filter((write) => isWhileDown(roles, write))
   return [
     {
-      summary: `${listOf(services)} acknowledged ${length} of them while it could not write to ${scene.dependency}`,
-      blame: { symptom: 'unconfirmed', services, store: scene.dependency },
-      ...quoteError(errorsAround(outage, scene, services, lost), lost),
+      summary: `${listOf(services)} acknowledged ${length} of them while it could not write to ${roles.dependency}`,
+      blame: { symptom: 'unconfirmed', services, store: roles.dependency },
+      ...quoteError(errorsAround(outage, roles, services, lost), lost),
     },
   ]
 }

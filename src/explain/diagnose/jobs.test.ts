@@ -191,7 +191,7 @@ test('lost jobs get the first fix, and their consequence none', () => {
   assert.match(fixes.join('\n'), /^In worker, leave each job in the queue.*\n.*log on a timeline\.$/)
 })
 
-test('a stack frame is told from a message', () => {
+test('a stack frame is distinguished from a message', () => {
   const frames = [
     "WARN: /usr/lib/ruby/redis_client.rb:699:in `raise_error'",
     'main.handleError({0x5a2c40, 0xc000012345})',

@@ -23,7 +23,7 @@ import {
 import type { Line } from './logs.ts'
 import type { Outage } from './outage.ts'
 import { explainRepeats } from './repeats.ts'
-import { isWhileDown, rateOf, type Scene, sceneOf } from './scene.ts'
+import { isWhileDown, rateOf, type ServiceRoles, findServiceRoles } from './service-roles.ts'
 
 /** A route with less than this fraction of its usual traffic carries only heartbeats and retransmissions. */
 const idleRatio = 0.25
@@ -34,7 +34,7 @@ const minUnqueuedJobs = 10
 
 interface Case {
   readonly outage: Outage
-  readonly scene: Scene
+  readonly roles: ServiceRoles
   readonly effects: EffectResult
 }
 
@@ -53,79 +53,79 @@ function describeMissing(outage: Outage, jobs: Writes): string {
   return describeAcceptance(outage, formatCount(jobs.length, 'missing job'), jobs)
 }
 
-function jobErrorsOf({ outage, scene }: Case, jobs: Writes): readonly Line[] {
-  return jobErrorsIn(errorsAround(outage, scene, scene.workers, jobs), jobs)
+function jobErrorsOf({ outage, roles }: Case, jobs: Writes): readonly Line[] {
+  return jobErrorsIn(errorsAround(outage, roles, roles.workers, jobs), jobs)
 }
 
 /** Whether the workers went on receiving from another store, so that the dependency is not their queue. */
-function keptReceiving(scene: Scene): boolean {
-  const route = [scene.workers, scene.sharedStores.filter((name) => name !== scene.dependency)] as const
-  return rateOf(scene, route, 'replies', scene.down) > 2 * idleRatio * rateOf(scene, route, 'replies', scene.baseline)
+function keptReceiving(roles: ServiceRoles): boolean {
+  const route = [roles.workers, roles.sharedStores.filter((name) => name !== roles.dependency)] as const
+  return rateOf(roles, route, 'replies', roles.down) > 2 * idleRatio * rateOf(roles, route, 'replies', roles.baseline)
 }
 
-function mayHoldJobs({ outage, scene }: Case): boolean {
+function mayHoldJobs({ outage, roles }: Case): boolean {
   const { services } = outage.context.record.evidence.services!
   const isQueue = (store: string): boolean =>
     services.some(({ name, product = '' }) => name === store && queueKinds.includes(product))
-  const { sharedStores, dependency = '' } = scene
+  const { sharedStores, dependency = '' } = roles
   // A relay may feed a broker that no handler uses.
   if (!sharedStores.includes(dependency))
-    return isQueue(dependency) && new Set(scene.callers.map((name) => scene.map.peersOf(name)[0])).size > 1
-  return (isQueue(dependency) || !sharedStores.some(isQueue)) && !keptReceiving(scene)
+    return isQueue(dependency) && new Set(roles.callers.map((name) => roles.map.peersOf(name)[0])).size > 1
+  return (isQueue(dependency) || !sharedStores.some(isQueue)) && !keptReceiving(roles)
 }
 
 /** The callers that send a message for most writes, and normally get no reply. */
-function findOneWaySenders({ outage, scene }: Case): readonly string[] {
-  const { fromMs, toMs } = scene.baseline
+function findOneWaySenders({ outage, roles }: Case): readonly string[] {
+  const { fromMs, toMs } = roles.baseline
   const writes = outage.context.acks.filter(({ doneMs }) => doneMs > fromMs && doneMs < toMs)
   const writeRate = (1000 * writes.length) / (toMs - fromMs)
-  return scene.callers.filter((name) => {
-    const route = [[name], [scene.dependency!]] as const
-    const messages = rateOf(scene, route, 'messages', scene.baseline)
-    return messages > writeRate / 2 && rateOf(scene, route, 'replies', scene.baseline) < idleRatio * messages
+  return roles.callers.filter((name) => {
+    const route = [[name], [roles.dependency!]] as const
+    const messages = rateOf(roles, route, 'messages', roles.baseline)
+    return messages > writeRate / 2 && rateOf(roles, route, 'replies', roles.baseline) < idleRatio * messages
   })
 }
 
 const unconfirmed: Finder = (own, missing) => {
-  const { outage, scene, effects } = own
-  const { dependency: store, handlers, callers } = scene
+  const { outage, roles, effects } = own
+  const { dependency: store, handlers, callers } = roles
   const jobs = missing.filter(({ doneMs }) => doneMs >= outage.t0Ms)
-  if (store === undefined || jobs.length === 0 || !scene.map.isStore(store)) return undefined
+  if (store === undefined || jobs.length === 0 || !roles.map.isStore(store)) return undefined
   // The jobs that failed in a worker, or wait for a stopped one, did reach the queue.
-  const mayBeQueued = effects.backlog === null ? keptPublishing(scene, outage) : effects.backlog * 2 >= jobs.length
+  const mayBeQueued = effects.backlog === null ? keptPublishing(roles, outage) : effects.backlog * 2 >= jobs.length
   if (jobErrorsOf(own, jobs).length * 2 >= jobs.length || (effects.outstanding > 0 && mayBeQueued)) return undefined
   const publishers = handlers.filter((name) => callers.includes(name))
-  const isBlind = publishers.length > 0 && !keptReceiving(scene) && wereAcknowledgedBlindly(outage, scene, jobs)
+  const isBlind = publishers.length > 0 && !keptReceiving(roles) && wereAcknowledgedBlindly(outage, roles, jobs)
   const services = isBlind ? publishers : findOneWaySenders(own)
   if (services.length === 0) return undefined
-  const whileDown = jobs.filter((job) => isWhileDown(scene, job))
+  const whileDown = jobs.filter((job) => isWhileDown(roles, job))
   const proof = isBlind
     ? `acknowledged ${whileDown.length} of them while it could not reach ${store}`
     : `never gets a reply to the jobs that it sends to ${store}`
   const explanation: Explanation = {
     summary: `${describeMissing(outage, jobs)}. ${listOf(services)} ${proof}, so it publishes without a confirmation`,
     blame: { symptom: 'unconfirmed', services, store },
-    ...quoteError(errorsAround(outage, scene, services, jobs), jobs),
+    ...quoteError(errorsAround(outage, roles, services, jobs), jobs),
   }
   return { jobs, explanations: [explanation] }
 }
 
 /** False only if handlers that had lost the dependency sent it almost nothing after its return. */
-function keptPublishing(scene: Scene, { incident }: Outage): boolean {
-  const route = [scene.handlers.filter((name) => scene.callers.includes(name)), scene.targets] as const
-  const after = rateOf(scene, route, 'messages', { fromMs: scene.backMs, toMs: incident.untilMs })
-  return !(after < idleRatio * rateOf(scene, route, 'messages', scene.baseline))
+function keptPublishing(roles: ServiceRoles, { incident }: Outage): boolean {
+  const route = [roles.handlers.filter((name) => roles.callers.includes(name)), roles.targets] as const
+  const after = rateOf(roles, route, 'messages', { fromMs: roles.backMs, toMs: incident.untilMs })
+  return !(after < idleRatio * rateOf(roles, route, 'messages', roles.baseline))
 }
 
-const wereKilled = ({ fault, targets }: Scene, services: readonly string[]): boolean =>
+const wereKilled = ({ fault, targets }: ServiceRoles, services: readonly string[]): boolean =>
   fault.killsProcesses === true && targets.every((name) => services.includes(name))
 
 /** The workers whose processes ended. A queue that has not noticed a kill may pass on jobs until the restart. */
-function findDeaths({ outage, scene }: Case) {
+function findDeaths({ outage, roles }: Case) {
   const { record } = outage.context
-  if (wereKilled(scene, scene.workers)) return { services: scene.targets, untilMs: scene.backMs, event: 'was killed' }
-  const exits = exitsDuring(record, scene.fault).flatMap(({ container, atNs }) => {
-    const service = scene.workers.find((name) => container.startsWith(`${name}.`))
+  if (wereKilled(roles, roles.workers)) return { services: roles.targets, untilMs: roles.backMs, event: 'was killed' }
+  const exits = exitsDuring(record, roles.fault).flatMap(({ container, atNs }) => {
+    const service = roles.workers.find((name) => container.startsWith(`${name}.`))
     return service === undefined ? [] : { service, atMs: sinceMs(record.originNs, atNs) }
   })
   if (exits.length === 0) return undefined
@@ -133,26 +133,26 @@ function findDeaths({ outage, scene }: Case) {
 }
 
 /** Blames the workers that had lost the dependency. One that was restarted has no old connection to blame. */
-function explainPause({ outage, scene }: Case, jobs: Writes, predicate: string): readonly Explanation[] {
-  if (wereKilled(scene, scene.workers))
-    return [{ summary: `${listOf(scene.targets)} ${predicate}` }, ...coincidingErrors(outage, scene, jobs)]
-  const services = scene.workers.filter((name) => scene.callers.includes(name))
+function explainPause({ outage, roles }: Case, jobs: Writes, predicate: string): readonly Explanation[] {
+  if (wereKilled(roles, roles.workers))
+    return [{ summary: `${listOf(roles.targets)} ${predicate}` }, ...coincidingErrors(outage, roles, jobs)]
+  const services = roles.workers.filter((name) => roles.callers.includes(name))
   if (services.length === 0) return []
-  const errors = errorsAround(outage, scene, services, jobs)
-  const afterwards = errors.filter(({ atMs }) => outage.t0Ms + atMs > scene.backMs)
+  const errors = errorsAround(outage, roles, services, jobs)
+  const afterwards = errors.filter(({ atMs }) => outage.t0Ms + atMs > roles.backMs)
   const quote = quoteError(afterwards.length > 0 ? afterwards : errors, jobs)
   return [{ summary: `${listOf(services)} ${predicate}`, blame: { symptom: 'stopped', services }, ...quote }]
 }
 
 /** The last jobs are also missing if they never reached the queue, or if they were dropped and no other followed. */
 const stopped: Finder = (own, missing) => {
-  const { outage, scene, effects } = own
+  const { outage, roles, effects } = own
   const newestMs = effects.waits.findLast(({ isMissing }) => !isMissing)?.write.sentMs ?? -Infinity
   const jobs = missing.filter(({ doneMs }) => doneMs >= newestMs)
   if (effects.outstanding === 0 || jobs.length === 0 || effects.backlog === 0) return undefined
-  const afterwards = { fromMs: scene.backMs - intervalMs, toMs: outage.incident.untilMs }
-  const isSilent = rateOf(scene, [scene.workers, scene.sharedStores], 'replies', afterwards) === 0
-  const hasSign = jobs.at(-1)!.sentMs > scene.backMs ? keptPublishing(scene, outage) : isSilent
+  const afterwards = { fromMs: roles.backMs - intervalMs, toMs: outage.incident.untilMs }
+  const isSilent = rateOf(roles, [roles.workers, roles.sharedStores], 'replies', afterwards) === 0
+  const hasSign = jobs.at(-1)!.sentMs > roles.backMs ? keptPublishing(roles, outage) : isSilent
   if (effects.backlog === null && !hasSign) return undefined
   const predicate = `stopped working: it did none of the last ${formatCount(jobs.length, 'job')}, although the fault had ended`
   const explanations = explainPause(own, jobs, predicate)
@@ -160,15 +160,15 @@ const stopped: Finder = (own, missing) => {
 }
 
 const notQueued: Finder = (own, missing) => {
-  const { outage, scene, effects } = own
-  const jobs = missing.filter((job) => isWhileDown(scene, job))
-  const accepted = outage.context.acks.filter((job) => isWhileDown(scene, job))
+  const { outage, roles, effects } = own
+  const jobs = missing.filter((job) => isWhileDown(roles, job))
+  const accepted = outage.context.acks.filter((job) => isWhileDown(roles, job))
   if (jobs.length < Math.max(minUnqueuedJobs, (1 - idleRatio) * accepted.length) || effects.backlog) return undefined
-  const isKilled = wereKilled(scene, scene.workers)
-  const areOnlyWorkers = scene.callers.length > 0 && scene.callers.every((name) => scene.workers.includes(name))
-  const isCutOff = areOnlyWorkers && scene.sharedStores.includes(scene.dependency!) && mayHoldJobs(own)
+  const isKilled = wereKilled(roles, roles.workers)
+  const areOnlyWorkers = roles.callers.length > 0 && roles.callers.every((name) => roles.workers.includes(name))
+  const isCutOff = areOnlyWorkers && roles.sharedStores.includes(roles.dependency!) && mayHoldJobs(own)
   if (!isKilled && (!isCutOff || jobErrorsOf(own, jobs).length > 0)) return undefined
-  const services = isKilled ? scene.targets : scene.callers
+  const services = isKilled ? roles.targets : roles.callers
   const summary = `${jobs.length} of the ${accepted.length} jobs that were accepted while ${listOf(services)} was unavailable are missing, so no queue kept them for it`
   return { jobs, explanations: [{ summary, blame: { symptom: 'not-queued', services } }] }
 }
@@ -179,7 +179,7 @@ const diedWithWorker: Finder = (own, missing) => {
   const held = missing.filter(({ sentMs }) => death !== undefined && sentMs < death.untilMs)
   const { length } = held.slice(effects.backlog ?? 0)
   // A queue that was killed may have lost them itself.
-  const wasQueueKilled = wereKilled(own.scene, own.scene.sharedStores) && mayHoldJobs(own)
+  const wasQueueKilled = wereKilled(own.roles, own.roles.sharedStores) && mayHoldJobs(own)
   if (death === undefined || length === 0 || wasQueueKilled) return undefined
   const { services, event } = death
   const worker = listOf(services)
@@ -196,21 +196,21 @@ const diedWithWorker: Finder = (own, missing) => {
   return { jobs: held, explanations: [explanation] }
 }
 
-const diedWithHandler: Finder = ({ outage, scene, effects }, missing) => {
-  const jobs = missing.filter(({ sentMs }) => sentMs < scene.down.fromMs)
-  if (!wereKilled(scene, scene.handlers) || jobs.length === 0 || effects.backlog) return undefined
-  const summary = `${describeMissing(outage, jobs)}. ${listOf(scene.targets)} was killed then, which suggests that they were only in its memory`
-  return { jobs, explanations: [{ summary, blame: { symptom: 'unconfirmed', services: scene.targets } }] }
+const diedWithHandler: Finder = ({ outage, roles, effects }, missing) => {
+  const jobs = missing.filter(({ sentMs }) => sentMs < roles.down.fromMs)
+  if (!wereKilled(roles, roles.handlers) || jobs.length === 0 || effects.backlog) return undefined
+  const summary = `${describeMissing(outage, jobs)}. ${listOf(roles.targets)} was killed then, which suggests that they were only in its memory`
+  return { jobs, explanations: [{ summary, blame: { symptom: 'unconfirmed', services: roles.targets } }] }
 }
 
 /** A worker logs errors whenever it loses its queue, so only one about a single job is evidence then. */
 const dropped: Finder = (own, jobs) => {
-  const { outage, scene, effects } = own
+  const { outage, roles, effects } = own
   const jobErrors = jobErrorsOf(own, jobs)
-  const hasLostOtherStore = scene.dependency !== undefined && !mayHoldJobs(own) && (effects.backlog ?? 0) < jobs.length
-  const affected = hasLostOtherStore ? scene.workers.filter((name) => scene.callers.includes(name)) : []
+  const hasLostOtherStore = roles.dependency !== undefined && !mayHoldJobs(own) && (effects.backlog ?? 0) < jobs.length
+  const affected = hasLostOtherStore ? roles.workers.filter((name) => roles.callers.includes(name)) : []
   // A few failed jobs do not account for many missing ones.
-  const errors = jobErrors.length * 2 >= jobs.length ? jobErrors : errorsAround(outage, scene, affected, jobs)
+  const errors = jobErrors.length * 2 >= jobs.length ? jobErrors : errorsAround(outage, roles, affected, jobs)
   if (errors.length === 0) return undefined
   const services = [...new Set(errors.map(({ service }) => service))]
   const explanation: Explanation = {
@@ -221,7 +221,7 @@ const dropped: Finder = (own, jobs) => {
   return { jobs, explanations: [explanation] }
 }
 
-const stillQueued: Finder = ({ outage, scene: { workers }, effects }, jobs) => {
+const stillQueued: Finder = ({ outage, roles: { workers }, effects }, jobs) => {
   if ((effects.backlog ?? 0) < jobs.length || effects.outstanding > 0 || workers.length === 0) return undefined
   const summary = `${describeMissing(outage, jobs)}. The queue still has as many, but delivered only later jobs`
   return { jobs, explanations: [{ summary, blame: { symptom: 'redelivered-late', services: workers } }] }
@@ -239,7 +239,7 @@ function coincideWithFault({ t0Ms }: Outage, { waits }: EffectResult, jobs: Writ
 
 function explainMissing(
   outage: Outage,
-  scene: Scene | undefined,
+  roles: ServiceRoles | undefined,
   effects: EffectResult,
   explainedJobs: Writes,
 ): readonly Explanation[] {
@@ -252,37 +252,37 @@ function explainMissing(
   const explanations: Explanation[] = []
   let rest = missing
   const isOpen =
-    scene !== undefined && !scene.fault.emptiedTables?.length && coincideWithFault(outage, effects, missing)
+    roles !== undefined && !roles.fault.emptiedTables?.length && coincideWithFault(outage, effects, missing)
   for (const find of finders) {
-    const finding = isOpen && rest.length > 0 ? find({ outage, scene, effects }, rest) : undefined
+    const finding = isOpen && rest.length > 0 ? find({ outage, roles, effects }, rest) : undefined
     const explained = new Set(finding?.jobs)
     explanations.push(...(finding?.explanations ?? []))
     rest = rest.filter((job) => !explained.has(job))
   }
   if (rest.length * 2 < missing.length) return explanations
-  return [...explanations, { summary: describeMissing(outage, rest) }, ...coincidingErrors(outage, scene, rest)]
+  return [...explanations, { summary: describeMissing(outage, rest) }, ...coincidingErrors(outage, roles, rest)]
 }
 
 /** A worker that is merely slow keeps finishing jobs in their order, and gets no cause. */
-function explainLate(outage: Outage, scene: Scene | undefined, effects: EffectResult): readonly Explanation[] {
+function explainLate(outage: Outage, roles: ServiceRoles | undefined, effects: EffectResult): readonly Explanation[] {
   const late = effects.late.filter(({ isMissing, write }) => !isMissing && isOwn(outage, write))
   if (late.length === 0) return []
   const jobs = late.map(({ write }) => write).toSorted((left, right) => left.doneMs - right.doneMs)
   const summary = describeAcceptance(outage, formatCount(jobs.length, 'late job'), jobs)
-  if (scene === undefined) return [{ summary }]
-  const own = { outage, scene, effects }
+  if (roles === undefined) return [{ summary }]
+  const own = { outage, roles, effects }
   const resumedMs = late.reduce((first, { absentMs }) => Math.min(first, absentMs), Infinity)
   const meanwhile = effects.waits.filter(
-    ({ absentMs, foundMs }) => absentMs > scene.backMs && foundMs < resumedMs - runningMs,
+    ({ absentMs, foundMs }) => absentMs > roles.backMs && foundMs < resumedMs - runningMs,
   )
-  const pause = formatMs(resumedMs - scene.backMs)
-  if (meanwhile.length === 0 && resumedMs > scene.backMs && keptPublishing(scene, outage)) {
+  const pause = formatMs(resumedMs - roles.backMs)
+  if (meanwhile.length === 0 && resumedMs > roles.backMs && keptPublishing(roles, outage)) {
     const explanations = explainPause(own, jobs, `did no job for ${pause} after the fault had ended`)
     if (explanations.length > 0) return explanations
   }
   const death = findDeaths(own)
   if (death === undefined || !meanwhile.some(({ write }) => write.sentMs > jobs.at(-1)!.doneMs))
-    return [{ summary }, ...coincidingErrors(outage, scene, jobs)]
+    return [{ summary }, ...coincidingErrors(outage, roles, jobs)]
   const { services, event } = death
   const redelivery = `${listOf(services)} ${event}, and the queue delivered them again only after later jobs`
   return [{ summary: `${summary}. ${redelivery}`, blame: { symptom: 'redelivered-late', services } }]
@@ -291,7 +291,7 @@ function explainLate(outage: Outage, scene: Scene | undefined, effects: EffectRe
 export function jobCauses(outage: Outage): Diagnosis['causes'] {
   const { effects, record } = outage.context
   if (effects === undefined) return []
-  const scene = sceneOf(outage)
+  const roles = findServiceRoles(outage)
   const keys = new Set(effects.repeated)
   const repeated = record.operations
     .filter(({ kind, key }) => kind === 'write' && keys.has(key))
@@ -299,13 +299,13 @@ export function jobCauses(outage: Outage): Diagnosis['causes'] {
     .filter((write) => isOwn(outage, write))
     .toSorted((left, right) => left.doneMs - right.doneMs)
   const missing = effects.waits.flatMap(({ write, isMissing }) => (isMissing && isOwn(outage, write) ? write : []))
-  const inCrash = jobsLostInCrash(outage, scene, missing)
+  const inCrash = jobsLostInCrash(outage, roles, missing)
   return [
     ...inCrash.causes.map((cause) => ({ topic: 'jobs' as const, ...cause })),
     ...asCauses('jobs', [
-      ...explainMissing(outage, scene, effects, inCrash.writes),
-      ...explainRepeats(outage, scene, repeated),
-      ...explainLate(outage, scene, effects),
+      ...explainMissing(outage, roles, effects, inCrash.writes),
+      ...explainRepeats(outage, roles, repeated),
+      ...explainLate(outage, roles, effects),
     ]),
   ]
 }

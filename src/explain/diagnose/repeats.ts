@@ -4,14 +4,18 @@ import { formatCount } from '#schema/values.ts'
 import { coincidingErrors, describeAcceptance, type Explanation, listOf, runningMs, type Writes } from './damage.ts'
 import { evidenceOf } from './logs.ts'
 import type { Outage } from './outage.ts'
-import type { Scene } from './scene.ts'
+import type { ServiceRoles } from './service-roles.ts'
 
 /** Fewer repeats outside the fault may be its last retries. */
 const minLastingRepeats = 3
-const leadershipWords = /leader|elected|\block\b|\blease\b/i
+const leadershipMessage = /leader|elected|\block\b|\blease\b/i
 
 /** The services that run one program; undefined unless exactly one program has several. */
-function findCopies({ context }: Outage, { map }: Scene, candidates: readonly string[]): readonly string[] | undefined {
+function findCopies(
+  { context }: Outage,
+  { map }: ServiceRoles,
+  candidates: readonly string[],
+): readonly string[] | undefined {
   const { services } = context.record.evidence.services!
   const originalOf = (copy: string): string => services.find(({ name }) => name === copy)?.copyOf ?? copy
   const groups = Map.groupBy(candidates, (name) => map.peersOf(originalOf(name))[0])
@@ -20,11 +24,11 @@ function findCopies({ context }: Outage, { map }: Scene, candidates: readonly st
 }
 
 /** @param jobs in chronological order */
-export function explainRepeats(outage: Outage, scene: Scene | undefined, jobs: Writes): readonly Explanation[] {
+export function explainRepeats(outage: Outage, roles: ServiceRoles | undefined, jobs: Writes): readonly Explanation[] {
   if (jobs.length === 0) return []
   const summary = describeAcceptance(outage, formatCount(jobs.length, 'repeated job'), jobs)
-  if (scene === undefined) return [{ summary }]
-  const { workers, handlers, down, backMs, fault } = scene
+  if (roles === undefined) return [{ summary }]
+  const { workers, handlers, down, backMs, fault } = roles
   const suspects = workers.length > 0 ? workers : handlers
   const foundMs = new Map(outage.context.effects?.waits.map((wait) => [wait.write.key, wait.foundMs]))
   const finishedMs = ({ key, doneMs }: ClientOperation): number => foundMs.get(key) ?? doneMs + runningMs
@@ -37,15 +41,15 @@ export function explainRepeats(outage: Outage, scene: Scene | undefined, jobs: W
     const inference = isLostReply ? 'a retry after the reply to a commit was lost' : 'a retry or a second delivery'
     return [{ summary: `${summary}, which suggests ${inference}`, blame: { symptom: 'repeated', services: suspects } }]
   }
-  const services = findCopies(outage, scene, suspects)
+  const services = findCopies(outage, roles, suspects)
   if (uninterrupted.length < minLastingRepeats || hasEarlier || services === undefined)
-    return [{ summary }, ...coincidingErrors(outage, scene, jobs)]
+    return [{ summary }, ...coincidingErrors(outage, roles, jobs)]
   const explanation: Explanation = {
     summary: `${summary}. The repeats began with the fault and include jobs that it did not interrupt, which suggests that ${listOf(services)} worked as two leaders`,
     blame: { symptom: 'two-leaders', services },
   }
   const line = outage.lines.findLast(
-    ({ service, isRoutine, text }) => services.includes(service) && !isRoutine && leadershipWords.test(text),
+    ({ service, isRoutine, text }) => services.includes(service) && !isRoutine && leadershipMessage.test(text),
   )
   return [line === undefined ? explanation : { ...explanation, evidence: evidenceOf(line) }]
 }

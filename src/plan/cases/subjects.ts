@@ -51,7 +51,7 @@ export function crashingServices({ requests }: Discovery, topology: Topology): r
   return [...names].map((callee) => ({ caller: null, callee }))
 }
 
-/** Those that most requests use come first. */
+/** The edges that the most requests use come first. */
 export function edges(discovery: Discovery): readonly Ends[] {
   const pairs = new Map(discovery.edges.map((edge) => [formatDependency(edge), edge]))
   return [...pairs.keys()]

@@ -12,7 +12,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 
 const intervalMs = 1000
 const noLastingTable =
-  'no table keeps every key, so a lost write cannot be told from a deleted one; add "read" or "verify"'
+  'no table keeps every key, so a missing write may have been deleted on purpose; add "read" or "verify"'
 
 type Context = Omit<TableSource, 'markers' | 'finalReads'> &
   Pick<FinalStateContext, 'progress' | 'signal' | 'lostRegions'> & { readonly world: RunningWorld }

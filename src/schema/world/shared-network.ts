@@ -10,7 +10,7 @@ export const sharedNetwork = z.object({
   alternates: z.record(z.ipv4(), z.ipv4()).optional(),
   /** The names of the stack's services in lower case, which are no third parties even if they do not resolve. */
   stackNames: z.array(z.string()).readonly().optional(),
-  /** Those that the compose file states. */
+  /** The DNS search domains in the compose file. */
   searchDomains: z.array(z.string()).readonly().optional(),
   hosts: z.array(
     z.object({

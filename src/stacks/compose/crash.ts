@@ -42,7 +42,7 @@ const messagesBeforeStall = { exceptToBrokers: 7, all: 61 }
 const returnWithinMs = 120_000
 const pollMs = 100
 const memcachedPort = 11_211
-/** The usual places, for a server that cannot be asked for its folder. */
+/** Common data folders, for a server that cannot report its own. */
 const dataFolders = /^\/(var\/lib|data|bitnami)(\/|$)/
 
 const detail = z.object({

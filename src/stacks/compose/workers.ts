@@ -17,7 +17,7 @@ function entriesOf(topology: ComposeTopology): readonly string[] {
 }
 
 interface Worker extends Instance {
-  /** The addresses of its brokers. Empty if it uses none, or nothing else, so that its fetches cannot be told apart. */
+  /** The addresses of its brokers. Empty unless it also calls another service, whose traffic then shows its jobs. */
   readonly brokers: readonly string[]
 }
 

@@ -18,7 +18,7 @@ export interface VerifiedTable {
   /** The acknowledged writes that it lacks, or for which it has fewer rows than usual. */
   readonly missing: readonly string[]
   readonly duplicated: readonly string[]
-  /** The usual number of rows for each key; undefined if it varies. */
+  /** The normal number of rows for each key; undefined if it varies. */
   readonly rowsPerKey: number | undefined
   /** The duplicates are so evenly and thinly spread that the time before the fault may have lacked one by chance. */
   readonly mayVary: boolean

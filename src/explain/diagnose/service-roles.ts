@@ -11,7 +11,7 @@ import type { Outage } from './outage.ts'
 /** Apart from a failover and a kill, these faults let no request through. */
 const blockingKinds = ['partition', 'late-dependency', 'container-pause']
 
-export interface Scene {
+export interface ServiceRoles {
   readonly fault: FaultRecord
   /** The services that the fault affected, or the far ends of its links. */
   readonly targets: readonly string[]
@@ -33,7 +33,7 @@ export interface Scene {
 }
 
 /** Undefined without counted traffic, and unless a single fault was active, because the evidence would fit several. */
-export function sceneOf({ context, incident, t0Ms }: Outage): Scene | undefined {
+export function findServiceRoles({ context, incident, t0Ms }: Outage): ServiceRoles | undefined {
   const { record, load, causes } = context
   const { services, traffic } = record.evidence
   const [span, ...others] = faultSpans(record).filter(
@@ -73,7 +73,7 @@ export function sceneOf({ context, incident, t0Ms }: Outage): Scene | undefined 
 
 /** The packets per second from some services to others. NaN if the span contains no whole interval. */
 export function rateOf(
-  { map }: Scene,
+  { map }: ServiceRoles,
   [callers, callees]: readonly [readonly string[], readonly string[]],
   counter: TrafficCounter,
   { fromMs, toMs }: Span,
@@ -86,6 +86,6 @@ export function rateOf(
 }
 
 /** Such a write was acknowledged without any reply from the dependency. */
-export function isWhileDown({ down }: Scene, { sentMs, doneMs }: ClientOperation): boolean {
+export function isWhileDown({ down }: ServiceRoles, { sentMs, doneMs }: ClientOperation): boolean {
   return sentMs > down.fromMs && doneMs < down.toMs
 }
