@@ -8,6 +8,9 @@ const exit = { source: 'harness', site: 'host', kind: 'container-died', reason: 
 const killedWorker = withFault(drill([], { plan: faultPlan({ 'wait-out': true, backlog: true }) }), {
   backlog: { workers: ['worker'], resumedNs: at(9.9) },
 })
+const killedWithoutBroker = withFault(killedWorker, {
+  backlog: { workers: ['worker'], resumedNs: at(9.9), mayBeBetweenJobs: true },
+})
 
 export const crashExamples: Examples = {
   'app-recovery': [
@@ -33,6 +36,11 @@ export const crashExamples: Examples = {
   effect: [
     passes('a killed worker resumes its jobs', withEffects(killedWorker, delaying(9, 30, 31)), 'none lost'),
     isUnknown('it had finished them all', withEffects(killedWorker, delaying(10, 30, 31)), 'no unfinished job'),
+    isUnknown(
+      'the kill may have come between two jobs',
+      withEffects(killedWithoutBroker, delaying(9, 30, 31)),
+      'may have been between two jobs',
+    ),
     fails('a killed broker loses jobs', withEffects(crash([]), delaying(9, 10)), '10 missing'),
     passes('their loss is accepted', acceptingLoss(withEffects(crash([]), delaying(9, 10))), 'none lost'),
   ],

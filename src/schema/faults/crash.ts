@@ -30,5 +30,12 @@ export const crashEvidence = z.object({
   /** Set if the target is one dependency. `isEmpty` and `hasReturned` are known after the heal. */
   crash: durability.omit({ dataFolder: true }).extend({ hasReturned: z.boolean().optional() }).optional(),
   /** The workers that were paused from `firstNs` to `resumedNs`. The kill followed by `lastNs`. */
-  backlog: z.object({ workers: z.array(z.string()), resumedNs: z.string() }).optional(),
+  backlog: z
+    .object({
+      workers: z.array(z.string()),
+      resumedNs: z.string(),
+      /** Set if a worker's traffic does not show whether it is fetching a job or running one. */
+      mayBeBetweenJobs: z.literal(true).optional(),
+    })
+    .optional(),
 })

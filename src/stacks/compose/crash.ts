@@ -189,7 +189,12 @@ export const containerCrash: Fault<ComposeTopology> = {
     if (killsWorkers(world.topology, entry)) await discardUnsent(world, workers)
     const { lastNs } = await kill.inject(world, entry)
     await removeTable(world, entry, podsOf(workers))
-    const backlog = { workers: workers.map(({ service }) => service), resumedNs: `${resumedNs}` }
+    const backlog: FaultRecord['backlog'] = {
+      workers: workers.map(({ service }) => service),
+      resumedNs: `${resumedNs}`,
+    }
+    const brokersByWorker = Object.values(detail.parse(entry.detail).workers)
+    if (brokersByWorker.some((brokers) => brokers.length === 0)) backlog.mayBeBetweenJobs = true
     evidence.set(entry, { crash, backlog })
     return { firstNs, lastNs }
   },

@@ -63,6 +63,10 @@ function findIdleKill({ context: { record } }: Drill, { waits }: EffectResult): 
       return unknown(
         `the kill tested nothing, because ${backlog.workers.join(', ')} had no unfinished job that produces the effect; raise load.rate, or state an effect of its jobs`,
       )
+    if (backlog.mayBeBetweenJobs)
+      return unknown(
+        `no job was lost, but ${backlog.workers.join(', ')} may have been between two jobs when it was killed; firedrill can stop a worker within a job only if it uses a broker and another service`,
+      )
   }
   return null
 }
