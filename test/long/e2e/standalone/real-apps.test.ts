@@ -33,12 +33,12 @@ void test('Gitea gets requests for its database, its sessions and its cache', as
   const app = new RealApp(context, 'gitea', home)
   await app.firedrill(0, 'init')
   app.set('setup', app.example.setup)
-  assert.match(await app.firedrill(0, 'run', '--case', 'reset'), /no GET request that always reaches queue;/)
+  assert.match(await app.firedrill(0, 'run', '--case', 'db-reset'), /no GET request that always reaches queue;/)
   const { workload } = app.example
   const issue = { post: 'http://gitea:3000/api/v1/repos/drill/demo/issues', json: { title: '{key}' } }
   app.set('workload', { ...workload, write: issue })
-  assert.match(await app.firedrill(0, 'run', '--case', 'reset'), /1 transaction cut.*Tables .*issue/s)
-  await drillWrites(app, 0, 'reset')
+  assert.match(await app.firedrill(0, 'run', '--case', 'db-reset'), /1 transaction cut.*Tables .*issue/s)
+  await drillWrites(app, 0, 'db-reset')
 })
 
 void test('WordPress is not drilled until it is installed', async (context) => {
