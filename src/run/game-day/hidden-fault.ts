@@ -56,7 +56,8 @@ export function planHiddenFault(
   const delayMs = random.between(latestMs / 6, latestMs, 100)
   const faults = servicesInUse(topology, members)
     .flatMap((service) => faultsOf(topology, service))
-    .filter(({ kind }) => String(kind) in repairable)
+    // The recovery from the case `crash` counts from the heal, which would omit the team's time.
+    .filter(({ kind, backlog }) => String(kind) in repairable && backlog === undefined)
   const primary = members.find(({ role }) => role === 'primary')
   if (members.some(({ site }) => primary !== undefined && site !== primary.site))
     faults.push({ kind: 'partition', target: `region ${primary!.site}` })
