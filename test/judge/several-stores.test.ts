@@ -268,6 +268,8 @@ for (const [traffic, expected] of [
       ],
     }
     assert.equal(resultOf(measure({ ...record, evidence }), 'app-recovery').status, expected)
+    const killed = record.faults.map((fault) => ({ ...fault, crash: { lossySettings: [] } }))
+    assert.equal(resultOf(measure({ ...record, evidence, faults: killed }), 'fault-tested').status, expected)
   })
 
 test('an app that only polls its queue after the failover has not recovered', async (context) => {

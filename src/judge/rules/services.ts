@@ -1,5 +1,5 @@
 // Every service of a user's stack recovers, even one that no request waits for, and every fault tests something.
-import { findUnused } from '#judge/measure/services/exercised.ts'
+import { findUnused, isExercised } from '#judge/measure/services/exercised.ts'
 import {
   type AffectedService,
   clientsBehindError,
@@ -108,7 +108,10 @@ function findUntested({ context, affectedServices }: Drill, { fault, ...span }: 
   const unused = findUnused(record) ?? []
   const watched = record.evidence.services?.services.map(({ name }) => name) ?? []
   const names = watched.filter((name) => hasTarget(fault, name))
-  if (outside || names.length === 0 || names.some((name) => !unused.includes(name))) return null
+  // The traffic of a read replica includes its replication, which is no use by the workload.
+  const isUnused = (name: string): boolean =>
+    unused.includes(name) || (fault.crash !== undefined && isExercised(record, name) === false)
+  if (outside || names.length === 0 || !names.every(isUnused)) return null
   // A region that serves nobody stands by for the others.
   if (record.runbook.topology.regions.length > 1 && regionInTarget(target) !== null) return null
   // A use that is too rare to show in the traffic still shows in what the fault broke.
