@@ -2,7 +2,7 @@
 import { healOf, inEffectNs, type Cause } from './causes.ts'
 import { isAck, nanoseconds, type Ack, type Op } from './files.ts'
 import type { Drill } from './incidents.ts'
-import { acceptedCrashTime, lossWindowOf, type Attribution } from './loss.ts'
+import { acceptedCrashTimes, lossWindowOf, type Attribution } from './loss.ts'
 
 interface Window {
   readonly owner: Cause | 'heal'
@@ -82,7 +82,7 @@ export function windowsOf(drill: Drill, attribution: Attribution): readonly Wind
 /** Infinity if the RPO is only a lower bound. */
 export function upperBoundOf(drill: Drill, windows: readonly Window[]): number {
   const { record, finalReads } = drill.files
-  const markers = acceptedCrashTime(drill.files) === -Infinity ? record.markers : []
+  const markers = acceptedCrashTimes(drill.files).length === 0 ? record.markers : []
   if (markers?.some(({ outcome, key }) => outcome === 'ok' && finalReads.primary?.keys.includes(key) === false))
     return Infinity
   if (windows.length > 0) return Math.max(...windows.map(({ high }) => high))

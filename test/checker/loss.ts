@@ -213,8 +213,7 @@ export function duplicates(
   }
 }
 
-/** The missing writes that were sent before this time are accepted losses. -Infinity if none is. */
-export function acceptedCrashTime({ record }: DrillFiles): number {
+export function acceptedCrashTimes({ record }: DrillFiles): readonly number[] {
   const { acceptedLosses = [] } = record.runbook.topology
   const crashes = record.faults.filter(
     ({ crash, store, targets = [] }) =>
@@ -222,5 +221,17 @@ export function acceptedCrashTime({ record }: DrillFiles): number {
       !store?.isOptional &&
       targets.some(({ service }) => acceptedLosses.includes(service)),
   )
-  return Math.max(...crashes.map(({ firstNs, lastNs = firstNs }) => nanoseconds(lastNs, BigInt(record.originNs))))
+  return crashes.map(({ firstNs, lastNs = firstNs }) => nanoseconds(lastNs, BigInt(record.originNs)))
+}
+
+/** Returns a test of whether a missing write counts as lost, because no accepted crash covers it. */
+export function isUnaccepted(files: DrillFiles, acks: readonly Ack[], missing: readonly Ack[]) {
+  const { faults, originNs } = files.record
+  const survivors = [...new Set(acks).difference(new Set(missing))]
+  const returns = faults.flatMap(({ availableNs }) => (availableNs ? nanoseconds(availableNs, BigInt(originNs)) : []))
+  const spans = acceptedCrashTimes(files).map((to) => {
+    const earlier = returns.filter((at) => survivors.some(({ sent, done }) => sent > at && done < to))
+    return { from: Math.max(...earlier), to }
+  })
+  return ({ sent }: Ack): boolean => !spans.some(({ from, to }) => sent > from && sent < to)
 }

@@ -16,7 +16,7 @@ import {
 } from './incidents.ts'
 import { longestGap } from './gaps.ts'
 import {
-  acceptedCrashTime,
+  isUnaccepted,
   duplicates,
   incidentOf,
   identityOf,
@@ -114,8 +114,7 @@ export function indexDrill(files: DrillFiles): Drill {
   const operations = [...areas.values()].flatMap((area) => area.operations)
   const given = [...operations.filter((op) => isAck(op)), ...vanishedWrites(operations, files)]
   const missing = lostIn(storesOf(record.runbook.topology)[0], given, files) ?? []
-  const acceptedUntil = acceptedCrashTime(files)
-  const lost = missing.filter(({ sent }) => sent >= acceptedUntil)
+  const lost = missing.filter(isUnaccepted(files, given, missing))
   const accepted = new Set(missing).difference(new Set(lost))
   const acks = given.filter((ack) => !accepted.has(ack))
   const lostIds = new Set(missing.map((ack) => nameOf(ack, files)))

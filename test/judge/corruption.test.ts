@@ -5,7 +5,7 @@ import type { DrillRecord } from '#judge/measure/record.ts'
 import { renderTerminalSummary } from '#report/terminal/summary.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { lostInCrash, withTables } from '#test/rules/key-tables.ts'
-import { at, good, lossy, withFault, withReads } from '#test/rules/records.ts'
+import { at, crash, good, lossy, withFault, withReads } from '#test/rules/records.ts'
 
 const summaryOf = (record: DrillRecord): string =>
   renderTerminalSummary(measure(record), { report: '' }).replaceAll(/\s+/g, ' ')
@@ -30,6 +30,13 @@ test('a table that lost rows in a crash names the setting', () => {
   assert.match(summaryOf(lostInCrash), /Why db1 lost 2 acknowledged writes .* Fix In db1: Turn it on/)
 })
 
+test('a crash that loses whole writes and single rows names its setting once', () => {
+  const keys = new Set([...lostInCrash.finalReads.primary!.keys].filter((key) => key !== keyAt(9)))
+  const summary = summaryOf(withReads(lostInCrash, { primary: { keys } }))
+  assert.equal(summary.match(/With /g)?.length, 1, summary)
+  assert.match(summary, /db1 also lost some rows of 2 other writes/)
+})
+
 test('a wrong value is related to the incident', () => {
   assert.match(summaryOf(withBadRows([], [keyAt(5)])), /Why Another value .* 4\.99 s before the incident/)
 })
@@ -46,4 +53,10 @@ test('the next case does not look up the writes that this one corrupted', () => 
     survivors.map(({ key }) => key),
     [kept],
   )
+})
+
+test('the next case does not look up the writes from before a crash, which only a cache may have kept', () => {
+  const isEarly = ({ key }: { key: string }): boolean => Number(key.split('-').at(-1)) < 100
+  assert.ok(!sampleSurvivors(crash([])).some(isEarly))
+  assert.ok(sampleSurvivors(crash([], { lossySettings: [] })).some(isEarly))
 })

@@ -1,6 +1,18 @@
 // Further examples of the objectives, for a killed dependency or worker.
+import type { DrillRecord } from '#judge/measure/record.ts'
 import { type Examples, fails, isUnknown, passes } from './examples.ts'
-import { acceptingLoss, at, crash, delaying, drill, faultPlan, type Period, withEffects, withFault } from './records.ts'
+import {
+  acceptingLoss,
+  at,
+  crash,
+  delaying,
+  drill,
+  faultPlan,
+  type Period,
+  withEffects,
+  withFault,
+  withObjectives,
+} from './records.ts'
 
 const lostInCrash: Period = ['lost', 9, 10]
 const detail = { container: 'app', exitCode: 1, lastLines: [] }
@@ -11,6 +23,13 @@ const killedWorker = withFault(drill([], { plan: faultPlan({ 'wait-out': true, b
 const killedWithoutBroker = withFault(killedWorker, {
   backlog: { workers: ['worker'], resumedNs: at(9.9), mayBeBetweenJobs: true },
 })
+
+/** Adds a failover that ends at 5 s. */
+function afterFailover(record: DrillRecord): DrillRecord {
+  const times = { firstNs: at(4), lastNs: at(4), healBeganNs: at(5), availableNs: at(5), healedNs: at(5) }
+  const earlier = { ...record.faults[0]!, ...times, id: 'earlier', crash: undefined }
+  return withObjectives({ ...record, faults: [earlier, ...record.faults] }, { rpo: '0s' })
+}
 
 export const crashExamples: Examples = {
   'app-recovery': [
@@ -32,6 +51,14 @@ export const crashExamples: Examples = {
       '5 acknowledged writes lost',
       'outside-fault',
     ),
+  ],
+  rpo: [
+    fails(
+      'a loss is accepted, but an earlier fault lost writes too',
+      afterFailover(acceptingLoss(crash([['lost', 4, 4.5], lostInCrash]))),
+      '5 lost',
+    ),
+    passes('the crash lost all earlier writes', afterFailover(acceptingLoss(crash([['lost', 0, 10]]))), ''),
   ],
   effect: [
     passes('a killed worker resumes its jobs', withEffects(killedWorker, delaying(9, 30, 31)), 'none lost'),

@@ -4,7 +4,7 @@ import { findReusedIds } from '#judge/measure/metrics/reused-ids.ts'
 import { findDuplicated, wasCut } from '#judge/measure/workloads/key-tables.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
-import { writesLostInCrash } from './crash.ts'
+import { rowsLostInCrash } from './crash.ts'
 import { asCauses, coincidingErrors, describeAcceptance, type Explanation, listOf } from './damage.ts'
 import type { Outage } from './outage.ts'
 import { explainRepeats } from './repeats.ts'
@@ -89,7 +89,7 @@ function partialWrites(outage: Outage): Diagnosis['causes'] {
   const isOnlyCut = partial.every(isCut) && (context.lost ?? []).every(isCut)
   if (isOnlyCut) return asCauses('corruption', splitTransactions(outage, partial, context.lost ?? []))
   // The diagnosis of the loss covers those that the final read lacks too.
-  const inCrash = writesLostInCrash(
+  const inCrash = rowsLostInCrash(
     outage,
     partial.filter((write) => !context.lost?.includes(write)),
   )

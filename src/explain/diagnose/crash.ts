@@ -1,4 +1,4 @@
-// Explains what a killed dependency did to the data, and to the requests if it returned empty.
+// Explains the data that a killed dependency lost, and the requests that failed because it returned empty.
 import { canLoseWrites, findLostInCrash } from '#judge/measure/history/accepted-loss.ts'
 import { exitsDuring } from '#judge/measure/history/exits.ts'
 import { isBadOperation } from '#judge/measure/history/operations.ts'
@@ -40,6 +40,16 @@ function lostThroughSettings(outage: Outage, missing: Writes, noun: string): Cra
 
 export function writesLostInCrash(outage: Outage, lost: Writes): CrashLoss {
   return lostThroughSettings(outage, lost, 'acknowledged write')
+}
+
+/** If the crash has also lost whole writes, their cause already names the setting. */
+export function rowsLostInCrash(outage: Outage, partial: Writes): CrashLoss {
+  const { writes, causes } = writesLostInCrash(outage, partial)
+  if (causes.length === 0 || writesLostInCrash(outage, outage.context.lost ?? []).causes.length === 0)
+    return { writes, causes }
+  const { service } = outage.failover!.targets[0]!
+  const summary = `${service} also lost some rows of ${formatCount(writes.length, 'other write')}`
+  return { writes, causes: [{ summary, evidence: null, setting: null }] }
 }
 
 /** A publisher without confirmations loses only its last jobs, and not those that had been waiting in the queue. */

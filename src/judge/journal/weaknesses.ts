@@ -18,6 +18,7 @@ import {
 import { resultOf, wasViolated } from '#schema/journal/rules.ts'
 import { otherHosts } from '#schema/world/third-parties.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import { canLoseWrites } from '../measure/history/accepted-loss.ts'
 import { coreRules } from '../rules/table.ts'
 
 interface Case {
@@ -74,7 +75,7 @@ export const recoveryRules = ['app-recovery', 'error-rate', 'latency-after-recov
 
 const hungConnections = failed('pool-recovery', 'hung')
 
-/** `crash` describes an app that exited. */
+/** Omits a rule that failed because the app exited, which the finder `crash` reports. */
 const missedRecovery: Finder = (own) => {
   const symptom = hungConnections(own) === null ? 'stays-down' : 'hung'
   const rules = recoveryRules.filter((id) => !resultOf(own.journal, id).impacts?.includes('crash'))
@@ -84,7 +85,7 @@ const missedRecovery: Finder = (own) => {
 const deadlineFix = ({ caller, callee }: MapRow, limit: string): string =>
   `Give each call from ${caller} to ${callee} a deadline${limit}. A connect timeout is not enough, because the host accepts the connection.`
 
-/** For a finder of work that has stopped. If a third party stopped it, the remedies for a store do not fit. */
+/** Replaces the fix of a finding about stopped work if a third party stopped it, because the remedies for a store do not fit. */
 function unlessWaiting(find: Finder): Finder {
   return (own) => {
     const finding = find(own)
@@ -114,6 +115,16 @@ function damage(id: string): Finder {
 
 /** A loss with defects is that of jobs, which `effect` describes. */
 const loss: Finder = (own) => (resultOf(own.journal, 'rpo').defects ? null : damage('rpo')(own))
+
+/** A map omits the findings `accepted-loss` and `lossy-settings`, so it reports their setting here. */
+const lossySettings: Finder = (own) => {
+  const { lossySettings: settings, isCache } = own.journal.faults.find(canLoseWrites)?.crash ?? {}
+  if (settings === undefined || isCache || loss(own) !== null) return null
+  return {
+    text: `it can lose acknowledged writes, because it runs with ${list(settings.map(({ setting }) => setting))}`,
+    fix: settings.map(({ remedy }) => remedy).join(' '),
+  }
+}
 
 const crash: Finder = ({ row: { exited } }) =>
   exited
@@ -195,7 +206,7 @@ const lateRecovery: Finder = ({ row }) => {
   }
 }
 
-/** They also explain a late recovery. Otherwise they use up the pool sooner or later. */
+/** Hung connections explain a late recovery. Even if requests recover at once, they use up the pool sooner or later. */
 const lastingHang: Finder = (own) => {
   const finding = missedRecovery(own) === null ? hungConnections(own) : null
   const effect = lateRecovery(own)?.text.concat(':') ?? 'requests recover, but'
@@ -240,6 +251,7 @@ const finders: readonly Finder[] = [
   misleadingStatus,
   unlessWaiting(stuckWorker),
   lastingHang,
+  lossySettings,
   slowWithout,
   slowRecovery,
   manyRoundTrips,

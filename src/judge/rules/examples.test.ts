@@ -14,6 +14,7 @@ import { coreRules } from './table.ts'
 testExamples(coreRules, {
   ...objectiveExamples,
   'app-recovery': [...objectiveExamples['app-recovery']!, ...crashExamples['app-recovery']!],
+  rpo: [...objectiveExamples['rpo']!, ...crashExamples['rpo']!],
   effect: [...objectiveExamples['effect']!, ...crashExamples['effect']!],
   ...safetyExamples,
   ...livenessExamples,

@@ -159,8 +159,9 @@ const earlierDataSurvives: Rule = {
     const reason = `earlier data was lost: ${lostMarkers.length} of ${count} marker keys from before the load are gone`
     if (wasLossAccepted(record)) return pass(`${reason}, which an operator accepted`)
     if (restoreSteps(record).length > 0) return fail(`${reason}. The restored backup was empty or too old`)
-    // Lag cannot explain why the last primary lost its own writes.
-    if (lost?.some(({ node }) => node !== null && node === acks.at(-1)?.node)) return fail(reason)
+    // Lag cannot explain why a single server or the last primary lost its own writes.
+    const hasLostOwn = lost?.some(({ node }) => node !== null && node === acks.at(-1)?.node)
+    if (hasLostOwn || record.runbook.topology.dependencies !== undefined) return fail(reason)
     // The lag of a real replica may exceed the whole run, and still be within the objective.
     if (record.runbook.topology.external && (record.runbook.objectives.rpo ?? 0) > 0)
       return unknown(`${reason}, so the new primary lagged behind by more than can be measured; start earlier`)

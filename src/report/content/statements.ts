@@ -74,7 +74,9 @@ function describeLoss(journal: Journal): string {
     return `${store}${formatCount(loss.lostCount, 'acknowledged write')} lost${window}${formatLostProbes(loss)}`
   })
   const isUnverified = losses.some(({ name }) => journal.unverified?.[`rpo.${name}.lostCount`])
-  return `${parts.join('; ') || noLoss}${isUnverified ? ' (unverified)' : ''}${conflictCaveat(journal)}`
+  const isAccepted = journal.rules.some(({ id, status }) => id === 'accepted-loss' && status === 'warning')
+  const intact = isAccepted ? 'no write lost except those accepted' : noLoss
+  return `${parts.join('; ') || intact}${isUnverified ? ' (unverified)' : ''}${conflictCaveat(journal)}`
 }
 
 function limitOf(

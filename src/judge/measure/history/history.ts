@@ -6,7 +6,7 @@ import { type Span, spanSince } from '#schema/nanoseconds.ts'
 import type { StackFacts } from '#schema/record/stack-facts.ts'
 import { checkWorkload, type WorkloadResult } from '../workloads/workloads.ts'
 import type { DrillRecord } from '../record.ts'
-import { findAcceptedCrashes, findLostInCrash } from './accepted-loss.ts'
+import { findAcceptedCrashes, findLostInCrash, presumeLost } from './accepted-loss.ts'
 import { auditOperations, describeMissingOperations, isLate, loadSpan, type OperationAudit } from './collection.ts'
 import { hasCachedReads } from './downtime.ts'
 import { type AckedWrite, ackedWrites, type ClientOperation, findMisses, identityOf } from './operations.ts'
@@ -93,7 +93,9 @@ export function buildHistory(record: DrillRecord): History {
   const forfeitedKeys = new Set(forfeited.map(({ key }) => key))
   const { acks, ...result } = forfeited.length === 0 ? all : checkWrites(record, account, forfeitedKeys)
   const lostIds = new Set([...(result.lost ?? []), ...forfeited].map((each) => identityOf(each, finalReads)))
-  const operations = account.operations.filter(({ stale, key }) => !(stale && lostIds.has(key)))
+  const isOfLostWrite =
+    result.lost === null ? presumeLost(record, acks, crashes) : ({ key }: ClientOperation): boolean => lostIds.has(key)
+  const operations = account.operations.filter((operation) => !(operation.stale && isOfLostWrite(operation)))
   const stalled = stalledSpans(record.stalls, record.originNs)
   // Shared workloads do not feed the derived stores.
   const stores = result.consistency === undefined ? stack.stores : stack.stores.slice(0, 1)
