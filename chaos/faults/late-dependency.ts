@@ -224,6 +224,5 @@ export const lateDependency: Fault = {
     return world.wan.clockNs()
   },
 
-  isHealed: async (world, entry) =>
-    (await linkOf(world, entry).hasRules()) ? null : `no rule of ${entry.target} is left`,
+  isHealed: (world, entry) => linkOf(world, entry).proveHealed(),
 }

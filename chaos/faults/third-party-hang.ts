@@ -61,9 +61,7 @@ export const thirdPartyHang: Fault = {
   },
 
   async inject(world, entry) {
-    const names = servicesOf(world.topology, entry.target).map(targetName)
-    const { hosts } = await world.wan.readSharedNetwork()
-    const callers = hosts.flatMap(({ name, addresses }) => (names.includes(name) ? addresses : []))
+    const callers = await world.wan.readAddresses(servicesOf(world.topology, entry.target))
     return world.wan.time(async () => {
       const hang = await world.wan.hangThirdParties(entry.id, { callers, ...selection.parse(entry.detail) })
       hangs.set(entry, hang)

@@ -3,7 +3,7 @@
 import { z } from 'zod'
 import { anyOf, parseFaultTarget, parseOrDefault, targetPatterns } from '#schema/faults/fault-target.ts'
 import { maxTargetLength } from '#schema/faults/faults.ts'
-import { includesTarget, type Service, targetName } from '#schema/topology/service.ts'
+import { includesTarget, type Service } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { filterProbePort } from '#schema/world/wan.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
@@ -47,11 +47,13 @@ export function validateLink(topology: Topology, { target }: { readonly target: 
 }
 
 export async function surveyLink(world: ContainerWorld, target: string): Promise<LinkSurvey> {
-  const { callers, callees } = endsOf(world.topology, target)
-  const [{ hosts }, ports] = await Promise.all([world.wan.readSharedNetwork(), listeningPorts(world, callees)])
-  const addressesOf = (services: readonly Service[]): string[] =>
-    hosts.flatMap((host) => (services.map(targetName).includes(host.name) ? host.addresses : []))
-  return { callers: addressesOf(callers), callees: addressesOf(callees), ports }
+  const ends = endsOf(world.topology, target)
+  const [callers, callees, ports] = await Promise.all([
+    world.wan.readAddresses(ends.callers),
+    world.wan.readAddresses(ends.callees),
+    listeningPorts(world, ends.callees),
+  ])
+  return { callers, callees, ports }
 }
 
 export class ServiceLink {
@@ -83,6 +85,11 @@ export class ServiceLink {
 
   async hasRules(): Promise<boolean> {
     return (await this.#run('changes')) !== ''
+  }
+
+  /** Returns null while a rule is left. */
+  async proveHealed(): Promise<string | null> {
+    return (await this.hasRules()) ? null : `no rule of ${this.#target} is left`
   }
 
   /** The caller's packets that the rules have met. */

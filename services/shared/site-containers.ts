@@ -78,7 +78,7 @@ function networkSettings(plan: AddressPlan, hosts: readonly string[] | undefined
   if (service !== undefined) return { network_mode: `service:${composeKey({ site, service })}` }
   return {
     extra_hosts: hosts,
-    // Keeps queries for other names inside the world (src/containers/wan/dns-sink.ts).
+    // Keeps queries for other names inside the world (src/containers/wan/third-parties.ts).
     dns: [addressOf(plan, site, site, siteHosts.wan)],
     // Docker 28 would generate a new address at every start, and stale ARP entries must not add to an RTO.
     mac_address: `02:fd:00:00:00:${lastOctet(plan, site, hostNumber).toString(16).padStart(2, '0')}`,

@@ -170,7 +170,7 @@ export const policy = {
   backupSkewMs: 2000,
   /** Fewer writes cannot show that an app normally returns the same ID for several of them. */
   minSharedIdWrites: 4,
-  /** A table must hold at least this many of the first writes to be verified. Those of the markers suffice. */
+  /** A table must hold at least this many of the first writes to be verified. The drill's own marker keys count. */
   minControlWrites: 5,
   /** A table that lacks some rows is awaited for this long without progress, in which a worker retries a failed job. */
   maxRedeliveryMs: 30_000,

@@ -13,7 +13,7 @@ import type { DrillResult } from './run-drill.ts'
 
 export interface EarlierDrill {
   readonly folder: string
-  /** That of one case, with the drill's inputs, calibration and map. */
+  /** The runbook of one of its cases, which has the drill's inputs, calibration and map. */
   readonly runbook: Runbook
   /** By name. A case whose verdict is unknown is not among them. */
   readonly finished: ReadonlyMap<string, DrillResult>
@@ -45,9 +45,9 @@ export async function findEarlierDrill(drillsFolder: string, name: string, { fil
 }
 
 /**
- * Omits the selection, so that a drill can be continued with other cases. Short, because the inputs include passwords,
- * which a full hash could confirm.
- * @param fingerprint that of the world
+ * Omits the selection, so that a drill can be continued with other cases. The hash is short, because the inputs include
+ * passwords, which a full hash could confirm.
+ * @param fingerprint the hash of the world's files, variables and images
  */
 export async function hashInputs(runbook: Runbook, fingerprint: string | undefined): Promise<string> {
   const { topology, map, method, load, objectives, 'steady-state-hypothesis': hypothesis } = runbook

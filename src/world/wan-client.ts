@@ -17,6 +17,7 @@ import {
   type LinksReply,
   renewReply,
 } from '#schema/world/wan.ts'
+import { type Target, targetName } from '#schema/topology/service.ts'
 import { wanSnapshot, type WanSnapshot } from '#schema/world/wan-snapshot.ts'
 import { sharedNetwork, type SharedNetwork } from '#schema/world/shared-network.ts'
 import {
@@ -98,6 +99,13 @@ export class WanClient {
 
   async readSharedNetwork(): Promise<SharedNetwork> {
     return this.#call('GET', '/shared-network', sharedNetwork)
+  }
+
+  /** Includes the alternate and spare addresses. */
+  async readAddresses(targets: readonly Target[]): Promise<string[]> {
+    const names = targets.map(targetName)
+    const { hosts } = await this.readSharedNetwork()
+    return hosts.flatMap(({ name, addresses }) => (names.includes(name) ? addresses : []))
   }
 
   async readThirdPartyLookups(): Promise<readonly ThirdPartyLookup[]> {

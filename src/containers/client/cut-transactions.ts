@@ -26,16 +26,19 @@ interface Position {
   readonly statements: number
 }
 
-type Sighting = OpenTransaction & { readonly position: Position }
+type LocatedTransaction = OpenTransaction & { readonly position: Position }
 
 /** Sends a write, and lists the transactions that begin during it, until `inspect` returns true. */
-async function followWrite(source: TransactionSource, inspect: (open: readonly Sighting[]) => Promise<boolean>) {
+async function followWrite(
+  source: TransactionSource,
+  inspect: (open: readonly LocatedTransaction[]) => Promise<boolean>,
+) {
   const earlier = new Set((await source.list()).map(({ id }) => id))
-  const seen = new Map<string, { address: string; transaction: number; statements: Set<string> }>()
+  const observed = new Map<string, { address: string; transaction: number; statements: Set<string> }>()
   function locate({ id, address, statement }: OpenTransaction): Position {
-    const count = [...seen.values()].filter((other) => other.address === address).length
-    const own = seen.get(id) ?? { address, transaction: count + 1, statements: new Set() }
-    seen.set(id, own)
+    const count = [...observed.values()].filter((other) => other.address === address).length
+    const own = observed.get(id) ?? { address, transaction: count + 1, statements: new Set() }
+    observed.set(id, own)
     return { transaction: own.transaction, statements: own.statements.add(statement).size }
   }
   let endMs = Math.min(source.elapsedMs() + maxWriteMs, maxTotalMs)

@@ -1,4 +1,4 @@
-// What the WAN's DNS server needs from its container: the search domains, the secrets and Docker's resolver.
+// Gives the WAN's DNS server the search domains, the secrets and the Docker resolver of its container.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -11,7 +11,7 @@ const forwardWithinMs = 5000
 /** A shorter part of a name could match a secret by chance. */
 const minSecretLength = 8
 
-/** Docker gives every container those of its host. */
+/** Docker gives every container the search domains of its host. */
 export function readSearchDomains(): readonly string[] {
   return /^search\s+(.*)/m.exec(readFileSync('/etc/resolv.conf', 'utf8'))?.[1]?.split(/\s+/) ?? []
 }

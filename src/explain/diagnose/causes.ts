@@ -13,7 +13,7 @@ import { findUsersOf } from '#judge/measure/services/exercised.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook/runbook.ts'
-import { otherHosts } from '#schema/world/third-parties.ts'
+import { nameOfThirdParty } from '#schema/world/third-parties.ts'
 import { connectionsOf } from '#judge/measure/services/pools.ts'
 import { asCauses, explainLoss } from './damage.ts'
 import { coldCache, wipedServer, writesLostInCrash } from './crash.ts'
@@ -281,7 +281,7 @@ function waitedForThirdParty(outage: Outage): Causes {
   if (fault?.thirdParty === undefined || !fault.matchedPackets || outage.durationMs === 0 || !hasWaited(outage))
     return []
   const callers = fault.targets.map(({ service }) => service).join(', ')
-  const host = fault.thirdParty === otherHosts ? 'third parties' : fault.thirdParty
+  const host = nameOfThirdParty(fault.thirdParty)
   const summary = `${callers} waited for ${host}, which accepted connections but never answered`
   return [{ summary, evidence: null, setting: null, fix: `Give each call from ${callers} to ${host} a deadline.` }]
 }

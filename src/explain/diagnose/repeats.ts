@@ -1,4 +1,4 @@
-// Tells the causes of repeated work apart. A retry repeats only what the fault interrupted.
+// Distinguishes the causes of repeated work. A retry repeats only what the fault interrupted.
 import type { ClientOperation } from '#judge/measure/history/operations.ts'
 import { formatCount } from '#schema/values.ts'
 import { coincidingErrors, describeAcceptance, type Explanation, listOf, runningMs, type Writes } from './damage.ts'

@@ -3,6 +3,7 @@ import type { Document } from 'yaml'
 import type { Problem } from '#schema/problem.ts'
 import { builtInCases } from '#schema/runbook/runbook.ts'
 import type { Topology } from '#schema/topology/topology.ts'
+import { needsDependency } from '../runbook/store-cases.ts'
 import { uniqueCaseName } from './subjects.ts'
 import { type CaseSteps, caseTable } from './table.ts'
 
@@ -30,11 +31,7 @@ export const hasBuiltInCases = (document: Document): boolean => document.get('ca
 export function expandBuiltInCases(document: Document, topology: Topology | null): Problem | null {
   if (!hasBuiltInCases(document)) return null
   const cases = topology === null ? [] : listDrillCases(topology)
-  if (cases.length === 0) {
-    const message =
-      'this runbook needs an app with a dependency. List it under "dependencies" in a compose topology, or run firedrill init beside your compose file.'
-    return { path: ['cases'], message }
-  }
+  if (cases.length === 0) return { path: ['cases'], message: needsDependency }
   document.set('cases', document.createNode(cases, { aliasDuplicateObjects: false }))
   return null
 }

@@ -13,7 +13,7 @@ import { listServices } from '#world/registry.ts'
 import { modes } from '#schema/steering/modes.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import type { Problem } from '#schema/problem.ts'
-import { findStore } from '../runbook/store-cases.ts'
+import { findStore, needsDependency } from '../runbook/store-cases.ts'
 
 interface Unsupported {
   /** Relative to the fault or step. */
@@ -144,11 +144,8 @@ export function capabilityProblems(
   const failover = allLeaves(runbook).find(
     ({ step: { fault, skipped } }) => fault?.kind === 'database-failover' && !isOneWayTarget(fault.target) && !skipped,
   )
-  if (failover !== undefined && appsOf(topology).length === 0) {
-    const message =
-      'this runbook needs an app with a dependency. List it under "dependencies" in a compose topology, or run firedrill init beside your compose file.'
-    return [{ path: failover.path, message }]
-  }
+  if (failover !== undefined && appsOf(topology).length === 0)
+    return [{ path: failover.path, message: needsDependency }]
   const remedy = hasOpenMethod ? '' : ' Remove the step, or mark it "optional: true".'
   const problems = allLeaves(runbook).flatMap(({ path, step }): Problem[] => {
     const found = step.skipped === undefined ? unsupportedInStep(topology, step) : null

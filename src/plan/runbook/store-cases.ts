@@ -1,8 +1,11 @@
-// The managed stores that a runbook fails over.
+// The dependencies that a runbook fails over or kills.
 import { isOneWayTarget } from '#schema/faults/fault-target.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import { crashesIn, emulatedFailovers } from '#schema/runbook/runbook-steps.ts'
 import type { Topology } from '#schema/topology/topology.ts'
+
+export const needsDependency =
+  'this runbook needs an app with a dependency. List it under "dependencies" in a compose topology, or run firedrill init beside your compose file.'
 
 /** @param target of a `database-failover`. A role means the app's only database. */
 export function findStore(topology: Topology, target: string) {

@@ -86,7 +86,7 @@ export function nameHosts(hosts: readonly string[]): string {
   return distinct.slice(0, maxNamedHosts).join(', ') + (rest > 0 ? ` and ${rest} more` : '')
 }
 
-/** A map tests them in cases of their own. */
+/** A map gives each third party a case of its own. */
 function untestedThirdParties({ mapRow }: Journal, drill: readonly Journal[]): readonly string[] {
   const hosts = drill.flatMap(({ thirdParties = [] }) => thirdParties)
   if (hosts.length === 0) return []

@@ -7,7 +7,7 @@ import { type FaultRecord, isUnproven, type Journal } from '#schema/journal/jour
 import { implicitRegion } from '#schema/topology/layout.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
-import { otherHosts } from '#schema/world/third-parties.ts'
+import { nameOfThirdParty } from '#schema/world/third-parties.ts'
 import { storeLosses } from '../format/format-metrics.ts'
 import { truncate } from '../format/format.ts'
 import { objectivesOf } from './rules.ts'
@@ -70,10 +70,8 @@ function subjectOf({ target, requestedTarget, mode }: NamedFault, shorten: (name
 
 /** Such as `the primary region (a) lost power`. */
 export function plainFaultName(fault: NamedFault, shorten = withoutImplicitRegion): string {
-  if (fault.thirdParty !== undefined) {
-    const host = fault.thirdParty === otherHosts ? 'third parties' : fault.thirdParty
-    return `calls from ${subjectOf(fault, shorten)} to ${host} got no answer`
-  }
+  if (fault.thirdParty !== undefined)
+    return `calls from ${subjectOf(fault, shorten)} to ${nameOfThirdParty(fault.thirdParty)} got no answer`
   const predicate = predicates[fault.kind]
   if (predicate === undefined) return withoutImplicitRegion(faultName(fault))
   return `${subjectOf(fault, shorten)} ${predicate}`

@@ -66,7 +66,7 @@ export const failoverEvidence = z.object({
   commitsInDoubt: z.number().optional(),
   /** The server's error, if it could not hold commits in order to put them in doubt. */
   commitGateError: z.string().optional(),
-  /** The transactions that had written, and were stopped between two statements. Absent if none was looked for. */
+  /** The transactions that had written, and were stopped between two statements. Absent if they were not counted. */
   transactionsCut: z.number().optional(),
   /** The tables whose rows do not survive a failover. */
   emptiedTables: z.array(z.string()).optional(),

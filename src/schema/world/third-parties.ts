@@ -12,6 +12,9 @@ export function isThirdPartyAddress(address: string, services: ReadonlyMap<strin
 /** Stands for all third parties of a service that a map does not name. A real one has a dot in its name. */
 export const otherHosts = 'other-hosts'
 
+/** For a sentence about a `third-party-hang`. */
+export const nameOfThirdParty = (host: string): string => (host === otherHosts ? 'third parties' : host)
+
 /** A DNS name or an IPv4 address. `***` replaces a part that is secret. */
 export const thirdPartyHost = z
   .string()

@@ -113,7 +113,7 @@ function workloadForms(oneOrMore: OneOrMore, named: NamedRequests) {
       read: oneOrMore('read', loadRequest.safeExtend(readShape))
         .optional()
         .describe(
-          'The requests that return `{key}`. Without them and `verify`, firedrill finds the column of the keys.',
+          'The requests that return `{key}`. Without them and `verify`, firedrill searches the tables of the dependencies.',
         ),
       verify: verifySettings
         .extend({
@@ -154,8 +154,8 @@ interface Context {
   readonly file: SourceFile
   readonly workload: z.infer<ReturnType<typeof httpWorkloadSchema>>
   readonly requireHost: (host: string, path: Path) => unknown
-  /** The URL of the database under `dependencies`. */
   readonly tables?: TableSettings | undefined
+  /** The URL of the database under `dependencies`. */
   readonly databaseUrl?: string | undefined
   /** The placeholders that the topology's `setup` defines. */
   readonly captured?: readonly string[]

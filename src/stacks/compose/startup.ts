@@ -100,12 +100,8 @@ function internetUsers({ topology, outline }: Definition, access: 'startup' | 'a
     .map(({ site, service }) => ({ site, service: site === null ? service : podOf(service) }))
 }
 
-async function addressesWithStartupAccess({ topology, wan }: ComposeWorld): Promise<readonly string[]> {
-  const names = topology.instances
-    .filter(({ source }) => internetAccessOf(topology.allow, source) === 'startup')
-    .map(targetName)
-  const { hosts } = await wan.readSharedNetwork()
-  return hosts.flatMap(({ name, addresses }) => (names.includes(name) ? addresses : []))
+function addressesWithStartupAccess({ topology: { instances, allow }, wan }: ComposeWorld): Promise<string[]> {
+  return wan.readAddresses(instances.filter(({ source }) => internetAccessOf(allow, source) === 'startup'))
 }
 
 /** Finds the services that may still need the internet. Sends no request, which an app could forward to a real server. */

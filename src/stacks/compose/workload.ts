@@ -196,7 +196,7 @@ interface ResolvedStore extends Member {
   readonly url?: string | undefined
 }
 
-/** That of the app's database, or else the only URL among its dependencies. */
+/** The URL of the app's database, or else the only URL among its dependencies. */
 function defaultDatabaseUrl(dependencies: readonly ResolvedStore[]): string | undefined {
   const withUrl = dependencies.filter(({ url }) => url !== undefined)
   return withUrl.find(({ store }) => store.isPrimary || withUrl.length === 1)?.url

@@ -52,7 +52,7 @@ const detail = scopeDetail.extend({
   used: z.number(),
 })
 
-/** A demotion needs neither, because the server closes its own sessions. */
+/** The capability that each mode needs. In a demotion, the server closes its own sessions. */
 const kernelNeeds = {
   reset: 'close-connections',
   'new-address': 'edit-packets',

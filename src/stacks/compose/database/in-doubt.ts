@@ -19,7 +19,7 @@ const retryWithinMs = 10_000
 
 export interface InDoubt {
   readonly commits: number
-  /** Absent if none was looked for. */
+  /** The number that were stopped between two statements. Absent if they were not counted. */
   readonly transactions?: number
   /** The server's error, if it could not hold commits or list transactions. */
   readonly problem?: string

@@ -36,6 +36,6 @@ export function linkScope(world: ComposeWorld, target: string, { mode, mark }: S
       stage === 'proven' ? { matchedPackets: closed + (await link.countPackets()).traffic } : {},
     isFull: async () => false,
     heal: () => link.heal(),
-    proveHealed: async () => ((await link.hasRules()) ? null : `no rule of ${target} is left`),
+    proveHealed: () => link.proveHealed(),
   }
 }

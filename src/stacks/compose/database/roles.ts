@@ -6,7 +6,7 @@ import { configurationOf, recognize } from '../recognize.ts'
 import type { ManagedStore } from '../topology.ts'
 
 const replicaName = /replica|slave|standby|secondary|follower|(^|[-_])(ro|read(er|only)?)\d*($|[-_])/
-/** Precedes the address of the server to follow, as in `--replicaof db 6379` or `POSTGRES_MASTER_HOST=db`. */
+/** Matches a setting that precedes the address of the server to follow, as in `--replicaof db 6379` or `POSTGRES_MASTER_HOST=db`. */
 const followSetting = /(?:replicaof|slaveof|basebackup|primary|master|source).*/gi
 
 function namesService(text: string, name: string, service: ComposeService): boolean {
