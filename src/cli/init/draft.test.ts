@@ -337,6 +337,17 @@ for (const [name, services, expected] of [
     `${caller()}, worker: { image: shop, environment: ['SITE=http://web:80'] }, db: { image: redis }`,
     'db 6379 primary',
   ],
+  [
+    'an image that is named after its broker',
+    `web: { image: acme/nats, command: node app.js, ports: [80], environment: ['URL=nats://bus'] }, bus: { image: nats }`,
+    'bus 4222',
+  ],
+  [
+    'services that are named after their stores',
+    `redis-api: { image: acme/mongo-demo, ports: [80], environment: ['A=rabbit', 'B=api-redis'] },
+     rabbit-consumer: { build: ., environment: ['A=rabbit'] }, rabbit: {}, api-redis: {}`,
+    'api-redis 6379, rabbit 5672',
+  ],
 ] as const)
   test(`init lists the dependencies of an app with ${name}`, async (context) => {
     const { dependencies, apps } = (await loadDefinition((await init(context, services)).topology, {})).topology

@@ -68,18 +68,34 @@ function recognizeByLogin(name: string, { environment }: ComposeService): Servic
   return database !== undefined && others.length === 0 ? nameOf(database) : undefined
 }
 
+/** As in `kafka-consumer` or `acme/redis-demo`. A server's name has its product last, as in `api-redis`. */
+const clientSuffix = /[-_](app|api|web|backend|demo|example|worker|producer|consumer|publisher|subscriber)s?[-_]?\d*$/
+const appLaunchers =
+  /^(node|np[mx]|yarn|pnpm|bun|deno|python[\d.]*|gunicorn|uvicorn|flask|celery|bundle|rails|ruby|php|dotnet)$/
+
+/** The service's name, its program and its image. Each is flagged if it may mention a store that the service only uses. */
+function namesOf(name: string, service: ComposeService): readonly { text: string; isOfClient: boolean }[] {
+  const [program = ''] = commandLine(service['entrypoint'], service['command']).split(/\s/)
+  // An app's tag may name its database, as in umami:postgresql-latest.
+  const image = service.image?.replace(/[:@][^/]*$/, '') ?? ''
+  return [
+    { text: name.toLowerCase(), isOfClient: clientSuffix.test(name) },
+    { text: program.toLowerCase(), isOfClient: clientSuffix.test(program) },
+    { text: image, isOfClient: clientSuffix.test(image) || appLaunchers.test(basename(program)) },
+  ]
+}
+
 /** Tries the options, the name, the program, the image, the health check and the login. Returns undefined if nothing matches. */
 export function recognize(name: string, service: ComposeService): ServiceKind | undefined {
-  const { image = '', environment } = service
   const command = commandLine(service['entrypoint'], service['command'])
-  const options = [command, ...Object.entries(environment).map((pair) => pair.join('='))].join(' ')
+  const options = [command, ...Object.entries(service.environment).map((pair) => pair.join('='))].join(' ')
   const mode = firstMatch([...modes, ...rulesOf('command')], options)
   if (mode !== undefined) return mode
   const kinds = listKinds()
-  // An app's tag may name its database, as in umami:postgresql-latest.
-  const [byName, ...others] = [name, command.split(/\s/)[0]!, image.replace(/[:@][^/]*$/, '')].map((text) =>
-    firstMatch(kinds, text.toLowerCase()),
-  )
+  const [byName, ...others] = namesOf(name, service).map(({ text, isOfClient }) => {
+    const kind = firstMatch(kinds, text)
+    return isOfClient && kind !== 'tool' && kind !== 'balancer' ? undefined : kind
+  })
   others.push(firstMatch(rulesOf('healthCheck'), commandLine(service['healthcheck'])))
   others.push(recognizeByLogin(name, service))
   // A proxy or coordinator may be named after its database.
@@ -117,9 +133,8 @@ const defaultPorts: readonly (readonly [RegExp, number])[] = [
 export function defaultPortOf(name: string, service: ComposeService): number | undefined {
   const kind = recognize(name, service)
   if (![undefined, 'database', 'broker'].includes(kind)) return findScheme(kind)?.port
-  const [program = ''] = commandLine(service['entrypoint'], service['command']).split(/\s/)
-  const names = [service.image?.replace(/[:@][^/]*$/, '') ?? '', program, name]
-  return defaultPorts.find(([pattern]) => names.some((own) => pattern.test(own)))?.[1]
+  const names = namesOf(name, service).filter(({ isOfClient }) => !isOfClient)
+  return defaultPorts.find(([pattern]) => names.some(({ text }) => pattern.test(text)))?.[1]
 }
 
 /** The command and the environment, followed by the mounted configuration files without their comments. */

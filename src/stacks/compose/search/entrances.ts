@@ -34,8 +34,11 @@ function listApps({ topology, outline }: Definition): readonly Instance[] {
     .filter((instance) => !isDependency(instance) || apps.includes(instance.service))
     .toSorted((left, right) => isDependency(left) - isDependency(right) || isPublished(right) - isPublished(left))
   const byKind = Map.groupBy(candidates, kindOf)
+  const proxies = byKind.get('balancer') ?? []
   // A tool that queries the database says nothing about the app, unless it is the app.
-  return [...(byKind.get('balancer') ?? []), ...(byKind.get(undefined) ?? byKind.get('tool') ?? [])]
+  const found = [...proxies, ...(byKind.get(undefined) ?? byKind.get('tool') ?? [])]
+  // The app's name may resemble that of a store.
+  return found.length > 0 ? found : candidates
 }
 
 /** The hosts in the apps' base URLs and lists of allowed hosts, and in the rules of a proxy's labels. */
