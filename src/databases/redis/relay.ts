@@ -3,8 +3,8 @@
 // is the server's role.
 import { connect, createServer, type Server } from 'node:net'
 import { pipeline } from 'node:stream'
-import { closeIfRefused } from '#util/relay-port.ts'
 import { gateCommand, type GatedClient, RelayGate } from './relay-gate.ts'
+import { closeIfRefused } from './relay-port.ts'
 
 /**
  * The relay's own command. `demote`, followed by the commands to refuse, makes every connection read-only. `promote` lets

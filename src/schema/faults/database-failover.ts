@@ -92,7 +92,7 @@ export function isOfOptionalStores({
 export const idleBeforeLoadMs = 3100
 
 /** In a store's pod. Connections to `admin` reach the database even during a failover. */
-export const failoverPorts = { admin: 9005, relay: 9006, relayControl: 9007, standby: 9008 } as const
+export const failoverPorts = { admin: 9005, relay: 9006, standby: 9008 } as const
 
 /**
  * POST /stores/SERVICE/admin of a load client. `release` lets commits complete again, and `disconnect` ends the open sessions.

@@ -124,7 +124,7 @@ function withClientFeatures(topology: ComposeTopology, service: Service): Servic
   }
 }
 
-export const hasRelay = (store: ManagedStore): boolean => store.product === undefined || 'relay' in failoverOf(store)!
+export const hasRelay = (store: ManagedStore): boolean => failoverOf(store)?.relay !== undefined
 
 /** The relays in the pods of the stores that need one. */
 export function relaysOf({ dependencies = [], instances }: ComposeTopology): ReadonlyMap<ManagedStore, Service> {
@@ -132,8 +132,7 @@ export function relaysOf({ dependencies = [], instances }: ComposeTopology): Rea
   for (const store of dependencies.filter(hasRelay)) {
     const owner = serviceOf(instances.find(({ service }) => service === store.service)!)
     const service = `firedrill-relay-${store.service}`
-    const port = store.product === undefined ? failoverPorts.relayControl : failoverPorts.relay
-    relays.set(store, { ...owner, service, role: 'relay', image: 'node', port })
+    relays.set(store, { ...owner, service, role: 'relay', image: 'node', port: failoverPorts.relay })
   }
   return relays
 }

@@ -6,7 +6,6 @@ COPY src/util /firedrill/src/util
 COPY src/containers /firedrill/src/containers
 COPY src/databases /firedrill/src/databases
 RUN node build/bundle.ts src/containers/wan/main.ts src/containers/wan/data-plane.ts src/containers/client/main.ts \
-      src/containers/cpu-monitor/main.ts src/containers/steering/dns/main.ts src/databases/redis/relay-main.ts \
-      src/containers/tcp-relay/main.ts
+      src/containers/cpu-monitor/main.ts src/containers/steering/dns/main.ts src/databases/redis/relay-main.ts
 # Only the WAN runs as root (docker-compose.yml).
 USER nobody

@@ -34,12 +34,10 @@ export function podVariables(
     ADMIN_PORT: String(failoverPorts.admin),
     SERVER_PORT: String(hasRelay(own) ? failoverPorts.relay : own.port),
     STANDBY_PORT: String(failoverPorts.standby),
-    RELAY_CONTROL_PORT: String(failoverPorts.relayControl),
   }
 }
 
-export function relaySettings({ product, port, networkOwner }: ManagedStore): ComposeEntry {
-  const database = product === undefined ? undefined : databaseOf(product)
-  const program = database ? `${database.folder}/${database.failover!.relay}` : 'src/containers/tcp-relay/main.cjs'
-  return { command: ['node', program, String(port), networkOwner], mem_limit: '1g' }
+export function relaySettings({ product, port }: ManagedStore): ComposeEntry {
+  const { folder, failover } = databaseOf(product!)
+  return { command: ['node', `${folder}/${failover!.relay}`, String(port)], mem_limit: '1g' }
 }

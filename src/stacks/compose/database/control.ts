@@ -124,12 +124,9 @@ function refusal(store: ManagedStore, problem: string): EnvironmentError {
   )
 }
 
-/** A store without a driver can only be disconnected. @throws EnvironmentError */
+/** Does nothing to a store without a driver. @throws EnvironmentError */
 export async function administer(world: ComposeWorld, store: ManagedStore, action: AdminAction): Promise<void> {
-  if (failoverOf(store) === undefined) {
-    if (action === 'disconnect') await runInPods(world, [storePod(store)], action)
-    return
-  }
+  if (failoverOf(store) === undefined) return
   const reply = await requestAsAdmin(
     world,
     store,

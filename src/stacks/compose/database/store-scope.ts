@@ -80,6 +80,8 @@ export function storeScope(world: ComposeWorld, store: ManagedStore, detail: Sco
         return ''
       }
       const closed = sequence === 'restart' ? await runInPod('divert') : await runInPod('fail', sequence, mark)
+      // Without a driver, only the kernel can end the server's sessions. A reset has already done so.
+      if (failoverOf(store) === undefined) return sequence === 'reset' ? closed : runInPod('disconnect')
       // The sessions of a lost server keep neither locks nor connection slots. In a restart, the apps receive its last error.
       await administer(world, store, 'disconnect')
       // A connection that was still logging in had no session yet.

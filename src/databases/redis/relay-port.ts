@@ -9,7 +9,7 @@ interface Address {
 }
 
 /** Stops listening, and starts again on `relayPort` once the server accepts a connection. */
-export function listenOnceServerDoes(relay: Server, relayPort: number, server: Address): void {
+function listenOnceServerDoes(relay: Server, relayPort: number, server: Address): void {
   if (relay.listening) relay.close()
   const probe = connect(server, () => {
     probe.destroy()
