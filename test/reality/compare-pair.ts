@@ -43,10 +43,15 @@ function performServiceEvent(pair: ServicePair): Promise<readonly Finding[]> {
   return Promise.all(findings)
 }
 
-/** A map passes with a weakness. That counts as a failure where the real event must not interrupt requests. */
+/**
+ * A map passes with a weakness. Hung connections count as a failure, and so do failed requests during an event that
+ * must not interrupt them.
+ */
 function verdictFor({ event }: Pair, { verdict, map }: Journal): Journal['verdict'] {
-  const hasFailedCell = map?.rows.some(({ cells }) => cells.some(({ behavior }) => isFailure(behavior)))
-  return verdict === 'pass' && 'mustKeepServing' in event && hasFailedCell === true ? 'fail' : verdict
+  if (verdict !== 'pass' || map === undefined) return verdict
+  const hasHungConnections = map.weaknesses.some(({ symptom }) => symptom === 'hung')
+  const hasFailedCell = map.rows.some(({ cells }) => cells.some(({ behavior }) => isFailure(behavior)))
+  return hasHungConnections || ('mustKeepServing' in event && hasFailedCell) ? 'fail' : 'pass'
 }
 
 export function comparePair(pair: Pair): void {
