@@ -143,13 +143,27 @@ export async function explain(
   return new EnvironmentError(withLog)
 }
 
+/** An app often exits because it cannot connect, before the wait for its dependencies could name one. */
+async function describeClosedPorts(world: ComposeWorld, exited: Target): Promise<string> {
+  const { dependencies = [], apps = [] } = world.topology
+  if (!apps.includes(exited.service)) return ''
+  const sentences: string[] = []
+  for (const store of dependencies)
+    if (store.service !== exited.service && !(await readListeningPorts(world, store)).includes(store.port))
+      sentences.push(`. The dependency ${store.service} has not opened port ${store.port}`)
+  return sentences.join('')
+}
+
 /** A container with a restart policy is `restarting` instead, and may still recover. */
 export async function refuseExited(world: ComposeWorld, definition: Definition): Promise<void> {
   const containers = await world.containers()
   for (const target of composeServices(world.topology)) {
     const { state, exitCode } = findContainer(containers, target) ?? {}
     if (state !== 'exited' || (target.kind === 'job' && exitCode === 0)) continue
-    const hint = exitCode === 0 ? '. If it is meant to run once, list it under "jobs" in the topology.' : ''
+    const hint =
+      exitCode === 0
+        ? '. If it is meant to run once, list it under "jobs" in the topology.'
+        : await describeClosedPorts(world, target)
     throw await explain(world, definition, {
       target,
       message: `${targetName(target)} exited with status ${exitCode}${hint}`,
