@@ -1,4 +1,5 @@
 // Everything that the core knows about a database. See "Adding a database" in HACKING.md.
+import type { TableRows } from '#schema/load/key-tables.ts'
 import type { ConnectionAttribute } from '#schema/journal/client-library.ts'
 import type { Durability } from '#schema/faults/crash.ts'
 import type { AdminAction, DemotionDoubts } from '#schema/faults/database-failover.ts'
@@ -149,6 +150,7 @@ export interface FoundRows {
   readonly texts: readonly string[]
   /** The rows have a time to live. */
   readonly expires?: boolean
+  readonly type?: TableRows['type']
 }
 
 export type OpenDatabase = (url: DatabaseUrl, options: DatabaseOptions) => Promise<DatabaseDriver>

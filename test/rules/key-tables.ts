@@ -2,11 +2,20 @@
 import type { DrillRecord } from '#judge/measure/record.ts'
 import type { TableRows } from '#schema/load/key-tables.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes, warns } from './examples.ts'
-import { acceptingLoss, at, emulatedFailover, msOf, withEvidence, withFault, withReads } from './records.ts'
+import {
+  acceptingLoss,
+  at,
+  emulatedFailover,
+  msOf,
+  withEvidence,
+  withFault,
+  withReads,
+  withTopology,
+} from './records.ts'
 
 /** The number of rows for the write that was sent at `sentS`, as a search at `nowS` finds them. */
 type Rows = (sentS: number, nowS: number) => number
-type Table = Rows | { readonly rows: Rows; readonly expires: true }
+type Table = Rows | ({ readonly rows: Rows } & Partial<Omit<TableRows, 'rows'>>)
 
 const base = emulatedFailover([['down', 10, 15]])
 const writes = base.operations
@@ -58,6 +67,14 @@ function withEffects(record: DrillRecord, count: number): DrillRecord {
   return withEvidence(record, { effects: { byKey, unreadable: [], backlog: null, doubt: null } })
 }
 
+/** The effect of every write happened once, as a query shows if `isListed`. */
+function withJobs(tables: Readonly<Record<string, Table>>, { isListed = true } = {}): DrillRecord {
+  const record = withEffects(withTables(tables), 1)
+  return withTopology(record, { effect: { withinMs: 10_000, isRead: false, isListed } })
+}
+
+const inRedis = (type: TableRows['type'], rows: Rows): Table => ({ rows, type, store: 'redis' })
+
 export const partialWriteExamples: Examples[string] = [
   passes('both tables have every key', beside(once), 'none in orders and other'),
   fails(
@@ -94,6 +111,9 @@ export const partialWriteExamples: Examples[string] = [
   passes('a rare batch ran before the fault', beside(acked((sentS) => Number(sentS < 5))), 'none in'),
   passes('it ran after the fault', beside(acked((sentS, nowS) => Number(nowS > 20 && sentS < 20))), 'none in'),
   passes('a cache missed two writes', beside({ rows: atCut(0), expires: true }), 'none in orders'),
+  passes('a stream lost jobs that were done', withJobs({ orders: once, new: inRedis('stream', atCut(0)) }), 'none in'),
+  fails('no effect shows that they were', beside(inRedis('stream', atCut(0))), 'but not in other'),
+  fails('a log lacks rows', withJobs({ orders: once, audit_log: atCut(0) }), 'but not in audit_log'),
   passes('the effect reports the missing jobs', withEffects(beside(atCut(0)), 0), 'none in'),
   isUnknown(
     'a table is still being filled',
@@ -122,6 +142,27 @@ export const duplicateExamples: Examples[string] = [
     'found none',
   ),
   passes('the effect reports the repeated jobs', withEffects(beside(atCut(2)), 2), 'found none'),
+  ...(['stream', 'list'] as const).map((type) =>
+    passes(`a ${type} has a job twice`, withJobs({ orders: once, new: inRedis(type, atCut(2)) }), 'found none'),
+  ),
+  ...['outbox_events', 'pgboss.job', 'solid_queue_jobs', 'bull:mail:*', 'SendAttempts', 'worker_log'].map((name) =>
+    passes(`${name} has a job twice`, withJobs({ orders: once, [name]: atCut(2) }), 'found none'),
+  ),
+  ...['charges', 'job_applications', 'jobs.charges', 'blog', 'messages'].map((name) =>
+    fails(`${name} has a row twice, but the effect once`, withJobs({ orders: once, [name]: atCut(2) }), name),
+  ),
+  fails(
+    'the request was repeated with its job',
+    withJobs({ orders: atCut(2), jobs: atCut(2) }),
+    'rows in orders, such',
+  ),
+  fails('a list is the only table', withTables({ orders: inRedis('list', atCut(2)) }), 'several rows in orders'),
+  isUnknown('no effect shows what became of a second job', withTables({ orders: once, jobs: atCut(2) }), 'an effect'),
+  isUnknown(
+    'the effect cannot be counted',
+    withJobs({ orders: once, jobs: atCut(2) }, { isListed: false }),
+    'an effect',
+  ),
   isUnknown(
     'a few keys have another row',
     beside(acked((sentS) => (sentS % 20 === 0 && sentS > 0 ? 2 : 1))),
@@ -135,5 +176,12 @@ export const failedWriteExamples: Examples[string] = [
     'it is in one',
     beside(() => 1),
     '25 failed writes are in other but not in orders',
+  ),
+  passes('no transaction spans two stores', withTables({ orders: () => 1, new: inRedis(undefined, once) }), 'nothing'),
+  passes('its job was never queued', withJobs({ orders: () => 1, receipts: once }), 'nothing to report'),
+  warns(
+    'it lacks a row that requests store',
+    withJobs({ orders: () => 1, payments: (sentS) => Number(!isBetween(sentS, 10, 11)), receipts: once }),
+    '5 failed writes are in orders but not in payments.',
   ),
 ]

@@ -62,12 +62,13 @@ export class KeyTables {
     for (const [store, url] of Object.entries(this.#settings.urls)) {
       const isWanted = (table: string): boolean =>
         !this.#settings.ignored.includes(nameOf(table)) && (known?.has(`${store} ${nameOf(table)}`) ?? true)
-      for (const { table, texts, expires } of await this.#searchServer(url, marker, isWanted))
+      for (const { table, texts, expires, type } of await this.#searchServer(url, marker, isWanted))
         for (const key of texts.flatMap((text) => [...keysIn(text)])) {
           const name = nameOf(table)
           const own = tables.get(`${store} ${name}`) ?? { store, name, rows: {} }
           own.rows[key] = (own.rows[key] ?? 0) + 1
           if (expires) own.expires = true
+          if (type !== undefined) own.type = type
           tables.set(`${store} ${name}`, own)
         }
     }

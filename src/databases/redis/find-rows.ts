@@ -29,7 +29,9 @@ export async function findRows({ select, marker, isWanted }: RowSearch): Promise
     const texts = (type === 'hash' ? pairs() : members).filter(hasMarker)
     if (texts.length === 0) return []
     const [ttl] = await select(`TTL ${name}`)
-    return [{ table: name, texts, expires: ttl !== '-1' }]
+    return [
+      { table: name, texts, expires: ttl !== '-1', type: type === 'stream' || type === 'list' ? type : undefined },
+    ]
   }
   return (await inBatches((await select('KEYS *')).filter(isWanted), search, batchSize)).flat()
 }

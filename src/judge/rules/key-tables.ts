@@ -2,7 +2,7 @@
 import { ignoreTableHint } from '#schema/load/key-tables.ts'
 import { formatCount } from '#schema/values.ts'
 import type { Drill } from '../measure/measure.ts'
-import { findDuplicated, type PartialWrites } from '../measure/workloads/key-tables.ts'
+import { classifyRepeats, findDuplicated, type PartialWrites } from '../measure/workloads/key-tables.ts'
 import { fail, finding, type Outcome, pass, passUnless, type Rule, unknown } from './rule.ts'
 
 const maxGroups = 3
@@ -47,7 +47,7 @@ export const noPartialWrites: Rule = {
 
 export const unackedPartialWrites: Rule = finding({
   id: 'partial-failed-writes',
-  summary: 'A write that was not acknowledged is in all tables or in none.',
+  summary: 'A write that was not acknowledged is in all of the tables that its request fills in one store, or in none.',
   remedy: 'Store the rows of a write in one transaction, or make sure that a retry completes them.',
   notApplicable: whyNoTables,
   find({ context: { tables } }) {
@@ -64,16 +64,21 @@ export function wereRowsCounted({ context: { record, tables } }: Drill): boolean
 }
 
 export function judgeDuplicates({ context: { record, tables } }: Drill): readonly Outcome[] {
-  const repeating = tables?.verified.filter(({ duplicated }) => duplicated.length > 0) ?? []
-  const { certain = [], doubtful = [] } = Object.groupBy(repeating, ({ mayVary }) => (mayVary ? 'doubtful' : 'certain'))
-  const outcomes = doubtful.map(({ name, duplicated }) =>
+  const { duplicates = [], mayBeNormal = [], jobs = [] } = classifyRepeats(record, tables)
+  const outcomes = mayBeNormal.map(({ name, duplicated }) =>
     unknown(
       `${name} has extra rows for ${formatCount(duplicated.length, 'key')}, even long after the fault; if that is normal, ${ignoreTableHint}`,
     ),
   )
+  for (const { name, duplicated } of jobs)
+    outcomes.push(
+      unknown(
+        `${name} has ${formatCount(duplicated.length, 'job')} more than once, which is harmless only if jobs are idempotent; to check that, give the workload an effect with a query`,
+      ),
+    )
   const keys = findDuplicated(record, tables)
-  const place = certain.length === 0 ? '' : ` in ${list(certain.map(({ name }) => name))}`
-  const rows = certain.some(({ rowsPerKey }) => rowsPerKey !== 1) ? 'more rows than usual' : 'several rows'
+  const place = duplicates.length === 0 ? '' : ` in ${list(duplicates.map(({ name }) => name))}`
+  const rows = duplicates.some(({ rowsPerKey }) => rowsPerKey !== 1) ? 'more rows than usual' : 'several rows'
   if (keys.length > 0)
     outcomes.unshift(fail(`${formatCount(keys.length, 'key')} with one write and ${rows}${place}, such as ${keys[0]}`))
   return passUnless(outcomes, 'the final read found none')

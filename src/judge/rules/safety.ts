@@ -1,4 +1,5 @@
 // The data is correct. Nothing excuses a failure of these rules.
+import { ignoreTableHint } from '#schema/load/key-tables.ts'
 import { countAmongAcks, countOrLowerBound } from '#schema/journal/counts.ts'
 import { secondPrimary } from '#schema/load/external-data.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -259,8 +260,8 @@ const noDuplicateRows: Rule = {
   id: 'no-duplicate-rows',
   kind: 'safety',
   summary:
-    'No key that was written once has more rows in a table than keys had before the fault, or several in a `verify.query`.',
-  remedy: 'Make retries idempotent, for example with a unique constraint.',
+    'No key that was written once has more rows in a table than keys had before the fault, or several in a `verify.query`. A queue or a log may repeat a job whose effect happens once.',
+  remedy: `Make retries idempotent, for example with a unique constraint. If a table may repeat a key, ${ignoreTableHint}.`,
   excusedBy: [],
   notApplicable: (drill) => (drill.context.tables && wereRowsCounted(drill) ? null : whyNotListed(drill)),
   judge: judgeDuplicates,

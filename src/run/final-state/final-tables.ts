@@ -34,7 +34,7 @@ export async function readFinalTables(
   let isPoll = false
 
   const readsOf = () => ({ ...state.finalReads, tables: { problem, ...tableBaseline, after: latest.tables } })
-  const check = () => checkTables({ ...context, markers: load.markers, finalReads: readsOf() }, acks, [])!
+  const check = () => checkTables({ ...context, markers: load.markers, finalReads: readsOf() }, acks)!
   const isStored = (key: string): boolean => latest.tables.some(({ rows }) => key in rows)
   function listOutstanding(): readonly string[] {
     const { partial, verified } = check()

@@ -21,6 +21,8 @@ const tableRows = z.object({
   name: z.string(),
   /** Set if its rows have a time to live. */
   expires: z.literal(true).optional(),
+  /** Set for a Redis key whose entries have an order, and may repeat. */
+  type: z.enum(['stream', 'list']).optional(),
   /** By key, the number of rows that contain it. */
   rows: z.record(z.string(), z.int()),
 })

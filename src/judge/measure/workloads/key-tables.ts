@@ -11,6 +11,8 @@ export type TableSource = Pick<DrillRecord, 'drill' | 'originNs' | 'markers' | '
   readonly evidence: Pick<DrillRecord['evidence'], 'effects'>
 }
 type Rows = TableRows['rows']
+/** A queue has served its purpose once its jobs are done. A log must keep its rows. */
+type Role = 'queue' | 'log' | 'data'
 
 /** A table that held every key before the fault, and does not delete its rows. The lists contain keys. */
 export interface VerifiedTable {
@@ -22,6 +24,8 @@ export interface VerifiedTable {
   readonly rowsPerKey: number | undefined
   /** The duplicates are so evenly and thinly spread that the time before the fault may have lacked one by chance. */
   readonly mayVary: boolean
+  /** A queue or a log of attempts, in which at-least-once delivery repeats a key. */
+  readonly tracksJobs: boolean
 }
 
 /** Writes that the same tables have and lack. */
@@ -40,12 +44,14 @@ export interface TableResult {
   /** The other tables with several keys, such as a queue or a pruned log. */
   readonly unverified: readonly string[]
   readonly partial: readonly PartialWrites<AckedWrite>[]
+  /** Only those that a transaction would have prevented. */
   readonly partialUnacked: readonly PartialWrites[]
   readonly problem: string | undefined
 }
 
 interface Table extends Pick<TableRows, 'store' | 'expires'> {
   readonly name: string
+  readonly role: Role
   readonly before: Rows
   readonly after: Rows
 }
@@ -61,12 +67,28 @@ interface Acks {
   readonly late: readonly ClientOperation[]
 }
 
+/** They match the words of a name, without its schema. The last word is the noun: `job_applications` is no queue. */
+const queueName = /\b(outbox|queues?)\b|\bjobs?$|^(bull|rq|celery)\b/
+const logName = /\b(attempts?|executions?|logs?)$|\b(job|task) (runs?|results?|history)$/
+
+function roleOf({ name, type }: TableRows): Role {
+  const unqualified = name.replace(/^\w+\./, '').replaceAll(/(?<=[a-z])(?=[A-Z])/g, ' ')
+  const words =
+    unqualified
+      .toLowerCase()
+      .match(/[a-z]+/g)
+      ?.join(' ') ?? ''
+  if (type === 'stream' || queueName.test(words)) return 'queue'
+  return type === 'list' || logName.test(words) ? 'log' : 'data'
+}
+
 function joinTables({ before, after }: TableReads): readonly Table[] {
   const hasSeveralStores = new Set([...before, ...after].map(({ store }) => store)).size > 1
   const labelOf = ({ name, store }: TableRows): string => (hasSeveralStores ? `${name} (${store})` : name)
   return [...Map.groupBy([...after, ...before], labelOf)].map(([name, reads]) => ({
     name,
     store: reads[0]!.store,
+    role: roleOf(reads[0]!),
     expires: reads.find(({ expires }) => expires)?.expires,
     before: reads.find((read) => before.includes(read))?.rows ?? {},
     after: reads.find((read) => after.includes(read))?.rows ?? {},
@@ -126,7 +148,7 @@ function findRowsPerKey({ before, after }: Table, { early, late }: Acks): number
 }
 
 function verifyTable(table: Table, acks: Acks, { evidence }: TableSource): VerifiedTable {
-  const { name, before, after } = table
+  const { name, role, before, after } = table
   const rowsPerKey = findRowsPerKey(table, acks)
   function mayBeChance(isOdd: (count: number) => boolean): boolean {
     const ratio = acks.late.filter(({ key }) => key in after && isOdd(after[key]!)).length / acks.late.length
@@ -139,12 +161,15 @@ function verifyTable(table: Table, acks: Acks, { evidence }: TableSource): Verif
   const expected = keepsUp ? acks.all : writesOvertaken(acks.all, after)
   // The rule `effect` reports a job that is missing or was repeated.
   const effectsOf = (key: string): number => evidence.effects?.byKey[key]?.count ?? 1
+  const isMissing = (key: string): boolean => (after[key] ?? 0) < minRows && effectsOf(key) > 0
+  const isCoveredByEffect = role === 'queue' && evidence.effects !== undefined
   return {
     name,
-    missing: expected.map(({ key }) => key).filter((key) => (after[key] ?? 0) < minRows && effectsOf(key) > 0),
+    missing: isCoveredByEffect ? [] : expected.map(({ key }) => key).filter(isMissing),
     duplicated: Object.keys(after).filter((key) => after[key]! > most && effectsOf(key) <= 1),
     rowsPerKey,
     mayVary: mayBeChance((count) => count > most),
+    tracksJobs: role !== 'data',
   }
 }
 
@@ -171,14 +196,32 @@ function groupPartial<Write extends ClientOperation>(
 }
 
 /**
+ * A failed request may stop between two stores, which no transaction spans, and then queues no job. So a table counts only
+ * if its store has another part of the write, and if it is known to be filled by requests.
+ */
+function findUnackedPartial(
+  unacked: readonly ClientOperation[],
+  tables: readonly Table[],
+  hasJobs: boolean,
+): readonly PartialWrites[] {
+  const unfinished = unacked.filter(({ key }) => tables.some(({ role, after }) => role === 'data' && !(key in after)))
+  const ofRequests = tables.filter(({ after }) => !hasJobs || unfinished.some(({ key }) => key in after))
+  return [...Map.groupBy(ofRequests, ({ store }) => store).values()].flatMap((own) => {
+    const begun = unacked.filter(({ key }) => own.some(({ after }) => key in after))
+    return groupPartial(begun, own, ({ after }, key) => !(key in after))
+  })
+}
+
+/**
  * A write that is nowhere is lost, and not partial.
  * @param acks sorted by completion time
+ * @param failed the writes that were not acknowledged, and whether the app has background work
  * @returns undefined if no tables were searched
  */
 export function checkTables(
   source: TableSource,
   acks: readonly AckedWrite[],
-  unacked: readonly ClientOperation[],
+  failed?: { readonly unacked: readonly ClientOperation[]; readonly hasJobs: boolean },
 ): TableResult | undefined {
   const { tables: reads, primary } = source.finalReads
   if (reads === undefined) return undefined
@@ -191,24 +234,37 @@ export function checkTables(
   const chosen = lasting.length > 0 ? lasting : complete
   const verified = chosen.map((table) => verifyTable(table, divided, source))
   const missing = new Map(verified.map((table) => [table.name, new Set(table.missing)]))
-  const isIn = (among: readonly Table[], { key }: ClientOperation) => among.some(({ after }) => key in after)
-  const existing = acks.filter((write) => isIn(tables, write) || primary?.keys.has(write.key))
-  const begun = unacked.filter((write) => isIn(chosen, write))
+  const existing = acks.filter(({ key }) => tables.some(({ after }) => key in after) || primary?.keys.has(key))
   return {
     verified,
     unverified: tables.flatMap((table) =>
       chosen.includes(table) || Object.keys({ ...table.before, ...table.after }).length < 2 ? [] : table.name,
     ),
     partial: groupPartial(existing, tables, ({ name }, key) => missing.get(name)?.has(key) === true),
-    partialUnacked: groupPartial(begun, chosen, ({ after }, key) => !(key in after)),
+    partialUnacked: failed === undefined ? [] : findUnackedPartial(failed.unacked, chosen, failed.hasJobs),
     problem: reads.problem,
   }
 }
 
+/** The tables with more rows than usual for some key, by what that shows. A repeated job is harmless if its effect is counted. */
+export function classifyRepeats({ stack: { effect } }: DrillRecord, tables: TableResult | undefined) {
+  const verified = tables?.verified ?? []
+  const hasData = verified.some(({ tracksJobs }) => !tracksJobs)
+  const isDataCounted = verified.some(({ tracksJobs, rowsPerKey }) => !tracksJobs && rowsPerKey !== undefined)
+  const isEffectCounted = effect !== undefined && (effect.isListed || (effect.isRead && isDataCounted))
+  const repeating = verified.filter(({ duplicated }) => duplicated.length > 0)
+  return Object.groupBy(repeating, ({ tracksJobs, mayVary }) => {
+    if (tracksJobs && isEffectCounted) return 'harmless'
+    if (mayVary) return 'mayBeNormal'
+    // Without another table, these rows are the app's data.
+    return tracksJobs && hasData ? 'jobs' : 'duplicates'
+  })
+}
+
 /** The keys with more rows than usual, in the result of `verify` or in a table. */
-export function findDuplicated({ finalReads }: DrillRecord, tables: TableResult | undefined): readonly string[] {
-  const inTables = tables?.verified.flatMap(({ duplicated, mayVary }) => (mayVary ? [] : duplicated)) ?? []
-  return [...new Set([...(finalReads.badRows?.duplicated ?? []), ...inTables])]
+export function findDuplicated(record: DrillRecord, tables: TableResult | undefined): readonly string[] {
+  const inTables = classifyRepeats(record, tables).duplicates?.flatMap(({ duplicated }) => duplicated) ?? []
+  return [...new Set([...(record.finalReads.badRows?.duplicated ?? []), ...inTables])]
 }
 
 /** Whether the write was in progress when this fault stopped transactions between two statements. */
