@@ -22,6 +22,15 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
     link.call(attempt, 'SCRIPT', 'FLUSH').catch((error: Error) => {
       if (!error.message.startsWith('ERR unknown command')) throw error
     })
+  /** The lines of CLIENT LIST. Only the relay knows the address of a client. */
+  async function listClients(attempt: Attempt) {
+    const clients = await link.call<string>(attempt, 'CLIENT', 'LIST')
+    const addresses = JSON.parse(await link.call(attempt, relayCommand, 'addresses')) as Record<string, string>
+    return Array.from(clients.matchAll(/ addr=\S+:(\d+) .*/g)).flatMap(([line, port]) => {
+      const address = addresses[port!]
+      return address === undefined ? [] : { address, port: Number(port), line }
+    })
+  }
   return {
     link,
     canWrite: (attempt) =>
@@ -41,19 +50,16 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
       }
     },
     async readAttributes(attempt) {
-      const clients = (await link.call<string>(attempt, 'CLIENT', 'LIST')).matchAll(
-        / addr=(\S+):\d+ .* (lib-name=\S+)/g,
+      return (await listClients(attempt)).flatMap(({ address, line }) =>
+        Array.from(line.matchAll(/ ((?:lib-)?name=\S+)/g), ([, attribute]) => ({ address, attribute: attribute! })),
       )
-      return Array.from(clients, ([, address, attribute]) => ({ address: address!, attribute: attribute! }))
     },
     async listSessions(attempt) {
-      const clients = await link.call<string>(attempt, 'CLIENT', 'LIST')
-      const addresses = JSON.parse(await link.call(attempt, relayCommand, 'addresses')) as Record<string, string>
-      return Array.from(clients.matchAll(/ addr=\S+:(\d+) .*/g)).flatMap(([line, port]) => {
-        const address = addresses[port!]
-        const kind = subscriberKinds.find(([pattern]) => pattern.test(line))?.[1] ?? null
-        return address === undefined ? [] : { address, port: Number(port), kind }
-      })
+      return (await listClients(attempt)).map(({ address, port, line }) => ({
+        address,
+        port,
+        kind: subscriberKinds.find(([pattern]) => pattern.test(line))?.[1] ?? null,
+      }))
     },
     async readDurability(attempt) {
       const [, dataFolder] = await link.call<string[]>(attempt, 'CONFIG', 'GET', 'dir').catch(() => [])

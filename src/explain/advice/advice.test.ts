@@ -6,12 +6,13 @@ import { renderJunit } from '#report/ci/junit.ts'
 import { renderMarkdown } from '#report/ci/markdown.ts'
 import { renderTerminalReport } from '#report/terminal/screen.ts'
 import { renderTerminalSummary } from '#report/terminal/summary.ts'
-import { clientLibrary, placeholder } from '#schema/journal/client-library.ts'
+import { type ClientFacts, clientLibrary, placeholder } from '#schema/journal/client-library.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import { resultOf } from '#schema/journal/rules.ts'
 import { application, every, logs, withFreshWorld } from '#test/rules/services.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { type AppModel, modelledFailover, recoversAfter } from '#test/fixtures/modelled-failovers.ts'
+import { withAdvice } from './advice.ts'
 import { librariesOf } from './libraries.ts'
 import { findPackages } from './recognize.ts'
 import { timeoutsOf } from './remedies.ts'
@@ -145,6 +146,57 @@ test('the client is blamed for an error that it swallows, and that only the data
   const journal = measure({ ...record, evidence: { ...record.evidence, ...evidence } })
   assert.match(resultOf(journal, 'service-recovery').reason, /^web kept using a read-only connection, and db /)
   assert.match(textOf(journal), /^Check .* discard a connection after a read-only error.* web .*$/)
+})
+
+/** The app and a worker use the Redis `db`, and the connections of the app hang. */
+async function adviceForRedis(packages: string, worker: Partial<ClientFacts>, otherRedis = false): Promise<string> {
+  const record = await recordOf(hangs, ...packages.split(' '))
+  const [app] = record.evidence.clients!
+  const { topology } = record.runbook
+  const redis = { ...topology.dependencies![0]!, product: 'redis' }
+  const clients = [app!, { ...app!, service: 'worker', ...worker }]
+  const { traffic, services } = application({
+    'app>db': () => 1,
+    [otherRedis ? 'worker>other' : 'web>db']: () => 1,
+  }).evidence
+  const dependencies = [redis, { ...redis, service: 'other' }]
+  const changed = {
+    ...record,
+    runbook: { ...record.runbook, topology: { ...topology, dependencies } },
+    evidence: { ...record.evidence, clients, traffic, services },
+  }
+  const { advice } = withAdvice(measure(record), changed)
+  return advice!.map(({ library, isAmbiguous }) => `${library}${isAmbiguous ? '?' : ''}`).join(' ')
+}
+
+test('a job library is the client only if it is seen to use the store', async () => {
+  const celery = { packages: ['pypi/celery', 'process/celery', 'pypi/redis'] }
+  assert.equal(await adviceForRedis('npm/bullmq npm/ioredis', {}), 'ioredis')
+  assert.equal(await adviceForRedis('npm/bullmq npm/ioredis', { attributes: ['name=bull:bWFpbA=='] }), 'BullMQ')
+  assert.equal(await adviceForRedis('pypi/celery pypi/redis', {}), 'redis-py')
+  assert.equal(await adviceForRedis('pypi/celery pypi/redis', celery), 'Celery')
+  assert.equal(await adviceForRedis('pypi/celery pypi/redis', celery, true), 'redis-py? Celery?')
+  assert.equal(await adviceForRedis('npm/ioredis', celery), 'ioredis')
+})
+
+test('a worker that an emptied store answers with errors gets no connection settings', async () => {
+  const symptomsWith = async (replies: number) => {
+    const record = await modelledFailover({ case: 'reset' })
+    const rate = (second: number) => (second <= 10 ? 40 : replies)
+    const broken = application({ 'worker>db': rate }, { worker: logs(...every(0.25, 10)) })
+    const { evidence } = withFreshWorld(broken, application({}))
+    const crash = { lossySettings: [], hasReturned: true, isEmpty: true }
+    const faults = record.faults.map((fault) => ({ ...fault, crash }))
+    const { advice } = measure({ ...record, faults, evidence: { ...record.evidence, ...evidence } })
+    return advice?.map(({ symptom }) => symptom)
+  }
+  assert.deepEqual([await symptomsWith(1), await symptomsWith(0)], [['lost-state'], ['stays-down']])
+})
+
+test('general advice names no library that may only be installed', async () => {
+  const exits: AppModel = { respond: recoversAfter(Infinity), case: 'reset', exitsAfterMs: -4000 }
+  assert.match(textOf(await drill(exits, 'pypi/psycopg2')), /general advice for psycopg2 in app/)
+  assert.doesNotMatch(textOf(await drill(exits, 'pypi/psycopg2', 'pypi/asyncpg')), /psycopg2|asyncpg/)
 })
 
 test('an unknown library gets the general remedy, and the same result', async () => {

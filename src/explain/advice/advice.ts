@@ -1,13 +1,22 @@
 // Adds the changes that would cure each failed client to a finished journal, and so cannot change its verdict.
 import type { DrillRecord } from '#judge/measure/record.ts'
-import { DependencyMap } from '#judge/measure/services/dependencies.ts'
-import { type Advice, type ClientLibraries, isDamage, type Remedy } from '#schema/journal/client-library.ts'
+import { DependencyMap, edgesOf } from '#judge/measure/services/dependencies.ts'
+import {
+  type Advice,
+  type ClientLibraries,
+  type ClientLibrary,
+  isDamage,
+  type Remedy,
+  type Symptom,
+} from '#schema/journal/client-library.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import { appRecoveryLimitMs } from '#schema/runbook/runbook.ts'
 import { librariesOf } from './libraries.ts'
 import { type Layers, prefer, recognizeLibrary, showsUse, type Signs } from './recognize.ts'
 import { chooseByVersion, instructionsOf } from './remedies.ts'
 import { type FailedClient, findFailedClients, productOf } from './symptoms.ts'
+
+type Client = Pick<FailedClient, 'service' | 'store'>
 
 /** A library that the app may use, and the remedies that fit one of its drivers. */
 interface Candidate {
@@ -28,29 +37,59 @@ function candidatesOf(libraries: ClientLibraries, [top, ...lower]: Layers, signs
 /** The `databases` of a library that calls another service. */
 const anyService = 'service'
 
-/** A job library runs at both ends of its queue, so a worker's program also identifies the library of a publisher. */
-function signsOf({ evidence, logs }: DrillRecord, { service, store }: FailedClient, libraries: ClientLibraries): Signs {
-  const callers = evidence.clients?.filter((facts) => facts.store === store) ?? []
-  const { attributes = [], packages = [] } = callers.find((facts) => facts.service === service) ?? {}
-  const programs = Object.values(libraries)
-    .filter(({ recognize }) => recognize.packages.some((name) => packages.includes(name)))
-    .flatMap(({ recognize }) => recognize.processes.map((name) => `process/${name}`))
-    .filter((program) => callers.some((facts) => facts.packages.includes(program)))
-  const errors = logs.filter((line) => line.service === service).map(({ text }) => text)
-  return { attributes, errors, packages: [...packages, ...programs] }
+function signsOf({ evidence, logs }: DrillRecord, { service, store }: Client): Signs {
+  const { attributes = [], packages = [] } =
+    evidence.clients?.find((facts) => facts.service === service && facts.store === store) ?? {}
+  return { attributes, packages, errors: logs.filter((line) => line.service === service).map(({ text }) => text) }
+}
+
+/** A job library runs at both ends of its queue, so a worker also identifies the library of a publisher. */
+function findUsers(record: DrillRecord, { service, store }: Client, library: ClientLibrary): readonly string[] {
+  const callers = record.evidence.clients?.flatMap((facts) => (facts.store === store ? facts.service : [])) ?? []
+  return [...new Set([service, ...callers])].filter((name) =>
+    showsUse(signsOf(record, { service: name, store }), library),
+  )
+}
+
+/** Whether the jobs of these services are in this store, and not in another of its kind. Null if that is unknown. */
+function holdsJobs(record: DrillRecord, store: string, users: readonly string[]): boolean | null {
+  const { subscribers: lists = [], traffic = [] } = record.evidence
+  const dependency = record.runbook.topology.dependencies?.find(({ service }) => service === store)
+  if (users.length === 0 || dependency?.isOptional) return false
+  const isAlike = (name: string): boolean => name !== store && productOf(record, name) === productOf(record, store)
+  const hasOther = (user: string) => edgesOf(traffic).some(({ caller, callee }) => caller === user && isAlike(callee))
+  if (!users.every(hasOther)) return true
+  const consumed = lists.filter(({ subscribers }) =>
+    subscribers.some(({ service, kind }) => users.includes(service) && kind === 'blocking consumer'),
+  )
+  return consumed.length === 0 ? null : consumed.some((list) => list.store === store)
+}
+
+/** An image may contain a job library that its service never loads, or uses with another store. */
+function findCandidates(record: DrillRecord, client: FailedClient, symptom: Symptom): readonly Candidate[] {
+  const libraries = librariesOf(record.runbook.topology)
+  const product = client.protocol ?? productOf(record, client.store)
+  const signs = signsOf(record, client)
+  const { jobs, direct } = recognizeLibrary(libraries, product ?? anyService, signs)
+  const ofJobs = jobs.map((layers) => {
+    const users = findUsers(record, client, layers[0]!)
+    // Damaged jobs show that the service has a job library, whichever store failed.
+    const isClient = isDamage(symptom) ? users.length > 0 || null : holdsJobs(record, client.store, users)
+    return { layers, isClient }
+  })
+  const stacksOf = (wanted: boolean | null) =>
+    ofJobs.flatMap(({ layers, isClient }) => (isClient === wanted ? [layers] : []))
+  const recognized = stacksOf(true).length > 0 ? stacksOf(true) : [...direct, ...stacksOf(null)]
+  // Many packages bring an RPC library with them, which need not be the client of this service.
+  const isInDoubt = product === undefined && !recognized.some(([top]) => showsUse(signs, top!))
+  const hasOnlyGuesses = stacksOf(true).length === 0 && direct.length === 0
+  const candidates = recognized.flatMap((layers) => candidatesOf(libraries, layers, signs))
+  return isInDoubt || hasOnlyGuesses ? [...candidates, { library: null, remedies: [] }] : candidates
 }
 
 function adviseClient(record: DrillRecord, client: FailedClient): readonly Advice[] {
   const { runbook, evidence } = record
-  const libraries = librariesOf(runbook.topology)
-  const product = client.protocol ?? productOf(record, client.store)
   const facts = evidence.clients?.find(({ service, store }) => service === client.service && store === client.store)
-  const signs = signsOf(record, client, libraries)
-  const recognized = recognizeLibrary(libraries, product ?? anyService, signs)
-  // Many packages bring an RPC library with them, which need not be the client of this service.
-  const isInDoubt = product === undefined && !recognized.some(([top]) => showsUse(signs, top!))
-  const candidates = recognized.flatMap((layers) => candidatesOf(libraries, layers, signs))
-  if (candidates.length === 0 || isInDoubt) candidates.push({ library: null, remedies: [] })
   const { workers: all } = new DependencyMap(evidence.services?.services ?? [], evidence.traffic ?? [])
   const isWorker = all.includes(client.service)
   const mustFailFast =
@@ -58,7 +97,7 @@ function adviseClient(record: DrillRecord, client: FailedClient): readonly Advic
   const goal = mustFailFast ? 'shortest' : appRecoveryLimitMs(runbook.objectives)
 
   return client.symptoms.flatMap((symptom) => {
-    const options = candidates.map(({ library, remedies }) => {
+    const options = findCandidates(record, client, symptom).map(({ library, remedies }) => {
       const fitting = remedies.filter(({ cures, workers }) => cures.includes(symptom) && (isWorker || !workers))
       const curing = prefer(fitting, ({ workers }) => workers)
       const { remedy, requirements } = chooseByVersion(curing, facts?.versions)
@@ -67,7 +106,8 @@ function adviseClient(record: DrillRecord, client: FailedClient): readonly Advic
     const distinct = [...new Map(options.map((option) => [JSON.stringify(option), option])).values()]
     // The general remedy is the same for every library.
     const isSpecific = distinct.some(({ remedy, requirements }) => remedy !== null || requirements.length > 0)
-    const chosen = isSpecific ? distinct : distinct.slice(-1)
+    const general = { library: null, remedy: null, requirements: [] }
+    const chosen = isSpecific || distinct.length === 1 ? distinct : [general]
     // The diagnosis already has the general remedy for damaged data.
     return chosen
       .filter(({ remedy, requirements }) => !isDamage(symptom) || remedy !== null || requirements.length > 0)

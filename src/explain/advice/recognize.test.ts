@@ -38,7 +38,7 @@ for (const [title, installed, signs, expected] of cases)
     const packages = installed.split(' ').map((name) => `pypi/${name}`)
     const found = recognizeLibrary(libraries, 'postgres', { attributes: [], errors: [], packages, ...signs })
     assert.deepEqual(
-      found.map((layers) => layers.map(({ name }) => name).join(' ')),
+      found.direct.map((layers) => layers.map(({ name }) => name).join(' ')),
       expected,
     )
   })

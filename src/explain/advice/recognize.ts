@@ -75,9 +75,13 @@ export function showsUse(signs: Signs, { recognize }: ClientLibrary): boolean {
 
 /**
  * @param database such as `postgres`
- * @returns several entries if the signs are ambiguous, and none if no library fits
+ * @returns the job libraries that are present, and the library for direct use: several if the signs are ambiguous
  */
-export function recognizeLibrary(libraries: ClientLibraries, database: string, signs: Signs): readonly Layers[] {
+export function recognizeLibrary(
+  libraries: ClientLibraries,
+  database: string,
+  signs: Signs,
+): Record<'jobs' | 'direct', readonly Layers[]> {
   const isUsed = (library: ClientLibrary): boolean => showsUse(signs, library)
   const isInstalled = ({ recognize }: ClientLibrary): boolean =>
     recognize.packages.some((name) => includesPackage(signs.packages, name))
@@ -99,5 +103,8 @@ export function recognizeLibrary(libraries: ClientLibraries, database: string, s
     const unconfirmed = likeliest.filter(([top]) => !isUsed(top!))
     return [...likeliest, ...unconfirmed.flatMap((layers) => chooseAmong(layers.slice(1)))]
   }
-  return chooseAmong(present)
+  return {
+    jobs: present.filter(({ jobs }) => jobs).map(layersOf),
+    direct: chooseAmong(present.filter(({ jobs }) => !jobs)),
+  }
 }

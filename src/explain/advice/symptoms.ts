@@ -4,7 +4,7 @@ import { databaseOf, nameOf } from '#databases/registry.ts'
 import { exitsDuring } from '#judge/measure/history/exits.ts'
 import { hasTimedOut, toClientOperation } from '#judge/measure/history/operations.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
-import { edgesOf } from '#judge/measure/services/dependencies.ts'
+import { edgesOf, totalOf } from '#judge/measure/services/dependencies.ts'
 import { clientsBehindError, findAffectedServices } from '#judge/measure/services/services.ts'
 import { hasBacklog } from '#judge/measure/services/backlog.ts'
 import type { Symptom } from '#schema/journal/client-library.ts'
@@ -40,6 +40,9 @@ const symptomsOfMode: Record<FailoverMode, readonly Symptom[]> = {
 
 /** A killed server's connections are closed, and new ones are refused. */
 const killedMode = 'reset'
+
+/** A client that got a reply this shortly before the end has reconnected. */
+const lastRepliesMs = 5000
 
 const serviceOf = (container: string): string => container.replace(/\.[^.]+$/, '')
 const storeOf = ({ store, targets }: FaultRecord): string => store?.service ?? targets[0]!.service
@@ -99,6 +102,15 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
   return handlers.map((service) => ({ service, symptoms }))
 }
 
+function isAnsweredByEmptyStore({ evidence }: DrillRecord, fault: FaultRecord, service: string): boolean {
+  if (!fault.crash?.isEmpty) return false
+  const { toMs } = evidence.services!.observed
+  const edges = edgesOf(evidence.traffic ?? []).filter(
+    ({ caller, callee }) => caller === service && callee === storeOf(fault),
+  )
+  return totalOf(edges, 'replies', { fromMs: toMs - lastRepliesMs, toMs }) > 0
+}
+
 function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
   const { mode = killedMode } = fault
   const callers = callersOf(record, storeOf(fault))
@@ -115,6 +127,8 @@ function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultR
     if (affected.lostSubscriptions.length > 0 && affected.error === undefined) return []
     if (!callers.includes(name))
       return clientsBehindError(affected, record).map((service) => ({ service, symptoms: ['read-only'] }))
+    if (affected.error !== undefined && isAnsweredByEmptyStore(record, fault, name))
+      return [{ service: name, symptoms: ['lost-state'] }]
     const holdsConnection = heldIn(connectionsOf(record, fault)).some(({ service }) => service === name)
     return [{ service: name, symptoms: holdsConnection ? symptomsOfMode[mode] : inferSymptoms(mode, hasRecovered) }]
   })

@@ -26,12 +26,10 @@ async function readPackages(world: ContainerWorld, target: Service): Promise<Ins
   return installed
 }
 
-async function readAttributes(world: ContainerWorld, record: DrillRecord, target: Service, store: Service) {
+async function readAttributes(world: ContainerWorld, target: Service, store: Service) {
   const call = { method: 'POST', path: `/stores/${store.service}/clients`, body: {}, timeoutMs } as const
   const { clients } = await world.gateway.control(`client.${store.site}`, { ...call, reply: connectedClients })
-  const addresses = [...(await world.addressesOf(namespaceOwner(target)))]
-  // A store behind a relay cannot tell its callers apart.
-  if (callersOf(record, store.service).length === 1) addresses.push('127.0.0.1')
+  const addresses = await world.addressesOf(namespaceOwner(target))
   const own = clients.filter(({ address }) => addresses.includes(address))
   return [...new Set(own.map(({ attribute }) => world.redact(attribute)))]
 }
@@ -53,7 +51,7 @@ export async function withClientFacts(
   })
   const readings = clients.map(async ({ service, store }): Promise<ClientFacts> => {
     const [attributes, installed] = await Promise.all([
-      readAttributes(world, record, find(service), find(store)).catch(() => []),
+      readAttributes(world, find(service), find(store)).catch(() => []),
       readPackages(world, find(service)).catch(() => ({ packages: [] })),
     ])
     return { service, store, attributes, ...installed }

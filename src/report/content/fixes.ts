@@ -54,7 +54,9 @@ const generalRemedies: Record<Exclude<Symptom, DamageSymptom>, string> = {
   'old-address': 'Set a connect timeout, and limit DNS caching',
   'read-only': "Check the server's role when connecting, and discard a connection after a read-only error",
   'stays-down':
-    'After a connection error, abandon the whole transaction and its session, keep reconnecting, and reload lost state, such as scripts',
+    'Keep reconnecting without a limit, and then recreate what the server has lost, such as subscriptions, consumer groups and scripts. Never continue a transaction on a new connection',
+  'lost-state':
+    'When the store reports that a consumer group, a queue or a script is missing, create it again. No connection setting helps, because the client had reconnected',
   unlimited: "Limit the pool's size, or the number of workers, to less than the database's connection limit",
   duplicates: 'Retry only idempotent writes, for example those with a unique key',
   'not-optional':
@@ -79,9 +81,10 @@ function fixForClient({ services, symptom, library, isAmbiguous, remedy, require
   const versions = requirements.map(describeRequirement)
   if (remedy === null) {
     if (isDamage(symptom)) return { text: [`${library} in ${users}:`, ...versions].join(' ') }
-    const reason = library === null ? `the client library of ${users} was not recognized` : `${library} in ${users}`
+    let scope = `; the client library of ${users} was not recognized`
+    if (library !== null) scope = isAmbiguous ? ` for ${users}` : ` for ${library} in ${users}`
     const warnings = symptom === 'hung' ? [retryWarning] : []
-    return { text: [`${generalRemedies[symptom]} (general advice; ${reason}).`, ...warnings, ...versions].join(' ') }
+    return { text: [`${generalRemedies[symptom]} (general advice${scope}).`, ...warnings, ...versions].join(' ') }
   }
   const subject = `${library} in ${users}${isAmbiguous ? ', if used directly' : ''}${remedy.tested ? '' : ' (untested)'}`
   return {
@@ -167,7 +170,8 @@ function hasAdvice(journal: Journal, rule: string): boolean {
   )
 }
 
-function fixForOutage(journal: Journal): string {
+function fixForOutage(journal: Journal): string | undefined {
+  if (diagnosedFixes(journal, 'outage').length > 0) return undefined
   const diagnosis = diagnosesOf(journal).main.find(({ topic }) => topic === 'outage')
   const cause = diagnosis?.sentences.find(({ setting }) => setting !== null)
   if (cause !== undefined) return `Check the setting ${cause.setting}.`

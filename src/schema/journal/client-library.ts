@@ -27,6 +27,7 @@ export const symptom = z.enum([
   'old-address',
   'read-only',
   'stays-down',
+  'lost-state',
   'unlimited',
   'duplicates',
   'not-optional',
@@ -86,6 +87,8 @@ export const clientLibrary = z.strictObject({
   name: lineOfText,
   databases: z.array(z.string()).min(1),
   wraps: z.array(z.string()).default([]),
+  /** It is a job library, whose settings apply only to the store that holds its queues. */
+  jobs: z.boolean().default(false),
   recognize: z
     .strictObject({
       attributes: z.array(regularExpression).default([]),
@@ -140,7 +143,7 @@ export type Requirement = z.infer<typeof requirement>
 export const advice = z.object({
   services: z.array(z.string()).readonly(),
   symptom,
-  /** Null if no library was recognized. */
+  /** Null if no library was recognized, or if several fit and none has a remedy. */
   library: z.string().nullable(),
   /** Set if the evidence fits other libraries as well. */
   isAmbiguous: z.boolean(),

@@ -2,7 +2,10 @@
 name: BullMQ
 databases: [redis]
 wraps: [ioredis]
+jobs: true
 recognize:
+  # A worker names its blocking connection after the queue.
+  attributes: ['^name=\{?bull']
   errors: ['\bbullmq/', '\bBullMQ\b']
   packages: [npm/bullmq]
 remedies:

@@ -1,6 +1,7 @@
 name: Celery
 databases: [redis, broker]
 wraps: [redis-py, py-amqp]
+jobs: true
 recognize:
   errors: ['\b(celery|kombu)[./]\w', '\bcelery@\S']
   processes: [celery, celeryd]

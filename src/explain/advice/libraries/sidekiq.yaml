@@ -1,5 +1,6 @@
 name: Sidekiq
 databases: [redis]
+jobs: true
 recognize:
   errors: ['\bSidekiq\b']
   processes: [sidekiq]
