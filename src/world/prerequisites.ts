@@ -48,6 +48,7 @@ export async function checkPrerequisites(config: HostConfig, topology: Topology)
     findings.push(
       ...checkHostResources(engine, topology, missing.length === 0),
       ...faultFindings(engine),
+      ...dnsFindings(engine.version),
       ...leakedDiskFindings(),
       imageFinding(topology, missing),
     )
@@ -155,6 +156,21 @@ export function faultFindings({ unsupportedFaults }: Engine): readonly Finding[]
   return unsupportedFaults.map(({ kind, reason }) =>
     finding('warning', `fault ${kind} is not supported: ${reason}`, fix),
   )
+}
+
+/** The first and the last release of each branch that is known to have moby/moby issue 47822. A map probes for it. */
+const releasesWithoutForwarding = [
+  ['25.0.5', '25.0.5'],
+  ['26.0.0', '26.1.2'],
+] as const
+
+export function dnsFindings(engineVersion: string): readonly Finding[] {
+  const { compare } = new Intl.Collator('en', { numeric: true })
+  const release = engineVersion.replace(/[^\d.].*/, '')
+  if (!releasesWithoutForwarding.some(([first, last]) => compare(release, first) >= 0 && compare(release, last) <= 0))
+    return []
+  const problem = `Docker ${release} does not forward DNS queries from internal networks, so third parties are neither found nor tested`
+  return [finding('warning', problem, 'upgrade to Docker 26.1.3 or later')]
 }
 
 /** Empty without Docker. A drill probes the kernel of each of its hosts itself. */

@@ -173,6 +173,7 @@ export const entries: readonly Entry[] = [
   defectInMap('map-job-jitter', 'jitter', {
     verdict: 'fail',
     caughtBy: /^service-recovery /,
+    cause: /fails 500 never \(app\)/,
     why: 'After the first database error, a job fails every 1.8 to 2.2 s forever.',
   }),
   {
@@ -193,6 +194,7 @@ export const entries: readonly Entry[] = [
     truth: {
       verdict: 'fail',
       caughtBy: /recovery .*product/,
+      cause: /Keep trying to connect to prices after a failure at startup/,
       why: 'At startup, the app tries to connect for 30 s, and then never again.',
     },
   },

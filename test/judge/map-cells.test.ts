@@ -197,6 +197,13 @@ void test("a hang states the client's timeout, and a long wait without a hang is
   assert.match(worstOf(product({ ms: 2000 })), /is silent, product takes about 2.00 s/)
 })
 
+void test('a map says whose third parties it could not see', () => {
+  const journal = mapOf(modelledCase(healthy, {}))
+  const discovery = { ...journal.map!.discovery, hiddenLookups: ['app'] }
+  const text = renderTerminalSummary({ ...journal, map: { ...journal.map!, discovery } }, { report: '' })
+  assert.match(text.replaceAll(/\s+/g, ' '), /Not tested .*the third parties of app \(Docker/)
+})
+
 void test('a recomputed map must have the same cells', () => {
   const text = JSON.stringify(mapOf(modelledCase(hang)))
   assert.deepEqual(diffJournalResults(text.replaceAll('had no response', 'hung'), text), [])

@@ -3,6 +3,7 @@ import { Resolver } from 'node:dns/promises'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { test, type TestContext } from 'node:test'
+import { forwardingProbe } from '#schema/world/third-parties.ts'
 import { listenDns } from '../steering/dns/listener.ts'
 import { maskFor } from './host-names.ts'
 import { ThirdParties } from './third-parties.ts'
@@ -31,6 +32,12 @@ test('a third party does not exist, and a service that is down may return', asyn
   const names = ['api.example', 'db', 'db.corp.example', 'mail.shop.example']
   assert.deepEqual(await Array.fromAsync(names, (name) => lookUp(name)), ['ENOTFOUND', ...Array(3).fill('ESERVFAIL')])
   assert.equal(forward.mock.callCount(), 0)
+})
+
+test('the probe for forwarding resolves, and is no third party', async (context) => {
+  const { parties, lookUp } = await start(context)
+  assert.equal(await lookUp(forwardingProbe.name), forwardingProbe.address)
+  assert.deepEqual(parties.list(), [])
 })
 
 test('lists only third parties, each under one name', async (context) => {

@@ -6,6 +6,7 @@ import * as dnsPacket from 'dns-packet'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import {
+  forwardingProbe,
   hangingPrefix,
   type HangReply,
   type HangRequest,
@@ -93,8 +94,9 @@ export class ThirdParties {
     const hang = this.#hangs
       .values()
       .find((own) => own.callers.includes(client) && (name === probeNameOf(own) || (isThirdParty && own.covers(name))))
-    if (hang !== undefined) {
-      const record = { type: 'A', name: question.name, ttl: 0, data: hang.address } as const
+    const address = name === forwardingProbe.name ? forwardingProbe.address : hang?.address
+    if (address !== undefined) {
+      const record = { type: 'A', name: question.name, ttl: 0, data: address } as const
       return respond(query, responseCodes.noError, question.type === 'A' ? [record] : [])
     }
     if (question.type === 'A') this.#record(client, name)

@@ -1,6 +1,8 @@
 // Computes a drill's journal as a pure function of its record: measure, apply the rules, diagnose.
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { exitCodes, type Journal } from '#schema/journal/journal.ts'
+import type { MapRow } from '#schema/journal/map.ts'
+import { resultOf, type RuleResult, wasViolated } from '#schema/journal/rules.ts'
 import type { Analysis, AnalysisInput } from '../measure/analysis.ts'
 import { buildHistory, type History } from '../measure/history/history.ts'
 import { type Drill, measureHistory } from '../measure/measure.ts'
@@ -36,6 +38,15 @@ export function journalOfHistories(histories: readonly History[], stack: StackJu
     return journal
   })
   return withDataSets(first!, others)
+}
+
+function withServiceRecovery(row: MapRow, { affectedServices }: Drill, rule: RuleResult): MapRow {
+  if (!wasViolated(rule) && rule.status !== 'unknown') return row
+  const failed = wasViolated(rule) ? affectedServices.filter(({ state }) => state === 'failed') : []
+  const { never, late } = Object.groupBy(failed, ({ hasEnded }) => (hasEnded ? 'late' : 'never'))
+  const services = (never ?? late ?? []).map(({ name }) => name)
+  if (services.length === 0) return { ...row, serviceRecovery: { result: 'unknown', services } }
+  return { ...row, serviceRecovery: { result: never ? 'never' : 'late', services } }
 }
 
 function journalOf(drill: Drill, stack: StackJudgment): Journal {
@@ -78,7 +89,7 @@ function journalOf(drill: Drill, stack: StackJudgment): Journal {
   const { map, load } = record.runbook
   return {
     ...journal,
-    mapRow: drill.map.row,
+    mapRow: withServiceRecovery(drill.map.row, drill, resultOf(journal, 'service-recovery')),
     mapBasis: { discovery: map!.discovery, rate: load.rate, timeoutMs: load.timeout },
   }
 }

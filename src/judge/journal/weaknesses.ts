@@ -79,7 +79,11 @@ const hungConnections = failed('pool-recovery', 'hung')
 const missedRecovery: Finder = (own) => {
   const symptom = hungConnections(own) === null ? 'stays-down' : 'hung'
   const rules = recoveryRules.filter((id) => !resultOf(own.journal, id).impacts?.includes('crash'))
-  return rules.map((id) => failed(id, symptom)(own)).find(Boolean) ?? null
+  const finding = rules.map((id) => failed(id, symptom)(own)).find(Boolean) ?? null
+  const { fault, caller, callee } = own.row
+  if (finding?.symptom !== 'stays-down' || fault !== 'startup') return finding
+  const fix = `Keep trying to connect to ${callee} after a failure at startup, or exit so that a restart policy starts ${caller} again.`
+  return { ...finding, fix }
 }
 
 const deadlineFix = ({ caller, callee }: MapRow, limit: string): string =>

@@ -129,6 +129,10 @@ function untestedOf(whole: Journal): readonly string[] {
   if (unreached.length > 0) parts.push(`${unreached.join(', ')} (reached by no request)`)
   const hosts = discovery.thirdParties?.map(({ callee }) => callee) ?? []
   if (hosts.length > 0) parts.push(`the normal answers of ${nameHosts(hosts)} (unreachable in a drill)`)
+  if (discovery.hiddenLookups !== undefined)
+    parts.push(
+      `the third parties of ${discovery.hiddenLookups.join(', ')} (Docker did not forward their DNS queries; use 26.1.3 or later)`,
+    )
   const seen = cases.flatMap(({ journal }) => journal?.thirdParties ?? [])
   const late = hosts.includes(otherHosts) ? [] : seen.filter((host) => !hosts.includes(host))
   if (late.length > 0) parts.push(`calls to ${nameHosts(late)} (first seen during a case; run the map again)`)

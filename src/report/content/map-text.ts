@@ -34,8 +34,13 @@ export function recoveryOf({ cells }: MapRow): number | 'never' | 'unknown' {
   return Math.max(0, ...counted.map(({ recoveryMs }) => recoveryMs!))
 }
 
+/** Names the services that took longer than the requests. */
 export function formatRecovery(row: MapRow): string {
   const recovery = recoveryOf(row)
+  if (recovery !== 'never' && row.serviceRecovery !== undefined) {
+    const { result, services } = row.serviceRecovery
+    return services.length === 0 ? result : `${result} (${services.join(', ')})`
+  }
   if (typeof recovery === 'string') return recovery
   return recovery === 0 ? 'at once' : formatMs(recovery)
 }

@@ -44,6 +44,8 @@ export const discovery = z.object({
     .array(dependency.extend({ hostCount: z.int().optional() }))
     .readonly()
     .optional(),
+  /** The services whose DNS queries did not reach the WAN, so that their third parties are unknown. */
+  hiddenLookups: z.array(z.string()).readonly().optional(),
   requests: z.array(discoveredRequest).readonly(),
 })
 export type Discovery = z.infer<typeof discovery>
@@ -122,6 +124,10 @@ export const mapRow = mapCase.extend({
   exited: z.array(z.string()).readonly().optional(),
   /** Set if only background work uses the dependency, and the workload has no effect that shows it. */
   hasUnobservedJobs: z.literal(true).optional(),
+  /** Set if the rule `service-recovery` did not pass, although every request may have recovered. */
+  serviceRecovery: z
+    .object({ result: z.enum(['never', 'late', 'unknown']), services: z.array(z.string()).readonly() })
+    .optional(),
   /** Set if a cell is clearly better than in the saved map. */
   hasImproved: z.literal(true).optional(),
 })

@@ -44,5 +44,8 @@ export const hangReply = z.object({
 })
 export type HangReply = z.infer<typeof hangReply>
 
+/** Only the WAN resolves this name, so a lookup shows whether Docker forwards a container's queries to it. */
+export const forwardingProbe = { name: 'wan.firedrill.test', address: `${hangingPrefix}0` }
+
 /** Resolves like the hosts of this hang, whose own names may be secret. */
 export const probeNameOf = ({ port }: Pick<HangReply, 'port'>): string => `${port}.firedrill.test`

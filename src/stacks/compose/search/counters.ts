@@ -1,8 +1,9 @@
 // Reads the totals of src/containers/pod/firedrill-traffic on demand.
 import type { TrafficCounter } from '#schema/record/traffic.ts'
-import { isThirdPartyAddress } from '#schema/world/third-parties.ts'
+import { forwardingProbe, isThirdPartyAddress } from '#schema/world/third-parties.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import type { ComposeWorld } from '../health.ts'
+import { internetAccessOf } from '../permissions.ts'
 import { type ComposeTopology, type Instance, podOf } from '../topology.ts'
 
 interface Destination {
@@ -112,6 +113,19 @@ export async function counterReaderOf(world: ComposeWorld): Promise<ReadCounters
     const edges = (await Promise.all([...selected.map(edgesOf), readLookups(selected)])).flat()
     return { atMs: performance.now(), edges }
   }
+}
+
+/** The services whose DNS queries Docker does not forward to the WAN. Those with internet access are not asked. */
+export async function findHiddenLookups(world: ComposeWorld): Promise<readonly string[]> {
+  const { topology } = world
+  const offline = listNetworkOwners(topology).filter(
+    ({ site, source }) => site !== null && internetAccessOf(topology.allow, source) !== 'always',
+  )
+  const hidden = offline.map(async (instance) => {
+    const { stdout } = await world.exec(podTarget(instance), ['getent', 'hosts', `${forwardingProbe.name}.`])
+    return stdout.includes(forwardingProbe.address) ? [] : [instance.source]
+  })
+  return [...new Set((await Promise.all(hidden)).flat())]
 }
 
 /** Forgets the destinations that are first called during `work`, until the service itself calls them. */

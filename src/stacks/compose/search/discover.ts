@@ -11,7 +11,7 @@ import { pause, throwIfInterrupted } from '#util/wait.ts'
 import { type Definition, reloadDefinition } from '../definition.ts'
 import type { ComposeWorld } from '../health.ts'
 import { findInstances } from '../placement.ts'
-import { counterReaderOf, type EdgeTotals, listNetworkOwners, nodeOf } from './counters.ts'
+import { counterReaderOf, type EdgeTotals, findHiddenLookups, listNetworkOwners, nodeOf } from './counters.ts'
 import { median, TrafficMeter } from './request-traffic.ts'
 import { limitThirdParties } from './third-parties.ts'
 
@@ -115,7 +115,9 @@ export async function discover(
   const { outside = [], inside = [] } = Object.groupBy((await read()).edges, ({ isThirdParty }) =>
     isThirdParty ? 'outside' : 'inside',
   )
-  return { services: listServices(world), edges: listEdges(inside), ...limitThirdParties(outside, requests) }
+  const found = { services: listServices(world), edges: listEdges(inside), ...limitThirdParties(outside, requests) }
+  const hiddenLookups = await findHiddenLookups(world)
+  return hiddenLookups.length === 0 ? found : { ...found, hiddenLookups }
 }
 
 const isReading = (steps: readonly HttpTemplate[]): boolean => steps.every(({ method }) => method === 'GET')
