@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 # See database-failover.md.
-title: Fail over the managed database
+title: Break each dependency in turn
 description: The app meets a failover of its database in several ways, and must recover from each without a restart.
 parameters:
   downtime: { default: 5s, description: How long the database is unavailable. }

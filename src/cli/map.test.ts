@@ -39,7 +39,7 @@ async function plan(context: TestContext, selection: CaseSelection, settings = '
 
 test('30 services get an estimate, and can be narrowed', async (context) => {
   const whole = runbooksToRun(await plan(context, {}))
-  assert.match(describeDuration(whole)!, /^228 cases on 57 dependencies: about \d\d min.*--service or --case/)
+  assert.match(describeDuration(whole)!, /^228 cases: about \d\d min.*--service or --case/)
   const narrowed = runbooksToRun(await plan(context, { service: ['s1x'], case: ['silent'] }))
   assert.equal(narrowed.map((own) => own.case!.name).join(), 's0x-s1x-silent,s1x-s2x-silent,s1x-s3x-silent')
 })

@@ -44,10 +44,10 @@ export async function collectLogs(
   if (!hasContainers(world)) return { logs: [], logSources: [] }
   const services = listServices(world.topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
   const results = await Promise.all(
-    [{ ...wanTarget, kind: 'wan' }, ...services].map(async (target) => {
+    [{ ...wanTarget, kind: 'wan', role: 'wan' }, ...services].map(async (target) => {
       const service = shortName(services, target)
       const { lines, omitted } = await readLog(world, scope, target, signal)
-      const isTestbed = target.kind === 'wan' || target.kind === 'client'
+      const isTestbed = target.kind === 'wan' || target.kind === 'client' || target.role === 'relay'
       return {
         source: { service, site: target.site ?? '', isTestbed, omitted },
         lines: lines.map(({ atMs, text }) => ({

@@ -83,7 +83,7 @@ test('each case runs for the required stores first, and an optional one has only
     appsOf(runbook.topology).map(({ service }) => service),
     ['app', 'worker'],
   )
-  assert.match(describeDuration(runbooksToRun(runbook))!, /cases on 4 dependencies: about [6-9] min/)
+  assert.match(describeDuration(runbooksToRun(runbook))!, /cases: about [6-9] min/)
 })
 
 test('the only listed store can be optional, and the others are named as untested', async (context) => {

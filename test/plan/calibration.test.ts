@@ -63,7 +63,7 @@ test('a load is stopped if it has only timed out for a while, but not for errors
       operations.filter(({ doneNs }) => BigInt(doneNs) >= fromNs && BigInt(doneNs) < nowNs)
     return describeOverload({ runbook, endedSince }, nowNs).join()
   }
-  assert.match(await overloadAt(11_000, 'hang'), /cannot carry 40 requests\/s.*load\.rate/)
+  assert.match(await overloadAt(11_000, 'hang'), /cannot carry 40 requests\/s.*--rate/)
   assert.deepEqual([await overloadAt(8000, 'hang'), await overloadAt(11_000, 'error')], ['', ''])
 })
 
@@ -97,6 +97,6 @@ test('an app that did not pass is restarted only if it may be damaged', async ()
 test("a lowered rate is explained by the app's capacity", () => {
   assert.equal(
     describeLoweredRate({ calibration: { rate: 5, builtInRate: 40, latencyMs: 42, capacity: 23.8 } }),
-    '5/s instead of 40/s, to avoid overloading the app, whose capacity is about 24/s (setting: load.rate)',
+    '5/s instead of 40/s, to avoid overloading the app, whose capacity is about 24/s (override it with --rate)',
   )
 })

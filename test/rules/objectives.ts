@@ -281,7 +281,7 @@ const workloadExamples: Examples = {
     passes('reads catch up in time', convergence('3s'), '1.91-2.13 s'),
     fails('reads catch up too late', convergence('1s'), '1.91-2.13 s', 'outside-fault', 'cpu'),
     fails('they are late by less than the stalls', convergence('1909ms'), '1.91', 'outside-fault', 'stall', 'cpu'),
-    isUnknown('the limit lies between two reads', convergence('2s'), 'raise load.rate'),
+    isUnknown('the limit lies between two reads', convergence('2s'), 'raise --rate'),
     isUnknown('no read follows the heal', convergence('3s', registers([['reads down', 30, 50]])), 'unknown'),
     isUnknown('nothing was healed', convergence('3s', { ...staleAfterHeal, faults: [] }), 'did not heal'),
   ],

@@ -200,6 +200,11 @@ export const serviceExamples: Examples = {
 
     failing('a worker is stuck', stuck, 'worker stopped using db'),
     failing(
+      'another service is still undecided',
+      application({ 'worker>db': stops }, { web: logs(...every(0.2, 42)) }),
+      'after the fault; whether web recovered is unknown',
+    ),
+    failing(
       'only its heartbeats continue',
       application({ 'worker>db': (second) => stops(second) + 1 }),
       'stopped using db',

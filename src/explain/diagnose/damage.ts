@@ -22,11 +22,16 @@ export const listOf = (names: readonly string[]): string => new Intl.ListFormat(
 
 /** @param subject such as `2 late jobs` @param writes in chronological order */
 export function describeAcceptance({ t0Ms }: Outage, subject: string, writes: Writes): string {
-  const [first, last] = [writes[0]!, writes.at(-1)!].map(({ doneMs }) => {
-    return `${formatMs(Math.abs(doneMs - t0Ms))} ${doneMs < t0Ms ? 'before' : 'after'}`
+  const offsetOf = ({ doneMs }: ClientOperation) => ({
+    time: formatMs(Math.abs(doneMs - t0Ms)),
+    side: doneMs < t0Ms ? 'before' : 'after',
   })
-  if (writes.length === 1) return `${subject} was accepted ${first} the fault began`
-  return `${subject} were accepted between ${first} and ${last} the fault began`
+  const first = offsetOf(writes[0]!)
+  const last = offsetOf(writes.at(-1)!)
+  const accepted = `${subject} ${writes.length === 1 ? 'was' : 'were'} accepted`
+  if (first.side !== last.side) return `${accepted} from ${first.time} before the fault began until ${last.time} after`
+  const times = new Set(first.side === 'before' ? [last.time, first.time] : [first.time, last.time])
+  return `${accepted} ${[...times].join(' to ')} ${first.side} the fault began`
 }
 
 /** The new errors of some services, until shortly after both the fault and the writes. */

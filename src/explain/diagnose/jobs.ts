@@ -183,14 +183,15 @@ const diedWithWorker: Finder = (own, missing) => {
   if (death === undefined || length === 0 || wasQueueKilled) return undefined
   const { services, event } = death
   const worker = listOf(services)
+  const them = held.length === 1 ? 'it' : 'them'
   const early = `${worker} acknowledges a job before it is done`
   // Only the queue's length distinguishes an early acknowledgment from a long lease.
   const conclusion =
     effects.backlog === null
-      ? `nothing delivered them again in time. Either ${early}, or the queue still reserves them for the dead worker`
-      : `the queue no longer has ${length} of them, so ${early}`
+      ? `nothing delivered ${them} again in time. Either ${early}, or the queue still reserves ${them} for the dead worker`
+      : `the queue no longer has ${length === held.length ? them : `${length} of them`}, so ${early}`
   const explanation: Explanation = {
-    summary: `${describeMissing(outage, held)}. ${worker} ${event} before it had done them, and ${conclusion}`,
+    summary: `${describeMissing(outage, held)}. ${worker} ${event} before it had done ${them}, and ${conclusion}`,
     blame: { symptom: 'acknowledged-early', services },
   }
   return { jobs: held, explanations: [explanation] }
@@ -199,7 +200,7 @@ const diedWithWorker: Finder = (own, missing) => {
 const diedWithHandler: Finder = ({ outage, roles, effects }, missing) => {
   const jobs = missing.filter(({ sentMs }) => sentMs < roles.down.fromMs)
   if (!wereKilled(roles, roles.handlers) || jobs.length === 0 || effects.backlog) return undefined
-  const summary = `${describeMissing(outage, jobs)}. ${listOf(roles.targets)} was killed then, which suggests that they were only in its memory`
+  const summary = `${describeMissing(outage, jobs)}. ${listOf(roles.targets)} was killed then, which suggests that ${jobs.length === 1 ? 'the job was' : 'they were'} only in its memory`
   return { jobs, explanations: [{ summary, blame: { symptom: 'unconfirmed', services: roles.targets } }] }
 }
 

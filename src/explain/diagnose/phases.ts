@@ -88,7 +88,8 @@ function boundariesOf(outage: Outage): readonly Boundary[] {
     const isExplained = known.some((boundary) => boundary.atMs <= atMs && atMs - boundary.atMs < pollLagMs)
     // The probe can also be quicker than the log.
     const isLoggedNext = known.some((next) => !next.needsPrimary && next.atMs > atMs && next.atMs - atMs < maxLogLagMs)
-    if (!isLoggedNext) all.push({ atMs, name: isExplained ? 'promotion' : null, evidence: { atMs, service, text } })
+    const name = isResumed ? 'return as primary' : 'promotion'
+    if (!isLoggedNext) all.push({ atMs, name: isExplained ? name : null, evidence: { atMs, service, text } })
   }
   if (usedAtMs !== null) {
     const write = boundaryAt({

@@ -7,6 +7,11 @@ export function whyNotCollected({ interruption }: DrillRecord, evidence: unknown
   return evidence === undefined && interruption !== null ? 'the drill ended early' : null
 }
 
+/** The hint about a runbook's steps, unless firedrill generated them, as in a map or a built-in case. */
+export function stepHint({ runbook }: DrillRecord, hint: string, instead = 'repeat the case'): string {
+  return runbook.map === undefined && runbook.case?.kind === undefined ? hint : instead
+}
+
 /** The outcome if any other drill lacks it. */
 export function notRecorded(): Outcome {
   return unknown('the evidence is missing from the record')

@@ -142,8 +142,7 @@ function findLastingOutage({ context }: Drill, { cause, areas, firstWrite, cutOf
 
   const withoutAckMs = firstWrite.ongoingOutageMs
   if (withoutAckMs === null) {
-    if (names.some(hasSilentGroup))
-      return unknown('a client group sent nothing after its last failure; hold for longer or raise --rate')
+    if (names.some(hasSilentGroup)) return unknown('a client group sent nothing after its last failure; raise --rate')
     return cutOff.isByCleanup ? unknown(`${cutOff.restored}`) : null
   }
   // Writes that the client withheld until the end do not show whether the service had recovered.

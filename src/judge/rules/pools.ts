@@ -8,6 +8,7 @@ import { formatCount, formatMs } from '#schema/values.ts'
 import { isNeededByRequests } from '../measure/history/downtime.ts'
 import type { Drill } from '../measure/measure.ts'
 import { policy } from '../policy.ts'
+import { stepHint } from './evidence.ts'
 import { defect, fail, type Outcome, pass, pending, provisional, type Rule, unknown } from './rule.ts'
 
 /** An optional store is healed as soon as it has returned. */
@@ -43,7 +44,7 @@ function judgePool(drill: Drill, fault: FaultRecord, pool: Pool): Outcome {
   const { count, returnMs, dueMs, awaitsHeal } = pool
   if (isClean(count)) return pass('no broken connection remained')
   const { runbook, evidence } = drill.context.record
-  const outcome = (count.atMs >= dueMs ? findFailure(drill, fault, pool) : null) ?? judgeRemaining(fault, pool)
+  const outcome = (count.atMs >= dueMs ? findFailure(drill, fault, pool) : null) ?? judgeRemaining(drill, fault, pool)
   // Such a driver discards its pool once its monitor has timed out, and `app-recovery` judges the requests until then.
   if (fault.store?.hasMonitorConnections && count.atMs >= dueMs)
     return { status: 'warning', reason: `${outcome.reason}. The driver may use them only to monitor the server.` }
@@ -79,18 +80,19 @@ function findFailure({ context }: Drill, fault: FaultRecord, pool: Pool): Outcom
 }
 
 /** Judges broken connections that have not shown a failure. */
-function judgeRemaining(fault: FaultRecord, { count, awaitsHeal }: Pool): Outcome {
+function judgeRemaining({ context }: Drill, fault: FaultRecord, { count, awaitsHeal }: Pool): Outcome {
   const { held, discardedBy = [] } = count
   const active = heldIn(count, 'active')
   if (active.length > 0)
     return unknown(
       `${ownersOf(active)} kept using a read-only connection; it hides the errors, or the workload never makes it write to ${nameOfStore(fault)}`,
     )
-  if (held.length === 0) return unknown('the database had no free connection; hold for longer')
+  const hint = stepHint(context.record, 'hold for longer')
+  if (held.length === 0) return unknown(`the database had no free connection; ${hint}`)
   const kept = `${ownersOf(held)} kept ${formatCount(totalOf(held), 'broken connection')}`
   if (awaitsHeal)
     return { status: 'warning', reason: `${kept} until the heal. Hold for longer to test whether they time out.` }
-  if (heldIn(count, 'idle').length === 0) return unknown(`${kept}; hold for longer`)
+  if (heldIn(count, 'idle').length === 0) return unknown(`${kept}; ${hint}`)
   // A pool that has replaced some connections may close the others only when it next needs them.
   const areSpare = fault.mode === 'read-only' && held.every(({ service }) => discardedBy.includes(service))
   return areSpare ? pass('only idle connections remained') : unknown(`${kept}; use requests that go through its pool`)
@@ -104,7 +106,7 @@ function findUntestedPool({ context }: Drill, fault: FaultRecord): string | null
   const isOfRequests = isOfSoleDatabase(fault) || (isOfDatabase(fault) && isNeededByRequests(context, fault))
   if (pool === undefined || !isOfRequests) return null
   const { open, used, spare } = pool
-  if (spare === 0) return 'every connection was busy, so the reset of an idle one was not tested; lower load.rate'
+  if (spare === 0) return 'every connection was busy, so the reset of an idle one was not tested; lower --rate'
   // A health check may open a connection of its own. A write takes the app's real path.
   if (open > 0 && used === 0 && record.runbook.load.reads === 1)
     return `the workload used none of the app's ${formatCount(open, 'open connection')}; use requests that go through its pool`

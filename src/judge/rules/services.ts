@@ -14,20 +14,22 @@ import { formatCount, formatMs } from '#schema/values.ts'
 import type { Drill } from '../measure/measure.ts'
 import { type FaultSpan, faultSpans } from '../measure/history/fault-spans.ts'
 import type { DrillRecord } from '../measure/record.ts'
-import { notRecorded, whyNotCollected } from './evidence.ts'
+import { notRecorded, stepHint, whyNotCollected } from './evidence.ts'
 import { defect, fail, type Outcome, pass, passUnless, provisional, type Rule, unknown } from './rule.ts'
+
+const list = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
 
 /** Quotes no log line, because a rule's reason also appears in the summaries for CI. The diagnosis has the line. */
 function describeSymptoms(service: AffectedService, record: DrillRecord): string {
   const { name, state, error, stopped, keepsExiting } = service
   if (keepsExiting) return `${name} kept exiting`
   const symptoms = error === undefined ? [] : [`kept logging ${state === 'failed' ? 'a new' : 'an'} error`]
-  if (stopped.length > 0)
-    symptoms.push(`stopped using ${stopped.map(({ dependency }) => dependency.join('/')).join(', ')}`)
-  for (const { kind, store } of service.lostSubscriptions) symptoms.push(`lacked its ${kind} on ${store}`)
+  if (stopped.length > 0) symptoms.push(`stopped using ${list(stopped.map(({ dependency }) => dependency.join('/')))}`)
+  for (const [store, lost] of Map.groupBy(service.lostSubscriptions, (subscription) => subscription.store))
+    symptoms.push(`lacked its ${list(lost.map(({ kind }) => kind))} on ${store}`)
   const clients = clientsBehindError(service, record)
   const cause = clients.length === 0 ? '' : `${clients.join(', ')} kept using a read-only connection, and `
-  return `${cause}${name} ${symptoms.join(' and ')}`
+  return `${cause}${name} ${symptoms.join(', and ')}`
 }
 
 function whyServicesAreUnjudged({ context: { record, stack } }: Drill): string | null {
@@ -49,10 +51,12 @@ function judgeFailed(service: AffectedService, record: DrillRecord): Outcome {
 function judgeUndecided(service: AffectedService, record: DrillRecord, passed: string): Outcome {
   const { name, state, needsTime, neededHealthyMs } = service
   const { freshWorldError } = record.evidence
-  let doubt = 'the drill ended before it was clear whether that lasts; hold for longer at the end'
+  let doubt = `the drill ended before it was clear whether that lasts; ${stepHint(record, 'hold for longer at the end')}`
   if (state === 'lasting') {
     const obstacle = freshWorldError === undefined ? '' : `, and no fresh world could be observed (${freshWorldError})`
-    doubt = `the healthy period was too short to show whether that is normal${obstacle}; begin the method with a hold of ${Math.ceil(neededHealthyMs! / 1000)}s`
+    const hold = `begin the method with a hold of ${Math.ceil(neededHealthyMs! / 1000)}s`
+    const hint = stepHint(record, hold, 'if it is, list it under "ignore" in the topology')
+    doubt = `the healthy period was too short to show whether that is normal${obstacle}; ${hint}`
   }
   const outcome =
     state === 'fading'
@@ -96,6 +100,13 @@ export const serviceRecovery = {
     const undecided = drill.affectedServices
       .filter(({ state }) => state !== 'failed')
       .map((service) => judgeUndecided(service, record, passed))
+    // The reason of a failed rule omits the outcomes that are unknown.
+    const open = drill.affectedServices.filter(({ state }) => state !== 'failed' && state !== 'fading')
+    const last = failures.at(-1)
+    if (last !== undefined && open.length > 0) {
+      const reason = `${last.reason}; whether ${list(open.map(({ name }) => name))} recovered is unknown`
+      failures[failures.length - 1] = { ...last, reason }
+    }
     return passUnless([...failures, ...undecided, ...findUnobserved(record)], passed)
   },
 } as const satisfies Rule

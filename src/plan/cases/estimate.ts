@@ -13,14 +13,11 @@ function typicalDurationMs({ case: own, method, map, load }: Runbook): number {
   return Math.max(samplingMs, findCase(own!.kind)!.typicalMs + downtimeMs)
 }
 
-/** Such as `24 cases on 6 dependencies: about 7 min, or more if some fail`. Null unless all are built-in cases. */
+/** Such as `24 cases: about 7 min, or more if some fail`. Null unless all are built-in cases. */
 export function describeDuration(cases: readonly Runbook[]): string | null {
   if (cases.length === 0 || cases.some((runbook) => findCase(runbook.case?.kind) === undefined)) return null
   const totalMs = cases.reduce((sum, runbook) => sum + typicalDurationMs(runbook), 0)
-  const { size } = new Set(cases.map((runbook) => runbook.case!.services?.join()))
-  let scope = formatCount(cases.length, 'case')
-  if (size > 1) scope += ` on ${size} dependencies`
-  const estimate = `${scope}: about ${Math.ceil(totalMs / 60_000)} min, or more if some fail`
+  const estimate = `${formatCount(cases.length, 'case')}: about ${Math.ceil(totalMs / 60_000)} min, or more if some fail`
   if (totalMs < longDrillMs) return estimate
   return `${estimate}. The most important run first. Select fewer with --service or --case, or interrupt them and continue with --resume`
 }

@@ -123,9 +123,10 @@ function describeErrors({ errors }: Diagnosis): string[] {
 }
 
 function headingOf({ restoredMs, restoredRange, ongoingOutageMs }: Incident): string {
-  if (ongoingOutageMs !== null) return `Why still down after ${formatMs(ongoingOutageMs)}?`
-  if (restoredRange?.highMs === null && restoredMs !== null) return `Why ${formatMs(restoredMs)} in this drill?`
-  return restoredMs === null || restoredMs === 0 ? 'What happened?' : `Why ${formatMs(restoredMs)}?`
+  if (ongoingOutageMs !== null) return `Why was service still down after ${formatMs(ongoingOutageMs)}?`
+  if (restoredRange?.highMs === null && restoredMs !== null)
+    return `Why did the outage last ${formatMs(restoredMs)} in this drill?`
+  return restoredMs === null || restoredMs === 0 ? 'What happened?' : `Why did the outage last ${formatMs(restoredMs)}?`
 }
 
 /** The topics of the rules that kept the drill from passing, as far as they concern this incident. */

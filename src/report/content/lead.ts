@@ -116,6 +116,7 @@ function clauseOf(journal: Journal, { id, status, text }: Statement): string {
   }
   if (id === 'app-recovery' && status === 'pass' && !isOfOptionalStores(journal)) return `requests ${text}`
   if (id === 'app-recovery' && rto.ongoingOutageMs !== null) return `service did not recover (${text})`
+  if (id === 'effect') return `of the background jobs, ${text}`
   if (['app-recovery', 'rto', 'rpo'].includes(id)) return text
   return objectivesOf(journal).some((objective) => objective.id === id) ? `${id} ${text}` : text
 }

@@ -84,6 +84,17 @@ void test('a PASS has at most 8 rows, and an ordinary one has no warning', () =>
   for (const name of ordinary) assert.doesNotMatch(summarize(recorded(name)), /^ {2}!/m)
 })
 
+void test('failed writes that are partial are reported for one case only', () => {
+  const cases = [5, 9].map((count): CaseResult => {
+    const journal = examples['cases-pass'].cases![0]!.journal!
+    const rules = journal.rules.map((rule) =>
+      rule.id === 'partial-failed-writes' ? { ...rule, status: 'warning' as const, reason: `${count} writes.` } : rule,
+    )
+    return { name: `case-${count}`, status: 'pass', journal: { ...journal, rules } }
+  })
+  assert.equal(summarize(journalOfCases('drill', cases)).match(/partial-failed-writes/g)?.length, 1)
+})
+
 void test('a PASS states for how long it watched for a relapse', () => {
   const journal = { ...recorded('patroni-asynchronous'), finalObservation: { watchedMs: 7600, waitedMs: 7500 } }
   assert.match(
@@ -201,5 +212,5 @@ for (const [impact, model] of Object.entries<AppModel>({
 }))
   void test(`the headline of a failed failover names its impact: ${impact}`, async () => {
     const [headline] = summarize(await withCases(withCheck, { silent: model })).split('\n')
-    assert.equal(headline, `FAIL  Fail over the managed database · 1 failed · ${impact}`)
+    assert.equal(headline, `FAIL  Break each dependency in turn · 1 failed · ${impact}`)
   })

@@ -1,6 +1,7 @@
 // The default terminal output: what happened, why, what was not tested, and what to type next.
 import { isDeepStrictEqual } from 'node:util'
 import { isStackFrame } from '#judge/measure/services/error-lines.ts'
+import { unackedPartialWrites } from '#judge/rules/key-tables.ts'
 import { noLoss } from '#judge/rules/objectives/loss.ts'
 import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#schema/journal/journal.ts'
 import { isRateLowered } from '#schema/runbook/calibration.ts'
@@ -227,10 +228,12 @@ function namedRows(
 function listRows(results: readonly NamedResult[]): readonly Row[] {
   const selected = results.filter(({ status }) => status !== 'not-selected')
   const [first = [], ...others] = selected.flatMap(({ journal }) => (journal ? [doubtRows(journal)] : []))
+  // It describes the app's code, whichever fault exposed it.
+  const ofCode = [first, ...others].flat().filter(({ label }) => label === unackedPartialWrites.id)
   const shared = first.filter((row) => row.level && others.length > 0 && others.every((own) => includesRow(own, row)))
   return [
-    ...selected.flatMap((result, index) => namedRows(result, shared, selected.slice(0, index))),
-    ...shared,
+    ...selected.flatMap((result, index) => namedRows(result, [...shared, ...ofCode], selected.slice(0, index))),
+    ...unique([...shared, ...ofCode.slice(0, 1)]),
     ...snippetRows(selected),
   ]
 }
@@ -285,7 +288,7 @@ function describeCutTransactions(journal: Journal): string {
 function scopeRows(journals: readonly Journal[]): readonly Row[] {
   const limits = new Set(journals.flatMap(({ objectiveSources }) => describeAppliedSources(objectiveSources)))
   for (const journal of journals.filter(isRateLowered))
-    limits.add(`load.rate ${journal.calibration!.rate}/s from the app's speed`)
+    limits.add(`--rate ${journal.calibration!.rate}/s from the app's speed`)
   const unapplied = journals.flatMap(({ objectiveSources }) => unappliedFacts(objectiveSources))
   const cases = journals.flatMap((journal) => journal.cases ?? [])
   const unselected = cases.filter(({ status }) => status === 'not-selected')

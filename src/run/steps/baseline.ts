@@ -23,7 +23,7 @@ export function describeOverload(load: Pick<DataSetLoad, 'endedSince' | 'runbook
   const isLasting = timeouts.some(({ doneMs }) => doneMs < -policy.windowMs)
   if (!isLasting || timeouts.length < Math.max(policy.minWindowOperations, overloadedRatio * recent.length)) return []
   return [
-    `the app cannot carry ${rate} requests/s: without any fault, ${timeouts.length} of the last ${recent.length} timed out after ${formatMs(timeout)}. Lower load.rate`,
+    `the app cannot carry ${rate} requests/s: without any fault, ${timeouts.length} of the last ${recent.length} timed out after ${formatMs(timeout)}. Lower --rate`,
   ]
 }
 

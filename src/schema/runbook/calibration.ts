@@ -30,5 +30,5 @@ export function describeLoweredRate(drill: Calibrated): string | null {
   const { rate, builtInRate, capacity, p99Ms } = drill.calibration!
   const limit = p99Ms === undefined ? '' : `; the p99 limit is ${formatMs(p99Ms)}`
   const reason = `to avoid overloading the app, whose capacity is about ${Number(capacity.toPrecision(2))}/s`
-  return `${rate}/s instead of ${builtInRate}/s, ${reason} (setting: load.rate)${limit}`
+  return `${rate}/s instead of ${builtInRate}/s, ${reason} (override it with --rate)${limit}`
 }

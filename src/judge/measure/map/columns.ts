@@ -70,7 +70,7 @@ export function columnsOf(
     const shortest = Math.min(...before.flatMap(({ bodyLength }) => bodyLength ?? []))
     const doubtAbout = ({ status, bodyLength = Infinity }: ClientOperation): string | undefined => {
       if (status === tooManyRequests)
-        return 'the app limited the request rate (status 429); raise its limit, or lower load.rate'
+        return 'the app limited the request rate (status 429); raise its limit, or lower --rate'
       if (shortest === Infinity || bodyLength >= policy.minBodyRatio * shortest) return undefined
       return 'a response was far shorter than usual, like an error page; add "contains" to the request'
     }

@@ -51,6 +51,6 @@ function catchUp(samples: readonly Sample[], area: string, source: string, atMs:
   // New writes can overtake a backlog, as with hinted handoff, so they alone do not show that stale reads have ended.
   const maxMs = Math.max(firstMs(isRecent), lastStale < 0 ? atMs : firstMs(isEarlier)) - atMs
   if (Number.isFinite(maxMs)) return { fromMs: atMs, minMs, maxMs, reason: null }
-  const reason = `no read shows that ${area} caught up with the writes at ${source}; hold longer after the heal or raise load.rate`
+  const reason = `no read shows that ${area} caught up with the writes at ${source}; hold longer after the heal or raise --rate`
   return { fromMs: atMs, minMs, maxMs: null, reason }
 }

@@ -28,12 +28,13 @@ import { compareWithLimit, worstFirst } from '../../measure/timing.ts'
 import { policy } from '../../policy.ts'
 import { findDisruption } from '../continuity.ts'
 import { describeExemptAccount } from '../excuses.ts'
+import { stepHint } from '../evidence.ts'
 import { fail, type Miss, type Outcome, pass, provisional, type Rule, unknown } from '../rule.ts'
 import { isHopelessOutage } from '../observation-time.ts'
 import { withJobDefects } from './effect.ts'
 import { atMostMs } from './objective.ts'
 
-const backlogHint = 'the app had reconnected, but was overloaded; try a lower load.rate'
+const backlogHint = 'the app had reconnected, but was overloaded; try a lower --rate'
 
 /** Unlike the other objectives, it has a limit for a failover even if the runbook sets none. */
 export const appRecovery = {
@@ -157,7 +158,7 @@ function judgeEvidence(drill: Drill, recovery: AppRecovery): Outcome {
   if (timing.unknown !== null) return unknown(timing.unknown)
   if (lateErrors !== undefined) return unknown(`${time}; repeat the case to rule out a broken connection`)
   if (timing.highMs === Infinity) {
-    const undecided = unknown(`${time}; hold for longer, without "until"`)
+    const undecided = unknown(`${time}; ${stepHint(drill.context.record, 'hold for longer, without "until"')}`)
     return drill.context.load.toMs < dueMs + policy.maxOutagePauseMs ? whileDown(fault, undecided) : undecided
   }
   const missesSince = (fromMs: number): number => countMisses(drill.context, { fromMs, toMs: healMs })
@@ -229,9 +230,7 @@ function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecove
   const requests = operations.filter(({ intendedMs, shed }) => !shed && isWithin(intendedMs, down))
   const needed = Math.min(policy.cellSamples, (record.runbook.load.rate * policy.windowMs) / 1000)
   if (requests.filter(({ intendedMs }) => intendedMs + patienceMs < backMs).length < needed)
-    return unknown(
-      `too few requests could have waited ${formatMs(patienceMs)} for ${store}; raise downtime or load.rate`,
-    )
+    return unknown(`too few requests could have waited ${formatMs(patienceMs)} for ${store}; raise downtime or --rate`)
   const latenciesMs = requests.map(({ intendedMs, doneMs }) => doneMs - intendedMs)
   return pass(`kept serving without ${store}, p99 ${formatMs(percentile(latenciesMs, 1 - policy.slowRatio))}`)
 }
@@ -264,7 +263,7 @@ function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null
   // An app that writes may serve its reads from a cache.
   const relevantKind = record.runbook.load.reads === 1 ? 'read' : 'write'
   const sent = sentWhileDown(context, fault, operations).filter(({ kind }) => kind === relevantKind)
-  if (sent.length === 0) return 'too few requests while the database was down; raise load.rate'
+  if (sent.length === 0) return 'too few requests while the database was down; raise --rate'
   // A write that only enqueues a job needs no database.
   if (!record.stack.effect?.isRead && bypassDatabase(sent, down.toMs))
     return relevantKind === 'write'

@@ -92,5 +92,5 @@ function judgeWait(wait: Consistency['convergence'], limitMs: number): Outcome {
   const { fromMs, minMs, maxMs } = wait
   if (minMs > limitMs) return fail(text, [{ kind: 'delay', fromMs, toMs: fromMs + minMs, excessMs: minMs - limitMs }])
   if (maxMs === null) return unknown(text)
-  return maxMs <= limitMs ? pass(text) : unknown(`${text}; raise load.rate to narrow the range`)
+  return maxMs <= limitMs ? pass(text) : unknown(`${text}; raise --rate to narrow the range`)
 }

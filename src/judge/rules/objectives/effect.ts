@@ -19,7 +19,8 @@ function describeMissing({ outstanding, skipped, lost, backlog, doubt }: EffectR
     return lost === 0 ? counts : `${counts}, so at least ${lost} lost`
   }
   const parts = outstanding === 0 ? [] : [`the last ${outstanding} still not done`]
-  if (skipped > 0) parts.push(`${skipped} missing, either lost or awaiting redelivery (effect.backlog tells which)`)
+  if (skipped > 0)
+    parts.push(`${skipped} missing, either lost or awaiting redelivery; add effect.backlog to tell which`)
   return parts.join('; ')
 }
 
@@ -61,7 +62,7 @@ function findIdleKill({ context: { record } }: Drill, { waits }: EffectResult): 
     const queued = waits.filter(({ write }) => write.doneMs < at(backlog.resumedNs))
     if (queued.every(({ absentMs }) => absentMs < at(lastNs) + policy.heldUpJobMs))
       return unknown(
-        `the kill tested nothing, because ${backlog.workers.join(', ')} had no unfinished job that produces the effect; raise load.rate, or state an effect of its jobs`,
+        `the kill tested nothing, because ${backlog.workers.join(', ')} had no unfinished job that produces the effect; raise --rate, or state an effect of its jobs`,
       )
     if (backlog.mayBeBetweenJobs)
       return unknown(

@@ -60,7 +60,7 @@ function judgeStore(loss: StoreLossMetrics, limitMs: number): Outcome {
 export const lostWrites = objective({
   id: 'lost-writes',
   summary: 'At least this many acknowledged writes are lost, in a drill that is meant to demonstrate a loss.',
-  remedy: 'Raise `load.rate`, or increase the replication lag before the fault.',
+  remedy: 'Raise `--rate`, or increase the replication lag before the fault.',
   excusedBy: [],
   target: (min) => `at least ${min} found`,
   notApplicable: ({ context: { record } }) =>

@@ -64,6 +64,6 @@ void test('a slow app gets a low rate, which still finds its defect, and is not 
 
 void test('a stated rate that a slow app cannot carry is stopped before any fault', async () => {
   const { journal } = await run('check.yaml', ['WORK_MS=150'], '--rate', '30')
-  assert.match(journal.interruption!, /cannot carry 30 requests\/s.*load\.rate.*did not run/)
+  assert.match(journal.interruption!, /cannot carry 30 requests\/s.*--rate.*did not run/)
   assert.deepEqual([journal.verdict, journal.faults], ['unknown', []])
 })
