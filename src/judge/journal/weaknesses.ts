@@ -213,6 +213,8 @@ const lateRecovery: Finder = ({ row }) => {
 /** Hung connections explain a late recovery. Even if requests recover at once, they use up the pool sooner or later. */
 const lastingHang: Finder = (own) => {
   const finding = missedRecovery(own) === null ? hungConnections(own) : null
+  // A busy machine may excuse an outage that has not ended.
+  if (flagged(own.requests, 'not-recovered').length > 0) return finding
   const effect = lateRecovery(own)?.text.concat(':') ?? 'requests recover, but'
   return finding && { ...finding, text: `${effect} ${finding.text}` }
 }
