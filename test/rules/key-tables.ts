@@ -111,6 +111,14 @@ export const partialWriteExamples: Examples[string] = [
   passes('a rare batch ran before the fault', beside(acked((sentS) => Number(sentS < 5))), 'none in'),
   passes('it ran after the fault', beside(acked((sentS, nowS) => Number(nowS > 20 && sentS < 20))), 'none in'),
   passes('a cache missed two writes', beside({ rows: atCut(0), expires: true }), 'none in orders'),
+  passes(
+    'a killed cache that evicts its keys lost them',
+    withFault(withTables({ orders: { rows: once, store: 'db2' }, other: atCut(0) }), {
+      ...kill,
+      crash: { lossySettings, isCache: true },
+    }),
+    'none in orders',
+  ),
   passes('a stream lost jobs that were done', withJobs({ orders: once, new: inRedis('stream', atCut(0)) }), 'none in'),
   fails('no effect shows that they were', beside(inRedis('stream', atCut(0))), 'but not in other'),
   fails('a log lacks rows', withJobs({ orders: once, audit_log: atCut(0) }), 'but not in audit_log'),

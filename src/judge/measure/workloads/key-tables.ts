@@ -229,8 +229,9 @@ export function checkTables(
   const divided = divideAcks(source, acks, reads)
   const held = new Set([...reads.before, ...reads.after].flatMap(({ rows }) => Object.keys(rows)))
   const complete = tables.filter((table) => holdsEveryKey(table, divided, source.faults, held))
-  // Entries that expire are a cache, unless the app has nothing else.
-  const lasting = complete.filter(({ expires }) => !expires)
+  // Entries that expire or may be evicted are a cache, unless the app has nothing else.
+  const caches = source.faults.flatMap(({ crash, targets }) => (crash?.isCache ? targets[0]!.service : []))
+  const lasting = complete.filter(({ expires, store }) => !expires && !caches.includes(store))
   const chosen = lasting.length > 0 ? lasting : complete
   const verified = chosen.map((table) => verifyTable(table, divided, source))
   const missing = new Map(verified.map((table) => [table.name, new Set(table.missing)]))
