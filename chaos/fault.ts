@@ -77,6 +77,8 @@ export interface FaultStep {
   readonly signal: AbortSignal
   /** Whether the latest requests meet the steady-state hypothesis, and all began after the fault took effect. */
   readonly isServing?: () => Promise<boolean>
+  /** The number of writes whose effect has appeared, or null if the lookup fails. Absent if the workload has no effect. */
+  readonly countEffects?: (() => Promise<number | null>) | undefined
   /** Replaces the wait for a fixed downtime. Never rejects. */
   readonly holdDowntime?: (() => Promise<unknown>) | undefined
 }

@@ -77,7 +77,7 @@ export async function executeDrill(
     faults: () => steps.faults,
     signal: run.signal,
   })
-  if (effects !== undefined) steps.judge.observe(effects)
+  if (effects !== undefined) steps.judge.observeEffects(effects)
   try {
     await steps.liveFaults.start()
     await beginLoad(run, effects)

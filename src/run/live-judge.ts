@@ -17,6 +17,7 @@ import type { Evidence } from '#schema/record/evidence.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { waitUntil } from '#util/wait.ts'
 import { oneAtATime } from '#observe/one-at-a-time.ts'
+import type { EffectMonitor } from '#observe/services/effect-monitor.ts'
 import type { Note } from '#plugins/progress.ts'
 import { policy } from '#judge/policy.ts'
 import { growingRecords, type RecordSource } from './growing-record.ts'
@@ -49,6 +50,8 @@ interface Judgment extends InterimJudgment {
 export class LiveJudge {
   /** The latest readings of the observers, and the times of the final wait. */
   evidence: Evidence = {}
+  /** Undefined if the workload has no effect. */
+  countEffects: (() => Promise<number | null>) | undefined
   /** Measures each data set's record so far. Concurrent callers share a measurement. */
   readonly measure: () => Promise<readonly Drill[]>
   readonly #source: JudgeSource
@@ -64,9 +67,10 @@ export class LiveJudge {
     this.measure = () => update().then(() => this.#drills)
   }
 
-  /** Adds an observation that only begins with the load. */
-  observe(observation: Observation): void {
-    this.#observations.push(observation)
+  /** This observation only begins with the load. */
+  observeEffects(effects: EffectMonitor): void {
+    this.#observations.push(effects)
+    this.countEffects = () => effects.countFound()
   }
 
   /** Evaluates a condition at the present. It is not met while requests hang, because the record ends before them. */

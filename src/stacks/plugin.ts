@@ -28,7 +28,14 @@ export { monitorRivalPrimaries } from '#run/final-state/recovery-wait.ts'
 
 // Faults.
 export { claimsOfOtherFaults } from '#chaos/conflicts.ts'
-export { type Fault, type FaultOnset, type FaultOptionError, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
+export {
+  type Fault,
+  type FaultOnset,
+  type FaultOptionError,
+  type FaultStep,
+  FaultUnproven,
+  NothingToBreak,
+} from '#chaos/fault.ts'
 export { clockSkew } from '#chaos/faults/clock-skew.ts'
 export { commandFault } from '#chaos/faults/command.ts'
 export { diskLoss } from '#chaos/faults/disk-faults.ts'

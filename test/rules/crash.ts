@@ -20,9 +20,8 @@ const exit = { source: 'harness', site: 'host', kind: 'container-died', reason: 
 const killedWorker = withFault(drill([], { plan: faultPlan({ 'wait-out': true, backlog: true }) }), {
   backlog: { workers: ['worker'], resumedNs: at(9.9) },
 })
-const killedWithoutBroker = withFault(killedWorker, {
-  backlog: { workers: ['worker'], resumedNs: at(9.9), mayBeBetweenJobs: true },
-})
+const stepped = (wasBeforeEffect: boolean) =>
+  withFault(killedWorker, { backlog: { workers: ['worker'], resumedNs: at(9.9), wasBeforeEffect } })
 
 /** Adds a failover that ends at 5 s. */
 function afterFailover(record: DrillRecord): DrillRecord {
@@ -65,9 +64,10 @@ export const crashExamples: Examples = {
     isUnknown('it had finished them all', withEffects(killedWorker, delaying(10, 30, 31)), 'no unfinished job'),
     isUnknown(
       'the kill may have come between two jobs',
-      withEffects(killedWithoutBroker, delaying(9, 30, 31)),
+      withEffects(stepped(false), delaying(9, 30, 31)),
       'may have been between two jobs',
     ),
+    passes('it was about to produce an effect', withEffects(stepped(true), delaying(10, 30, 31)), 'none lost'),
     fails('a killed broker loses jobs', withEffects(crash([]), delaying(9, 10)), '10 missing'),
     passes('their loss is accepted', acceptingLoss(withEffects(crash([]), delaying(9, 10))), 'none lost'),
   ],

@@ -19,6 +19,8 @@ interface Situation {
   readonly periods?: readonly Period[]
   readonly effectAtS?: (sentS: number) => number
   readonly backlog?: number
+  /** The keys that a table has at the end. */
+  readonly table?: (sentS: number) => boolean
   readonly workerExitsAtS?: number
   readonly repeated?: readonly [fromS: number, toS: number]
   readonly rates?: Parameters<typeof application>[0]
@@ -54,7 +56,10 @@ function measure(situation: Situation, objectives = {}): Journal {
       (seconds) =>
         ({ source: 'harness', site: 'local', reason: '', kind: 'container-died', atNs: at(seconds), detail }) as const,
     )
-  return computeJournal({ ...record, logs, events: [...exits, ...record.events] }, {}, diagnoseWithProducts)
+  const kept = record.operations.filter(({ seq }) => situation.table?.(seq / 10))
+  const after = [{ store: 'db', name: 'jobs', rows: Object.fromEntries(kept.map(({ key }) => [key, 1])) }]
+  const finalReads = { ...record.finalReads, tables: situation.table && { beforeNs: null, before: [], after } }
+  return computeJournal({ ...record, finalReads, logs, events: [...exits, ...record.events] }, {}, diagnoseWithProducts)
 }
 
 const reset = [10.1, 'worker', 'Error: read ECONNRESET'] as const
@@ -133,6 +138,16 @@ const situations: readonly (readonly [title: string, blamed: string, Situation])
     "the queue still has a killed worker's jobs",
     'redelivered-late worker',
     { target: 'worker', effectAtS: delaying(9.5, 10), backlog: 5 },
+  ],
+  [
+    "a table has only a killed worker's jobs",
+    'redelivered-late worker',
+    { target: 'worker', effectAtS: delaying(9.5, 10), table: (sentS) => sentS >= 9.5 && sentS < 10 },
+  ],
+  [
+    'a table has finished jobs too',
+    'acknowledged-early worker',
+    { target: 'worker', effectAtS: delaying(9.5, 10), table: () => true },
   ],
   [
     "a killed worker's jobs are overtaken",

@@ -173,6 +173,22 @@ const notQueued: Finder = (own, missing) => {
   return { jobs, explanations: [{ summary, blame: { symptom: 'not-queued', services } }] }
 }
 
+/** A table is a queue if it has the keys of missing jobs, and none of finished ones. One that expires only reports on them. */
+const reserved: Finder = (own, missing) => {
+  const death = findDeaths(own)
+  const finished = own.effects.waits.filter(({ isMissing }) => !isMissing)
+  const held = missing.filter(({ sentMs }) => death !== undefined && sentMs < death.untilMs)
+  const queue = own.outage.context.record.finalReads.tables?.after.find(
+    ({ rows, expires }) =>
+      !expires && held.some(({ key }) => key in rows) && !finished.some(({ write }) => write.key in rows),
+  )
+  if (death === undefined || queue === undefined || own.effects.outstanding > 0) return undefined
+  const { services, event } = death
+  const jobs = held.filter(({ key }) => key in queue.rows)
+  const summary = `${describeMissing(own.outage, jobs)}. ${listOf(services)} ${event} before it had done them. They are still in ${queue.name}, although later jobs are done, so the queue still reserves them for the dead worker`
+  return { jobs, explanations: [{ summary, blame: { symptom: 'redelivered-late', services } }] }
+}
+
 const diedWithWorker: Finder = (own, missing) => {
   const { outage, effects } = own
   const death = findDeaths(own)
@@ -229,7 +245,7 @@ const stillQueued: Finder = ({ outage, roles: { workers }, effects }, jobs) => {
 }
 
 /** Each finder sees only the jobs that the earlier ones have left. */
-const finders = [unconfirmed, stopped, notQueued, diedWithWorker, diedWithHandler, dropped, stillQueued]
+const finders = [unconfirmed, stopped, notQueued, reserved, diedWithWorker, diedWithHandler, dropped, stillQueued]
 
 /** False if most of the jobs should have been done before the fault. */
 function coincideWithFault({ t0Ms }: Outage, { waits }: EffectResult, jobs: Writes): boolean {

@@ -69,3 +69,8 @@ test('a failed lookup is no evidence of an absence', async (context) => {
 
 test('the load does not begin while the worker is stuck', (context) =>
   assert.rejects(monitor(context, () => 0).start('d'), /before any fault, writes had no effect/))
+
+test('a count on demand includes every batch of finished jobs, and is null if a lookup fails', async (context) => {
+  assert.equal(await monitor(context, (index) => Number(index < 60)).countFound(), 60)
+  assert.equal(await monitor(context, () => null).countFound(), null)
+})

@@ -117,6 +117,16 @@ export class EffectMonitor implements Disposable, Observation {
     return { byKey: Object.fromEntries(this.#byKey), unreadable: this.#unreadable, backlog, doubt }
   }
 
+  /** Looks up the oldest pending writes now. Returns the number of effects found so far, or null if a lookup fails. */
+  async countFound(): Promise<number | null> {
+    let oldest: readonly Operation[]
+    do {
+      oldest = this.#updateAwaited().slice(0, batchSize[this.#facts.isListed ? 'listed' : 'single'])
+      if ((await this.#lookUp(oldest)) < oldest.length) return null
+    } while (this.#pending(oldest).length < oldest.length)
+    return [...this.#byKey.values()].filter(({ foundNs }) => foundNs !== null).length
+  }
+
   /** The lookups so far, for the judgment of the running drill. */
   read({ operations }: DrillRecord): Promise<Evidence> {
     const lookups = operations.flatMap(({ key }) =>

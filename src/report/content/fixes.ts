@@ -44,7 +44,7 @@ const damageRemedies: Record<DamageSymptom, (store: string) => string> = {
     'make the jobs idempotent, for example with a unique key. No setting helps, because work that is never lost is sometimes repeated',
   stopped: () => 'notice a lost connection, reconnect and consume again, or exit so that a restart policy takes over',
   'redelivered-late': () =>
-    'shorten the time after which an unfinished job is delivered again, but not below that of the longest job',
+    'shorten the time after which an unfinished job is delivered again, but not below that of the longest job. If that time is fixed, release the jobs of each worker that is certainly dead',
 }
 
 const generalRemedies: Record<Exclude<Symptom, DamageSymptom>, string> = {

@@ -26,6 +26,7 @@ export function faultStepOf(
     job,
     signal: wait.signal,
     isServing: async () => (await judge.check(isSteadyUnderFault)).length === 0,
+    countEffects: judge.countEffects,
     holdDowntime: until === 'measured' ? holdDowntime : undefined,
   }
 }

@@ -34,8 +34,8 @@ export const crashEvidence = z.object({
     .object({
       workers: z.array(z.string()),
       resumedNs: z.string(),
-      /** Set if a worker's traffic does not show whether it is fetching a job or running one. */
-      mayBeBetweenJobs: z.literal(true).optional(),
+      /** Whether the kill met a message that would have produced an effect. Absent if none was sought. */
+      wasBeforeEffect: z.boolean().optional(),
     })
     .optional(),
 })

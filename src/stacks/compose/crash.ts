@@ -5,6 +5,7 @@ import {
   awaitRequest,
   countMessages,
   type Fault,
+  type FaultStep,
   genericContainerKill as kill,
   inspectContainers,
   podsOf,
@@ -23,7 +24,9 @@ import { pollFor } from '#util/wait.ts'
 import { administer, probe, readDurability } from './database/control.ts'
 import { controlLoad } from './database/pool.ts'
 import { factsOf } from './database/roles.ts'
+import { advanceToEffect } from './effect-message.ts'
 import type { ComposeWorld } from './health.ts'
+import { MessageGate, outgoingMessage } from './message-gate.ts'
 import { internetAccessOf } from './permissions.ts'
 import { type ComposeTopology, hasRelay, type ManagedStore, serviceOf } from './topology.ts'
 import { findWorkers } from './workers.ts'
@@ -34,11 +37,12 @@ const pauseMs = 2000
 const fetchWithinMs = 10_000
 /** From a worker's first message until it has begun its jobs. */
 const fetchMs = 200
-/**
- * A worker that can still reach its broker stalls within a job. Any other may stall between two jobs, so it must first
- * be likely to finish its backlog. Both numbers leave room for a poll, in case the database is the queue.
- */
-const messagesBeforeStall = { exceptToBrokers: 7, all: 61 }
+/** Enough to fetch jobs and begin them, even if the database is the queue. */
+const messagesBeforeStall = 7
+/** A step takes 0.6 to 1.4 s, so this suffices for a job with at least 30 different messages. */
+const stepWithinMs = 60_000
+/** With the step's own wait, this covers an effect that follows its message by a second. */
+const settleMs = 600
 const returnWithinMs = 120_000
 const pollMs = 100
 const memcachedPort = 11_211
@@ -109,17 +113,21 @@ async function surveyWorkers(world: ComposeWorld, target: string): Promise<z.inf
 function stall(world: ComposeWorld, entry: LedgerEntry, worker: Service): Promise<unknown> {
   const brokers = detail.parse(entry.detail).workers[worker.service]!
   const exception = brokers.length === 0 ? '' : `ip daddr != { ${brokers.join()} }`
-  const count = brokers.length === 0 ? messagesBeforeStall.all : messagesBeforeStall.exceptToBrokers
-  const rule = `oif != lo ${exception} tcp flags psh ct direction original limit rate over 1/day burst ${count} packets drop`
+  const rule = `${exception} ${outgoingMessage} limit rate over 1/day burst ${messagesBeforeStall} packets drop`
   return runInEach(world, podsOf([worker]), `nft 'add rule ${tableOf(entry)} output ${rule}'`)
 }
 
 /** Resolves once the workers have begun to work off a backlog. Returns the time at which they were resumed. */
-async function buildBacklog(world: ComposeWorld, entry: LedgerEntry, workers: readonly Service[]): Promise<bigint> {
+async function buildBacklog(
+  world: ComposeWorld,
+  entry: LedgerEntry,
+  workers: readonly Service[],
+  gate: MessageGate | undefined,
+): Promise<bigint> {
   await world.pause(workers)
   const queueing = Promise.all([controlLoad(world, 'burst'), world.sleep(pauseMs)])
   await countMessages(world, entry, workers)
-  await Promise.all(workers.map((worker) => stall(world, entry, worker)))
+  await (gate?.close() ?? Promise.all(workers.map((worker) => stall(world, entry, worker))))
   const hasFetched = awaitRequest(world, entry, workers, pauseMs + fetchWithinMs)
   await queueing
   const resumedNs = await world.wan.clockNs()
@@ -127,6 +135,18 @@ async function buildBacklog(world: ComposeWorld, entry: LedgerEntry, workers: re
   await hasFetched
   await world.sleep(fetchMs)
   return resumedNs
+}
+
+/** Returns whether a worker now waits to send the message that would produce an effect. */
+async function stopBeforeEffect(world: ComposeWorld, gate: MessageGate, step: FaultStep): Promise<boolean> {
+  const deadlineMs = performance.now() + stepWithinMs
+  const messages = await advanceToEffect({
+    step: (held, shapes) => gate.step(held, shapes),
+    countEffects: step.countEffects!,
+    settle: () => world.sleep(settleMs),
+    isOver: () => step.signal.aborted || performance.now() > deadlineMs,
+  })
+  return messages.length > 0 && gate.holdOnly(messages)
 }
 
 /** The kernel would send the messages that were held back even after the kill, and so finish those jobs. */
@@ -137,6 +157,12 @@ async function discardUnsent(world: ComposeWorld, workers: readonly Service[]): 
 
 function killsWorkers(topology: ComposeTopology, entry: LedgerEntry): boolean {
   return pausedBy(topology, entry).some((worker) => includesTarget(servicesOf(topology, entry.target), worker))
+}
+
+/** A worker that can still reach its broker stalls within a job. Any other could stall between two jobs. */
+function needsStepping(topology: ComposeTopology, entry: LedgerEntry): boolean {
+  const brokersByWorker = Object.values(detail.parse(entry.detail).workers)
+  return killsWorkers(topology, entry) && brokersByWorker.some((brokers) => brokers.length === 0)
 }
 
 /** Returns false if the server has exited again, or is still not ready at the deadline. */
@@ -177,7 +203,7 @@ export const containerCrash: Fault<ComposeTopology> = {
     return { ...common, workers, crash }
   },
 
-  async inject(world, entry) {
+  async inject(world, entry, step) {
     const workers = pausedBy(world.topology, entry)
     const { crash } = detail.parse(entry.detail)
     if (workers.length === 0) {
@@ -185,16 +211,14 @@ export const containerCrash: Fault<ComposeTopology> = {
       return kill.inject(world, entry)
     }
     const firstNs = await world.wan.clockNs()
-    const resumedNs = await buildBacklog(world, entry, workers)
+    const isStepped = step?.countEffects !== undefined && needsStepping(world.topology, entry)
+    const gate = isStepped ? new MessageGate(world, entry, workers) : undefined
+    const resumedNs = await buildBacklog(world, entry, workers, gate)
+    const wasBeforeEffect = gate && (await stopBeforeEffect(world, gate, step!))
     if (killsWorkers(world.topology, entry)) await discardUnsent(world, workers)
     const { lastNs } = await kill.inject(world, entry)
     await removeTable(world, entry, podsOf(workers))
-    const backlog: FaultRecord['backlog'] = {
-      workers: workers.map(({ service }) => service),
-      resumedNs: `${resumedNs}`,
-    }
-    const brokersByWorker = Object.values(detail.parse(entry.detail).workers)
-    if (brokersByWorker.some((brokers) => brokers.length === 0)) backlog.mayBeBetweenJobs = true
+    const backlog = { workers: workers.map(({ service }) => service), resumedNs: `${resumedNs}`, wasBeforeEffect }
     evidence.set(entry, { crash, backlog })
     return { firstNs, lastNs }
   },

@@ -2,6 +2,7 @@
 import { findScheme } from '#databases/registry.ts'
 import type { SurveyedWorker } from '#stacks/plugin.ts'
 import { isOfWorker } from '#schema/journal/map.ts'
+import { readDurability } from './database/control.ts'
 import type { ComposeWorld } from './health.ts'
 import { counterReaderOf, nodeOf } from './search/counters.ts'
 import { RequestSender } from './search/discover.ts'
@@ -17,13 +18,21 @@ function entriesOf(topology: ComposeTopology): readonly string[] {
 }
 
 interface Worker extends Instance {
-  /** The addresses of its brokers. Empty unless it also calls another service, whose traffic then shows its jobs. */
+  /** The addresses of the brokers that requests feed. Empty unless it also calls another service, whose traffic then shows its jobs. */
   readonly brokers: readonly string[]
 }
 
-function isBroker({ instances }: ComposeTopology, name: string): boolean {
-  const { product } = instances.find(({ source }) => source === name)!
-  return product === 'broker' || ['cache', 'broker'].includes(findScheme(product)?.database.service.purpose ?? '')
+/** A cache holds no jobs, although it is the same product. */
+async function isBroker(world: ComposeWorld, name: string): Promise<boolean> {
+  const instance = world.topology.instances.find(({ source }) => source === name)
+  if (instance === undefined) return false
+  const { product, service } = instance
+  const purpose = product === 'broker' ? product : findScheme(product)?.database.service.purpose
+  if (purpose !== 'broker' && purpose !== 'cache') return false
+  const store = world.topology.dependencies?.find((dependency) => dependency.service === service)
+  if (store === undefined) return true
+  const durability = await readDurability(world, store).catch(() => undefined)
+  return !store.isOptional && durability?.isCache !== true
 }
 
 /** Uses the traffic since the world began, and so also works under load. @throws EnvironmentError */
@@ -34,10 +43,13 @@ export async function findWorkers(world: ComposeWorld): Promise<readonly Worker[
   const { edges } = await (await counterReaderOf(world))()
   const reached = new Set(entriesOf(topology))
   for (const service of reached) for (const { caller, callee } of edges) if (caller === service) reached.add(callee)
+  const queues = new Set<string>()
+  for (const callee of new Set(edges.map((edge) => edge.callee)))
+    if (reached.has(callee) && (await isBroker(world, callee))) queues.add(callee)
   return possible.flatMap((instance) => {
     const calls = edges.filter(({ caller }) => caller === instance.source)
     if (reached.has(instance.source) || calls.length === 0) return []
-    const fetches = calls.filter(({ callee }) => isBroker(topology, callee))
+    const fetches = calls.filter(({ callee }) => queues.has(callee))
     const brokers = fetches.length === calls.length ? [] : [...new Set(fetches.map(({ address }) => address))]
     return { ...instance, brokers }
   })

@@ -58,15 +58,15 @@ export function findKilledWorkers({ context: { record, stack } }: Drill): readon
 function findIdleKill({ context: { record } }: Drill, { waits }: EffectResult): Outcome | null {
   const at = (ns: string): number => sinceMs(record.originNs, ns)
   for (const { backlog, crash, lastNs } of record.faults) {
-    if (backlog === undefined || crash !== undefined) continue
+    if (backlog === undefined || crash !== undefined || backlog.wasBeforeEffect === true) continue
     const queued = waits.filter(({ write }) => write.doneMs < at(backlog.resumedNs))
     if (queued.every(({ absentMs }) => absentMs < at(lastNs) + policy.heldUpJobMs))
       return unknown(
         `the kill tested nothing, because ${backlog.workers.join(', ')} had no unfinished job that produces the effect; raise --rate, or state an effect of its jobs`,
       )
-    if (backlog.mayBeBetweenJobs)
+    if (backlog.wasBeforeEffect === false)
       return unknown(
-        `no job was lost, but ${backlog.workers.join(', ')} may have been between two jobs when it was killed; firedrill can stop a worker within a job only if it uses a broker and another service`,
+        `no job was lost, but ${backlog.workers.join(', ')} may have been between two jobs when it was killed; none of its messages was followed at once by the effect, so state an effect that it writes itself`,
       )
   }
   return null
