@@ -185,7 +185,8 @@ const reserved: Finder = (own, missing) => {
   if (death === undefined || queue === undefined || own.effects.outstanding > 0) return undefined
   const { services, event } = death
   const jobs = held.filter(({ key }) => key in queue.rows)
-  const summary = `${describeMissing(own.outage, jobs)}. ${listOf(services)} ${event} before it had done them. They are still in ${queue.name}, although later jobs are done, so the queue still reserves them for the dead worker`
+  const them = jobs.length === 1 ? 'it' : 'them'
+  const summary = `${describeMissing(own.outage, jobs)}. ${listOf(services)} ${event} before it had done ${them}. Later jobs are done and ${queue.name} still has ${them}, so the queue reserves ${them} for the dead worker`
   return { jobs, explanations: [{ summary, blame: { symptom: 'redelivered-late', services } }] }
 }
 
