@@ -173,14 +173,16 @@ const notQueued: Finder = (own, missing) => {
   return { jobs, explanations: [{ summary, blame: { symptom: 'not-queued', services } }] }
 }
 
-/** A table is a queue if it has the keys of missing jobs, and none of finished ones. One that expires only reports on them. */
+/** A table is a queue if it has the keys of missing jobs, and few of finished ones. One that expires only reports on them. */
 const reserved: Finder = (own, missing) => {
   const death = findDeaths(own)
   const finished = own.effects.waits.filter(({ isMissing }) => !isMissing)
   const held = missing.filter(({ sentMs }) => death !== undefined && sentMs < death.untilMs)
   const queue = own.outage.context.record.finalReads.tables?.after.find(
     ({ rows, expires }) =>
-      !expires && held.some(({ key }) => key in rows) && !finished.some(({ write }) => write.key in rows),
+      !expires &&
+      held.some(({ key }) => key in rows) &&
+      finished.filter(({ write }) => write.key in rows).length * 2 < finished.length,
   )
   if (death === undefined || queue === undefined || own.effects.outstanding > 0) return undefined
   const { services, event } = death

@@ -21,7 +21,7 @@ async function shapesAtKill({ loops, delay = 0, hasRival = false }: Worker): Pro
     positions[port] = (positions[port]! + 1) % loops[port]!.length
   }
   const messages = await advanceToEffect({
-    async step(passed, shapes) {
+    async step(passed, shapes = []) {
       now += 1
       if (hasRival) effectTimes.push(now)
       for (const { port } of passed) {

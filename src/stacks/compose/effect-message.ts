@@ -11,12 +11,12 @@ export interface HeldMessage {
 
 export interface Stepper {
   /**
-   * Lets these messages pass, and meanwhile any with one of the shapes. Then holds all again until the effects have
-   * had time to appear.
+   * Lets these messages pass, and holds all again until the effects have had time to appear.
+   * @param shapes if present, messages with these shapes pass too, and so do the handshakes of new connections
    */
   step(
     messages: readonly HeldMessage[],
-    shapes: readonly string[],
+    shapes?: readonly string[],
   ): Promise<{ readonly passed: readonly HeldMessage[]; readonly held: readonly HeldMessage[] }>
   /** The number of effects so far; null if they cannot be read. */
   countEffects(): Promise<number | null>
@@ -40,7 +40,7 @@ export async function advanceToEffect(stepper: Stepper): Promise<readonly HeldMe
     suspect = suspect === undefined ? held.find(({ shape }) => verdicts.get(shape) === 'suspected') : undefined
     const result = await (suspect === undefined
       ? stepper.step(held, shapesThatAre('harmless'))
-      : stepper.step([suspect], []))
+      : stepper.step([suspect]))
     const before = count
     count = await stepper.countEffects()
     if (before === null || count === null) return []

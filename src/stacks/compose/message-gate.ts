@@ -9,7 +9,10 @@ import type { ComposeWorld } from './health.ts'
 export const outgoingMessage = 'oif != lo tcp flags psh ct direction original'
 /** The connection's mark is the length of its previous message. */
 const shapeFields = 'ip daddr . ct mark . meta length'
-const resendWithinS = 3.5
+/** Waiting longer for an old message would hold the new ones beyond their timeouts. */
+const resendWithinS = 1.7
+/** A pool grows under a backlog, and a stepped handshake would outlast its connect timeout. */
+const handshake = { withinS: 3, takesS: 0.15 }
 /** From a message until its effect is visible, and the worker has sent its next one. */
 const reactionS = 0.25
 
@@ -52,23 +55,25 @@ export class MessageGate implements Pick<Stepper, 'step'> {
       set ports { type inet_service; flags dynamic; }
       set shapes { typeof ${shapeFields}; }
       set held { typeof tcp sport . ${shapeFields}; flags dynamic; }
+      set young { type inet_service; flags dynamic, timeout; timeout ${handshake.withinS}s; }
+      chain free {}
       chain gate {
         tcp sport @ports delete @ports { tcp sport } ct mark set meta length accept
-        ${shapeFields} @shapes ct mark set meta length accept
+        jump free
         meta l4proto tcp add @held { tcp sport . ${shapeFields} }
         drop
       }
-      chain output { ${outgoingMessage} jump gate; }
+      chain output {
+        tcp flags == syn add @young { tcp sport }
+        ${outgoingMessage} jump gate
+      }
     }`
     await runInEach(this.#world, this.#pods, `echo '${rules}' | nft -f -`)
   }
 
-  async step(messages: readonly HeldMessage[], shapes: readonly string[]) {
+  async step(messages: readonly HeldMessage[], shapes?: readonly string[]) {
     const results = await Promise.all(this.#pods.map((pod) => this.#stepIn(pod, messages, shapes)))
-    const attempts = results.flatMap((result) => result.attempts)
-    const isSuperseded = (old: HeldMessage): boolean =>
-      [...messages, ...attempts].some(({ pod, port }) => pod === old.pod && port === old.port)
-    this.#held = [...attempts, ...this.#held.filter((message) => !isSuperseded(message))]
+    this.#held = results.flatMap(({ held }) => held)
     return { passed: results.flatMap(({ passed }) => passed), held: this.#held }
   }
 
@@ -89,19 +94,30 @@ export class MessageGate implements Pick<Stepper, 'step'> {
     return (await Promise.all(sockets)).flat().length > 0
   }
 
-  async #stepIn(pod: Target, messages: readonly HeldMessage[], shapes: readonly string[]) {
+  async #stepIn(pod: Target, messages: readonly HeldMessage[], shapes: readonly string[] | undefined) {
     const table = this.#table
     const add = (set: string, elements: readonly unknown[]): string =>
       elements.length === 0 ? '' : `add element ${table} ${set} { ${elements.join()} };`
-    const script = `nft 'flush set ${table} held; ${add('ports', portsIn(pod, messages))} ${add('shapes', shapes)}'
+    const free = [`${shapeFields} @shapes`, 'tcp sport @young']
+      .map((match) => `add rule ${table} free ${match} ct mark set meta length accept;`)
+      .join(' ')
+    const opening = shapes === undefined ? '' : `${add('shapes', shapes)} ${free}`
+    const script = `nft 'flush set ${table} held; ${add('ports', portsIn(pod, messages))} ${opening}'
       ${waitWhile(`nft list set ${table} ports | grep -q elements`)}
+      sleep ${shapes === undefined ? 0 : handshake.takesS}
       nft -j list set ${table} ports
-      nft 'flush set ${table} ports; flush set ${table} shapes'
+      nft 'flush set ${table} ports; flush set ${table} shapes; flush chain ${table} free'
       sleep ${reactionS}
-      nft -j list set ${table} held`
-    const [unused, held] = await runInEach(this.#world, [pod], script)
+      nft -j list set ${table} held
+      ss -HOtn state established`
+    const [unused, attempts, ...sockets] = await runInEach(this.#world, [pod], script)
     const name = targetName(pod)
     const passed = messages.filter((message) => message.pod === name && !elementsOf(unused!).includes(message.port))
-    return { passed, attempts: parseHeld(name, held!) }
+    const latest = parseHeld(name, attempts!)
+    const earlier = this.#held.filter(
+      (old) => old.pod === name && !passed.includes(old) && !latest.some(({ port }) => port === old.port),
+    )
+    const unsentPorts = sockets.map((socket) => Number(/^\d+ +[1-9]\d* +\S+:(\d+)/.exec(socket)?.[1]))
+    return { passed, held: [...latest, ...earlier].filter(({ port }) => unsentPorts.includes(port)) }
   }
 }
