@@ -5,7 +5,7 @@
 export interface HeldMessage {
   readonly pod: string
   readonly port: number
-  /** Its destination, its length and that of the previous message, which tells one COMMIT from another. */
+  /** Its destination, its length and, if it is short, that of the previous message, which tells one COMMIT from another. */
   readonly shape: string
 }
 

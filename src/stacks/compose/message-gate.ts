@@ -9,6 +9,8 @@ import type { ComposeWorld } from './health.ts'
 export const outgoingMessage = 'oif != lo tcp flags psh ct direction original'
 /** The connection's mark is the length of its previous message. */
 const shapeFields = 'ip daddr . ct mark . meta length'
+/** With headers and TLS. A longer message is known by its own length, so that its shape recurs sooner. */
+const maxCommitBytes = 160
 /** Waiting longer for an old message would hold the new ones beyond their timeouts. */
 const resendWithinS = 1.7
 /** A pool grows under a backlog, and a stepped handshake would outlast its connect timeout. */
@@ -58,6 +60,7 @@ export class MessageGate implements Pick<Stepper, 'step'> {
       set young { type inet_service; flags dynamic, timeout; timeout ${handshake.withinS}s; }
       chain free {}
       chain gate {
+        meta length > ${maxCommitBytes} ct mark set 0
         tcp sport @ports delete @ports { tcp sport } ct mark set meta length accept
         jump free
         meta l4proto tcp add @held { tcp sport . ${shapeFields} }
