@@ -93,6 +93,11 @@ export const findingExamples: Examples = {
   'reloaded-cache': [
     isSilent('it returns empty', crash([], { isCache: true, isEmpty: true })),
     isSilent('it is a queue', crash([], { isCache: false, isEmpty: false })),
+    warns(
+      'it is optional, and refuses to be emptied',
+      withFault(crash([], { isEmpty: false }), { store: { service: 'db1', port: 6379, isOptional: true } }),
+      'an empty cache was not tested',
+    ),
     warns('it reloads a snapshot', crash([], { isCache: true, isEmpty: false }), 'an empty cache was not tested'),
   ],
   'tolerated-loss': [

@@ -123,7 +123,8 @@ const wereKilled = ({ fault, targets }: ServiceRoles, services: readonly string[
 /** The workers whose processes ended. A queue that has not noticed a kill may pass on jobs until the restart. */
 function findDeaths({ outage, roles }: Case) {
   const { record } = outage.context
-  if (wereKilled(roles, roles.workers)) return { services: roles.targets, untilMs: roles.backMs, event: 'was killed' }
+  const event = roles.targets.length === 1 ? 'was killed' : 'were killed'
+  if (wereKilled(roles, roles.workers)) return { services: roles.targets, untilMs: roles.backMs, event }
   const exits = exitsDuring(record, roles.fault).flatMap(({ container, atNs }) => {
     const service = roles.workers.find((name) => container.startsWith(`${name}.`))
     return service === undefined ? [] : { service, atMs: sinceMs(record.originNs, atNs) }
@@ -188,7 +189,7 @@ const reserved: Finder = (own, missing) => {
   const { services, event } = death
   const jobs = held.filter(({ key }) => key in queue.rows)
   const them = jobs.length === 1 ? 'it' : 'them'
-  const summary = `${describeMissing(own.outage, jobs)}. ${listOf(services)} ${event} before it had done ${them}. Later jobs are done and ${queue.name} still has ${them}, so the queue reserves ${them} for the dead worker`
+  const summary = `${describeMissing(own.outage, jobs)}. ${listOf(services)} ${event} before finishing ${them}. Later jobs are done and ${queue.name} still has ${them}, so the queue reserves ${them} for the dead worker`
   return { jobs, explanations: [{ summary, blame: { symptom: 'redelivered-late', services } }] }
 }
 
@@ -210,7 +211,7 @@ const diedWithWorker: Finder = (own, missing) => {
       ? `nothing delivered ${them} again in time. Either ${early}, or the queue still reserves ${them} for the dead worker`
       : `the queue no longer has ${length === held.length ? them : `${length} of them`}, so ${early}`
   const explanation: Explanation = {
-    summary: `${describeMissing(outage, held)}. ${worker} ${event} before it had done ${them}, and ${conclusion}`,
+    summary: `${describeMissing(outage, held)}. ${worker} ${event} before finishing ${them}, and ${conclusion}`,
     blame: { symptom: 'acknowledged-early', services },
   }
   return { jobs: held, explanations: [explanation] }

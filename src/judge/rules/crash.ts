@@ -45,11 +45,11 @@ export const crashFindings = [
   finding({
     id: 'reloaded-cache',
     summary: 'A killed cache returns empty.',
-    remedy: "Declare it optional, which makes firedrill empty it, or start it with `--save '' --appendonly no`.",
+    remedy: "Declare it optional and allow `FLUSHALL`, which makes firedrill empty it, or start it with `--save '' --appendonly no`.",
     notApplicable: needsCrash,
     find: ({ context }) =>
       context.record.faults
-        .filter(({ crash }) => crash?.isCache && crash.isEmpty === false)
+        .filter(({ crash, store }) => crash?.isEmpty === false && (crash.isCache || store?.isOptional))
         .map((fault) => `${nameOf(fault)} reloaded its keys from its files, so an empty cache was not tested.`),
   }),
 ]

@@ -3,6 +3,7 @@
 import { z } from 'zod'
 import {
   awaitRequest,
+  countClosed,
   countMessages,
   type Fault,
   type FaultStep,
@@ -58,7 +59,7 @@ const detail = z.object({
 })
 
 /** Only the process that injects the fault has this evidence, and waits for the targets' return. */
-const evidence = new WeakMap<LedgerEntry, Pick<FaultRecord, 'crash' | 'backlog'>>()
+const evidence = new WeakMap<LedgerEntry, Pick<FaultRecord, 'crash' | 'backlog' | 'survivingConnections'>>()
 
 function killedStore(topology: ComposeTopology, target: string): ManagedStore | undefined {
   const [only, ...others] = servicesOf(topology, target)
@@ -109,12 +110,24 @@ async function surveyWorkers(world: ComposeWorld, target: string): Promise<z.inf
   return Object.fromEntries(paused.map(({ service, brokers }) => [service, [...brokers]]))
 }
 
-/** A quick worker would finish its backlog before Docker has killed anything, so its later messages are held back. */
-function stall(world: ComposeWorld, entry: LedgerEntry, worker: Service): Promise<unknown> {
+/** Whether a broker has sent a paused worker something that it has not read. The first column of `ss` is that size. */
+async function hasUnreadJob(world: ComposeWorld, worker: Service, brokers: readonly string[]): Promise<boolean> {
+  if (brokers.length === 0) return false
+  const sockets = await runInEach(world, podsOf([worker]), `ss -HOtn state established dst ${brokers.join(' or dst ')}`)
+  return sockets.some((line) => Number.parseInt(line) > 0)
+}
+
+/**
+ * A quick worker would finish its backlog before Docker has killed anything, so its later messages are held back.
+ * A victim that is about to begin a job stalls at once, because any later message could follow the job's effect.
+ */
+async function stall(world: ComposeWorld, entry: LedgerEntry, worker: Service): Promise<void> {
   const brokers = detail.parse(entry.detail).workers[worker.service]!
+  const stallsAtOnce = killsWorkers(world.topology, entry) && (await hasUnreadJob(world, worker, brokers))
   const exception = brokers.length === 0 ? '' : `ip daddr != { ${brokers.join()} }`
-  const rule = `${exception} ${outgoingMessage} limit rate over 1/day burst ${messagesBeforeStall} packets drop`
-  return runInEach(world, podsOf([worker]), `nft 'add rule ${tableOf(entry)} output ${rule}'`)
+  const limit = stallsAtOnce ? '' : `limit rate over 1/day burst ${messagesBeforeStall} packets`
+  const rule = `${exception} ${outgoingMessage} ${limit} drop`
+  await runInEach(world, podsOf([worker]), `nft 'add rule ${tableOf(entry)} output ${rule}'`)
 }
 
 /** Resolves once the workers have begun to work off a backlog. Returns the time at which they were resumed. */
@@ -126,7 +139,7 @@ async function buildBacklog(
 ): Promise<bigint> {
   await world.pause(workers)
   const queueing = Promise.all([controlLoad(world, 'burst'), world.sleep(pauseMs)])
-  await countMessages(world, entry, workers)
+  await Promise.all([countMessages(world, entry, workers), world.sleep(pauseMs / 2)])
   await (gate?.close() ?? Promise.all(workers.map((worker) => stall(world, entry, worker))))
   const hasFetched = awaitRequest(world, entry, workers, pauseMs + fetchWithinMs)
   await queueing
@@ -149,10 +162,14 @@ async function stopBeforeEffect(world: ComposeWorld, gate: MessageGate, step: Fa
   return messages.length > 0 && gate.holdOnly(messages)
 }
 
-/** The kernel would send the messages that were held back even after the kill, and so finish those jobs. */
-async function discardUnsent(world: ComposeWorld, workers: readonly Service[]): Promise<void> {
+/**
+ * The kernel would send the messages that were held back even after the kill, and so finish those jobs.
+ * Returns the number of connections that are still open.
+ */
+async function discardUnsent(world: ComposeWorld, workers: readonly Service[]): Promise<number> {
   await world.pause(workers)
-  await runInEach(world, podsOf(workers), 'firedrill-sockets close not dst 127.0.0.0/8')
+  const lines = await runInEach(world, podsOf(workers), 'firedrill-sockets close not dst 127.0.0.0/8')
+  return countClosed(lines.join('\n')).survivors
 }
 
 function killsWorkers(topology: ComposeTopology, entry: LedgerEntry): boolean {
@@ -177,16 +194,21 @@ async function awaitStore(world: ComposeWorld, store: ManagedStore): Promise<boo
   return isReady
 }
 
-/** Whether a cache reloads a snapshot is a matter of timing, so an optional one is emptied, as a managed one would be. */
-async function isEmptyAfterReturn(world: ComposeWorld, store: ManagedStore, entry: LedgerEntry): Promise<boolean> {
+/**
+ * Whether a cache reloads a snapshot is a matter of timing, so an optional one is emptied, as a managed one would be.
+ * Undefined if the server does not report it.
+ */
+async function isEmptyAfterReturn(world: ComposeWorld, store: ManagedStore, entry: LedgerEntry) {
   if (store.port === memcachedPort) return true
   const { isEmpty } = await readDurability(world, store)
   // It may be a proxy for a real server.
   const isOwn = internetAccessOf(world.topology.allow, store.service) !== 'always'
   if (isEmpty !== false || !store.isOptional || !isOwn || detail.parse(entry.detail).signal !== 'kill')
-    return isEmpty === true
-  await administer(world, store, 'flush')
-  return true
+    return isEmpty
+  return administer(world, store, 'flush').then(
+    () => true,
+    () => false,
+  )
 }
 
 export const containerCrash: Fault<ComposeTopology> = {
@@ -215,11 +237,11 @@ export const containerCrash: Fault<ComposeTopology> = {
     const gate = isStepped ? new MessageGate(world, entry, workers) : undefined
     const resumedNs = await buildBacklog(world, entry, workers, gate)
     const wasBeforeEffect = gate && (await stopBeforeEffect(world, gate, step!))
-    if (killsWorkers(world.topology, entry)) await discardUnsent(world, workers)
+    const survivors = killsWorkers(world.topology, entry) ? await discardUnsent(world, workers) : 0
     const { lastNs } = await kill.inject(world, entry)
     await removeTable(world, entry, podsOf(workers))
     const backlog = { workers: workers.map(({ service }) => service), resumedNs: `${resumedNs}`, wasBeforeEffect }
-    evidence.set(entry, { crash, backlog })
+    evidence.set(entry, { crash, backlog, survivingConnections: survivors || undefined })
     return { firstNs, lastNs }
   },
 
@@ -260,7 +282,7 @@ export const containerCrash: Fault<ComposeTopology> = {
     }
     const hasReturned = await awaitStore(world, store)
     const backNs = await world.wan.clockNs()
-    const isEmpty = hasReturned && (await isEmptyAfterReturn(world, store, entry).catch(() => false))
+    const isEmpty = hasReturned ? await isEmptyAfterReturn(world, store, entry).catch(() => undefined) : undefined
     own.crash = { ...own.crash!, hasReturned, isEmpty }
     return backNs
   },

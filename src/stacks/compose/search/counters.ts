@@ -70,7 +70,7 @@ async function readTable(world: ComposeWorld, instance: Instance): Promise<strin
   const { exitCode, stdout } = await world.exec(podTarget(instance), ['nft', '--numeric', 'list table ip traffic'])
   if (exitCode === 0) return stdout
   throw new EnvironmentError(
-    `this Docker's kernel cannot count the traffic of ${instance.service}. A map needs another kernel; for a drill, state "workload" yourself.`,
+    `this Docker's kernel cannot count the traffic of ${instance.service}. A map and the case crash need another kernel; for other cases, state "workload" yourself, and select them with --case.`,
   )
 }
 
