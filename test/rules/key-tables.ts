@@ -74,6 +74,7 @@ function withJobs(tables: Readonly<Record<string, Table>>, { isListed = true } =
 }
 
 const inRedis = (type: TableRows['type'], rows: Rows): Table => ({ rows, type, store: 'redis' })
+const shortStream = { orders: once, events: { rows: atCut(0), type: 'stream' } } as const
 
 export const partialWriteExamples: Examples[string] = [
   passes('both tables have every key', beside(once), 'none in orders and other'),
@@ -119,9 +120,12 @@ export const partialWriteExamples: Examples[string] = [
     }),
     'none in orders',
   ),
-  passes('a stream lost jobs that were done', withJobs({ orders: once, new: inRedis('stream', atCut(0)) }), 'none in'),
-  fails('no effect shows that they were', beside(inRedis('stream', atCut(0))), 'but not in other'),
-  fails('a log lacks rows', withJobs({ orders: once, audit_log: atCut(0) }), 'but not in audit_log'),
+  passes('a killed stream lost jobs that were done', withFault(withJobs(shortStream), kill), 'none in'),
+  fails('no effect shows that they were', withFault(withTables(shortStream), kill), 'but not in events'),
+  fails('no kill explains the gap in a stream', withJobs(shortStream), 'but not in events'),
+  ...['audit_log', 'print_jobs', 'outbox'].map((name) =>
+    fails(`${name} lacks rows`, withFault(withJobs({ orders: once, [name]: atCut(0) }), kill), `but not in ${name}`),
+  ),
   passes('the effect reports the missing jobs', withEffects(beside(atCut(0)), 0), 'none in'),
   isUnknown(
     'a table is still being filled',
@@ -150,11 +154,13 @@ export const duplicateExamples: Examples[string] = [
     'found none',
   ),
   passes('the effect reports the repeated jobs', withEffects(beside(atCut(2)), 2), 'found none'),
-  ...(['stream', 'list'] as const).map((type) =>
-    passes(`a ${type} has a job twice`, withJobs({ orders: once, new: inRedis(type, atCut(2)) }), 'found none'),
-  ),
-  ...['outbox_events', 'pgboss.job', 'solid_queue_jobs', 'bull:mail:*', 'SendAttempts', 'worker_log'].map((name) =>
+  passes('a stream has a job twice', withJobs({ orders: once, new: inRedis('stream', atCut(2)) }), 'found none'),
+  ...['pgboss.job', 'solid_queue_jobs', 'good_job_executions', 'bull:mail:*'].map((name) =>
     passes(`${name} has a job twice`, withJobs({ orders: once, [name]: atCut(2) }), 'found none'),
+  ),
+  isUnknown('a list has a key twice', withJobs({ orders: once, new: inRedis('list', atCut(2)) }), 'ignore'),
+  ...['outbox_events', 'print_jobs', 'SendAttempts', 'worker_log', 'order_history'].map((name) =>
+    isUnknown(`${name} has a key twice`, withJobs({ orders: once, [name]: atCut(2) }), 'ignore'),
   ),
   ...['charges', 'job_applications', 'jobs.charges', 'blog', 'messages'].map((name) =>
     fails(`${name} has a row twice, but the effect once`, withJobs({ orders: once, [name]: atCut(2) }), name),
@@ -165,10 +171,14 @@ export const duplicateExamples: Examples[string] = [
     'rows in orders, such',
   ),
   fails('a list is the only table', withTables({ orders: inRedis('list', atCut(2)) }), 'several rows in orders'),
-  isUnknown('no effect shows what became of a second job', withTables({ orders: once, jobs: atCut(2) }), 'an effect'),
+  isUnknown(
+    'no effect shows what became of a second job',
+    withTables({ orders: once, oban_jobs: atCut(2) }),
+    'an effect',
+  ),
   isUnknown(
     'the effect cannot be counted',
-    withJobs({ orders: once, jobs: atCut(2) }, { isListed: false }),
+    withJobs({ orders: once, oban_jobs: atCut(2) }, { isListed: false }),
     'an effect',
   ),
   isUnknown(
@@ -185,11 +195,5 @@ export const failedWriteExamples: Examples[string] = [
     beside(() => 1),
     '25 failed writes are in other but not in orders',
   ),
-  passes('no transaction spans two stores', withTables({ orders: () => 1, new: inRedis(undefined, once) }), 'nothing'),
-  passes('its job was never queued', withJobs({ orders: () => 1, receipts: once }), 'nothing to report'),
-  warns(
-    'it lacks a row that requests store',
-    withJobs({ orders: () => 1, payments: (sentS) => Number(!isBetween(sentS, 10, 11)), receipts: once }),
-    '5 failed writes are in orders but not in payments.',
-  ),
+  warns('its job was never queued', withJobs({ orders: () => 1, receipts: once }), 'in orders but not in receipts'),
 ]

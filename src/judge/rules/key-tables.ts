@@ -47,8 +47,9 @@ export const noPartialWrites: Rule = {
 
 export const unackedPartialWrites: Rule = finding({
   id: 'partial-failed-writes',
-  summary: 'A write that was not acknowledged is in all of the tables that its request fills in one store, or in none.',
-  remedy: 'Store the rows of a write in one transaction, or make sure that a retry completes them.',
+  summary: 'A write that was not acknowledged is in all tables or in none.',
+  remedy:
+    'Store the rows of a write in one transaction, with its job in an outbox, or make sure that a retry completes them.',
   notApplicable: whyNoTables,
   find({ context: { tables } }) {
     const { partialUnacked, problem } = tables!
@@ -64,7 +65,7 @@ export function wereRowsCounted({ context: { record, tables } }: Drill): boolean
 }
 
 export function judgeDuplicates({ context: { record, tables } }: Drill): readonly Outcome[] {
-  const { duplicates = [], mayBeNormal = [], jobs = [] } = classifyRepeats(record, tables)
+  const { duplicates = [], mayBeNormal = [], jobs = [], attempts = [] } = classifyRepeats(record, tables)
   const outcomes = mayBeNormal.map(({ name, duplicated }) =>
     unknown(
       `${name} has extra rows for ${formatCount(duplicated.length, 'key')}, even long after the fault; if that is normal, ${ignoreTableHint}`,
@@ -74,6 +75,12 @@ export function judgeDuplicates({ context: { record, tables } }: Drill): readonl
     outcomes.push(
       unknown(
         `${name} has ${formatCount(duplicated.length, 'job')} more than once, which is harmless only if jobs are idempotent; to check that, give the workload an effect with a query`,
+      ),
+    )
+  for (const { name, duplicated } of attempts)
+    outcomes.push(
+      unknown(
+        `${name} has extra rows for ${formatCount(duplicated.length, 'key')}; if it records each attempt or job, ${ignoreTableHint}`,
       ),
     )
   const keys = findDuplicated(record, tables)

@@ -260,7 +260,7 @@ const noDuplicateRows: Rule = {
   id: 'no-duplicate-rows',
   kind: 'safety',
   summary:
-    'No key that was written once has more rows in a table than keys had before the fault, or several in a `verify.query`. A queue or a log may repeat a job whose effect happens once.',
+    'No key that was written once has more rows in a table than keys had before the fault, or several in a `verify.query`. A queue may repeat a job whose effect happens once.',
   remedy: `Make retries idempotent, for example with a unique constraint. If a table may repeat a key, ${ignoreTableHint}.`,
   excusedBy: [],
   notApplicable: (drill) => (drill.context.tables && wereRowsCounted(drill) ? null : whyNotListed(drill)),

@@ -11,7 +11,7 @@ export type TableSource = Pick<DrillRecord, 'drill' | 'originNs' | 'markers' | '
   readonly evidence: Pick<DrillRecord['evidence'], 'effects'>
 }
 type Rows = TableRows['rows']
-/** A queue has served its purpose once its jobs are done. A log must keep its rows. */
+/** A queue has served its purpose once its jobs are done. A log may record each attempt, but could also be data. */
 type Role = 'queue' | 'log' | 'data'
 
 /** A table that held every key before the fault, and does not delete its rows. The lists contain keys. */
@@ -24,8 +24,7 @@ export interface VerifiedTable {
   readonly rowsPerKey: number | undefined
   /** The duplicates are so evenly and thinly spread that the time before the fault may have lacked one by chance. */
   readonly mayVary: boolean
-  /** A queue or a log of attempts, in which at-least-once delivery repeats a key. */
-  readonly tracksJobs: boolean
+  readonly role: Role
 }
 
 /** Writes that the same tables have and lack. */
@@ -44,7 +43,6 @@ export interface TableResult {
   /** The other tables with several keys, such as a queue or a pruned log. */
   readonly unverified: readonly string[]
   readonly partial: readonly PartialWrites<AckedWrite>[]
-  /** Only those that a transaction would have prevented. */
   readonly partialUnacked: readonly PartialWrites[]
   readonly problem: string | undefined
 }
@@ -67,19 +65,16 @@ interface Acks {
   readonly late: readonly ClientOperation[]
 }
 
-/** They match the words of a name, without its schema. The last word is the noun: `job_applications` is no queue. */
-const queueName = /\b(outbox|queues?)\b|\bjobs?$|^(bull|rq|celery)\b/
-const logName = /\b(attempts?|executions?|logs?)$|\b(job|task) (runs?|results?|history)$/
+/** The tables and keys of job libraries. */
+const queueName =
+  /^(pgboss|graphile_worker)\.|^(\w+\.)?(solid_queue|good_job|delayed_job|que_job|oban_|river_job|procrastinate_|django_q_|django_celery_)|^(bull|rq):|^celery-/
+/** Matches the words of a name. The last one is the noun: `job_applications` is no log. */
+const logName = /\b(outbox|queues?)\b|\b(jobs?|attempts?|executions?|logs?|history)$|\b(job|task) (runs?|results?)$/
 
 function roleOf({ name, type }: TableRows): Role {
-  const unqualified = name.replace(/^\w+\./, '').replaceAll(/(?<=[a-z])(?=[A-Z])/g, ' ')
-  const words =
-    unqualified
-      .toLowerCase()
-      .match(/[a-z]+/g)
-      ?.join(' ') ?? ''
-  if (type === 'stream' || queueName.test(words)) return 'queue'
-  return type === 'list' || logName.test(words) ? 'log' : 'data'
+  if (type === 'stream' || queueName.test(name)) return 'queue'
+  const words = name.replace(/^\w+\./, '').match(/[A-Z]?[a-z]+|[A-Z]+(?![a-z])/g) ?? []
+  return type === 'list' || logName.test(words.join(' ').toLowerCase()) ? 'log' : 'data'
 }
 
 function joinTables({ before, after }: TableReads): readonly Table[] {
@@ -147,8 +142,9 @@ function findRowsPerKey({ before, after }: Table, { early, late }: Acks): number
   return settled.length === 1 ? settled[0] : undefined
 }
 
-function verifyTable(table: Table, acks: Acks, { evidence }: TableSource): VerifiedTable {
-  const { name, role, before, after } = table
+function verifyTable(table: Table, acks: Acks, source: TableSource): VerifiedTable {
+  const { evidence, faults, originNs } = source
+  const { name, store, role, before, after } = table
   const rowsPerKey = findRowsPerKey(table, acks)
   function mayBeChance(isOdd: (count: number) => boolean): boolean {
     const ratio = acks.late.filter(({ key }) => key in after && isOdd(after[key]!)).length / acks.late.length
@@ -162,14 +158,17 @@ function verifyTable(table: Table, acks: Acks, { evidence }: TableSource): Verif
   // The rule `effect` reports a job that is missing or was repeated.
   const effectsOf = (key: string): number => evidence.effects?.byKey[key]?.count ?? 1
   const isMissing = (key: string): boolean => (after[key] ?? 0) < minRows && effectsOf(key) > 0
-  const isCoveredByEffect = role === 'queue' && evidence.effects !== undefined
+  // A killed queue may lose the jobs that it has delivered.
+  const kills = faults.filter((fault) => fault.killsProcesses && fault.targets.some(({ service }) => service === store))
+  const mayLoseJobs = role === 'queue' && evidence.effects !== undefined
+  const keptFromMs = Math.max(...(mayLoseJobs ? kills : []).map(({ lastNs }) => sinceMs(originNs, lastNs)))
   return {
     name,
-    missing: isCoveredByEffect ? [] : expected.map(({ key }) => key).filter(isMissing),
+    missing: expected.flatMap(({ key, sentMs }) => (sentMs > keptFromMs && isMissing(key) ? key : [])),
     duplicated: Object.keys(after).filter((key) => after[key]! > most && effectsOf(key) <= 1),
     rowsPerKey,
     mayVary: mayBeChance((count) => count > most),
-    tracksJobs: role !== 'data',
+    role,
   }
 }
 
@@ -196,32 +195,14 @@ function groupPartial<Write extends ClientOperation>(
 }
 
 /**
- * A failed request may stop between two stores, which no transaction spans, and then queues no job. So a table counts only
- * if its store has another part of the write, and if it is known to be filled by requests.
- */
-function findUnackedPartial(
-  unacked: readonly ClientOperation[],
-  tables: readonly Table[],
-  hasJobs: boolean,
-): readonly PartialWrites[] {
-  const unfinished = unacked.filter(({ key }) => tables.some(({ role, after }) => role === 'data' && !(key in after)))
-  const ofRequests = tables.filter(({ after }) => !hasJobs || unfinished.some(({ key }) => key in after))
-  return [...Map.groupBy(ofRequests, ({ store }) => store).values()].flatMap((own) => {
-    const begun = unacked.filter(({ key }) => own.some(({ after }) => key in after))
-    return groupPartial(begun, own, ({ after }, key) => !(key in after))
-  })
-}
-
-/**
  * A write that is nowhere is lost, and not partial.
  * @param acks sorted by completion time
- * @param failed the writes that were not acknowledged, and whether the app has background work
  * @returns undefined if no tables were searched
  */
 export function checkTables(
   source: TableSource,
   acks: readonly AckedWrite[],
-  failed?: { readonly unacked: readonly ClientOperation[]; readonly hasJobs: boolean },
+  unacked: readonly ClientOperation[] = [],
 ): TableResult | undefined {
   const { tables: reads, primary } = source.finalReads
   if (reads === undefined) return undefined
@@ -235,14 +216,16 @@ export function checkTables(
   const chosen = lasting.length > 0 ? lasting : complete
   const verified = chosen.map((table) => verifyTable(table, divided, source))
   const missing = new Map(verified.map((table) => [table.name, new Set(table.missing)]))
-  const existing = acks.filter(({ key }) => tables.some(({ after }) => key in after) || primary?.keys.has(key))
+  const isIn = (among: readonly Table[], { key }: ClientOperation) => among.some(({ after }) => key in after)
+  const existing = acks.filter((write) => isIn(tables, write) || primary?.keys.has(write.key))
+  const begun = unacked.filter((write) => isIn(chosen, write))
   return {
     verified,
     unverified: tables.flatMap((table) =>
       chosen.includes(table) || Object.keys({ ...table.before, ...table.after }).length < 2 ? [] : table.name,
     ),
     partial: groupPartial(existing, tables, ({ name }, key) => missing.get(name)?.has(key) === true),
-    partialUnacked: failed === undefined ? [] : findUnackedPartial(failed.unacked, chosen, failed.hasJobs),
+    partialUnacked: groupPartial(begun, chosen, ({ after }, key) => !(key in after)),
     problem: reads.problem,
   }
 }
@@ -250,15 +233,16 @@ export function checkTables(
 /** The tables with more rows than usual for some key, by what that shows. A repeated job is harmless if its effect is counted. */
 export function classifyRepeats({ stack: { effect } }: DrillRecord, tables: TableResult | undefined) {
   const verified = tables?.verified ?? []
-  const hasData = verified.some(({ tracksJobs }) => !tracksJobs)
-  const isDataCounted = verified.some(({ tracksJobs, rowsPerKey }) => !tracksJobs && rowsPerKey !== undefined)
+  const data = verified.filter(({ role }) => role === 'data')
+  const isDataCounted = data.some(({ rowsPerKey }) => rowsPerKey !== undefined)
   const isEffectCounted = effect !== undefined && (effect.isListed || (effect.isRead && isDataCounted))
   const repeating = verified.filter(({ duplicated }) => duplicated.length > 0)
-  return Object.groupBy(repeating, ({ tracksJobs, mayVary }) => {
-    if (tracksJobs && isEffectCounted) return 'harmless'
+  return Object.groupBy(repeating, ({ role, mayVary }) => {
+    if (role === 'queue' && isEffectCounted) return 'harmless'
     if (mayVary) return 'mayBeNormal'
     // Without another table, these rows are the app's data.
-    return tracksJobs && hasData ? 'jobs' : 'duplicates'
+    if (role === 'data' || data.length === 0) return 'duplicates'
+    return role === 'queue' ? 'jobs' : 'attempts'
   })
 }
 

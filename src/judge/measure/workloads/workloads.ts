@@ -8,7 +8,6 @@ import { type AckedWrite, type ClientOperation, identityOf, toClientOperation } 
 import { faultEnds, faultSpans } from '../history/fault-spans.ts'
 import type { DrillRecord } from '../record.ts'
 import { checkConsistency, type ConsistencyInput } from './check.ts'
-import { DependencyMap } from '#judge/measure/services/dependencies.ts'
 import { checkEffects, type EffectResult, findUnprocessed } from './effect.ts'
 import { checkTables, type TableResult } from './key-tables.ts'
 import { checkQueue, type QueueResult } from './queue.ts'
@@ -123,9 +122,7 @@ export function checkWorkload(
     const unacked = [...account.operations, ...account.probes].filter(
       ({ kind, outcome }) => kind === 'write' && outcome !== 'ok',
     )
-    const { workers } = new DependencyMap(record.evidence.services?.services ?? [], record.evidence.traffic ?? [])
-    const hasJobs = record.stack.effect !== undefined || workers.length > 0
-    const tables = checkTables(record, acks, { unacked, hasJobs })
+    const tables = checkTables(record, acks, unacked)
     return { ...withBackgroundWork(record, acks, checkSet(record, account, acks)), tables }
   }
   const evidence = sharedEvidence(record, account)

@@ -66,7 +66,7 @@ function findIdleKill({ context: { record } }: Drill, { waits }: EffectResult): 
       )
     if (backlog.wasBeforeEffect === false)
       return unknown(
-        `no job was lost, but ${backlog.workers.join(', ')} may have been between two jobs when it was killed; none of its messages was followed at once by the effect, so state an effect that it writes itself`,
+        `no job was lost, but ${backlog.workers.join(', ')} may have been between two jobs when it was killed, because no message that produces the effect could be held back; repeat the case, or state an effect that the worker writes itself`,
       )
   }
   return null
