@@ -12,10 +12,12 @@ import { resultOf } from '#schema/journal/rules.ts'
 import { application, every, logs, withFreshWorld } from '#test/rules/services.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { type AppModel, modelledFailover, recoversAfter } from '#test/fixtures/modelled-failovers.ts'
+import { healthy, modelledCase, product } from '#test/fixtures/modelled-map.ts'
 import { withAdvice } from './advice.ts'
 import { librariesOf } from './libraries.ts'
 import { findPackages } from './recognize.ts'
 import { timeoutsOf } from './remedies.ts'
+import { findFailedClients } from './symptoms.ts'
 
 const longLine = ' option=1,'.repeat(12)
 const docs = 'https://example.com/pool#timeout'
@@ -179,6 +181,44 @@ test('a job library is the client only if it is seen to use the store', async ()
   assert.equal(await adviceForRedis('npm/ioredis', celery), 'ioredis')
 })
 
+test('the snippet for damaged jobs needs a sign that the blamed service uses the library', async () => {
+  const record = await recordOf({})
+  const journal = measure(record)
+  const [incident] = journal.incidents
+  const blame = { symptom: 'dropped', services: ['worker'], store: 'db' } as const
+  const causes = [{ topic: 'jobs', summary: '', evidence: null, setting: null, blame } as const]
+  const blamed = { ...journal, incidents: [{ ...incident!, diagnosis: { ...incident!.diagnosis!, causes } }] }
+  const { topology } = record.runbook
+  const dependencies = [{ ...topology.dependencies![0]!, product: 'redis' }]
+  const runbook = { ...record.runbook, topology: { ...topology, dependencies } }
+  const worker = { service: 'worker', store: 'db', attributes: [], packages: ['pypi/celery', 'npm/bullmq'] }
+  const librariesWith = (...clients: ClientFacts[]) =>
+    withAdvice(blamed, { ...record, runbook, evidence: { ...record.evidence, clients } }).advice?.map(
+      ({ library }) => library,
+    )
+  const celery = { ...worker, packages: [...worker.packages, 'process/celery'] }
+  assert.equal(librariesWith(worker), undefined)
+  assert.equal(librariesWith(worker, { ...celery, service: 'other' }), undefined)
+  assert.deepEqual(librariesWith(celery), ['Celery'])
+  assert.deepEqual(librariesWith({ ...worker, attributes: ['name=bull:a'] }), ['BullMQ'])
+})
+
+test('only the calls during the hang show the protocol of a third party', async () => {
+  const record = await recordOf({}, 'process/python3')
+  const fault = { ...record.faults[0]!, thirdParty: 'db', matchedPackets: 1, mode: undefined }
+  const faults = [{ ...fault, targets: [{ ...fault.targets[0]!, service: 'app' }] }]
+  const flow = (port: number, connections: number[]) =>
+    ({ callee: '203.0.113.1', protocol: 'tcp', port, connections, messages: connections, replies: [0, 0] }) as const
+  const journal = { ...measure(record), mapRow: measure(modelledCase(product({ ms: Infinity }))).mapRow }
+  const protocolsWith = (earlier: number, during: number) => {
+    const traffic = [{ caller: 'app', endsMs: [-1000, 60_000], flows: [flow(earlier, [1, 0]), flow(during, [0, 1])] }]
+    const runbook = { ...record.runbook, map: modelledCase(healthy, { isThirdParty: true }).runbook.map }
+    const changed = { ...record, runbook, faults, evidence: { ...record.evidence, traffic } }
+    return findFailedClients(changed, journal).map(({ protocol }) => protocol)
+  }
+  assert.deepEqual([protocolsWith(443, 587), protocolsWith(587, 443)], [['unknown'], ['http']])
+})
+
 test('a worker that an emptied store answers with errors gets no connection settings', async () => {
   const symptomsWith = async (replies: number) => {
     const record = await modelledFailover({ case: 'reset' })
@@ -197,6 +237,9 @@ test('general advice names no library that may only be installed', async () => {
   const exits: AppModel = { respond: recoversAfter(Infinity), case: 'reset', exitsAfterMs: -4000 }
   assert.match(textOf(await drill(exits, 'pypi/psycopg2')), /general advice for psycopg2 in app/)
   assert.doesNotMatch(textOf(await drill(exits, 'pypi/psycopg2', 'pypi/asyncpg')), /psycopg2|asyncpg/)
+  const record = await recordOf(exits, 'pypi/django', 'pypi/psycopg-pool', 'pypi/psycopg')
+  const line = { atNs: '0', service: 'app', text: "WARNING:psycopg.pool:couldn't stop thread" }
+  assert.match(textOf(measure({ ...record, logs: [line] })), /general advice for psycopg_pool in app/)
 })
 
 test('an unknown library gets the general remedy, and the same result', async () => {

@@ -73,8 +73,9 @@ function findCandidates(record: DrillRecord, client: FailedClient, symptom: Symp
   const { jobs, direct } = recognizeLibrary(libraries, product ?? anyService, signs)
   const ofJobs = jobs.map((layers) => {
     const users = findUsers(record, client, layers[0]!)
-    // Damaged jobs show that the service has a job library, whichever store failed.
-    const isClient = isDamage(symptom) ? users.length > 0 || null : holdsJobs(record, client.store, users)
+    // Damaged jobs concern the job library, whichever store failed. Only a publisher need not show its own.
+    const isUser = symptom === 'unconfirmed' ? users.length > 0 : users.includes(client.service)
+    const isClient = isDamage(symptom) ? isUser : holdsJobs(record, client.store, users)
     return { layers, isClient }
   })
   const stacksOf = (wanted: boolean | null) =>
@@ -87,6 +88,8 @@ function findCandidates(record: DrillRecord, client: FailedClient, symptom: Symp
   return isInDoubt || hasOnlyGuesses ? [...candidates, { library: null, remedies: [] }] : candidates
 }
 
+const unrecognized = { library: null, remedy: null, requirements: [] }
+
 function adviseClient(record: DrillRecord, client: FailedClient): readonly Advice[] {
   const { runbook, evidence } = record
   const facts = evidence.clients?.find(({ service, store }) => service === client.service && store === client.store)
@@ -95,6 +98,9 @@ function adviseClient(record: DrillRecord, client: FailedClient): readonly Advic
   const mustFailFast =
     runbook.map !== undefined || client.symptoms.some((symptom) => ['not-optional', 'no-fallback'].includes(symptom))
   const goal = mustFailFast ? 'shortest' : appRecoveryLimitMs(runbook.objectives)
+
+  const signs = signsOf(record, client)
+  const used = Object.values(librariesOf(runbook.topology)).filter((library) => showsUse(signs, library))
 
   return client.symptoms.flatMap((symptom) => {
     const options = findCandidates(record, client, symptom).map(({ library, remedies }) => {
@@ -106,7 +112,7 @@ function adviseClient(record: DrillRecord, client: FailedClient): readonly Advic
     const distinct = [...new Map(options.map((option) => [JSON.stringify(option), option])).values()]
     // The general remedy is the same for every library.
     const isSpecific = distinct.some(({ remedy, requirements }) => remedy !== null || requirements.length > 0)
-    const general = { library: null, remedy: null, requirements: [] }
+    const general = distinct.find(({ library }) => used.some(({ name }) => name === library)) ?? unrecognized
     const chosen = isSpecific || distinct.length === 1 ? distinct : [general]
     // The diagnosis already has the general remedy for damaged data.
     return chosen

@@ -14,6 +14,7 @@ import type { FailoverMode } from '#schema/faults/database-failover.ts'
 import type { FaultRecord, Journal } from '#schema/journal/journal.ts'
 import { effectColumn, isThirdParty, type MapRow } from '#schema/journal/map.ts'
 import { resultOf, wasViolated } from '#schema/journal/rules.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
 import { loadClients } from '#schema/record/traffic.ts'
 import { hangingPrefix } from '#schema/world/third-parties.ts'
 import { filterProbePort } from '#schema/world/wan.ts'
@@ -209,9 +210,11 @@ function findWaitingCallers(record: DrillRecord, journal: Journal, fault: FaultR
     (journal.verdict === 'fail' &&
       operations.some((operation) => hasTimedOut(toClientOperation(operation, originNs), runbook.load.timeout)))
   if (!hasHung && !['effect', 'service-recovery'].some((rule) => hasFailed(journal, rule))) return []
-  const calls = edgesOf(evidence.traffic ?? []).filter(
-    ({ callee }) => callee === store || callee.startsWith(hangingPrefix),
-  )
+  // The traffic also has the hangs of earlier cases.
+  const sinceFault = { fromMs: sinceMs(originNs, fault.firstNs), toMs: Infinity }
+  const calls = edgesOf(evidence.traffic ?? [])
+    .filter(({ callee }) => callee === store || callee.startsWith(hangingPrefix))
+    .filter((edge) => totalOf([edge], 'connections', sinceFault) > 0)
   return targets.flatMap(({ service }): FailedClient | [] => {
     const ports = calls.flatMap(({ caller, port }) => (caller === service && port !== filterProbePort ? port : []))
     if (ports.length === 0) return []

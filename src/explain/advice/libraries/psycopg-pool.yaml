@@ -2,7 +2,7 @@ name: psycopg_pool
 databases: [postgres]
 wraps: [psycopg]
 recognize:
-  errors: ['\bpsycopg_pool\.', 'error connecting in .pool-\d']
+  errors: ['\bpsycopg(_pool\.|\.pool\b)', 'error connecting in .pool-\d']
   packages: [pypi/psycopg-pool]
 remedies:
   - cures: [hung, blocking, old-address, read-only, stays-down]
