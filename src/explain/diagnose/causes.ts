@@ -1,6 +1,6 @@
 // Observations that explain an outage or a loss, but have no duration.
 import { findLateErrors } from '#judge/measure/app-recoveries.ts'
-import { isErrorLine, isStackFrame } from '#judge/measure/services/error-lines.ts'
+import { hasErrorLevel, isErrorLine, isStackFrame } from '#judge/measure/services/error-lines.ts'
 import type { AckedWrite } from '#judge/measure/history/operations.ts'
 import { nameOfStore } from '#schema/faults/database-failover.ts'
 import type { Diagnosis, DiagnosisTopic } from '#schema/journal/diagnosis.ts'
@@ -237,14 +237,21 @@ function failedReturn({ context, incident, lines, durationMs, hasEnded }: Outage
   return [{ summary, evidence: evidenceOf(stale), setting: 'DNS cache TTL, or resolver in nginx' }]
 }
 
-function appExits({ context, incident }: Outage, failover: FaultRecord): Causes {
+/** The messages of a shutdown can displace its reason from the last lines. */
+function appExits({ context, incident, lines }: Outage, failover: FaultRecord): Causes {
   const [exit] = exitsDuring(context.record, failover)
   if (exit === undefined) return []
-  const { container: service, exitCode, lastLines, atNs } = exit
+  const { container, exitCode, lastLines, atNs } = exit
+  const service = container.replace(/\.[^.]+$/, '')
+  const atMs = sinceMs(incident.cause.t0Ns, atNs)
+  const own = lines.filter((line) => [service, container].includes(line.service) && line.atMs <= atMs)
   const messages = lastLines.filter((line) => !isStackFrame(line))
-  const text = messages.findLast((line) => /(error|exception|panic)(:|$)/i.test(line)) ?? messages.at(-1)
-  const evidence = text === undefined ? null : { atMs: sinceMs(incident.cause.t0Ns, atNs), service, text }
-  return [{ summary: `The app exited with code ${exitCode ?? 'unknown'}`, evidence, setting: null }]
+  const text =
+    messages.findLast((line) => /(error|exception|panic)(:|$)/i.test(line)) ??
+    own.findLast(({ raw, isRoutine }) => !isRoutine && hasErrorLevel(raw))?.text ??
+    messages.at(-1)
+  const evidence = text === undefined ? null : { atMs, service: container, text }
+  return [{ summary: `${service} exited with code ${exitCode ?? 'unknown'}`, evidence, setting: null }]
 }
 
 function hungConnections(count: ConnectionCount | undefined): Causes {

@@ -40,6 +40,8 @@ function levelOf(line: string): string {
   return matches.toSorted((left, right) => left.index - right.index)[0]?.[1] ?? ''
 }
 
+export const hasErrorLevel = (line: string): boolean => highLevels.test(levelOf(line))
+
 function mentionsError(line: string): boolean {
   return errorTerms.test(line.replaceAll(harmlessPhrases, '')) || connectionErrors.test(line)
 }
