@@ -69,7 +69,9 @@ void test('the first screen has the worst weakness, its chart, its fix and the p
     'rates',
     'worker',
   ])
-  assert.deepEqual(await page.locator('.edge.bad title').allTextContents(), ['app → cache (6379/tcp): looks optional'])
+  assert.deepEqual(await page.locator('.edge.bad title').allTextContents(), [
+    'app → cache (6379/tcp): harmful if silent',
+  ])
   await hangingCell(page).click()
   assert.ok(await page.getByText('--case app-cache-silent').isVisible())
 })

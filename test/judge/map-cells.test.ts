@@ -197,6 +197,16 @@ void test("a hang states the client's timeout, and a long wait without a hang is
   assert.match(worstOf(product({ ms: 2000 })), /is silent, product takes about 2.00 s/)
 })
 
+void test('a worker that waits for a third party is one weakness with one fix', () => {
+  const job: MapModel['job'] = ({ phase }) => (phase === 'before' ? 0 : Infinity)
+  const journal = mapOf(modelledCase(healthy, { callee: 'broker', isThirdParty: true, job }))
+  assert.equal(resultOf(journal.cases![0]!.journal!, 'effect').status, 'fail')
+  assert.equal(journal.map!.weaknesses.length, 1)
+  const text = renderTerminalSummary(journal, { report: '' })
+  assert.match(text, /Harmful if silent +worker -> broker/)
+  assert.deepEqual(text.match(/Fix\W+\w+/g), ['Fix: Give'])
+})
+
 void test('a map says whose third parties it could not see', () => {
   const journal = mapOf(modelledCase(healthy, {}))
   const discovery = { ...journal.map!.discovery, hiddenLookups: ['app'] }

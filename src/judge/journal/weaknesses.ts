@@ -89,11 +89,15 @@ const missedRecovery: Finder = (own) => {
 const deadlineFix = ({ caller, callee }: MapRow, limit: string): string =>
   `Give each call from ${caller} to ${callee} a deadline${limit}. A connect timeout is not enough, because the host accepts the connection.`
 
-/** Replaces the fix of a finding about stopped work if a third party stopped it, because the remedies for a store do not fit. */
-function unlessWaiting(find: Finder): Finder {
+/**
+ * Replaces the fix of a finding about stopped work if a third party stopped it, because the remedies for a store do not fit.
+ * @param worse findings that the same wait causes, and that make this one redundant
+ */
+function unlessWaiting(find: Finder, ...worse: Finder[]): Finder {
   return (own) => {
     const finding = find(own)
     if (finding === null || !isThirdParty(own.discovery, own.row) || own.row.exited) return finding
+    if (worse.some((other) => other(own) !== null)) return null
     return { ...finding, fix: deadlineFix(own.row, ''), symptom: 'blocking' }
   }
 }
@@ -109,7 +113,7 @@ const endlessHang: Finder = (own) => {
   )
 }
 
-const noRecovery: Finder = (own) => endlessHang(own) ?? unlessWaiting(missedRecovery)(own)
+const noRecovery: Finder = (own) => endlessHang(own) ?? unlessWaiting(missedRecovery, damage('effect'))(own)
 const hang: Finder = (own) => (endlessHang(own) ? null : hangDuringFault(own))
 
 /** The diagnosis may know the cause, which has its own fix. */
@@ -255,7 +259,7 @@ const finders: readonly Finder[] = [
   collateralErrors,
   errorsOnlyIfSilent,
   misleadingStatus,
-  unlessWaiting(stuckWorker),
+  unlessWaiting(stuckWorker, damage('effect'), missedRecovery),
   lastingHang,
   lossySettings,
   slowWithout,

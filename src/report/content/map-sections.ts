@@ -97,9 +97,10 @@ export function verdictFacts(whole: Journal): readonly Fact[] {
     const where = id === 'same-dependencies' ? '' : ` (${nameCases(same.map(({ name }) => name))})`
     return { level: status, label: id, text: reason + where }
   })
-  // A missed recovery is also a weakness, whose fix fits its cause.
+  // A missed recovery, a late job and a lost write are also weaknesses, whose fixes fit their causes.
   const remedies = problems.flatMap(({ id, status }) =>
-    (status === 'fail' && !['app-recovery', 'service-recovery'].includes(id)) || id === 'same-dependencies'
+    (status === 'fail' && !['app-recovery', 'service-recovery', 'effect', 'rpo'].includes(id)) ||
+    id === 'same-dependencies'
       ? (coreRules.find((rule) => rule.id === id)?.remedy ?? [])
       : [],
   )
@@ -184,7 +185,7 @@ export function noteFacts(whole: Journal): readonly Fact[] {
   return [
     { label: 'Third parties', text: describeThirdParties(whole.map!) },
     { label: 'Required', text: withNeed('required') },
-    { label: 'Looks optional', text: withNeed('optional-until-silent') },
+    { label: 'Harmful if silent', text: withNeed('optional-until-silent') },
     { label: 'Optional', text: withNeed('optional') },
     ...remarkFacts(whole),
   ].filter(({ text }) => text !== '')

@@ -9,7 +9,7 @@ export const needs: Readonly<Record<Need, { label: string; tone: Tone; meaning: 
   required: { label: 'required', tone: 'strong', meaning: 'a request or a job needs it' },
   optional: { label: 'optional', tone: 'good', meaning: 'the tested requests work without it' },
   'optional-until-silent': {
-    label: 'looks optional',
+    label: 'harmful if silent',
     tone: 'bad',
     meaning: 'requests work if it is down, but not if it is silent',
   },
