@@ -77,3 +77,19 @@ test('requests just before the load do not hide that a worker has returned to it
   })
   assert.partialDeepStrictEqual(affectedIn(record), [{ name: 'worker', state: 'failed' }])
 })
+
+test('the handshake of a publisher that gets no other reply is no use that could stop', () => {
+  const publishingUntil = (lastS: number): DrillRecord => {
+    const record = application({ 'web>broker': (second) => (second > 0 && second <= lastS ? 40 : 0) })
+    const handshakes = every(1, -19).map((second) => Number(second === 8 || second === 9))
+    const traffic = record.evidence.traffic!.map((caller) => ({
+      ...caller,
+      flows: caller.flows.map((flow) =>
+        flow.callee === 'broker' ? { ...flow, connections: handshakes, replies: handshakes } : flow,
+      ),
+    }))
+    return { ...record, evidence: { ...record.evidence, traffic } }
+  }
+  assert.deepEqual(affectedIn(publishingUntil(50)), [])
+  assert.partialDeepStrictEqual(affectedIn(publishingUntil(10)), [{ name: 'web', state: 'failed' }])
+})

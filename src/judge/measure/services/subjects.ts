@@ -139,12 +139,20 @@ function usesInFreshWorld(
   return [observed.fromMs, ...timesMs.toSorted(ascending), observed.toMs]
 }
 
+/** A hung connection keeps retransmitting, so only replies show a use, unless the protocol has none after its handshake. */
+function counterOfUse(edges: readonly Edge[], healthy: Span): TrafficCounter {
+  const opened = readingsOf(edges, 'connections', healthy).map(({ count }) => count > 0)
+  const followsHandshakes = (counter: TrafficCounter): boolean =>
+    readingsOf(edges, counter, healthy).some(({ count }, index) => count > 0 && !opened[index] && !opened[index - 1])
+  if (followsHandshakes('replies')) return 'replies'
+  return followsHandshakes('messages') || totalOf(edges, 'replies', healthy) === 0 ? 'messages' : 'replies'
+}
+
 function assessUse({ name, sinceMs }: ObservedService, dependency: readonly string[], scene: Scene): Assessment | null {
   const { map, observed, disturbed, dueMs } = scene
   const edges = map.between([name], dependency)
   const before = { fromMs: (sinceMs ?? Infinity) + intervalMs, toMs: disturbed.fromMs }
-  // A hung connection keeps retransmitting, so only replies show a use, unless the protocol has none.
-  const counter = totalOf(edges, 'replies', before) > 0 ? 'replies' : 'messages'
+  const counter = counterOfUse(edges, before)
   const used = readingsOf(edges, counter, before).filter(({ count }) => count > 0)
   const healthyMs = used.map(({ endMs }) => endMs)
   const latest = healthyMs.slice(-policy.latestUses)
