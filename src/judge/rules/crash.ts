@@ -45,7 +45,8 @@ export const crashFindings = [
   finding({
     id: 'reloaded-cache',
     summary: 'A killed cache returns empty.',
-    remedy: "Declare it optional and allow `FLUSHALL`, which makes firedrill empty it, or start it with `--save '' --appendonly no`.",
+    remedy:
+      "Declare it optional and allow `FLUSHALL`, which makes firedrill empty it, or start it with `--save '' --appendonly no`.",
     notApplicable: needsCrash,
     find: ({ context }) =>
       context.record.faults

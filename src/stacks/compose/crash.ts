@@ -203,8 +203,7 @@ async function isEmptyAfterReturn(world: ComposeWorld, store: ManagedStore, entr
   const { isEmpty } = await readDurability(world, store)
   // It may be a proxy for a real server.
   const isOwn = internetAccessOf(world.topology.allow, store.service) !== 'always'
-  if (isEmpty !== false || !store.isOptional || !isOwn || detail.parse(entry.detail).signal !== 'kill')
-    return isEmpty
+  if (isEmpty !== false || !store.isOptional || !isOwn || detail.parse(entry.detail).signal !== 'kill') return isEmpty
   return administer(world, store, 'flush').then(
     () => true,
     () => false,
