@@ -15,7 +15,7 @@ export function sampleSurvivors(record: DrillRecord): readonly Operation[] {
   const { altered = [], duplicated = [] } = finalReads.badRows ?? {}
   const intact = finalReads.primary?.keys.difference(new Set([...altered, ...duplicated]))
   // A cache may have answered the final read with a write that its server has lost.
-  const lossy = faults.findLast((fault) => canLoseWrites(fault) || fault.emptiedTables?.length)
+  const lossy = faults.findLast(canLoseWrites)
   const isSafe = ({ intendedNs }: Operation): boolean =>
     lossy === undefined || BigInt(intendedNs) > BigInt(lossy.lastNs)
   const sample = (writes: readonly Operation[]): readonly Operation[] => {
