@@ -1,0 +1,12 @@
+// Reads HTML with a parser, so that the order, quoting and escaping of attributes do not matter.
+import { selectAll } from 'css-select'
+import type { AnyNode, Element } from 'domhandler'
+import { parseDocument } from 'htmlparser2'
+
+/**
+ * The elements that match a CSS selector, in document order.
+ * @throws Error if the selector is invalid
+ */
+export function selectElements(selector: string, html: string): readonly Element[] {
+  return selectAll<AnyNode, Element>(selector, parseDocument(html))
+}
