@@ -1,9 +1,79 @@
+// Reads the text of a response's body, which may be HTML, JSON or plain text.
+import { is, selectAll } from 'css-select'
+import { type AnyNode, type Element, hasChildren, isTag, isText } from 'domhandler'
+import { parseDocument } from 'htmlparser2'
+import { stringsIn } from './json-strings.ts'
+import { parseJson } from './parse-json.ts'
+import type { Redact } from './secrets.ts'
+
 const maxLength = 300
 
-/** The start of a response's body on one line, without markup. The body must be redacted first. */
-export function startOfBody(body: string): string {
-  const isMarkup = /^\s*</.test(body)
-  const text = isMarkup ? body.replaceAll(/<(style|script)\b.*?(<\/\1>|$)|<[^<>]*>/gis, ' ') : body
-  const line = text.replaceAll(/\s+/g, ' ').trim()
+const invisible =
+  'script, style, template, noscript, svg, select, [hidden], [style*="display:none"], [style*="display: none"]'
+const navigation = 'nav, aside, footer, [role=navigation], [role=banner], [role=menu]'
+const alerts =
+  '[role=alert], .error, .errors, .errorlist, .error-message, .field-error, .flash-error, .alert-danger, .alert-error, .invalid-feedback, .exception_value'
+const inlineTags = new Set(['a', 'abbr', 'b', 'code', 'em', 'i', 'kbd', 'mark', 'small', 'span', 'strong', 'u'])
+const messageKey = /^(errors?|error[-_]?(message|description)|messages?|msg|details?|title|reason|description)$/i
+
+const oneLine = (text: string): string => text.replaceAll(/\s+/g, ' ').trim()
+
+/** PHP prints its warnings before the markup. */
+const isMarkup = (body: string): boolean =>
+  body.trimStart().startsWith('<') || (parseJson(body) === null && /<\/[a-z]+>/i.test(body))
+
+/** The texts of the blocks under a node, without the elements that match `omitted`. */
+function blocksIn(root: AnyNode, omitted: string): readonly string[] {
+  const skipped = new Set<AnyNode>(selectAll<AnyNode, Element>(omitted, root))
+  const blocks = ['']
+  // Unclosed tags can nest deeper than the call stack allows. Null ends a block.
+  const pending: (AnyNode | null)[] = [root]
+  for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
+    if (node === null) blocks.push('')
+    else if (isText(node)) blocks[blocks.length - 1] += node.data
+    else if (hasChildren(node) && !skipped.has(node)) {
+      const edge = isTag(node) && inlineTags.has(node.name) ? [] : [null]
+      for (const next of [...edge, ...node.children.toReversed(), ...edge]) pending.push(next)
+    }
+  }
+  return blocks.map(oneLine).filter((block) => block !== '')
+}
+
+function isInside(element: Element, selector: string): boolean {
+  for (let node: AnyNode | null = element; node !== null; node = node.parent)
+    if (isTag(node) && is<AnyNode, Element>(node, selector)) return true
+  return false
+}
+
+/** The whole text that a reader sees, on one line. A body that is not markup is kept. */
+export function visibleText(body: string): string {
+  return isMarkup(body) ? blocksIn(parseDocument(body), invisible).join(' ') : oneLine(body)
+}
+
+function rankedBlocks(html: string): readonly string[] {
+  const document = parseDocument(html)
+  const omitted = `${invisible}, ${navigation}`
+  const textsOf = (selector: string): readonly string[] =>
+    selectAll<AnyNode, Element>(selector, document)
+      .filter((element) => !isInside(element, omitted))
+      .flatMap((element) => blocksIn(element, omitted))
+  return [...[alerts, 'title', 'h1, h2', 'main, [role=main]'].flatMap(textsOf), ...blocksIn(document, omitted)]
+}
+
+function messagesIn(json: unknown): readonly string[] {
+  return stringsIn(json)
+    .filter(({ path }) => messageKey.test(path.findLast((key) => typeof key === 'string') ?? ''))
+    .map(({ text }) => oneLine(text))
+}
+
+/**
+ * The text that best explains an error response, on one short line. For a page, alerts, the title and headings come
+ * first, and navigation is left out. For JSON, it is the messages, or else the whole body.
+ */
+export function errorText(body: string, redact: Redact): string {
+  const redacted = redact(body)
+  const parts = isMarkup(redacted) ? rankedBlocks(redacted) : messagesIn(parseJson(redacted))
+  // Decoding can reveal a secret that was escaped.
+  const line = redact([...new Set(parts)].join(' | ') || visibleText(redacted))
   return line.length > maxLength ? `${line.slice(0, maxLength)}…` : line
 }

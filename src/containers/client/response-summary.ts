@@ -2,7 +2,7 @@
 import type { ResponseSummary } from '#schema/load/http-template.ts'
 import { tryReadFile } from '#util/files.ts'
 import { issuedSecretsFile, redactMarked } from '#util/issued-secrets.ts'
-import { startOfBody } from '#util/page-text.ts'
+import { errorText } from '#util/page-text.ts'
 import type { Redact } from '#util/secrets.ts'
 import type { Exchange } from './drivers/driver.ts'
 import { likelyToken } from './trial.ts'
@@ -14,5 +14,5 @@ export function summarizeResponse(exchange: Exchange, removeSecrets: Redact): Re
     const redacted = redactMarked(removeSecrets(text), marks)
     return isOfLogin && status < 400 ? redacted.replaceAll(likelyToken, '***') : redacted
   }
-  return { request: redact(request), status, location: location && redact(location), body: startOfBody(redact(body)) }
+  return { request: redact(request), status, location: location && redact(location), body: errorText(body, redact) }
 }

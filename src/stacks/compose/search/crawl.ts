@@ -1,7 +1,10 @@
 // Visits the pages of one port of an app. Every request goes to that port, whichever host a link or a redirect names.
 import { unescape } from 'node:querystring'
+import { type Element, isTag } from 'domhandler'
 import { z } from 'zod'
 import type { VisitReply } from '#schema/load/search.ts'
+import { selectElements } from '#util/html.ts'
+import { stringsIn } from '#util/json-strings.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { isInstaller } from '../setup/symptoms.ts'
 
@@ -63,18 +66,36 @@ function isHarmless(path: string): boolean {
 /** Pages that differ only in numbers or in the values of their parameters run the same code. */
 const shapeOf = (path: string): string => path.replaceAll(/=[^&]*|(?<=\/)\d+/g, '')
 
-function urlsIn(pattern: RegExp, { url, response }: Page): readonly URL[] {
-  return [...(response?.body ?? '').matchAll(pattern)]
-    .flatMap(([, text = '']) => URL.parse(text.replaceAll(/&(amp|#0*38);/g, '&').replaceAll('\\/', '/'), url) ?? [])
-    .filter(({ protocol }) => protocol.startsWith('http'))
+function resolve(references: readonly string[], { url }: Page): readonly URL[] {
+  return references.flatMap((text) => URL.parse(text, url) ?? []).filter(({ protocol }) => protocol.startsWith('http'))
 }
 
-/** A link with a method or a confirmation stands for a form. */
-const anchor = /<a\s(?![^<>]*data-[\w-]*(?:method|confirm))[^<>]*?(?<![\w-])href=["']?([^"'\s<>]+)/gi
-const jsonLink = /:\s*"((?:https?:|\\?\/)[^"\s]*)"/g
+/** A link with a method, a confirmation or a handler stands for a form. Frameworks differ in their prefixes. */
+const actionAttribute = /method|confirm|click|(^|-)hx-(post|put|patch|delete)$|^data-(action|remote)$/
+
+function isPlainLink(link: Element): boolean {
+  if (Object.keys(link.attribs).some((name) => actionAttribute.test(name))) return false
+  if (/confirm/i.test(link.attribs['class'] ?? '')) return false
+  // The elements of htmx and Turbo inherit a confirmation.
+  for (let parent = link.parent; parent !== null; parent = parent.parent)
+    if (isTag(parent) && Object.keys(parent.attribs).some((name) => name.includes('confirm'))) return false
+  return true
+}
+
+function linksIn(body: string): readonly string[] {
+  const json = parseJson(body)
+  if (json !== null) return stringsIn(json).flatMap(({ text }) => (/^(https?:|\/)\S*$/.test(text) ? [text] : []))
+  const anchors = selectElements('a[href]', body)
+  // A page may link to one action twice, and ask for confirmation only once.
+  const actions = new Set(anchors.filter((link) => !isPlainLink(link)).map(({ attribs }) => attribs['href']))
+  return anchors.map(({ attribs }) => attribs['href']!).filter((href) => !actions.has(href))
+}
+
 /** An app's icons, feeds and forms reveal the base URL that it is configured with. */
-const ownReference =
-  /<(?:form\s|link\s(?=[^<>]*rel=["']?(?:canonical|alternate|icon)))[^<>]*?(?:href|action)=["']?([^"'\s<>]+)/gi
+function ownReferencesIn(body: string): readonly string[] {
+  const elements = selectElements('form, link:is([rel~=canonical], [rel~=alternate], [rel~=icon])', body)
+  return elements.flatMap(({ attribs }) => attribs['action'] ?? attribs['href'] ?? [])
+}
 
 const parameters = z.array(z.object({ required: z.boolean().optional() })).default([])
 const openApi = z.object({
@@ -169,8 +190,9 @@ class Crawl {
     const { location, body = '' } = page.response ?? {}
     const target = location === undefined ? null : URL.parse(location, page.url)
     const redirects = target === null ? [] : [target]
-    if (page.isHome) for (const { host } of [...redirects, ...urlsIn(ownReference, page)]) this.#ownHosts.add(host)
-    const links = [...urlsIn(/^\s*[[{]/.test(body) ? jsonLink : anchor, page), ...redirects]
+    if (page.isHome)
+      for (const { host } of [...redirects, ...resolve(ownReferencesIn(body), page)]) this.#ownHosts.add(host)
+    const links = [...resolve(linksIn(body), page), ...redirects]
     const own = links.filter(({ host, hostname }) => this.#ownHosts.has(host) || loopback.test(hostname))
     this.#links.push(...own.map(pathOf))
     this.#operations.push(...operationsIn(page))

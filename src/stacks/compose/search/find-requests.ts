@@ -4,7 +4,7 @@ import type { Use } from '#schema/journal/map.ts'
 import { type VisitReply, visitReply } from '#schema/load/search.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { redactMarked } from '#util/issued-secrets.ts'
-import { startOfBody } from '#util/page-text.ts'
+import { errorText } from '#util/page-text.ts'
 import { wrapLine } from '#util/text-table.ts'
 import { pause, throwIfInterrupted, waitUntil } from '#util/wait.ts'
 import { databasesAmong } from '../database/roles.ts'
@@ -201,7 +201,7 @@ class RequestSearch {
   }
 
   #describe({ response }: Page): string {
-    return this.#redact(formatResponse({ ...response!, body: startOfBody(this.#redact(response!.body)) }))
+    return this.#redact(formatResponse({ ...response!, body: errorText(response!.body, (text) => this.#redact(text)) }))
   }
 
   #failure(message: string, details: readonly string[]): EditNeeded {

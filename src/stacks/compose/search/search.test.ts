@@ -30,6 +30,22 @@ test('the crawl follows only harmless links of the app itself', async () => {
   assert.deepEqual(found, ['/', '/x/1?a=1&b=2', '/x/local', '/x/public'])
 })
 
+for (const markup of [
+  '<a title="a > b" data-confirm="Sure?" href="/x">',
+  '<a href="/x" title="a > b" data-method=post>',
+  '<a href="/x" data-confirm="Move <b>it</b>?">',
+  `<a onclick="return confirm('Sure?')" href="/x">`,
+  '<A HREF="/x" HX-POST="/x">',
+  '<div hx-confirm="Sure?"><a href="/x">',
+  '<a href="/x"></a><a href="/x" data-turbo-method="post">',
+  '<!-- <a href="/x"> -->',
+  `<script>'<a href="/x">'</script>`,
+])
+  test(`the crawl does not follow ${markup}`, async () => {
+    const body = `<a title="a > b" href='/y'></a>${markup}`
+    assert.deepEqual(await crawlSite((path) => (/^\/[xy]?$/.test(path) ? { body } : undefined)), ['/', '/y'])
+  })
+
 test('the crawl of an endless site ends', async () => {
   assert.ok((await crawlSite((path) => ({ body: links(`${path}a`, `${path}b`) }))).length < 50)
 })

@@ -1,5 +1,7 @@
 // Recognizes an app that is not set up, and describes a failed request.
+import { DomUtils } from 'htmlparser2'
 import type { ResponseSummary } from '#schema/load/http-template.ts'
+import { selectElements } from '#util/html.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { ComposeWorld } from '../health.ts'
 
@@ -7,15 +9,15 @@ const missingTable = /\b(relation|table) \S+ (does not|doesn\S{1,6}t) exist|no s
 const pendingMigration =
   /(?<!\b(no|0) )\b(pending|unapplied) ?migration|(?<!no )migrations are pending|schema is (not up.to.date|out.of.date)/i
 const installerPath = /\/(install(er|ation)?|setup|wizard)([-_]\w+)?(\.\w+)?([/?]|$)/i
-const installerTitle = /<title[^<]*\b(install(er|ation)|setup wizard)\b/i
-const databaseField = /<input[^<>]*name="(db|database)[-_]?host"/i
+const installerTitle = /\b(install(er|ation)|setup wizard)\b/i
+const databaseField = /^(db|database)[-_]?host$/i
 
 export const lacksSchema = (text: string): boolean => missingTable.test(text) || pendingMigration.test(text)
 
 export function isInstaller({ location = '', body }: ResponseSummary): boolean {
-  return (
-    installerPath.test(location) || databaseField.test(body) || (installerTitle.test(body) && body.includes('<form'))
-  )
+  const asksForDatabase = selectElements('input', body).some(({ attribs }) => databaseField.test(attribs['name'] ?? ''))
+  const hasTitle = selectElements('title', body).some((title) => installerTitle.test(DomUtils.textContent(title)))
+  return installerPath.test(location) || asksForDatabase || (hasTitle && selectElements('form', body).length > 0)
 }
 
 const example = (service: string): string => `  setup: [{ in: ${service}, command: COMMAND }]`
