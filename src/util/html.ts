@@ -10,3 +10,15 @@ import { parseDocument } from 'htmlparser2'
 export function selectElements(selector: string, html: string): readonly Element[] {
   return selectAll<AnyNode, Element>(selector, parseDocument(html))
 }
+
+/**
+ * An attribute of the first element that matches. By default, it is the value of a field or the content of a `meta`.
+ * @throws Error if the selector is invalid
+ */
+export function selectValue(
+  { selector, attribute }: { readonly selector: string; readonly attribute?: string | undefined },
+  html: string,
+): string | undefined {
+  const attributes = selectElements(selector, html)[0]?.attribs ?? {}
+  return attribute === undefined ? (attributes['value'] ?? attributes['content']) : attributes[attribute.toLowerCase()]
+}

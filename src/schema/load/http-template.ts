@@ -29,17 +29,50 @@ const valueSource = z.union(
       regex: regularExpression.optional().describe('Selects its first group from the header.'),
     }),
     z.strictObject({ cookie: z.string().describe('The name of a cookie.') }),
+    z.strictObject({
+      selector: z.string().min(1).describe('A CSS selector. The first matching element counts.'),
+      attribute: z.string().optional().describe('The attribute with the value. Default: `value` or `content`.'),
+    }),
     z.strictObject({ regex: regularExpression.describe('Selects its first group from the body.') }),
   ],
-  { error: 'expected a JSON Pointer such as /id, { header: NAME }, { cookie: NAME } or { regex: PATTERN }' },
+  {
+    error:
+      'expected a JSON Pointer such as /id, { header: NAME }, { cookie: NAME }, { selector: CSS } or { regex: PATTERN }',
+  },
 )
 export type ValueSource = z.infer<typeof valueSource>
+
+/** A load client cannot read this machine's files, so its templates have the contents instead, as base64. */
+const file = z.string().describe('The path of a file to send, relative to the topology.')
+const upload = z
+  .strictObject({
+    filename: z.string().describe('The name under which the file is uploaded.'),
+    type: z.string().optional().describe('The media type. Default: `application/octet-stream`.'),
+    file: file.optional(),
+    text: z.string().optional().describe('The contents, instead of `file`. They may have placeholders.'),
+  })
+  .refine(({ file: path, text }) => path === undefined || text === undefined, 'expected either file or text')
+export type Upload = z.infer<typeof upload>
+
+const fieldsOf = <Value>(value: z.ZodType<Value>, error: string) =>
+  z.record(z.string(), z.union([value, z.array(value)], { error }))
 
 export const requestShape = {
   headers: texts.default({}).describe('The headers of this request.'),
   json: z.json().optional().describe('A JSON body.'),
-  form: texts.optional().describe('The fields of a form.'),
-  body: z.string().optional().describe('A body of any other type.'),
+  form: fieldsOf(scalar, 'expected text, or a list of texts')
+    .optional()
+    .describe('The fields of a form. A list repeats its field.'),
+  multipart: fieldsOf(
+    z.union([scalar, upload]),
+    'expected text, or an upload such as { filename: a.png, file: ./a.png }',
+  )
+    .optional()
+    .describe('The fields and files of a form that is sent as `multipart/form-data`.'),
+  body: z
+    .union([z.string(), z.strictObject({ file })], { error: 'expected text, or { file: PATH }' })
+    .optional()
+    .describe('A body of any other type.'),
   ok: bodyCondition
     .optional()
     .describe(
@@ -102,6 +135,8 @@ export const httpAccess = z.object({
 export type HttpAccess = z.infer<typeof httpAccess>
 
 export const placeholder = /\{(\w+)\}/g
+/** The placeholders `uuid`, `uuid2` and so on, each of which is one random UUID in a whole sequence of requests. */
+export const uuidName = /^uuid\d*$/
 
 /** The origin ends before any placeholder, so that no response can choose the host of a request. */
 export function splitUrl(url: string): readonly [origin: string, path: string] {

@@ -1,4 +1,6 @@
 // The schema of a topology's HTTP workload, and its translation into driver settings.
+import { readFileSync, statSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
 import { z } from 'zod'
 import type { SourceFile } from '#stacks/plugin.ts'
 import { type DriverSettings, verifySettings } from '#schema/load/driver.ts'
@@ -10,10 +12,13 @@ import {
   requestShape,
   splitUrl,
   texts,
+  uuidName,
   writeShape,
 } from '#schema/load/http-template.ts'
 import type { TableSettings } from '#schema/load/key-tables.ts'
 import { drillMs, durationWithin } from '#schema/values.ts'
+import { selectElements } from '#util/html.ts'
+import { mapStrings } from '#util/json-strings.ts'
 import { type Path, reject } from './source-file.ts'
 import { readPem } from './tls-files.ts'
 
@@ -38,8 +43,8 @@ const request = z
   .strictObject({ ...urls, ...requestShape })
   .refine(...exactlyOne(methodKeys))
   .refine(
-    (stated) => ['json', 'form', 'body'].filter((key) => key in stated).length <= 1,
-    'expected at most one of json, form, body',
+    (stated) => ['json', 'form', 'multipart', 'body'].filter((key) => key in stated).length <= 1,
+    'expected at most one of json, form, multipart, body',
   )
 type Request = z.infer<typeof request> & Pick<HttpTemplate, 'id' | 'max-latency'>
 
@@ -161,6 +166,33 @@ interface Context {
   readonly captured?: readonly string[]
 }
 
+/** Every write sends its file again, and a load client receives its whole workload in one request of at most 1 MiB. */
+export const maxUploadBytes = 512 * 1024
+
+/** Replaces the path of each file to upload with its contents. */
+function embedFiles(file: SourceFile, path: Path, step: Request): Request {
+  return mapStrings(step, (text, place) => {
+    const isPath = place.at(-1) === 'file' && (place[0] === 'body' || (place[0] === 'multipart' && place.length > 2))
+    if (!isPath) return text
+    const source = resolve(dirname(file.path), text)
+    const stats = statSync(source, { throwIfNoEntry: false })
+    if (stats?.isFile() && stats.size <= maxUploadBytes) return readFileSync(source, 'base64')
+    const message = `expected the path of a file of at most ${maxUploadBytes / 1024} KiB, relative to this file`
+    return reject(file, [...path, ...place], message)
+  })
+}
+
+function checkSelectors(file: SourceFile, path: Path, { capture, id }: Request): void {
+  for (const source of Object.values({ ...capture, id })) {
+    if (typeof source !== 'object' || !('selector' in source)) continue
+    try {
+      selectElements(source.selector, '')
+    } catch {
+      reject(file, path, `${source.selector} is not a CSS selector. Write, for example, input[name=csrf].`)
+    }
+  }
+}
+
 /** @param given the placeholders that the first request may use */
 function toTemplates(context: Context, name: string, stated: Request | Request[], given: string[]): HttpTemplate[] {
   const { file, workload, requireHost } = context
@@ -169,7 +201,8 @@ function toTemplates(context: Context, name: string, stated: Request | Request[]
     const place = ['workload', ...name.split('.')]
     const path = Array.isArray(stated) ? [...place, index] : place
     const key = methodKeys.find((method) => method in step) ?? 'get'
-    const { get, post, put, patch, ...rest } = step
+    const { get, post, put, patch, ...rest } = embedFiles(file, path, step)
+    checkSelectors(file, path, step)
     const url = get ?? post ?? put ?? patch ?? ''
     if ('max-latency' in step && step !== [stated].flat().at(-1))
       reject(file, [...path, 'max-latency'], 'the limit applies to the whole list. Move it to the last request.')
@@ -179,7 +212,7 @@ function toTemplates(context: Context, name: string, stated: Request | Request[]
     const headers = name === 'login' ? step.headers : { ...workload.headers, ...step.headers }
     // Other braces in a body or a query may belong to GraphQL.
     for (const [text, used = ''] of JSON.stringify([url.split('?')[0], headers]).matchAll(placeholder))
-      if (!known.has(used))
+      if (!known.has(used) && !uuidName.test(used))
         reject(
           file,
           path,

@@ -26,7 +26,16 @@ import type { Definition } from './definition.ts'
 import { internetAccessOf } from './permissions.ts'
 import type { Image, Images } from './project.ts'
 import { originsOf } from './steering.ts'
-import { canMove, composeServices, type Instance, membersOf, podOf, relaysOf, serviceOf } from './topology.ts'
+import {
+  canMove,
+  composeServices,
+  hasHttpWorkload,
+  type Instance,
+  membersOf,
+  podOf,
+  relaysOf,
+  serviceOf,
+} from './topology.ts'
 import { localWorkload } from './workload.ts'
 
 export interface WorldFileInput {
@@ -438,10 +447,12 @@ class WorldFile {
 
   #clients(area: Area): readonly (readonly [string, ComposeEntry])[] {
     const { definition, secrets } = this.#input
-    const memberByHost = this.#memberByHost()
+    const client = valueForSite(definition.clients, area)
     const settings = {
-      ...valueForSite(definition.clients, area),
-      memberByHost,
+      ...client,
+      // A client receives its HTTP templates when it is running. With an upload, they would not fit in a variable.
+      driver: hasHttpWorkload(definition.topology) ? { kind: 'check', requests: {} } : client.driver,
+      memberByHost: this.#memberByHost(),
       databasePlugins: pluginFolders().map(({ folder }) => folder),
       secrets,
     }

@@ -1,4 +1,5 @@
 // Fills in request templates, and reads values from responses.
+import { randomUUID } from 'node:crypto'
 import { unescape } from 'node:querystring'
 import { isDeepStrictEqual } from 'node:util'
 import {
@@ -6,8 +7,11 @@ import {
   placeholder,
   type ResponsePattern,
   splitUrl,
+  type Upload,
+  uuidName,
   type ValueSource,
 } from '#schema/load/http-template.ts'
+import { selectValue } from '#util/html.ts'
 import { mapStrings } from '#util/json-strings.ts'
 import { parseJson } from '#util/parse-json.ts'
 import type { HttpRequest, HttpResponse } from './attempt.ts'
@@ -26,9 +30,50 @@ export function fill(
   { values }: Scope,
   escape: (value: string, offset: number) => string = String,
 ): string {
-  return text.replaceAll(placeholder, (match, name: string, offset: number) =>
-    values.has(name) ? escape(values.get(name)!, offset) : match,
+  return text.replaceAll(placeholder, (match, name: string, offset: number) => {
+    if (uuidName.test(name) && !values.has(name)) values.set(name, randomUUID())
+    return values.has(name) ? escape(values.get(name)!, offset) : match
+  })
+}
+
+interface Body {
+  readonly type: string
+  readonly content: string | Buffer
+}
+
+const formType = 'application/x-www-form-urlencoded'
+
+function listFields<Value>(fields: Readonly<Record<string, Value | Value[]>>): [name: string, value: Value][] {
+  return Object.entries(fields).flatMap(([name, stated]) =>
+    (Array.isArray(stated) ? stated : [stated]).map((value): [string, Value] => [name, value]),
   )
+}
+
+/** Follows RFC 7578. `FormData` cannot be serialized synchronously. */
+function encodeMultipart(fields: readonly (readonly [string, string | Upload])[]): Body {
+  const boundary = randomUUID()
+  const quote = (name: string): string => `"${name.replaceAll(/["\r\n]/g, (unit) => encodeURIComponent(unit))}"`
+  const parts = fields.flatMap(([name, value]) => {
+    const start = `--${boundary}\r\nContent-Disposition: form-data; name=${quote(name)}`
+    if (typeof value === 'string') return [`${start}\r\n\r\n${value}\r\n`]
+    const { filename, type = 'application/octet-stream', file, text = '' } = value
+    const content = file === undefined ? text : Buffer.from(file, 'base64')
+    return [`${start}; filename=${quote(filename)}\r\nContent-Type: ${type}\r\n\r\n`, content, '\r\n']
+  })
+  const content = Buffer.concat([...parts, `--${boundary}--\r\n`].map((part) => Buffer.from(part)))
+  return { type: `multipart/form-data; boundary=${boundary}`, content }
+}
+
+function renderBody({ json, ...template }: HttpTemplate, scope: Scope): Body | undefined {
+  if (json !== undefined) {
+    const content = fill(JSON.stringify(json), scope, (value) => JSON.stringify(value).slice(1, -1))
+    return { type: 'application/json', content }
+  }
+  const { form, multipart, body } = mapStrings(template, (text) => fill(text, scope))
+  if (form !== undefined) return { type: formType, content: new URLSearchParams(listFields(form)).toString() }
+  if (multipart !== undefined) return encodeMultipart(listFields(multipart))
+  if (typeof body === 'object') return { type: 'application/octet-stream', content: Buffer.from(body.file, 'base64') }
+  return body === undefined ? undefined : { type: formType, content: body }
 }
 
 export function renderRequest(template: HttpTemplate, scope: Scope): HttpRequest {
@@ -37,19 +82,14 @@ export function renderRequest(template: HttpTemplate, scope: Scope): HttpRequest
   const filled = fill(path, scope, (value, offset) => (offset === 0 ? value : encodeURIComponent(value)))
   const url = new URL(`${fill(base, scope, (value) => encodeURIComponent(value))}/${filled.replace(/^\//, '')}`)
   const { origin, pathname, search, username, password } = url
-  const { form, headers: stated, body: raw = null } = mapStrings(template, (text) => fill(text, scope))
-  let body = form === undefined ? raw : new URLSearchParams(form).toString()
-  const headers: Record<string, string> = body === null ? {} : { 'content-type': 'application/x-www-form-urlencoded' }
-  if (template.json !== undefined) {
-    body = fill(JSON.stringify(template.json), scope, (value) => JSON.stringify(value).slice(1, -1))
-    headers['content-type'] = 'application/json'
-  }
+  const body = renderBody(template, scope)
+  const headers: Record<string, string> = body === undefined ? {} : { 'content-type': body.type }
   if (username !== '')
     headers['authorization'] = `Basic ${Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64')}`
-  const cookie = scope.cookies.headerFor(url)
+  for (const [name, value] of Object.entries(template.headers)) headers[name.toLowerCase()] = fill(value, scope)
+  const cookie = [headers['cookie'], scope.cookies.headerFor(url)].filter(Boolean).join('; ')
   if (cookie !== '') headers['cookie'] = cookie
-  for (const [name, value] of Object.entries(stated)) headers[name.toLowerCase()] = value
-  return { origin, path: pathname + search, method: template.method, headers, body }
+  return { origin, path: pathname + search, method: template.method, headers, body: body?.content ?? null }
 }
 
 /** The path and query of the Location header. Its host is often the app's public name. */
@@ -74,6 +114,7 @@ export function extract(source: ValueSource, response: HttpResponse, { cookies }
     return typeof value === 'string' ? value : undefined
   }
   if ('cookie' in source) return unescape(cookies.get(source.cookie) ?? '')
+  if ('selector' in source) return selectValue(source, response.body)
   const headers: HttpResponse['headers'] = { ...response.headers, location: locationOf(response) }
   const text = 'header' in source ? String(headers[source.header.toLowerCase()] ?? '') : response.body
   if (source.regex === undefined) return text

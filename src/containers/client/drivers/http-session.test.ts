@@ -8,6 +8,7 @@ import { text } from 'node:stream/consumers'
 import { test, type TestContext } from 'node:test'
 import type { HttpTemplate } from '#schema/load/http-template.ts'
 import { marksOf, redactMarked } from '#util/issued-secrets.ts'
+import { pollFor } from '#util/wait.ts'
 import { add, listen } from '#test/fixtures/drivers.ts'
 import { runTrial } from '../trial.ts'
 import { createHttpDriver } from './http.ts'
@@ -103,6 +104,26 @@ for (const rejection of [[401], [302, { location: '/session?next=/' }], [303, { 
     }
     assert.deepEqual([shop.logins, shop.orders], [4, paths.map((note) => ({ note, paid: true }))])
   })
+
+test('a login page with status 200 does not acknowledge a write, and renews the session', async (context) => {
+  const { shop, driver } = await start(context)
+  await add(driver, 'one')
+  shop.rejection = [200, {}, '<form><input value="x"><input type="password" name="pin"></form>']
+  shop.token = 'expired'
+  assert.partialDeepStrictEqual(await add(driver, 'two'), { outcome: 'ok', login: 2 })
+})
+
+test('a rejected token leads to a new login, but only if the old one is not recent', async (context) => {
+  const { shop, driver } = await start(context)
+  await add(driver, 'one')
+  shop.rejection = [403]
+  shop.token = 'expired'
+  assert.partialDeepStrictEqual(await add(driver, 'two'), { outcome: 'failed', status: 403 })
+  const laterNs = process.hrtime.bigint() + 10_000_000_000n
+  context.mock.method(process.hrtime, 'bigint', () => laterNs)
+  const renewed = await pollFor(async () => ((await add(driver, 'three')).outcome === 'ok' ? true : null), 10_000, 10)
+  assert.deepEqual([renewed, shop.logins], [true, 2])
+})
 
 for (const [path, reply, outcome] of [
   ['/session', [500], 'failed'],

@@ -2,10 +2,12 @@
 import type { Agent } from 'undici'
 import { type HttpAccess, type HttpTemplate, splitUrl } from '#schema/load/http-template.ts'
 import { createConnectionPool } from '#util/attempt.ts'
+import { monotonicMs } from '#util/clock.ts'
 import { messageOf } from '#util/errors.ts'
+import { selectElements } from '#util/html.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { withTimeout } from '#util/wait.ts'
-import { type Attempt, connectTimeoutMs, type HttpResponse } from './attempt.ts'
+import { Attempt, connectTimeoutMs, type HttpResponse } from './attempt.ts'
 import { Cookies } from './cookies.ts'
 import { DriverError, type Exchange, type Observer, type Result } from './driver.ts'
 import {
@@ -44,6 +46,10 @@ type Ending = Readonly<{ response: HttpResponse; scope: Scope; isAbsent: boolean
 class LoginRequired extends DriverError {}
 
 const loginPath = /\b(log|sign)[-_]?in\b/i
+/** Frameworks reject the CSRF token of a lost session with these statuses. So may an app any other request. */
+const staleTokenStatuses = new Set<unknown>([400, 403, 419, 422])
+/** A login is slow, and may be limited, so a mere suspicion does not replace a younger one. */
+const minLoginAgeMs = 5000
 const secretName = /token|secret|session|auth|jwt|[cx]srf/i
 
 function startPass(name: SequenceName, steps: Pass['steps'], attempt: Attempt, values: Record<string, string>): Pass {
@@ -73,6 +79,10 @@ function statusError(status: number): DriverError {
 const targetOf = (response: HttpResponse) =>
   response.status >= 300 && response.status < 400 ? locationOf(response) : undefined
 
+function asksForPassword({ body }: HttpResponse): boolean {
+  return /type=["']?password/i.test(body) && selectElements('input[type=password]', body).length > 0
+}
+
 function redirectsAsExpected({ redirect }: HttpTemplate, response: HttpResponse): boolean {
   // Other redirects ask the client to repeat the request elsewhere.
   if (redirect === undefined || ![302, 303].includes(response.status)) return false
@@ -89,9 +99,12 @@ export class HttpSession {
   readonly #observer: Observer
   /** The requests that have been answered with JSON. */
   readonly #jsonSteps = new Set<HttpTemplate>()
+  /** The requests that have succeeded without asking for a password. */
+  readonly #loggedInSteps = new Set<HttpTemplate>()
   /** Shared by concurrent operations. Null until the first one, and after it has failed or expired. */
   #login: Promise<Scope> | null = null
   #loginCount = 0
+  #loginAtMs = 0
 
   constructor({ login = [], tls, values = {} }: HttpAccess, observer: Observer) {
     this.#values = values
@@ -136,6 +149,7 @@ export class HttpSession {
     try {
       return await this.#sendRemaining(pass)
     } catch (error) {
+      if (error instanceof DriverError && staleTokenStatuses.has(error.details.status)) void this.#tryNewLogin()
       if (!(error instanceof LoginRequired && mayRenew)) throw error
       if (this.#login === login) this.#login = null
       // Captured values may belong to the old session, but a request that may have written is never repeated.
@@ -144,8 +158,20 @@ export class HttpSession {
     }
   }
 
+  /** The present login may still be valid, so it is kept until the new one has succeeded. */
+  async #tryNewLogin(): Promise<void> {
+    if (monotonicMs() - this.#loginAtMs < minLoginAgeMs) return
+    this.#loginAtMs = monotonicMs()
+    const pass = startPass('login', this.#loginSteps, new Attempt(minLoginAgeMs), this.#values)
+    const ending = await this.#sendRemaining(pass).catch(() => null)
+    if (ending === null) return
+    this.#loginCount += 1
+    this.#login = Promise.resolve(ending.scope)
+  }
+
   async #logIn(attempt: Attempt): Promise<Scope> {
     this.#loginCount += 1
+    this.#loginAtMs = monotonicMs()
     const pass = startPass('login', this.#loginSteps, attempt, this.#values)
     try {
       return (await this.#sendRemaining(pass)).scope
@@ -175,6 +201,8 @@ export class HttpSession {
       if (step.absent?.some((pattern) => matches(pattern, response, scope))) return { response, scope, isAbsent: true }
       this.#requireSuccess(pass, step, response)
       this.#capture(pass, step, response)
+      if (pass.login !== undefined && !this.#loggedInSteps.has(step) && !asksForPassword(response))
+        this.#loggedInSteps.add(step)
       if (isLast) return { response, scope, isAbsent: false, login: pass.login }
     }
   }
@@ -205,7 +233,8 @@ export class HttpSession {
 
   #demandsLogin({ name }: Pass, step: HttpTemplate, response: HttpResponse): boolean {
     const path = targetOf(response)?.split('?')[0]
-    if (path === undefined) return response.status === 401
+    const isLoginPage = response.status === 200 && this.#loggedInSteps.has(step) && asksForPassword(response)
+    if (path === undefined) return response.status === 401 || isLoginPage
     // A broad `redirect` pattern must not acknowledge the login page.
     if (redirectsAsExpected(step, response)) return name !== 'login' && loginPath.test(path)
     return loginPath.test(path) || (name !== 'login' && this.#loginSteps.some(({ url }) => splitUrl(url)[1] === path))
