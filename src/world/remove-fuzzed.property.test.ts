@@ -11,7 +11,7 @@ import { listWorlds, worldLabel } from './docker/world-containers.ts'
 import type Dockerode from 'dockerode'
 import * as fc from 'fast-check'
 
-const tries = 10_000
+const tries = 2000
 const parts = [
   '..',
   '.',

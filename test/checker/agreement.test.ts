@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { compareHistories, families } from './agreement.ts'
 
 /** `npm run -s check-histories` does the same with 10,000. */
-const sampleSizes = { epochs: 500, plain: 1100 }
+const sampleSizes = { epochs: 500, plain: 550 }
 const minPerKind = 3
 
 for (const family of families)

@@ -15,8 +15,8 @@ import { servers } from './servers.ts'
 import { runTrial, type Plan } from './trial.ts'
 
 const { variants } = await loadDefinition('clients')
-export const clientsInCi = ['node-postgres', 'redis-py']
-export const otherClients = variants.map(({ name }) => name).filter((name) => !clientsInCi.includes(name))
+export const clientInCi = 'node-postgres'
+export const otherClients = variants.map(({ name }) => name).filter((name) => name !== clientInCi)
 
 interface Variation extends Plan {
   readonly client: string

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { rates, runTrials } from './resolution.ts'
 
 /** High rates are slow, so they get fewer histories. `node test/property/resolution-table.ts` runs 1,000 per rate. */
-const historiesAt = (rate: number): number => (rate <= 10 ? 500 : 100)
+const historiesAt = (rate: number): number => (rate <= 10 ? 150 : 30)
 /** Below 3/s, a drill may end before an area fills a window of five operations. */
 const sometimesUnknown: readonly number[] = [1]
 

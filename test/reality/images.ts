@@ -1,26 +1,16 @@
 import assert from 'node:assert/strict'
 import { resolve } from 'node:path'
-import { hostConfig, printNotice } from '#cli/shared.ts'
 import type { ImageName } from '#test/rigs/rig.ts'
 import { runProcess } from '#util/child-process.ts'
-import { connectEngine } from '#world/docker/docker-engine.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { buildImages } from '#world/images/build-images.ts'
 
-let parents: Promise<unknown> | undefined
-
+/** The test runner has built the parent images. Building them here would wait for its build of the object store. */
 export async function buildImage(
   name: string,
   folder: string,
   buildArguments: readonly string[] = [],
   dockerfile = resolve(checkout, folder, 'Dockerfile'),
 ): Promise<ImageName> {
-  parents ??= buildImages(await connectEngine(hostConfig(), printNotice), hostConfig(), [
-    'downloader',
-    'runtime',
-    'redis',
-  ])
-  await parents
   const options = ['http_proxy', 'https_proxy', 'no_proxy', ...buildArguments].map((text) => `--build-arg=${text}`)
   const { exitCode, stdout, stderr } = await runProcess([
     'docker',

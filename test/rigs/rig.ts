@@ -127,7 +127,7 @@ const builds = new Map<ImageName, Promise<unknown>>()
 /** The test runner builds only the images of the default steering mode. */
 async function buildOnDemand(image: ImageName): Promise<void> {
   const build = async () => buildImages(await connectEngine(hostConfig(), printNotice), hostConfig(), [image])
-  if (['pod', 'resolver', 'anycast', 'clock-objects'].includes(image) && !builds.has(image)) builds.set(image, build())
+  if (['resolver', 'anycast', 'clock-objects'].includes(image) && !builds.has(image)) builds.set(image, build())
   await builds.get(image)
 }
 

@@ -79,7 +79,7 @@ async function withImages(
     connecting
       .then((engine) => buildImages(engine, config, names, signal, options))
       .catch((error: unknown) => unbuilt.abort(error))
-  const images = [...shippedImages(false), 'disks', 'clock']
+  const images = [...shippedImages(false), 'disks', 'clock', 'downloader']
   // A world builds the images that it lacks, but an integration test does not.
   if (integration.length > 0) images.push('porcupine')
   // The object store takes minutes to compile. Of the integration tests, only long ones use it.

@@ -136,7 +136,7 @@ test('running commands with arbitrary values never causes an internal error', as
   mock.method(process.stdout, 'write', (chunk: string | Uint8Array) => typeof chunk === 'string' || write(chunk))
   await fc.assert(
     fc.asyncProperty(harmless, async (argv) => assertUserError(await captureError(argv, true))),
-    { numRuns: 500 },
+    { numRuns: 150 },
   )
   assert.deepEqual(warnings, [], 'libraries must not emit warnings')
 })

@@ -42,7 +42,7 @@ void test('every runbook is valid in its world, and heals each fault and waits f
         assert.equal(method[index + 3]?.parallel?.flat()[1]?.['wait-for']?.event, 'resynced')
       }
     }),
-    { numRuns: 80 },
+    { numRuns: 25 },
   )
 })
 

@@ -30,7 +30,7 @@ const settings = [
 
 // The example shop as a custom image needs no build. The long suite tests an app in another language (two-regions.test.ts).
 before(async () => {
-  // In the full suite, the previous file leaves a world with other settings.
+  // The previous file leaves a world with other settings.
   await removeWorld(docker, world)
   const container = await docker.createContainer({
     Image: 'firedrill-services',
