@@ -6,7 +6,14 @@ import type { Topology } from '#schema/topology/topology.ts'
 import { mapStrings } from '#util/json-strings.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { listServices } from '#world/registry.ts'
-import { findSecrets, findVariableSecrets, isSensitiveName, type Redact, redactor } from '#util/secrets.ts'
+import {
+  findSecrets,
+  findVariableSecrets,
+  isSensitiveName,
+  type Redact,
+  redactor,
+  withPublicNames,
+} from '#util/secrets.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import { isSubstitution, redactArguments, redactScript } from './shell-redaction.ts'
 
@@ -43,7 +50,8 @@ function findCommandSecrets(runbook: Runbook): readonly string[] {
 /** The secrets in this process's variables whose names are sensitive or among `words`. They are never stored. */
 export function findShellSecrets(topology: Topology, words: ReadonlySet<string> = new Set()): readonly string[] {
   const used = Object.entries(loadHostConfig().environment).filter(([name]) => words.has(name) || isSensitiveName(name))
-  return findVariableSecrets(used, [...topology.regions, ...listServices(topology).map(({ service }) => service)])
+  const names = [...topology.regions, ...listServices(topology).map(({ service }) => service)]
+  return withPublicNames(findVariableSecrets(used, names), names)
 }
 
 const keptOptions = new Set(['--topology', '--out', '--junit', '--world', '--service', '--case'])

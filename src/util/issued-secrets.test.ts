@@ -7,4 +7,6 @@ test('tokens that no client has received are redacted, but names are not', () =>
   assert.equal(redactMarked(tokens, new Set()), '*** *** ***')
   const names = 'SQLTransientConnectionException 2026-12-30T081500-database-failover-local-17 HikariPool-1-housekeeper'
   assert.equal(redactMarked(names, new Set()), names)
+  const cookie = 'wordpress_sec_5c016e8f0f95f039102cbe8366c5c7f3=***'
+  assert.equal(redactMarked(cookie, new Set()), cookie)
 })

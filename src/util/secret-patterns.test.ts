@@ -32,9 +32,11 @@ DB_PASSWORD_PROD=«a1» RAILS_MASTER_KEY=«a1» aws_secret_access_key = «a/b+c�
 Authorization: Bearer «abc» Proxy-Authorization: Basic «dTpw» X-Api-Key: «abc»
 {"authorization":"«Token abc»"} map[Authorization:[Bearer «abc»] Accept:[*/*]]
 sent Bearer «a.b-c» and Basic «YWRtaW46aHVudGVyMg==» to db
-Set-Cookie: «session=abc»; Path=/; HttpOnly
-Cookie: «theme=dark; sid=abc» from 10.0.0.1
-{"set-cookie":["«a=b»","«c=d»"],"status":200}
+Set-Cookie: session=«abc»; Path=/; HttpOnly
+Cookie: theme=«dark»; sid=«abc==» from 10.0.0.1
+{"set-cookie":["a=«b»; Path=/; Secure; SameSite=Lax","c=«d;e f»"],"status":200}
+cookie: «Zq7xErlang==» RELEASE_COOKIE=«a_b» {"cookie":"«hunter2»"}
+Server=db;Password=«{hunter2}»;Uid=app token=«[abc]+x» secret=«.+x»
 dial app:«p@ss»@tcp(db:3306)/app, postgres://app:«x»@db/app, jdbc:oracle:thin:app/«x»@db
 GET /a?key=«Zq26QueryXq7»&access_token=«x»&sig=«Zq28SignatureXq7»&page=2 HTTP/1.1
 STATEMENT:  ALTER ROLE app WITH PASSWORD '«it''s»'; CREATE USER a IDENTIFIED BY '«x»'
@@ -85,6 +87,11 @@ open /run/secrets/db_password: permission denied; POST /password: 500
 --tls-key /etc/tls/a.pem --password-file /run/pw --no-password shop; the --password option is required
 PGPASSWORD=$PASSWORD psql; PGPASSWORD="$(cat file)" psql --password="$db_password"
 --- PASS: TestFailover pass=3 sessionid 0x100000a3b2c0001 session=0x100000a3b2c0001
+form: { _token: '{token}', csrf_token: "{csrf2}", password: '${'$'}{APP_PASSWORD}', _pass: "{password}" }
+headers: { Authorization: 'Bearer {accessToken}', Cookie: 'sid={session}' } get: http://app/?_token={token1}&a=b
+redirect: /\?_task=mail&_token=[\w-]+ regex: 'name="_token" value="([^"]+)"' regex: "token=(\\w+)"
+capture: { csrf: { cookie: csrftoken }, token: /access_token, nonce: { regex: '"token":"(.+?)"' } }
+the response has no csrf at {"cookie":"XSRF-TOKEN"}; correct login[0]
 a.yaml:3:1: environment.DB_PASSWORD: expected text, found nothing
 `)
   assert.deepEqual(ordinary.map(redact), ordinary)

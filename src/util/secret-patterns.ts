@@ -45,7 +45,16 @@ const placeholder =
 /** A variable, a command substitution, a template or a parameter of a statement. */
 const reference = /^\$([A-Z_][A-Z_\d]*|\d|[a-z_]*(pass|pw|secret|token|key)[a-z_]*)$|^(\$\{\w|\$\(\w|\{\{)/
 
-export const isPlaceholder = (value: string): boolean => placeholder.test(value) || reference.test(value)
+const tokenWord = '(?:token|key|[cx]srf|nonce|sess|sid|auth|jwt)'
+/** A workload's placeholder or JSON Pointer for a token. ODBC also puts a password in braces, so the name matters. */
+const tokenPlace = new RegExp(
+  String.raw`^(?:\w{1,10} )?\{(?:[a-z_]{0,30}${tokenWord}[a-z_]{0,30}\d?|password)\}$|^/[a-z_]{0,30}${tokenWord}$`,
+  'i',
+)
+
+export function isPlaceholder(value: string): boolean {
+  return placeholder.test(value) || reference.test(value) || tokenPlace.test(value)
+}
 
 /** Words that follow a name in a sentence. */
 const proseWord =
@@ -81,6 +90,11 @@ const plainValue = new RegExp(String.raw`\{[^\s{}"]{1,200}\}|.*?(?=${delimiter}|
 const queryValue = /[^\s"&\\]*/y
 const elementValue = /[^<\n]{0,500}(?=<\/)/y
 const cookieValue = /[^\s;"]*(?:; ?(?!path=|domain=|expires=|max-age=|samesite=)[\w.-]{1,100}=[^\s;"]*){0,100}/iy
+/** A regular expression for a token, such as `[\w-]+` or `([^"]+)`. */
+const tokenPattern =
+  /(?:\((?:\?:)?)?(?:\[(?:\^|\\{1,8}[wd]|0-9|a-[fz]|A-[FZ])[^\]\s]{0,40}\]|\\{1,8}[wdS]|\.)(?:[+*]\??|\{[\d,]{1,9}\})\)?(?:[\s"'&;,$]|\\{1,8}"|$)/y
+/** As in `capture: { csrf: { cookie: csrftoken } }`. */
+const cookieName = new RegExp(String.raw`^(?=.{0,60}(?:${tokenWord}|_))[a-z_.-]{1,60}$`, 'i')
 const sentence = /[A-Za-z][a-z']{0,20},? (?![\w.-]{1,40}[:=])["'\w]/y
 
 function matchAt(pattern: RegExp, text: string, offset: number): RegExpExecArray | null {
@@ -149,6 +163,20 @@ function isAssigned(text: string, { name, before, form, valueStart }: Assignment
   return isQuoted || (/\d/.test(value) && /^[^([]*[a-z]/i.test(value.slice(0, 100)))
 }
 
+/** The values in the `name=value` pairs of a cookie header, whose names a user needs for `capture`. */
+function cookieSpans(text: string, [start, end]: Span): Span[] {
+  const header = text.slice(start, end)
+  if (cookieName.test(header)) return []
+  // Other text may be a secret in base64, such as Erlang's cookie.
+  if (!/^[\w.-]{1,100}=[^=]/.test(header)) return [[start, end]]
+  const pairs = header.matchAll(
+    /(?:^|; ?)(?!path=|domain=|expires=|max-age=|samesite=)[\w.-]{1,100}=((?:[^;]|;(?! ?[\w.-]{1,100}(?:[=;]|$)))+)/dgi,
+  )
+  return [...pairs]
+    .filter(([, value]) => !isPlaceholder(value!))
+    .map(({ indices }) => [start + indices![1]![0], start + indices![1]![1]])
+}
+
 function findNamedSecrets(text: string): Span[] {
   const spans: Span[] = []
   let scannedUntil = 0
@@ -163,8 +191,9 @@ function findNamedSecrets(text: string): Span[] {
     const values = quotedSpans(text, valueStart)
     if (values.length === 0) values.push(unquotedSpan(text, assignment))
     for (const span of values) {
+      if (matchAt(tokenPattern, text, span[0]) !== null) continue
       const isSecret = isAssigned(text, assignment, span) && isSecretValue(name, text.slice(...span))
-      if (isSecret) spans.push(span)
+      if (isSecret) spans.push(...(/^(set-)?cookie$/i.test(name) ? cookieSpans(text, span) : [span]))
       // A short value that is no secret may contain one, as in `key="password=…"`.
       if (isSecret || span[1] - span[0] > 200) scannedUntil = span[1]
     }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { findSecrets, findVariableSecrets, isSensitiveName, redactor } from './secrets.ts'
+import { findSecrets, findVariableSecrets, isSensitiveName, redactor, withPublicNames } from './secrets.ts'
 
 void test('a Rails key, a Go DSN, a Redis AUTH and a password in ASCII-only JSON are removed', () => {
   const settings = {
@@ -23,7 +23,7 @@ for (const [title, secrets, text, expected] of [
   ['the JSON of PHP and Go', ['a/b&c'], String.raw`a\/b&c a/b\u0026c`, '*** ***'],
   ['overlapping secrets', [key, '7dc-tail'], `${key}-tail`, '***'],
   ['unknown URL passwords', [], 'a://u:p@s@h,b://:x/y@h?password=z&a', 'a://u:***@h,b://:***@h?password=***&a'],
-  ['a word as password', ['redis'], 'redis -predis %3Aredis \u001B[1mredis', '*** -p*** %3A*** \u001B[1m***'],
+  ['a word as password', ['hunter'], 'hunter -phunter %3Ahunter \u001B[1mhunter', '*** -p*** %3A*** \u001B[1m***'],
 ] as const)
   void test(`removes ${title}`, () => assert.equal(redactor(secrets)(text), expected))
 
@@ -74,4 +74,30 @@ test('the password of a login is removed, also in hexadecimal', () => {
     ),
   )
   assert.equal(redact('Zq8one Zq8two trust <5a 71 38 6f 6e 65>'), '*** *** trust <***>')
+})
+
+test('a password that is also a name or a common word is removed only in the place of a password', () => {
+  const lines = [
+    'workload: { check: { get: http://WORD:8055/WORD/login } }',
+    'setup: [{ in: WORD, command: npx WORD bootstrap }]',
+    'WORD exited; see: firedrill logs WORD',
+    'postgres://WORD:«WORD»@WORD/WORD host=WORD password=«WORD» user=WORD',
+    'password authentication failed for user "WORD" at GET /auth/WORD',
+    'DB_PW=«WORD» PASS_2: "«WORD»" NEO4J_AUTH=me/«WORD» --requirepass «WORD»',
+    'the password is «WORD», logging in as WORD:«WORD» with password «WORD»',
+    'client -p«WORD» -a «WORD» ["--pw", "«WORD»"] u%3A«WORD»%40db',
+    'printenv\n«WORD»\ndone',
+    '«WORD»',
+  ].join('\n')
+  for (const word of ['directus', 'roundcubemail', 'my-app2', 'admin']) {
+    const redact = redactor(withPublicNames([word], ['directus', 'roundcubemail', 'my-app2']))
+    const text = lines.replaceAll('WORD', word)
+    assert.equal(redact(text.replaceAll(/[«»]/g, '')), text.replaceAll(/«.*?»/g, '***'))
+    assert.equal(redact(`sent ${Buffer.from(word).toString('base64')}`), 'sent ***')
+  }
+})
+
+test('the values of cookies are secrets, but not their names or ordinary values', () => {
+  const secrets = findSecrets(['set-cookie: csrftoken=Zq7xToken; Path=/\nset-cookie: lang=en\n\n<p>password=abc'])
+  assert.equal(redactor(secrets)('csrftoken Zq7xToken lang en abc'), 'csrftoken *** lang en ***')
 })

@@ -11,6 +11,9 @@ import {
   type Span,
 } from './secret-patterns.ts'
 
+const maxCookiesLength = 4096
+const beforeCookieValue = /\bcookie"?: ?["[]*(?:[\w.-]+=[^\s;]*; ?)*[\w.-]+=$/i
+
 /** Returns the values of keys and options that are named like secrets, and the secrets within the other values. */
 export function findSecrets(settings: unknown): readonly string[] {
   const found: string[] = []
@@ -27,7 +30,11 @@ export function findSecrets(settings: unknown): readonly string[] {
       if (value !== undefined && isSecretValue(option, value)) found.push(value)
     }
     const line = texts.join(' ')
-    for (const span of findSecretSpans(line)) found.push(line.slice(...span))
+    for (const [start, end] of findSecretSpans(line)) {
+      // A cookie such as `lang=en` would hide ordinary words.
+      const isCookie = beforeCookieValue.test(line.slice(Math.max(0, start - maxCookiesLength), start))
+      if (!isCookie || isDistinctive(line.slice(start, end))) found.push(line.slice(start, end))
+    }
   }
   // A service may print a token without its scheme or its cookie's name, and a shell ends a word at `;`.
   const parts = found.flatMap((secret) => [
@@ -38,7 +45,8 @@ export function findSecrets(settings: unknown): readonly string[] {
       .slice(1)
       .filter(looksGenerated),
   ])
-  return [...new Set(parts.flatMap((each) => [each, unescape(each)]))].filter((each) => !isPlaceholder(each))
+  const all = new Set(parts.flatMap((part) => [part, unescape(part)]))
+  return [...all].filter((secret) => !isPlaceholder(secret) && !/^\p{P}{1,3}$/u.test(secret))
 }
 
 /** Whether a secret can be removed wherever it appears, without removing ordinary words, names or numbers. */
@@ -86,6 +94,32 @@ export function findVariableSecrets(variables: readonly Variable[], publicNames:
     const isNamed = secretWord.test(name) && !settingName.test(name) && !keyFile.test(value)
     return isNamed || (isSuspect && !isPublic(value)) ? [...new Set([...passwords, value])] : passwords
   })
+}
+
+/** Starts an entry in a list of secrets that is no secret, but says that one of them is also a name. */
+const nameMark = '\0'
+/** Default passwords that are also ordinary words in URLs, commands and messages. */
+const commonWords = new Set(
+  `admin app database db default demo dev example guest local localhost mariadb mongo mysql pass password postgres rabbitmq
+  redis root secret test user`.split(/\s+/),
+)
+
+/**
+ * Marks the secrets that equal one of the stack's names, like the password `directus` of the service `directus`. Hiding
+ * that name everywhere would make hosts unreadable, and reveal the password to anyone who knows the name.
+ */
+export function withPublicNames(secrets: readonly string[], names: readonly string[]): readonly string[] {
+  return [...secrets, ...secrets.filter((secret) => names.includes(secret)).map((name) => nameMark + name)]
+}
+
+/** Whether a word stands where a password would: after its name, an option or a user, or alone on its line. */
+function isInPlaceOfPassword(text: string, [start, end]: Span): boolean {
+  const before = text.slice(Math.max(0, start - 100), start).replaceAll(/\p{Cc}\[[\d;]*m/gu, '')
+  const after = text.slice(end, end + 2)
+  if (/(^|\n)$/.test(before) && /^(\r?\n|$)/.test(after)) return true
+  if (/(\w:|%3A|(?<![\w-])-[pPaw][\s"',=-]{0,20})$/.test(before) && !/^:\d/.test(after)) return true
+  const [, name = ''] = /([\w.-]+)[^\w*/@.]+(?:(?:is|was|of|to|by|value)\W+|\w+\/)?$/.exec(before) ?? []
+  return secrecyOf(name) !== 'none' || isSensitiveName(name)
 }
 
 export type Redact = (text: string) => string
@@ -144,6 +178,16 @@ function shortPattern(form: string): string {
   return String.raw`${form}(?!-?\w)(?<=(?:(?<!\w-?)(?:-[a-z])?|\\\w+|%\w\w|\[[\d;]*m)${form})`
 }
 
+function anyOf(forms: readonly string[]): RegExp {
+  // One secret may start with another.
+  const longestFirst = forms.toSorted((left, right) => right.length - left.length)
+  return new RegExp(longestFirst.map(shortPattern).join('|') || '(?!)', 'g')
+}
+
+function spansOf(pattern: RegExp, text: string): Span[] {
+  return [...text.matchAll(pattern)].map(({ 0: match, index }) => [index, index + match.length])
+}
+
 function substringsOf(forms: readonly string[], length: number): ReadonlySet<string> {
   const substrings = new Set<string>()
   for (const form of forms)
@@ -176,17 +220,20 @@ function fragmentFinder(forms: readonly string[]): (text: string) => Span[] {
   }
 }
 
-/** Replaces the secrets with `***`, also in their URL, JSON, hexadecimal and base64 forms, and those that a pattern recognizes. */
+/**
+ * Replaces the secrets with `***`, also in their URL, JSON, hexadecimal and base64 forms, and those that a pattern recognizes.
+ * A secret that is also a name or a common word is replaced only in the place of a password.
+ */
 export function redactor(secrets: readonly string[]): Redact {
-  const forms = [...new Set(secrets.filter(Boolean).flatMap(formsOf))]
+  const stated = secrets.filter((secret) => secret !== '' && !secret.startsWith(nameMark))
+  const words = new Set(stated.filter((secret) => commonWords.has(secret) || secrets.includes(nameMark + secret)))
+  const forms = [...new Set(stated.flatMap(formsOf)).difference(words)]
+  const anyWord = anyOf([...words])
   const findLong = fragmentFinder(forms.filter(({ length }) => length >= longLength))
-  // One secret may start with another.
-  const short = forms.filter(({ length }) => length < longLength).toSorted((left, right) => right.length - left.length)
-  const anyShort = new RegExp(short.map(shortPattern).join('|') || '(?!)', 'g')
+  const anyShort = anyOf(forms.filter(({ length }) => length < longLength))
   return (text) => {
-    const spans = [...findLong(text), ...findSecretSpans(text)]
-    for (let match = anyShort.exec(text); match !== null; match = anyShort.exec(text))
-      spans.push([match.index, anyShort.lastIndex])
+    const passwords = spansOf(anyWord, text).filter((span) => isInPlaceOfPassword(text, span))
+    const spans = [...findLong(text), ...findSecretSpans(text), ...spansOf(anyShort, text), ...passwords]
     let [redacted, position] = ['', 0]
     for (const [start, end] of spans.toSorted(([left], [right]) => left - right)) {
       if (start >= position) redacted += `${text.slice(position, start)}***`

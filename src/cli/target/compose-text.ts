@@ -21,10 +21,13 @@ export async function composeText(topology: Topology): Promise<string> {
   const stack = await prepareDeployment(topology, () => connect(topology))
   const file = worldComposeFile(topology, { ...stack, secrets: [] }, defaultAllocation(stack.networkCount))
   const redact = redactor(stack.secrets.flatMap((secret) => [secret, escapeDollars(secret)]))
-  // A password such as `replica` must not damage firedrill's own labels, which never contain one.
-  const json = JSON.stringify(file, (key, value: unknown) =>
-    typeof value === 'string' && !/^(firedrill\.|failover_role$|FIREDRILL_TOPOLOGY$)/.test(key) ? redact(value) : value,
-  )
+  const json = JSON.stringify(file, (key, value: unknown) => {
+    // A password such as `replica` must not damage firedrill's own labels, which never contain one.
+    if (typeof value !== 'string' || /^(firedrill\.|failover_role$|FIREDRILL_TOPOLOGY$)/.test(key)) return value
+    // Only its key tells a host from a password of the same name.
+    const isName = /host(name)?$/i.test(key) && redact(`${key}=${value}`) === `${key}=${value}`
+    return isName ? value : redact(value)
+  })
   return composeYaml(JSON.parse(json) as ComposeFile)
 }
 

@@ -10,7 +10,7 @@ import type { Area } from '#schema/topology/sites.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { parseBytes } from '#schema/topology/capacity.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
-import { findSecrets } from '#util/secrets.ts'
+import { findSecrets, withPublicNames } from '#util/secrets.ts'
 import { mapStrings, stringsIn } from '#util/json-strings.ts'
 import { checkLayout, type Problem, readSourceFile, RunbookInvalid, type SourceFile } from '#stacks/plugin.ts'
 import { bindGrantedFiles, type Mounts, planMounts } from './bind-mounts.ts'
@@ -26,7 +26,7 @@ import { type Outline, readOutline, refuseUnsetVariables, serviceVariables } fro
 import { findUnsafeSettings } from './permissions.ts'
 import { placeInstances } from './placement.ts'
 import { recognize } from './recognize.ts'
-import { findStackSecrets } from './secrets.ts'
+import { findStackSecrets, publicWordsOf } from './secrets.ts'
 import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
 import { readVariables } from './sources.ts'
 import { steeringObstacles } from './steering.ts'
@@ -102,7 +102,8 @@ export async function loadDefinition(
   const unsafe = findUnsafeSettings(outline, settings.allow)
   if (unsafe.length > 0) throw new RunbookInvalid(unsafe)
   const mounts = planMounts(file, settings, outline)
-  const secrets = addMountedSecrets(statedSecrets, { settings, outline }, mounts)
+  const stack = { settings, outline }
+  const secrets = withPublicNames(addMountedSecrets(statedSecrets, stack, mounts), publicWordsOf(stack))
   const layout = layoutOf(file, settings)
   const { clients, ...resolved } = resolveWorkload({
     file,

@@ -87,3 +87,31 @@ test('mounted files with too many secrets do not make a stack invalid', async (c
   const { secrets } = await load(context, { ...mounted, ...files })
   assert.ok(secrets.includes('Zq3folded') && JSON.stringify(secrets).length < 100_000)
 })
+
+const recorded = {
+  '.env': 'APP_PASSWORD=Zq1planted\n',
+  'docker-compose.yml': `services:
+  db: { image: firedrill-postgres, environment: { POSTGRES_USER: shop, POSTGRES_PASSWORD: shop } }
+  directus: { image: firedrill-debian, environment: { ADMIN_PASSWORD: directus, MAIL_PASSWORD: swordfish } }
+`,
+  'topology.yaml': String.raw`compose: docker-compose.yml
+workload:
+  login:
+    - get: http://directus/login
+      capture: { csrf: { cookie: csrftoken }, nonce: { regex: 'token=(x[a-f]+)' }, t2: /data/t }
+    - post: http://directus/login?_token={t2}
+      form: { _token: '{nonce}', password: '${'$'}{APP_PASSWORD}', capture: 'secret=Zq2planted' }
+      redirect: /\?_task=mail&_token=[\w-]+&secret=(yes|x)
+  requests:
+    id: { get: 'http://directus/', headers: { Authorization: 'Bearer {t2}', Cookie: 'a={t2}; b={csrf}', X-Api-Key: Zq3planted } }
+`,
+}
+
+test("a workload's patterns and placeholders are no secrets, and a password does not hide a name", async (context) => {
+  const { secrets } = await load(context, recorded)
+  const planted = ['Zq1planted', 'Zq2planted', 'Zq3planted', 'swordfish']
+  assert.deepEqual(secrets.filter((secret) => !/directus|shop/.test(secret)).toSorted(), planted)
+  const redact = redactor(secrets)
+  assert.equal(redact(`saw ${planted.join(' and ')}`), 'saw *** and *** and *** and ***')
+  assert.equal(redact('[Warning] http://directus:8055/shop pw directus'), '[Warning] http://directus:8055/shop pw ***')
+})

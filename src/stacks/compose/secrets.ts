@@ -2,12 +2,19 @@
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
 import { messageOf } from '#util/errors.ts'
-import { mapStrings } from '#util/json-strings.ts'
-import { findSecrets, findVariableSecrets, isSensitiveName, type Variable } from '#util/secrets.ts'
+import {
+  findSecrets,
+  findVariableSecrets,
+  isDistinctive,
+  isSensitiveName,
+  type Variable,
+  withPublicNames,
+} from '#util/secrets.ts'
+import { findWorkloadSecrets } from '#util/workload-secrets.ts'
 import type { SourceFile } from '#stacks/plugin.ts'
 import { type ComposeProject, otherNames } from './compose-model.ts'
 import { entriesOf, findFileSecrets } from './file-secrets.ts'
-import { displayPath, interpolate, type Path, reject, type Variables } from './source-file.ts'
+import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
 import type { Sources } from './sources.ts'
 import { certificate } from './tls-files.ts'
 import type { TopologySettings } from './topology-schema.ts'
@@ -37,10 +44,11 @@ export function findSourceSecrets(sources: Sources, variables: Variables): reado
     .flatMap((block) => Object.entries(block))
     .filter(([name]) => isSensitiveName(name))
   const referenced = sources.variables.map((name): Variable => [name, variables[name]])
-  return [
+  const secrets = [
     ...findSecrets(sources.files.map(({ data }) => data)),
     ...findVariableSecrets([...envFileEntries(sources), ...stated, ...referenced], sources.serviceNames),
   ]
+  return withPublicNames(secrets, sources.serviceNames)
 }
 
 export function publicNamesOf({ settings, outline }: StackSources): readonly string[] {
@@ -51,9 +59,16 @@ export function publicNamesOf({ settings, outline }: StackSources): readonly str
   ]
 }
 
-function isInCapture(pathInWorkload: Path): boolean {
-  const pathInRequest = pathInWorkload.slice(pathInWorkload[0] === 'requests' ? 2 : 1)
-  return pathInRequest.slice(0, 2).includes('capture')
+const nameVariable = /(^|_)(PG)?(HOSTS?|HOSTNAME|DOMAIN|USER|USERNAME|DB|DATABASE|NAME)$/i
+
+/** The names of services, and the plain words in the names of images, hosts, users and databases. */
+export function publicWordsOf(stack: StackSources): readonly string[] {
+  const names = publicNamesOf(stack)
+  const values = Object.values(stack.outline.project.services)
+    .flatMap(({ environment }) => Object.entries(environment))
+    .flatMap(([name, value]) => (nameVariable.test(name) && !isSensitiveName(name) ? (value ?? []) : []))
+  const words = [...names, ...values.filter((value) => !value.includes('@'))].flatMap((name) => name.split(/[/:.,]/))
+  return [...names, ...words.filter((word) => !isDistinctive(word))]
 }
 
 /** @throws RunbookInvalid if a secret file is unreadable, or the secrets are too large */
@@ -75,10 +90,9 @@ export function findStackSecrets({ file, settings, outline, external }: SecretSo
   const fields = contents.flatMap((text) => text.split(/[\s"'=:,<>]+/)).map((field): Variable => ['', field])
   const expanded = inEnvFiles.map(([name, value]): Variable => [name, interpolate(value ?? '', external)])
   const publicNames = publicNamesOf({ settings, outline })
-  // `capture: { token: /token }` is only the place of a secret.
-  const workload = mapStrings(settings.workload, (text, path) => (isInCapture(path) ? '' : text))
   const secrets = new Set([
-    ...findSecrets([{ ...settings, workload, setup: null }, services]),
+    ...findSecrets([{ ...settings, workload: null, setup: null }, services]),
+    ...findWorkloadSecrets(settings.workload),
     ...settings.setup.flatMap(({ command }) => findSecrets({ command })),
     ...contents.flatMap((text) => findFileSecrets(text)),
     ...findVariableSecrets([...expanded, ...Object.entries(external), ...inServices, ...fields], publicNames),

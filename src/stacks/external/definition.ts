@@ -14,8 +14,7 @@ import { type RunbookDefaults, runbookDefaultsShape } from '#schema/runbook/runb
 import type { Topology } from '#schema/topology/topology.ts'
 import { maxTotalRate } from '#schema/values.ts'
 import { loadHostConfig } from '#util/config.ts'
-import { mapStrings } from '#util/json-strings.ts'
-import { findSecrets } from '#util/secrets.ts'
+import { findWorkloadSecrets } from '#util/workload-secrets.ts'
 
 export type ExternalTopology = Topology & Readonly<{ external: ExternalSystem; defaults: RunbookDefaults }>
 
@@ -128,8 +127,7 @@ export function defineExternal(
     changingRequests: describeChangingRequests(driver),
     environment,
   }
-  // `capture: { token: /token }` is only the place of a secret.
-  const secrets = findSecrets(mapStrings(driver, (text, path) => (path.includes('capture') ? '' : text)))
+  const secrets = findWorkloadSecrets(driver)
   const common = { stack: 'external', ...layout, home: layout.regions[0]! }
   return {
     topology: { ...common, external, defaults: mergeRunbookDefaults(defaults, settings) },

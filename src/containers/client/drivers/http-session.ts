@@ -50,7 +50,7 @@ const loginPath = /\b(log|sign)[-_]?in\b/i
 const staleTokenStatuses = new Set<unknown>([400, 403, 419, 422])
 /** A login is slow, and may be limited, so a mere suspicion does not replace a younger one. */
 const minLoginAgeMs = 5000
-const secretName = /token|secret|session|auth|jwt|[cx]srf/i
+const secretName = /token|secret|session|auth|jwt|[cx]srf|nonce/i
 
 function startPass(name: SequenceName, steps: Pass['steps'], attempt: Attempt, values: Record<string, string>): Pass {
   const scope = { values: new Map(Object.entries(values)), cookies: new Cookies() }
