@@ -139,14 +139,14 @@ export type Select = (query: string, table?: string) => Promise<readonly string[
 
 export interface RowSearch {
   readonly select: Select
-  /** Lower-case letters, digits and `_.-`. It matches in any case. */
-  readonly marker: string
+  /** The beginnings of the keys: lowercase letters and digits, which match in any case. */
+  readonly prefixes: readonly string[]
   readonly isWanted: (table: string) => boolean
 }
 
 export interface FoundRows {
   readonly table: string
-  /** The text of each row that contains the marker. */
+  /** The text of each row that contains one of the prefixes. */
   readonly texts: readonly string[]
   /** The rows have a time to live. */
   readonly expires?: boolean

@@ -32,8 +32,8 @@ export interface DrillFolder {
 }
 
 /**
- * Returns a name such as `2026-11-23T14-03-59Z-region-loss`. It is always a valid prefix for idempotency keys and ledger
- * IDs (src/schema/names.ts), even with a numeric suffix.
+ * Returns a name such as `2026-11-23T14-03-59Z-region-loss`. It is always a valid prefix for ledger IDs
+ * (src/schema/names.ts), even with a numeric suffix.
  */
 export function drillName(runbookName: string, now: Date): string {
   return `${formatFileTimestamp(now)}-${slugOf(runbookName)}`

@@ -124,7 +124,7 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
 
 export interface DrillPlace {
   readonly folder: DrillFolder
-  /** The unique prefix of the drill's keys and ledger IDs. */
+  /** The unique name from which the drill's keys and ledger IDs derive. */
   readonly drill: string
   readonly hadLeftoverState: boolean
 }

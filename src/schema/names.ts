@@ -9,7 +9,7 @@ const maxSlugLength = 40
 export const maxFaultIdLength = 32
 export const maxWorldNameLength = 31
 
-/** Used as a folder name and as the prefix of idempotency keys, ledger IDs and link change IDs. */
+/** Used as a folder name and as the prefix of ledger IDs and link change IDs. */
 export const drillName = z
   .string()
   .regex(

@@ -11,6 +11,7 @@ import { messageOf } from '#util/errors.ts'
 import type { DataSetView } from '#shipped-stacks/reference/control/data-set-view.ts'
 import { readRecoveryWindows, requestPlan } from '#shipped-stacks/reference/control/recovery-windows.ts'
 import { queryRestored } from '#shipped-stacks/reference/control/restore.ts'
+import { keyPrefixOf } from '#util/keys.ts'
 import {
   checkRestoredKeys,
   type ClientWrite,
@@ -133,7 +134,7 @@ async function readRestoredKeys(
   runs: readonly RunHistory[],
   source: { readonly store: Region; readonly target: RecoveryTarget },
 ): Promise<ReadonlySet<string>> {
-  const filter = runs.map(({ drill }) => `starts_with(idempotency_key, '${drill}-')`).join(' OR ')
+  const filter = runs.map(({ drill }) => `starts_with(idempotency_key, '${keyPrefixOf(drill)}')`).join(' OR ')
   const { rows } = await queryRestored(view, { ...source, sql: `SELECT idempotency_key FROM orders WHERE ${filter}` })
   return new Set(rows.map((row) => String(row['idempotency_key'])))
 }

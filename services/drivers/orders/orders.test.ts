@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { na } from '#test/fixtures/layouts.ts'
+import { na, smallLayout } from '#test/fixtures/layouts.ts'
 import { createSetWorkload } from '#containers/client/workloads/set.ts'
+import { formatKey, keyPrefixOf } from '#util/keys.ts'
 import { createOrdersDriver } from './orders.ts'
 
 void test('the workloads become shop requests, and an order is read no sooner than 1 s after its acknowledgement', async () => {
@@ -17,7 +18,7 @@ void test('the workloads become shop requests, and an order is read no sooner th
       return { sentNs: 1n, status: 503, body: '', error: null }
     },
   })
-  const set = createSetWorkload({ drill: 'd' }, na)
+  const set = createSetWorkload({ drill: 'd' }, na, smallLayout)
   const read = { kind: 'read', seq: 105, pick: 0.7, offsetNs: 0n } as const
   set.completed?.(set.generate(read, 0n), { outcome: 'ok', id: 'first', sentNs: 0n }, 0n)
   for (const each of [
@@ -29,7 +30,7 @@ void test('the workloads become shop requests, and an order is read no sooner th
   ] as const)
     await driver.invoke(each, 10_000)
   assert.deepEqual(requests, [
-    'POST /orders d-na-000105 {"customer":"na-5","item":"crucible","quantity":7}',
+    `POST /orders ${formatKey(keyPrefixOf('d'), 0, 105)} {"customer":"na-5","item":"crucible","quantity":7}`,
     'GET /orders/first',
     'POST /items/k UUID {"action":"increase","items":[[0,4]]}',
     'GET /items/k',

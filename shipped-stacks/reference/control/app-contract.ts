@@ -7,6 +7,7 @@ import { readinessCustomer } from '#services/shared/reference/own-customers.ts'
 import { ports, type Region } from '#schema/topology/sites.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { waitUntil } from '#util/wait.ts'
+import { newKey } from '#util/keys.ts'
 import { currentPrimary } from './conditions.ts'
 import { ordersView, type ReferenceWorld } from './data-set-view.ts'
 import { readWorldView } from './view-world.ts'
@@ -30,7 +31,7 @@ interface AppResponse {
 export async function checkAppContract(world: ReferenceWorld, signal: AbortSignal): Promise<void> {
   const silent = await waitUntil(() => silentApps(world, world.topology.regions), listensWithinMs, signal)
   if (silent.length > 0) throw violation(1, `a response to GET /livez on port ${ports.app}`, silent.join('; '))
-  const key = `readiness-${randomUUID()}`
+  const key = newKey()
   const { primary, ...first } = await firstOrder(world, key, signal)
   const placed = replyIn(first, 201)
   if (placed === null)
@@ -51,7 +52,7 @@ export async function checkAppContract(world: ReferenceWorld, signal: AbortSigna
   if (unknownOrder.status !== 404) throw violation(7, '404 for an unknown order', formatResponse(unknownOrder))
   const [standby] = otherRegions(world.topology, primary)
   if (standby !== undefined) {
-    const refused = await place(world, standby, `readiness-${randomUUID()}`, 1)
+    const refused = await place(world, standby, newKey(), 1)
     if (refused.status !== 503)
       throw violation(6, `503 in region ${standby}, which may not write`, formatResponse(refused))
   }

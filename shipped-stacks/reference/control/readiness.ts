@@ -1,5 +1,4 @@
 // A world is ready when it is healthy and accepts a write. Docker health checks are not used.
-import { randomUUID } from 'node:crypto'
 import { orderReply } from '#services/shared/reference/order.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import { portsOf } from '#services/shared/reference/data-set.ts'
@@ -10,6 +9,7 @@ import { waitUntil } from '#util/wait.ts'
 import { includesTarget, type RecreatedContainer } from '#schema/topology/service.ts'
 import { DecisionNeeded, type ReadyOptions } from '#stacks/plugin.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
+import { newKey } from '#util/keys.ts'
 import { describePermanentLosses } from '../deployment/lost-disks.ts'
 import {
   type DataSetView,
@@ -101,7 +101,7 @@ async function placeOrder(view: DataSetView, primary: Region): Promise<void> {
     authority: `${host}:${portsOf(view.dataSet).app}`,
     method: 'POST',
     path: '/orders',
-    headers: { 'idempotency-key': `readiness-${randomUUID()}` },
+    headers: { 'idempotency-key': newKey() },
     body: { customer: readinessCustomer, item: 'probe', quantity: 1 },
     timeoutMs: writeTimeoutMs,
   })

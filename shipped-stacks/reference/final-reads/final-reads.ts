@@ -6,6 +6,7 @@ import type { Region } from '#schema/topology/sites.ts'
 import type { FinalReads } from '#schema/record/final-reads.ts'
 import type { Failure } from '#schema/record/evidence.ts'
 import { Interrupted, retryUntilSuccess } from '#util/wait.ts'
+import { keyPrefixOf } from '#util/keys.ts'
 import type { StoreAgreement } from '../analysis/evidence.ts'
 import type { DataSetView } from '../control/data-set-view.ts'
 import { comparePostgres } from './compare-postgres.ts'
@@ -165,7 +166,7 @@ async function readOrders(view: DataSetView, primary: Region, drill: string): Pr
     WHERE starts_with(idempotency_key, $1) AND ($2::uuid IS NULL OR id > $2) ORDER BY orders.id LIMIT ${rowsAtATime}`
   let rows: readonly Row[] = []
   do {
-    rows = await postgres.query(text, [`${drill}-`, rows.at(-1)?.['id'] ?? null])
+    rows = await postgres.query(text, [keyPrefixOf(drill), rows.at(-1)?.['id'] ?? null])
     for (const { id, key } of rows) {
       ids.add(String(id))
       keys.add(String(key))

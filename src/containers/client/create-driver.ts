@@ -4,6 +4,7 @@ import { databaseOf, requireExternal } from '#databases/registry.ts'
 import { parseDatabaseUrl } from '#databases/url.ts'
 import type { DatabaseUrl } from '#schema/topology/database-url.ts'
 import { type ClientSettings, driverCommandPort, type DriverSettings } from '#schema/load/driver.ts'
+import { findKeys, keyPattern, prefixesOf } from '#util/keys.ts'
 import { Attempt, invokeWith } from './drivers/attempt.ts'
 import {
   type Connector,
@@ -15,9 +16,8 @@ import {
   itemsOn,
   queryOn,
 } from './drivers/database.ts'
-import { type ConfiguredDriver, type Driver, finalReadTimeoutMs, type Observer } from './drivers/driver.ts'
+import { type ConfiguredDriver, type Driver, finalReadTimeoutMs, type Observer, type Row } from './drivers/driver.ts'
 import type { OpenQuery } from './drivers/effect.ts'
-import { extractKeys } from './drivers/embedded-keys.ts'
 import type { Connection, ServerStatus } from './drivers/endpoint.ts'
 import { externalPoolSize, guardConnections, protectSystem } from './drivers/external/protect.ts'
 import { invokeOnItems } from './drivers/items.ts'
@@ -34,6 +34,12 @@ const memberConnectMs = 2000
 export function loadUrl(text: string): DatabaseUrl {
   const url = parseDatabaseUrl(text)
   return { ...url, tls: readTlsFiles(url.tls) }
+}
+
+/** For `verify.embedded`: one row for each distinct key in each text, including unwritten keys of the same drills. */
+function extractKeys(texts: readonly Row[], written: readonly string[]): readonly Row[] {
+  const pattern = keyPattern(prefixesOf(written))
+  return texts.flatMap(([text, ...value]) => [...findKeys(text, pattern)].map((key): Row => [key, ...value]))
 }
 
 async function openDatabase(url: DatabaseUrl, options: DatabaseOptions, clients: number): Promise<DatabaseDriver> {

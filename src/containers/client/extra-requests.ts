@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ExtraReplies, ExtraRequests } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import { monotonicNs } from '#util/clock.ts'
+import type { Layout } from '#schema/topology/layout.ts'
 import type { Driver, Invocation } from './drivers/driver.ts'
 import { createMix, workloadFor } from './workloads/mix.ts'
 import { createSetWorkload } from './workloads/set.ts'
@@ -11,12 +12,15 @@ import { createSetWorkload } from './workloads/set.ts'
 /** Keeps a fast app from receiving thousands of requests. */
 const minIntervalMs = 20
 
-export async function sendExtraRequests(driver: Driver, area: Area, request: ExtraRequests): Promise<ExtraReplies> {
+export async function sendExtraRequests(
+  driver: Driver,
+  area: Area,
+  layout: Layout,
+  request: ExtraRequests,
+): Promise<ExtraReplies> {
   const { clients, forMs, reads, timeoutMs, request: only, count = Infinity, written } = request
-  const drill = `extra-${randomUUID().slice(0, 13)}`
-  const keyed = createSetWorkload({ drill }, area)
-  const workload =
-    only === undefined ? workloadFor(driver, keyed, { drill, reads }, area) : createMix(keyed, [only], drill)
+  const keyed = createSetWorkload({ drill: randomUUID() }, area, layout)
+  const workload = only === undefined ? workloadFor(driver, keyed, { reads }) : createMix(keyed, [only])
   const endMs = performance.now() + forMs
   const replies: ExtraReplies = { latenciesMs: [], failed: 0 }
   let seq = 0

@@ -3,14 +3,9 @@ import type { FoundRows, Select } from '#databases/database.ts'
 import { databaseOf } from '#databases/registry.ts'
 import { parseDatabaseUrl, withDatabase } from '#databases/url.ts'
 import type { WrittenKey } from '#schema/load/driver.ts'
-import {
-  ignoreTableHint,
-  stemOf,
-  type TableRows,
-  type TableSettings,
-  type TablesRequest,
-} from '#schema/load/key-tables.ts'
+import { ignoreTableHint, type TableRows, type TableSettings, type TablesRequest } from '#schema/load/key-tables.ts'
 import { messageOf } from '#util/errors.ts'
+import { findKeys, keyPattern, prefixesOf, prefixOfKey } from '#util/keys.ts'
 import { Attempt } from './drivers/attempt.ts'
 import { type DatabaseConnection, queryOn } from './drivers/database.ts'
 import { MissingTable, type Row } from './drivers/driver.ts'
@@ -25,27 +20,12 @@ const variablePart = /(?<=[_:.-])([\da-f]{8}-[\da-f-]{27}|(?=[a-z]*\d)[a-z\d]{16
 
 type LoadServer = (url: string) => Promise<() => DatabaseConnection>
 
-/** Matches the keys with some stems in longer texts, even if the app has changed their case. */
-function createMatcher(stems: readonly string[]) {
-  const byLowerCase = new Map(stems.map((stem) => [stem.toLowerCase(), stem]))
-  const longestFirst = [...byLowerCase.keys()].toSorted((left, right) => right.length - left.length)
-  const pattern = new RegExp(`(${longestFirst.join('|').replaceAll('.', '\\.')})(-\\d{6,})?`, 'gi')
-  let marker = longestFirst[0]!
-  while (longestFirst.some((stem) => !stem.startsWith(marker))) marker = marker.slice(0, -1)
-  return {
-    marker,
-    keysIn: (text: string) =>
-      new Set(Array.from(text.matchAll(pattern), ([, stem, seq = '']) => byLowerCase.get(stem!.toLowerCase()) + seq)),
-    nameOf: (table: string): string => table.replaceAll(pattern, '*').replaceAll(variablePart, '*'),
-  }
-}
-
 export class KeyTables {
   readonly #settings: TableSettings
   readonly #loadServer: LoadServer
   /** The tables that had a key in the latest search of all, and the time until which polls read only these. */
   #known = { ids: new Set<string>(), untilMs: -Infinity }
-  /** By stem, the first key whose effect was looked up. */
+  /** By prefix, the first key whose effect was looked up. */
   readonly #firstKeys = new Map<string, string>()
 
   constructor(settings: TableSettings, loadServer: LoadServer) {
@@ -54,16 +34,17 @@ export class KeyTables {
   }
 
   /** Omits the tables without a key. @throws if a server or a table cannot be read */
-  async read({ stems, isPoll }: TablesRequest): Promise<readonly TableRows[]> {
-    const { marker, keysIn, nameOf } = createMatcher(stems)
+  async read({ prefixes, isPoll }: TablesRequest): Promise<readonly TableRows[]> {
+    const pattern = keyPattern(prefixes)
+    const nameOf = (table: string): string => table.replaceAll(pattern, '*').replaceAll(variablePart, '*')
     const startMs = performance.now()
     const known = isPoll && startMs < this.#known.untilMs ? this.#known.ids : undefined
     const tables = new Map<string, TableRows>()
     for (const [store, url] of Object.entries(this.#settings.urls)) {
       const isWanted = (table: string): boolean =>
         !this.#settings.ignored.includes(nameOf(table)) && (known?.has(`${store} ${nameOf(table)}`) ?? true)
-      for (const { table, texts, expires, type } of await this.#searchServer(url, marker, isWanted))
-        for (const key of texts.flatMap((text) => [...keysIn(text)])) {
+      for (const { table, texts, expires, type } of await this.#searchServer(url, prefixes, isWanted))
+        for (const key of texts.flatMap((text) => [...findKeys(text, pattern)])) {
           const name = nameOf(table)
           const own = tables.get(`${store} ${name}`) ?? { store, name, rows: {} }
           own.rows[key] = (own.rows[key] ?? 0) + 1
@@ -80,16 +61,16 @@ export class KeyTables {
 
   /** Returns a row for each key that any table has. */
   async find(writes: readonly WrittenKey[]): Promise<readonly Row[]> {
-    const tables = await this.read({ stems: stemsOf(writes), isPoll: false })
+    const tables = await this.read({ prefixes: prefixesIn(writes), isPoll: false })
     return writes.flatMap(({ key }) => (tables.some(({ rows }) => key in rows) ? [[key] as const] : []))
   }
 
   /** A write has had its effect once it is in every table that has kept the first write. A queue has not. */
   async countEffects(writes: readonly WrittenKey[]): Promise<readonly number[]> {
-    for (const { key } of writes) if (!this.#firstKeys.has(stemOf(key))) this.#firstKeys.set(stemOf(key), key)
-    const tables = await this.read({ stems: stemsOf(writes), isPoll: true })
+    for (const { key } of writes) if (!this.#firstKeys.has(prefixOfKey(key))) this.#firstKeys.set(prefixOfKey(key), key)
+    const tables = await this.read({ prefixes: prefixesIn(writes), isPoll: true })
     return writes.map(({ key }) => {
-      const firstKey = this.#firstKeys.get(stemOf(key))!
+      const firstKey = this.#firstKeys.get(prefixOfKey(key))!
       const lasting = tables.filter(({ rows, expires }) => !expires && firstKey in rows)
       return Number(tables.some(({ rows }) => key in rows) && lasting.every(({ rows }) => key in rows))
     })
@@ -97,7 +78,7 @@ export class KeyTables {
 
   async #searchServer(
     url: string,
-    marker: string,
+    prefixes: readonly string[],
     isWanted: (table: string) => boolean,
   ): Promise<readonly FoundRows[]> {
     const { findRows, otherDatabasesQuery } = await databaseOf(parseDatabaseUrl(url).scheme).loadDriver()
@@ -105,12 +86,12 @@ export class KeyTables {
     const others: string[] = []
     const found = await this.#connected(url, async (select) => {
       if (otherDatabasesQuery !== undefined) others.push(...(await select(otherDatabasesQuery)))
-      return [...(await findRows({ select, marker, isWanted }))]
+      return [...(await findRows({ select, prefixes, isWanted }))]
     })
     for (const database of others) {
       const qualify = (table: string): string => `${database}.${table}`
       const own = await this.#connected(withDatabase(url, database), (select) =>
-        findRows({ select, marker, isWanted: (table) => isWanted(qualify(table)) }),
+        findRows({ select, prefixes, isWanted: (table) => isWanted(qualify(table)) }),
       )
       found.push(...own.map((rows) => ({ ...rows, table: qualify(rows.table) })))
     }
@@ -139,4 +120,4 @@ export class KeyTables {
   }
 }
 
-const stemsOf = (writes: readonly WrittenKey[]): string[] => [...new Set(writes.map(({ key }) => stemOf(key)))]
+const prefixesIn = (writes: readonly WrittenKey[]): string[] => prefixesOf(writes.map(({ key }) => key))

@@ -4,6 +4,7 @@ import type { FastifyInstance } from 'fastify'
 import type { Layout } from '#schema/topology/layout.ts'
 import {
   extraRequests,
+  firstMarkerSeq,
   loadEnd,
   loadPause,
   loadPlan,
@@ -52,7 +53,7 @@ function addDriverRoutes(
     const stated = expectShape(loadPlan, body)
     const [direct, ending] = [await client.prepare(), new AbortController()]
     const driver = steer?.(direct, ending.signal, client.dataSet) ?? direct
-    const plan = { ...stated, drill: `${stated.drill}-marker`, startNs: `${monotonicNs()}` }
+    const plan = { ...stated, firstKeySeq: firstMarkerSeq, startNs: `${monotonicNs()}` }
     const writes: Operation[] = []
     await startLoad({ layout: topology, area: site, plan, driver, log: { append: (write) => writes.push(write) } })
       .ended
@@ -63,7 +64,7 @@ function addDriverRoutes(
     const request = expectShape(extraRequests, body)
     const [direct, ending] = [await client.prepare(), new AbortController()]
     const driver = steer?.(direct, ending.signal, client.dataSet) ?? direct
-    return sendExtraRequests(driver, site, request).finally(() => ending.abort())
+    return sendExtraRequests(driver, site, topology, request).finally(() => ending.abort())
   })
   control.post('/final-values', async ({ body }) =>
     readReplicas(await client.prepare(), site, expectShape(finalValuesRequest, body)),

@@ -53,7 +53,7 @@ const toMs = (ns: bigint): number => Number(ns) / 1e6
 export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Load {
   const startNs = BigInt(plan.startNs)
   const keyed = workloads[plan.workload](plan, area, layout)
-  const workload = workloadFor(driver, keyed, plan, area)
+  const workload = workloadFor(driver, keyed, plan)
   const source = arrivals(layout, plan, area)
   const probes = new ProbeSchedule(plan.sparesApp ? plan.rate / 2 : Infinity)
   const backoff = new Backoff(plan.rate)

@@ -1,11 +1,11 @@
 // Tests a driver before its results are trusted: a written key must be found, and an unwritten key must not.
-import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { VerifyProblem, VerifyRequest, WrittenKey } from '#schema/load/driver.ts'
 import { effectHint } from '#schema/load/effect.ts'
 import { isNamedRequest } from '#schema/load/http-template.ts'
 import { isSharedWorkload, readTypes, type SharedWorkloadName } from '#schema/load/workload.ts'
 import { pollFor } from '#util/wait.ts'
+import { newKey } from '#util/keys.ts'
 import { Attempt } from './drivers/attempt.ts'
 import {
   availabilityCheck,
@@ -37,7 +37,7 @@ async function verifyShared(
   visibleWithinMs: number,
 ): Promise<void> {
   const [write, expected] = samples[workload]
-  const key = `${workload}:verify-${randomUUID()}`
+  const key = `${workload}:${newKey()}`
   const read = { kind: 'read', type: readTypes[workload], key, final: true } as const
   // The driver rejects a malformed value, which is most likely for an unwritten key.
   await invoke(read)
@@ -99,7 +99,7 @@ function createEffectTest(effect: EffectReader) {
         },
       )
     awaited = undefined
-    const [count] = await effect.count([{ key: `verify-${randomUUID()}`, id: found.id }])
+    const [count] = await effect.count([{ key: newKey(), id: found.id }])
     if (count === 0) return found
     throw new DriverError('"effect" found a key that was never written; make it compare {key}', { cause: 'contract' })
   }
@@ -128,13 +128,12 @@ export function createVerifier(
     if (withSetup) await driver.setup?.(deadline.remainingMs)
     // The setup of an external system includes an inspection, which has its own time limits.
     if (driver.testData !== undefined) deadline = new Attempt(timeLimitMs)
-    for (const name of driver.requests?.filter(isNamedRequest) ?? [])
-      await invoke(namedRequest(name, `verify-${randomUUID()}`))
+    for (const name of driver.requests?.filter(isNamedRequest) ?? []) await invoke(namedRequest(name, newKey()))
     if (driver.isAvailabilityOnly && driver.requests === undefined) await invoke(availabilityCheck)
     if (driver.isAvailabilityOnly) return
     // Once the workload has passed, a missing key indicates replication lag or a failover.
     const missing = { cause: hasPassed ? 'unavailable' : 'contract' } as const
-    const [fresh, unwritten] = [`verify-${randomUUID()}`, `verify-${randomUUID()}`]
+    const [fresh, unwritten] = [newKey(), newKey()]
     const ack = await invoke({ kind: 'write', type: 'add', key: fresh, value: testValue, seq: 0 })
     const write = { key: fresh, id: ack.id ?? null }
     if (driver.finalSource && hasPassed && !withSetup) return

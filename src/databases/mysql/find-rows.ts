@@ -10,14 +10,15 @@ const textColumns = `SELECT CONCAT(IF(table_schema = DATABASE(), '', CONCAT(tabl
     AND (table_schema, table_name) NOT IN (SELECT table_schema, table_name FROM information_schema.views)
   ORDER BY table_name, ordinal_position`
 
-export async function findRows({ select, marker, isWanted }: RowSearch): Promise<readonly FoundRows[]> {
+export async function findRows({ select, prefixes, isWanted }: RowSearch): Promise<readonly FoundRows[]> {
   const found: FoundRows[] = []
   for (const [table, rows] of Map.groupBy(await select(textColumns), (row) => row.split('/')[0]!)) {
     if (!isWanted(table)) continue
     // Columns with different collations cannot be joined. In latin1, every byte is valid, and LIKE ignores the case.
     const columns = rows.map((row) => `CAST(${mysql.escapeId(row.slice(table.length + 1), true)} AS BINARY)`)
     const text = `CONVERT(CONCAT_WS(' ', ${columns.join()}) USING latin1)`
-    const texts = await select(`SELECT ${text} FROM ${mysql.escapeId(table)} WHERE ${text} LIKE '%${marker}%'`, table)
+    const condition = prefixes.map((prefix) => `${text} LIKE '%${prefix}%'`).join(' OR ')
+    const texts = await select(`SELECT ${text} FROM ${mysql.escapeId(table)} WHERE ${condition}`, table)
     found.push({ table, texts })
   }
   return found

@@ -14,14 +14,15 @@ const textColumns = `SELECT json_build_array(class.oid::regclass::text, string_a
 export const otherDatabasesQuery = `SELECT datname FROM pg_database
   WHERE datname <> current_database() AND datallowconn AND NOT datistemplate AND has_database_privilege(oid, 'CONNECT')`
 
-export async function findRows({ select, marker, isWanted }: RowSearch): Promise<readonly FoundRows[]> {
+export async function findRows({ select, prefixes, isWanted }: RowSearch): Promise<readonly FoundRows[]> {
   const found: FoundRows[] = []
+  const patterns = prefixes.map((prefix) => `%${prefix}%`).join()
   for (const row of await select(textColumns)) {
     const [quoted, columns] = JSON.parse(row) as [string, string]
     const table = quoted.replaceAll('"', '')
     if (!isWanted(table)) continue
     const text = `array_to_string(ARRAY[${columns}], ' ')`
-    const texts = await select(`SELECT ${text} FROM ${quoted} WHERE strpos(lower(${text}), '${marker}') > 0`, table)
+    const texts = await select(`SELECT ${text} FROM ${quoted} WHERE lower(${text}) LIKE ANY ('{${patterns}}')`, table)
     found.push({ table, texts })
   }
   return found

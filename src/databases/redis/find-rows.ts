@@ -16,17 +16,17 @@ function commandFor(name: string, type: string): string | undefined {
   }[type]
 }
 
-export async function findRows({ select, marker, isWanted }: RowSearch): Promise<readonly FoundRows[]> {
-  const hasMarker = (text: string): boolean => text.toLowerCase().includes(marker)
+export async function findRows({ select, prefixes, isWanted }: RowSearch): Promise<readonly FoundRows[]> {
+  const hasKey = (text: string): boolean => prefixes.some((prefix) => text.toLowerCase().includes(prefix))
   async function search(name: string): Promise<readonly FoundRows[]> {
     // A query is split at spaces.
-    if (/\s/.test(name)) return hasMarker(name) ? [{ table: name, texts: [name] }] : []
-    const [type = ''] = hasMarker(name) ? [] : await select(`TYPE ${name}`)
+    if (/\s/.test(name)) return hasKey(name) ? [{ table: name, texts: [name] }] : []
+    const [type = ''] = hasKey(name) ? [] : await select(`TYPE ${name}`)
     const command = commandFor(name, type)
     const members = command === undefined ? [name] : await select(command, name)
     // A field and its value are one row.
     const pairs = () => members.flatMap((field, index) => (index % 2 === 0 ? `${field} ${members[index + 1]}` : []))
-    const texts = (type === 'hash' ? pairs() : members).filter(hasMarker)
+    const texts = (type === 'hash' ? pairs() : members).filter(hasKey)
     if (texts.length === 0) return []
     const [ttl] = await select(`TTL ${name}`)
     return [

@@ -3,9 +3,12 @@ import { test, type TestContext } from 'node:test'
 import type { WrittenKey } from '#schema/load/driver.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { formatKey, keyPrefixOf } from '#util/keys.ts'
 import type { DataSetLoad } from '../requests/data-set-load.ts'
 import { WorldClock } from '../world-clock.ts'
 import { EffectMonitor } from './effect-monitor.ts'
+
+const keyOf = (seq: number): string => formatKey(keyPrefixOf('d'), 0, seq)
 
 /** The number of effects of a write at a time; null if the lookup fails. */
 type Worker = (index: number, seconds: number) => number | null
@@ -27,7 +30,7 @@ function monitor(
   const operations = Array.from({ length: 100 }, (_, id) => ({
     kind: 'write',
     outcome: 'ok',
-    key: `d-${id}`,
+    key: keyOf(id),
     id,
     doneNs: '0',
   }))
@@ -45,7 +48,7 @@ test('waits for as long as a slow worker makes progress, and brackets each effec
   const { byKey, doubt } = await monitor(context, (index, seconds) => Number(seconds > index)).finish(String)
   assert.equal(doubt, null)
   for (let index = 1; index < 100; index += 1) {
-    const { absentNs, foundNs } = byKey[`d-${index}`]!
+    const { absentNs, foundNs } = byKey[keyOf(index)]!
     assert.ok(Number(absentNs) <= index * 1e9 && index * 1e9 <= Number(foundNs), `effect ${index}`)
   }
 })
@@ -59,7 +62,7 @@ test('gives up on a stuck worker, and looks up each missing effect at the end', 
 test('waits for the backlog, whose jobs may repeat effects', async (context) => {
   const options = { isListed: true, jobs: (seconds: number) => Number(seconds < 20) }
   const evidence = await monitor(context, (_index, seconds) => (seconds < 20 ? 1 : 2), options).finish(String)
-  assert.partialDeepStrictEqual(evidence, { backlog: 0, byKey: { 'd-0': { count: 2 } } })
+  assert.partialDeepStrictEqual(evidence, { backlog: 0, byKey: { [keyOf(0)]: { count: 2 } } })
 })
 
 test('a failed lookup is no evidence of an absence', async (context) => {

@@ -18,6 +18,7 @@ import { repeat, type Repetition } from '#util/repeat.ts'
 import { Interrupted, waitUntil } from '#util/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { Note } from '#plugins/progress.ts'
+import { keyPrefixOf } from '#util/keys.ts'
 import type { DataSetLoad } from '../requests/data-set-load.ts'
 import type { WorldClock } from '../world-clock.ts'
 
@@ -71,7 +72,7 @@ export class EffectMonitor implements Disposable, Observation {
    */
   async start(drill: string): Promise<void> {
     const { load, signal } = this.#source
-    const markers = (load.markers ?? []).filter(({ key }) => key.startsWith(`${drill}-`))
+    const markers = (load.markers ?? []).filter(({ key }) => key.startsWith(keyPrefixOf(drill)))
     const withinMs = this.#facts.withinMs + patienceMs.queued
     const poll = async (): Promise<readonly string[]> => {
       await this.#lookUp(this.#pending(markers))

@@ -8,6 +8,7 @@ import { readFinalKeys } from './final-keys.ts'
 const source = { service: 'client', port: 9000 }
 const progress: FinalStateContext['progress'] = { step: (_title, work) => work(() => {}) }
 const oneWrite = {
+  drill: 'd',
   progress,
   lostRegions: [],
   signal: AbortSignal.any([]),
@@ -74,6 +75,7 @@ async function readTwoPrimaries(stored: Record<string, string>) {
   }))
   const events = [{ kind: 'promoted', atNs: '2', detail: { region: 'west', service: 'new' } }]
   const context = {
+    drill: 'd',
     progress,
     lostRegions: [],
     signal: AbortSignal.any([]),
@@ -128,6 +130,7 @@ test('the keys that a standby lacks are recorded, and its wrong values count', a
       doneNs: `${at}1`,
     }))
     const context = {
+      drill: 'd',
       progress,
       lostRegions: [],
       signal: AbortSignal.any([]),

@@ -12,6 +12,7 @@ import type { Topology } from '#schema/topology/topology.ts'
 import { type Service, targetName } from '#schema/topology/service.ts'
 import type { Operation } from '#schema/load/operation.ts'
 import { listServices } from '#world/registry.ts'
+import { keyPrefixOf } from '#util/keys.ts'
 import { haveAllMembersExited } from './recovery-wait.ts'
 
 const intervalMs = 1000
@@ -60,7 +61,7 @@ async function readKeys(
   const replies: FinalReadReply[] = []
   for (let from = 0; from < writes.length; from += batchSize) {
     throwIfInterrupted(context.signal)
-    const prefix = from === 0 ? `${context.drill}-` : undefined
+    const prefix = from === 0 ? keyPrefixOf(context.drill) : undefined
     const body = { writes: writes.slice(from, from + batchSize), member: place.member, prefix }
     replies.push(await world.gateway.control(`${service}.${place.region}`, { ...call, port, body, timeoutMs }))
   }

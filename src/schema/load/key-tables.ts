@@ -12,9 +12,6 @@ export const tableSettings = z.object({
 })
 export type TableSettings = z.infer<typeof tableSettings>
 
-/** A key without its sequence number. */
-export const stemOf = (key: string): string => key.replace(/-\d{6,}$/, '')
-
 const tableRows = z.object({
   store: z.string(),
   /** Names that differ only in an ID or a date form one table, such as `order:*`. */
@@ -28,8 +25,8 @@ const tableRows = z.object({
 })
 export type TableRows = z.infer<typeof tableRows>
 
-/** POST /tables finds the keys with these stems, or returns 503. With `isPoll`, it may omit tables that had no key. */
-export const tablesRequest = z.object({ stems: z.array(z.string().regex(/^[\w.-]+$/)).min(1), isPoll: z.boolean() })
+/** POST /tables finds the keys with these prefixes, or returns 503. With `isPoll`, it may omit tables that had no key. */
+export const tablesRequest = z.object({ prefixes: z.array(z.string().regex(/^[a-z\d]+$/)).min(1), isPoll: z.boolean() })
 export type TablesRequest = z.infer<typeof tablesRequest>
 export const tablesReply = z.object({
   tables: z.array(tableRows),

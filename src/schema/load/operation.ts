@@ -17,8 +17,10 @@ export const defaultKeyCount = 16
  * POST /markers runs a short plan at once, with keys of its own, and returns its operations instead of logging them.
  */
 export const loadPlan = z.strictObject({
-  /** The prefix of every key, so it must be unique to the plan. */
+  /** Determines the prefix of every key, so it must be unique to the plan. */
   drill: drillName,
+  /** Set by POST /markers: the number in the key of the first arrival. */
+  firstKeySeq: z.int().optional(),
   workload: z.enum(workloadNames).default('set'),
   /** The number of shared keys in use at a time. */
   keys: z.int().positive().default(defaultKeyCount),
@@ -51,6 +53,8 @@ export type LoadPlan = z.infer<typeof loadPlan>
 
 /** Probe writes are numbered from here, which is beyond the arrivals of any plan. */
 export const firstProbeSeq = 1e9
+/** The keys of markers are numbered from here, which is beyond the probe writes. */
+export const firstMarkerSeq = 2e9
 
 /** Timers can fire slightly early. */
 export const isTimeout = (latencyMs: number, timeoutMs: number): boolean => latencyMs > 0.95 * timeoutMs

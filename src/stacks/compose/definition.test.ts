@@ -132,14 +132,6 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
     topology(url, '{ write: { post: "http://db1" }, read: { get: "http://db1" } }'),
     /contains \{key\}/,
   ],
-  [
-    'a digit after an embedded key',
-    topology(
-      url,
-      '{ write: { post: "http://db1/{key}9" }, verify: { url: "postgres://u@db1/d", query: q, embedded: true } }',
-    ),
-    /ends with a number/,
-  ],
   ['a sidecar in another region', compose('    network_mode: service:db1'), /topology.yaml:5:.*together/],
 ]
 for (const [name, files, message] of refusals)

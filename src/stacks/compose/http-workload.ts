@@ -285,13 +285,6 @@ export function httpDriverOf(context: Context): DriverSettings {
   const read = toTemplates(context, 'read', workload.read ?? [], [...session, 'key', 'id'])
   if (!JSON.stringify(write).includes('{key}'))
     reject(file, ['workload', 'write'], 'expected a request that contains {key}')
-  const searchesTexts = workload.verify?.embedded ?? (workload.read ?? workload.verify) === undefined
-  if (searchesTexts && /\{key\}(\d|\{value\})/.test(JSON.stringify(write)))
-    reject(
-      file,
-      ['workload', 'write'],
-      '{key} ends with a number, so no digit may follow it. Put a space between them.',
-    )
   if ((workload.read ?? workload.verify ?? context.tables) === undefined)
     reject(
       file,

@@ -5,7 +5,7 @@ import { RealApp } from '#test/rigs/real-app.ts'
 
 /** Deletes one acknowledged write of each case. */
 const loseWrite = `CREATE FUNCTION lose() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN DELETE FROM categories WHERE id = NEW.id; RETURN NULL; END';
-  CREATE TRIGGER lose AFTER INSERT ON categories FOR EACH ROW WHEN (NEW.title ~ '[0-9]-local-000003') EXECUTE FUNCTION lose()`
+  CREATE TRIGGER lose AFTER INSERT ON categories FOR EACH ROW WHEN (NEW.title ~ '00000003') EXECUTE FUNCTION lose()`
 
 void test('Miniflux needs only its setup, and every edit continues in the same world', async (context) => {
   const app = new RealApp(context, 'miniflux')

@@ -1,7 +1,7 @@
 // Final reads through a user's app or command, which may report a key as absent or present because it is broken.
-import { randomUUID } from 'node:crypto'
 import type { WrittenKey } from '#schema/load/driver.ts'
 import { pollFor } from '#util/wait.ts'
+import { newKey } from '#util/keys.ts'
 import { type ConfiguredDriver, type Driver, DriverError, inBatches, type Row } from './driver.ts'
 
 /** Reads one key at a time, between two self-tests. The timeout applies to each key. */
@@ -19,7 +19,7 @@ export function readEach(invoke: Driver['invoke']): ConfiguredDriver['finalRead'
   /** Prefers an existing key, because the store may be read-only. Only a new key shows that an empty store is readable. */
   async function findAnyKey(first: WrittenKey | undefined, timeoutMs: number): Promise<WrittenKey> {
     for (const known of [lastFound, first]) if (known && (await read(known, timeoutMs))) return known
-    const key = `verify-${randomUUID()}`
+    const key = newKey()
     const {
       outcome,
       reason,
@@ -33,8 +33,7 @@ export function readEach(invoke: Driver['invoke']): ConfiguredDriver['finalRead'
   return async (writes, timeoutMs) => {
     const selfTest = async (): Promise<void> => {
       const { id } = await findAnyKey(writes[0], timeoutMs)
-      if (await read({ key: `verify-${randomUUID()}`, id }, timeoutMs))
-        throw new Error('the read finds a key that was never written')
+      if (await read({ key: newKey(), id }, timeoutMs)) throw new Error('the read finds a key that was never written')
     }
     await selfTest()
     const readAll = (concurrency?: number) => inBatches(writes, (write) => read(write, timeoutMs), concurrency)

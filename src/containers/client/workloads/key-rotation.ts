@@ -5,13 +5,14 @@ import type { LoadPlan } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import { slotsPerKey } from '#schema/load/workload.ts'
 import type { Random } from '#util/random.ts'
+import { keyPrefixOf } from '#util/keys.ts'
 
 const periodMs = 5000
 const recentMs = 3000
 const oldMs = 40_000
 const oldReadFraction = 0.2
 
-export type KeyPlan = Pick<LoadPlan, 'workload' | 'drill' | 'keys'>
+export type KeyPlan = Pick<LoadPlan, 'workload' | 'drill' | 'keys' | 'firstKeySeq'>
 
 export interface WriteSlot {
   readonly key: string
@@ -28,6 +29,7 @@ interface KeyRotation {
 }
 
 export function createKeyRotation({ workload, drill, keys }: KeyPlan, area: Area, layout: Layout): KeyRotation {
+  const prefix = keyPrefixOf(drill)
   const areas = areasOf(layout)
   const slotsPerArea = Math.floor(slotsPerKey / areas.length)
   const interleave = (count: number): number => count * areas.length + areas.indexOf(area)
@@ -39,7 +41,7 @@ export function createKeyRotation({ workload, drill, keys }: KeyPlan, area: Area
   const oldestAt = (atMs: number): number => Math.floor((atMs / periodMs) * keys)
   const choose = (atMs: number, random: Random): number => oldestAt(atMs) + Math.floor(random() * keys)
   const name = (number: number, write: number): string =>
-    `${workload}:${drill}-${number}-${Math.floor(write / slotsPerArea)}`
+    `${workload}:${prefix}-${number}-${Math.floor(write / slotsPerArea)}`
 
   return {
     forWrite(atMs, random) {

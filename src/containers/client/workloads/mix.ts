@@ -1,19 +1,20 @@
 // Adds the named requests of an HTTP workload to its writes and reads.
-import { hash } from 'node:crypto'
 import { isNamedRequest } from '#schema/load/http-template.ts'
 import type { LoadPlan } from '#schema/load/operation.ts'
-import type { Area } from '#schema/topology/sites.ts'
+import { formatKey, newKeyPrefix } from '#util/keys.ts'
 import { availabilityCheck, type Driver, namedRequest } from '../drivers/driver.ts'
 import type { Workload } from './workload.ts'
 
 /** Sends the requests in turn, so that each one has samples throughout the load. */
-export function createMix(keyed: Workload, requests: readonly string[], keyPrefix: string): Workload {
+export function createMix(keyed: Workload, requests: readonly string[]): Workload {
+  // With the drill's prefix, the final read would report a stored key as one that nobody wrote.
+  const prefix = newKeyPrefix()
   return {
     ...keyed,
     generate(arrival, intendedNs) {
       const name = requests[arrival.seq % requests.length]!
       if (name === 'write' || name === 'read') return keyed.generate({ ...arrival, kind: name }, intendedNs)
-      return namedRequest(name, `${keyPrefix}-${arrival.seq}`)
+      return namedRequest(name, formatKey(prefix, 0, arrival.seq))
     },
   }
 }
@@ -22,12 +23,9 @@ export function createMix(keyed: Workload, requests: readonly string[], keyPrefi
 export function workloadFor(
   { requests = [], isAvailabilityOnly }: Driver,
   keyed: Workload,
-  { drill, reads }: Pick<LoadPlan, 'drill' | 'reads'>,
-  area: Area,
+  { reads }: Pick<LoadPlan, 'reads'>,
 ): Workload {
   if (!requests.some(isNamedRequest)) return isAvailabilityOnly ? { generate: () => availabilityCheck } : keyed
   if (reads === 0 && !isAvailabilityOnly) return keyed
-  // The final read would report a stored key that contains the drill's name as one that nobody wrote.
-  const keyPrefix = `request-${hash('sha256', `${drill} ${area}`).slice(0, 10)}`
-  return createMix(keyed, reads === 1 ? requests.filter(isNamedRequest) : requests, keyPrefix)
+  return createMix(keyed, reads === 1 ? requests.filter(isNamedRequest) : requests)
 }

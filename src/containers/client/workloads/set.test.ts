@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { na } from '#test/fixtures/layouts.ts'
+import { na, smallLayout } from '#test/fixtures/layouts.ts'
 import { createSetWorkload } from './set.ts'
 
 function readsOfUnknownWrite(id: string | null): number {
-  const workload = createSetWorkload({ drill: 'drill' }, na)
+  const workload = createSetWorkload({ drill: 'drill' }, na, smallLayout)
   const generate = (kind: 'read' | 'write', seq: number) =>
     workload.generate({ kind, seq, pick: 0, offsetNs: 0n }, 2_000_000_000n)
   const unknown = generate('write', 0)

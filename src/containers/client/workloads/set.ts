@@ -2,6 +2,8 @@
 // Every key that was acknowledged or found must still exist at the end.
 import type { LoadPlan } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
+import { areasOf, type Layout } from '#schema/topology/layout.ts'
+import { formatKey, keyPrefixOf } from '#util/keys.ts'
 import { progressRead, valueLimit } from '../drivers/driver.ts'
 import type { Workload } from './workload.ts'
 
@@ -10,7 +12,11 @@ const readableAfterNs = 1_000_000_000n
 const rememberedWrites = 1000
 const unknownReadEvery = 5
 
-export function createSetWorkload({ drill }: Pick<LoadPlan, 'drill'>, area: Area): Workload {
+type SetPlan = Pick<LoadPlan, 'drill' | 'firstKeySeq'>
+
+export function createSetWorkload({ drill, firstKeySeq = 0 }: SetPlan, area: Area, layout: Layout): Workload {
+  const prefix = keyPrefixOf(drill)
+  const areaIndex = areasOf(layout).indexOf(area)
   let acked: { readonly key: string; readonly id: string | null; readonly value: number; readonly doneNs: bigint }[] =
     []
   const unknown: string[] = []
@@ -26,7 +32,7 @@ export function createSetWorkload({ drill }: Pick<LoadPlan, 'drill'>, area: Area
           return { kind, type: 'contains', key: chosen.key, id: chosen.id, expected: chosen.value }
       }
       // Reads become writes until there is a key to read.
-      const key = `${drill}-${area}-${String(seq).padStart(6, '0')}`
+      const key = formatKey(prefix, areaIndex, firstKeySeq + seq)
       return { kind: 'write', type: 'add', key, seq, value: Math.floor(pick * valueLimit) }
     },
     completed(invocation, { outcome, id = null }, doneNs) {
@@ -41,7 +47,7 @@ export function createSetWorkload({ drill }: Pick<LoadPlan, 'drill'>, area: Area
 }
 
 /** Publishes the writes of `set`. Its reads time their delivery. */
-export function createQueueWorkload(plan: Pick<LoadPlan, 'drill'>, area: Area): Workload {
-  const set = createSetWorkload(plan, area)
+export function createQueueWorkload(plan: SetPlan, area: Area, layout: Layout): Workload {
+  const set = createSetWorkload(plan, area, layout)
   return { generate: (arrival, atNs) => (arrival.kind === 'read' ? progressRead : set.generate(arrival, atNs)) }
 }

@@ -91,8 +91,9 @@ function joinTables({ before, after }: TableReads): readonly Table[] {
 }
 
 function divideAcks(source: TableSource, acks: readonly ClientOperation[], { beforeNs }: TableReads): Acks {
-  const { drill, originNs, markers = [], faults } = source
-  const own = markers.filter(({ key, outcome }) => outcome === 'ok' && key.startsWith(`${drill}-`))
+  const { originNs, markers = [], faults } = source
+  // The others are writes of earlier cases.
+  const own = markers.filter(({ intendedNs, outcome }) => outcome === 'ok' && BigInt(intendedNs) >= originNs)
   const all = [...own.map((marker) => toClientOperation(marker, originNs)), ...acks]
   const beforeMs = beforeNs === null ? Infinity : sinceMs(originNs, beforeNs)
   const returnMs = Math.max(...faults.map((fault) => sinceMs(originNs, returnNsOf(fault) ?? fault.lastNs)))

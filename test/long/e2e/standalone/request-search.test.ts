@@ -25,11 +25,11 @@ const pages = {
   migrate: () => redis.set('migrated', 'yes'),
   async late(key) {
     await redis.rpush('log', key)
-    if (!/hold-local-00002[123]$/.test(key)) setTimeout(() => redis.rpush('orders', key), 3000)
+    if (!/0000002[123]$/.test(key)) setTimeout(() => redis.rpush('orders', key), 3000)
   },
   async add(key) {
     await redis.multi().lpush('recent', key).ltrim('recent', 0, 9).exec()
-    if (!/hold-local-00001[12]$/.test(key)) await redis.rpush('notes', JSON.stringify({ key, title: key }))
+    if (!/0000001[12]$/.test(key)) await redis.rpush('notes', JSON.stringify({ key, title: key }))
   },
 }
 require('node:http').createServer(async ({ url }, response) => {
