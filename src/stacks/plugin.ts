@@ -65,7 +65,7 @@ export { proveWanPath } from '#chaos/proof/wan-path.ts'
 export type { Analysis, AnalysisInput, AnalyzedIncident } from '#judge/measure/analysis.ts'
 export type { AckedWrite } from '#judge/measure/history/operations.ts'
 export type { DrillRecord } from '#judge/measure/record.ts'
-export { promotionMsOf } from '#judge/measure/services/pools.ts'
+export { poolLimitMs, promotionMsOf } from '#judge/measure/services/pools.ts'
 export type { StackDescription } from '#plugins/stack.ts'
 
 // Rules.

@@ -199,14 +199,9 @@ test('an app that acknowledges failed writes fails without an rpo objective', as
   assert.match(objectivesOf(journal)[0]!.target!, /missing data/)
 })
 
-test('idle read-only connections pass only if their service has discarded another', async () => {
-  const verdictWith = async (name: string, discardedBy: string[]) => {
-    const connections = { idle: 1, service: 'web', discardedBy } as const
-    return checked(await modelledFailover({ case: name, connections })).verdict
-  }
-  assert.equal(await verdictWith('read-only', ['web']), 'pass')
-  assert.equal(await verdictWith('read-only', ['worker']), 'unknown')
-  assert.equal(await verdictWith('silent', ['web']), 'unknown')
+test('idle read-only connections do not pass even if their service has discarded another', async () => {
+  const connections = { idle: 1, service: 'web', discardedBy: ['web'] } as const
+  assert.equal(checked(await modelledFailover({ case: 'read-only', connections })).verdict, 'unknown')
 })
 
 test('a topology that hides connections from the fault, or may lead to real data, is refused', async (context) => {

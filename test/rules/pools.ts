@@ -22,6 +22,10 @@ function counted(record: DrillRecord, ...counts: readonly Count[]): DrillRecord 
   return { ...record, evidence: { ...record.evidence, connections } }
 }
 
+/** Eight requests reach a broken connection, or find none left. */
+const reaching = (failed: number, timedOut = 0) => ({ sent: 8, failed, timedOut, reached: ['app'] })
+const control = (failed: number) => ({ sent: 8, failed, timedOut: 0, reached: [] })
+
 const promotion = { atNs: at(12), source: 'client', site: 'local', kind: 'promoted', reason: '' } as const
 /** Another member is promoted at 12 s, and the old one is available again at 35 s. */
 const promoted: DrillRecord = {
@@ -50,6 +54,12 @@ export const poolExamples: Examples = {
     isUnknown('no connection was idle', emulated({ spare: 0 }), 'every connection was busy'),
     isUnknown('a check bypasses the pool', onlyReading(emulated({ used: 0 })), 'used none'),
     isUnknown('broken connections remain', emulated({ idle: 9 }), 'kept 9 broken connections'),
+    passes('a burst makes idle threads reconnect', emulated({ bursts: [control(1), reaching(0)] }), 'no broken'),
+    fails('it fails on their connections', emulated({ bursts: [reaching(1), control(0)] }), '1 of 8', 'outside-fault'),
+    fails('they are kept even then', emulated({ active: 1, bursts: [reaching(1)] }), '1 of 8', 'outside-fault'),
+    isUnknown('every burst fails', emulated({ bursts: [reaching(2), control(2)] }), 'too many'),
+    isUnknown('a burst times out', emulated({ bursts: [control(0), reaching(2, 2)] }), 'too many'),
+    isUnknown('no burst reaches them', emulated({ idle: 1, bursts: [control(0)] }), 'kept 1 broken connection'),
     passes('they time out after a promotion', counted(promoted, [13, 'hung'], [20], [36]), 'no broken'),
     fails('only the heal releases them', counted(promoted, [33, 'hung'], [36]), 'after the promotion', 'outside-fault'),
     warns(

@@ -42,9 +42,11 @@ function judgeFault(drill: Drill, fault: FaultRecord): Outcome {
 
 function judgePool(drill: Drill, fault: FaultRecord, pool: Pool): Outcome {
   const { count, returnMs, dueMs, awaitsHeal } = pool
-  if (isClean(count)) return pass('no broken connection remained')
+  const ofBursts = judgeBursts(drill, fault, pool)
+  if (isClean(count)) return ofBursts ?? pass('no broken connection remained')
   const { runbook, evidence } = drill.context.record
-  const outcome = (count.atMs >= dueMs ? findFailure(drill, fault, pool) : null) ?? judgeRemaining(drill, fault, pool)
+  const outcome =
+    (count.atMs >= dueMs ? findFailure(drill, fault, pool) : null) ?? ofBursts ?? judgeRemaining(drill, fault, pool)
   // Such a driver discards its pool once its monitor has timed out, and `app-recovery` judges the requests until then.
   if (fault.store?.hasMonitorConnections && count.atMs >= dueMs)
     return { status: 'warning', reason: `${outcome.reason}. The driver may use them only to monitor the server.` }
@@ -55,7 +57,7 @@ function judgePool(drill: Drill, fault: FaultRecord, pool: Pool): Outcome {
   const isHealing = fault.healBeganNs !== null && (awaitsHeal || fault.returnsBeforeHeal)
   // The workload may yet reach an idle connection, whose timeout would then need the limit once more.
   const hasWaitedEnough = heldIn(count, 'hung').length === 0 && count.atMs > returnMs + 2 * poolLimitMs(runbook)
-  if (isHealing || hasWaitedEnough) return outcome
+  if (isHealing || hasWaitedEnough || ofBursts?.status === 'fail') return outcome
   const period = evidence.finalWait === undefined && fault.healBeganNs === null ? 'fault' : 'recovery'
   return provisional(outcome, `${formatCount(totalOf(count.held), 'broken connection')} remained`, period)
 }
@@ -79,9 +81,25 @@ function findFailure({ context }: Drill, fault: FaultRecord, pool: Pool): Outcom
   return { ...defect('connections hang', failure), impacts: [impact] }
 }
 
+/** Null unless requests failed while a burst reached broken connections. */
+function judgeBursts({ context }: Drill, fault: FaultRecord, { count, returnMs }: Pool): Outcome | null {
+  const { bursts = [] } = count
+  const harmed = bursts.filter(({ failed, reached }) => failed > 0 && reached.length > 0)
+  if (harmed.length === 0) return null
+  const total = (key: 'sent' | 'failed' | 'timedOut'): number => harmed.reduce((sum, burst) => sum + burst[key], 0)
+  const owners = [...new Set(harmed.flatMap(({ reached }) => reached))].join(' and ')
+  const reason = `${owners} still had broken connections ${formatMs(poolLimitMs(context.record.runbook))} after ${nameOfStore(fault)} returned, and ${total('failed')} of ${total('sent')} concurrent requests then failed`
+  // The app may fail under any burst. A clean one, or a read-only connection that it has kept, rules that out.
+  const isProven = bursts.some(({ failed }) => failed === 0) || heldIn(count, 'active').length > 0
+  if (!isProven || total('failed') === total('timedOut'))
+    return unknown(`${reason}, possibly because they were too many; repeat the case with a higher --rate`)
+  const failure = fail(reason, [{ kind: 'event', fromMs: returnMs, toMs: count.atMs }])
+  return { ...defect('broken connections fail requests', failure), impacts: ['degraded'] }
+}
+
 /** Judges broken connections that have not shown a failure. */
 function judgeRemaining({ context }: Drill, fault: FaultRecord, { count, awaitsHeal }: Pool): Outcome {
-  const { held, discardedBy = [] } = count
+  const { held } = count
   const active = heldIn(count, 'active')
   if (active.length > 0)
     return unknown(
@@ -93,9 +111,7 @@ function judgeRemaining({ context }: Drill, fault: FaultRecord, { count, awaitsH
   if (awaitsHeal)
     return { status: 'warning', reason: `${kept} until the heal. Hold for longer to test whether they time out.` }
   if (heldIn(count, 'idle').length === 0) return unknown(`${kept}; ${hint}`)
-  // A pool that has replaced some connections may close the others only when it next needs them.
-  const areSpare = fault.mode === 'read-only' && held.every(({ service }) => discardedBy.includes(service))
-  return areSpare ? pass('only idle connections remained') : unknown(`${kept}; use requests that go through its pool`)
+  return unknown(`${kept}; use requests that go through its pool`)
 }
 
 /** Describes why an emulated failover of a database did not test the pool; null if it did. */

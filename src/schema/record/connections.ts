@@ -12,6 +12,17 @@ export type HeldState = z.infer<typeof heldState>
 const heldConnections = z.object({ service: z.string(), store: z.string(), state: heldState, count: z.int() })
 export type HeldConnections = z.infer<typeof heldConnections>
 
+/** Concurrent requests that were sent after the recovery limit, to reach the broken connections that the load had not. */
+const burst = z.object({
+  sent: z.int(),
+  /** It includes those that timed out. */
+  failed: z.int(),
+  timedOut: z.int(),
+  /** The services that used or closed a broken connection meanwhile. */
+  reached: z.array(z.string()).readonly(),
+})
+export type Burst = z.infer<typeof burst>
+
 /** One observation of the apps' pools. Times are in ms from the drill's origin. */
 export const connectionCount = z.object({
   /** The ID of the fault that broke the connections. */
@@ -22,6 +33,8 @@ export const connectionCount = z.object({
   hungSinceMs: z.number().optional(),
   /** In an emulated failover, the services that have closed any connection that they had before it. */
   discardedBy: z.array(z.string()).readonly().optional(),
+  /** Those that preceded this count. */
+  bursts: z.array(burst).readonly().optional(),
   /** Set if the server refused a further connection, because the apps had opened too many. */
   isServerFull: z.literal(true).optional(),
 })

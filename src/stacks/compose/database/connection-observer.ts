@@ -1,7 +1,7 @@
 // Counts the broken connections that the apps hold after any fault (contributing/measuring.md#broken-connections).
 import { listWithFailover, nameOf } from '#databases/registry.ts'
-import { type DrillRecord, type Observer, promotionMsOf, runningContainerNames } from '#stacks/plugin.ts'
-import { type ConnectionCount, isClean } from '#schema/record/connections.ts'
+import { type DrillRecord, type Observer, poolLimitMs, promotionMsOf, runningContainerNames } from '#stacks/plugin.ts'
+import { type Burst, type ConnectionCount, heldIn, isClean } from '#schema/record/connections.ts'
 import { type FaultRecord, hasTarget, isUnproven } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { type Service, targetName } from '#schema/topology/service.ts'
@@ -9,6 +9,7 @@ import type { ComposeWorld } from '../health.ts'
 import { composeServices, type ComposeTopology } from '../topology.ts'
 import { listSockets } from './control.ts'
 import { surveyAfterFailover } from './failover.ts'
+import { reachBrokenConnections } from './pool.ts'
 import { findHung, type PoolSurvey, summarize } from './sockets.ts'
 
 /** A count costs a command in each app's pod. */
@@ -61,13 +62,36 @@ function countableFromMs(record: DrillRecord, topology: ComposeTopology, fault: 
   return fault.healBeganNs === null ? promotionMsOf(record, fault) : undefined
 }
 
+/** Whether broken connections have outlasted the limit without hanging, so that only their use can decide the result. */
+function needsBursts(
+  { originNs, runbook }: DrillRecord,
+  fault: FaultRecord,
+  last: ConnectionCount | undefined,
+): boolean {
+  const { mode, store, availableNs } = fault
+  const isJudged = store !== undefined && !store.isOptional && !store.hasMonitorConnections
+  if (mode === undefined || last === undefined || !isJudged || runbook.toleratesBrokenConnections) return false
+  const isOverdue = last.atMs >= sinceMs(originNs, availableNs!) + poolLimitMs(runbook)
+  return isOverdue && last.held.length > 0 && heldIn(last, 'hung', 'connecting').length === 0
+}
+
 export function observeConnections(world: ComposeWorld): ReturnType<Observer['start']> {
   const { topology } = world
   const counts: ConnectionCount[] = []
 
-  async function count(record: DrillRecord, fault: FaultRecord): Promise<void> {
-    const survey = await (fault.returnsBeforeHeal ? surveyAfterFailover : surveyAfterFault)(world, fault)
-    counts.push(summarize(fault.id, survey, sinceMs(record.originNs, await world.wan.clockNs())))
+  /** By fault. */
+  const bursts = new Map<string, readonly Burst[] | undefined>()
+
+  async function count(record: DrillRecord, fault: FaultRecord, isBeforeHeal: boolean): Promise<void> {
+    const survey = () => (fault.returnsBeforeHeal ? surveyAfterFailover : surveyAfterFault)(world, fault)
+    const last = counts.findLast((earlier) => earlier.fault === fault.id)
+    const sendsBursts = !isBeforeHeal && !bursts.has(fault.id) && needsBursts(record, fault, last)
+    const found = await (sendsBursts
+      ? reachBrokenConnections(world, fault.store!, record.runbook.load.timeout, survey)
+      : survey())
+    if (sendsBursts) bursts.set(fault.id, found.bursts)
+    const atMs = sinceMs(record.originNs, await world.wan.clockNs())
+    counts.push(summarize(fault.id, { ...found, bursts: bursts.get(fault.id) }, atMs))
   }
 
   function needsCount(record: DrillRecord, fault: FaultRecord, healedId: string | undefined): boolean {
@@ -83,7 +107,7 @@ export function observeConnections(world: ComposeWorld): ReturnType<Observer['st
 
   async function read(record: DrillRecord, healedId?: string) {
     const faults = record.faults.filter((fault) => needsCount(record, fault, healedId))
-    await Promise.allSettled(faults.map((fault) => count(record, fault)))
+    await Promise.allSettled(faults.map((fault) => count(record, fault, healedId !== undefined)))
     return counts.length === 0 ? {} : { connections: counts.toSorted((left, right) => left.atMs - right.atMs) }
   }
   return Promise.resolve({ read, readBeforeHeal: read })

@@ -283,7 +283,8 @@ export async function surveyAfterFailover(
     return state === null ? [] : { ...socket, store: scope.facts.service, state }
   })
   const isServerFull = await hasFilledServer(scope, cuts.get(mark)!, current)
-  return { sockets, discardedBy: findDiscarding(pooled, current), isServerFull: isServerFull || undefined }
+  const discardedBy = findDiscarding(pooled, current)
+  return { sockets, openCount: current.length, discardedBy, isServerFull: isServerFull || undefined }
 }
 
 function closesConnections({ sequence }: Scope): boolean {

@@ -2,16 +2,22 @@
 import { countClosed } from '#stacks/plugin.ts'
 import type { FailedDependency } from '#schema/faults/database-failover.ts'
 import { areasOf } from '#schema/topology/layout.ts'
-import { type ExtraRequests, extraRequestsCall, loadStatus } from '#schema/load/operation.ts'
+import type { Burst } from '#schema/record/connections.ts'
+import { type ExtraReplies, type ExtraRequests, extraRequestsCall, loadStatus } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import type { ComposeWorld } from '../health.ts'
 import type { ManagedStore } from '../topology.ts'
 import { otherPods, runInPods } from './control.ts'
-import type { AppSocket } from './sockets.ts'
+import { type AppSocket, findUntouched, type PoolSurvey } from './sockets.ts'
 
 /** More requests would leave a slow app with a backlog. */
 const maxClients = 32
 const timeoutMs = 3000
+/** Chance decides which process of a server accepts a request, so one burst may miss a connection. */
+const maxBursts = 5
+const minBurstClients = 4
+/** A timer may fire slightly early. */
+const timeoutFraction = 0.95
 /** By then, extra requests have taken their connections. */
 const arrivalMs = 200
 /** Fewer lookups could be those of a cache that has expired a few times. */
@@ -25,20 +31,32 @@ export async function controlLoad(world: ComposeWorld, action: LoadAction, body 
   await Promise.allSettled(areasOf(world.topology).map((area) => world.gateway.control(`client.${area}`, call)))
 }
 
-/** Does not wait, because the requests are meant to fail. */
-function startRequests(world: ComposeWorld, { isSole }: FailedDependency, clients: number, forMs: number): void {
+type Traffic = Pick<ExtraRequests, 'clients' | 'forMs' | 'timeoutMs'>
+
+/** If a load client does not respond, its requests count as timed out. */
+async function sendRequests(world: ComposeWorld, { isSole }: FailedDependency, traffic: Traffic) {
   const { driver, requests = [] } = world.topology
   // A write uses the pool of an app's sole dependency. Otherwise, any of the requests may be the one that uses the pool.
   const needsAll = driver === 'check' || (!isSole && requests.length > 0)
   const names: readonly (string | undefined)[] = needsAll ? requests.map(({ name }) => name) : [undefined]
+  const lost: ExtraReplies = { failed: traffic.clients, latenciesMs: Array<number>(traffic.clients).fill(Infinity) }
+  const replies: ExtraReplies[] = []
   async function send(area: Area, choice: Pick<ExtraRequests, 'request' | 'written'>): Promise<void> {
-    const call = extraRequestsCall({ clients, forMs, reads: 0, timeoutMs, ...choice })
-    const { written } = await world.gateway.control(`client.${area}`, call)
+    const call = extraRequestsCall({ ...traffic, reads: 0, ...choice })
+    const reply = await world.gateway.control(`client.${area}`, call).catch(() => lost)
+    replies.push(reply)
     // A read needs a key.
+    const { written } = reply
     if (written !== undefined && names.includes('read')) await send(area, { request: 'read', written })
   }
-  for (const request of names.filter((name) => name !== 'read'))
-    for (const area of areasOf(world.topology)) send(area, { request }).catch(() => {})
+  const first = names.filter((name) => name !== 'read')
+  await Promise.all(first.flatMap((request) => areasOf(world.topology).map((area) => send(area, { request }))))
+  return replies
+}
+
+/** Does not wait, because the requests are meant to fail. */
+function startRequests(world: ComposeWorld, store: FailedDependency, clients: number, forMs: number): void {
+  void sendRequests(world, store, { clients, forMs, timeoutMs })
 }
 
 /** Lasts until the cut, which would otherwise meet the connection of a single request only by chance. */
@@ -56,6 +74,39 @@ export async function useIdleConnections(
   if (broken.every(({ isWaiting }) => isWaiting)) return
   startRequests(world, store, Math.min(broken.length, maxClients), 0)
   await world.sleep(arrivalMs)
+}
+
+/**
+ * Sends concurrent requests until they have reached every broken connection, because a threaded server keeps one for each
+ * idle thread. A burst in which requests failed is repeated, to see whether they also fail without a broken connection.
+ * @param survey reads the broken connections
+ */
+export async function reachBrokenConnections(
+  world: ComposeWorld,
+  store: FailedDependency,
+  requestTimeoutMs: number,
+  survey: () => Promise<PoolSurvey>,
+): Promise<PoolSurvey> {
+  const bursts: Burst[] = []
+  let current = await survey()
+  let unused = current.sockets
+  while (bursts.length < maxBursts && (unused.length > 0 || bursts.at(-1)?.failed)) {
+    const clients = Math.min(Math.max(current.openCount ?? 0, minBurstClients), maxClients)
+    const replies = await sendRequests(world, store, { clients, forMs: 0, timeoutMs: requestTimeoutMs })
+    const before = current.sockets
+    current = await survey()
+    const untouched = findUntouched(before, current.sockets)
+    const isUntouched = ({ inode }: AppSocket): boolean => untouched.some((socket) => socket.inode === inode)
+    unused = unused.filter(isUntouched)
+    const latenciesMs = replies.flatMap((reply) => reply.latenciesMs)
+    const failed = replies.reduce((sum, reply) => sum + reply.failed, 0)
+    const timedOut = Math.min(failed, latenciesMs.filter((ms) => ms >= timeoutFraction * requestTimeoutMs).length)
+    const reached = [...new Set(before.filter((socket) => !isUntouched(socket)).map(({ service }) => service))]
+    bursts.push({ sent: latenciesMs.length, failed, timedOut, reached })
+    // More requests would only add to a backlog.
+    if (timedOut > 0) break
+  }
+  return { ...current, bursts }
 }
 
 async function appPods(world: ComposeWorld, store: ManagedStore) {

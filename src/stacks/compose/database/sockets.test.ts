@@ -6,6 +6,7 @@ import {
   findDiscarding,
   findHung,
   findPooled,
+  findUntouched,
   parseSockets,
   stateAfterFailover,
   summarize,
@@ -74,4 +75,10 @@ void test('a connection is spare if it is in the pool and the server has answere
 ESTAB 0 0 db:5432 app:4002 ino:2 lastsnd:40
 ESTAB 0 0 db:5432 canary:4009 ino:3 lastsnd:40 lastrcv:44`)
   assert.equal(countSpare(atServer, [4001, 4002]), 1)
+})
+
+void test('a connection is untouched only if it is still open and has sent no data', () => {
+  const read = (...segments: number[]) =>
+    parseSockets(segments.map((sent, inode) => `ESTAB 0 0 a:1 b:2 ino:${inode} data_segs_out:${sent}`).join('\n'))
+  assert.deepEqual(findUntouched(read(5, 5, 5), read(5, 6)), read(5))
 })

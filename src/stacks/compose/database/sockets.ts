@@ -17,6 +17,8 @@ export interface AppSocket {
   readonly requestMsAgo: number
   readonly sentMsAgo: number
   readonly receivedMsAgo: number
+  /** The number of segments with data that it has sent. */
+  readonly sentSegments: number
   readonly localPort: number
   readonly peerAddress: string
   readonly peerPort: number
@@ -31,8 +33,10 @@ interface HeldSocket extends OwnedSocket {
   readonly state: HeldState
 }
 
-export interface PoolSurvey extends Pick<ConnectionCount, 'discardedBy' | 'isServerFull'> {
+export interface PoolSurvey extends Pick<ConnectionCount, 'discardedBy' | 'isServerFull' | 'bursts'> {
   readonly sockets: readonly HeldSocket[]
+  /** All of the apps' connections to the store, including the sound ones. */
+  readonly openCount?: number
 }
 
 /** Parses the output of `ss -HOtnie`, which omits times of zero. */
@@ -55,6 +59,7 @@ export function parseSockets(output: string): readonly AppSocket[] {
       requestMsAgo: sentMsAgo + retransmittingMs,
       sentMsAgo,
       receivedMsAgo,
+      sentSegments: field('data_segs_out'),
       localPort: Number(local),
       peerAddress: address!,
       peerPort: Number(peer),
@@ -76,6 +81,13 @@ export function findDiscarding(
 ): string[] {
   const closed = pooled.filter(({ inode }) => current.every((socket) => socket.inode !== inode))
   return [...new Set(closed.map(({ service }) => service))]
+}
+
+/** The connections that have sent nothing between two readings. */
+export function findUntouched(first: readonly AppSocket[], second: readonly AppSocket[]): readonly AppSocket[] {
+  return first.filter(({ inode, sentSegments }) =>
+    second.some((socket) => socket.inode === inode && socket.sentSegments === sentSegments),
+  )
 }
 
 /** Counts the server's connections from the given ports on which it has answered the last request. */
@@ -110,7 +122,8 @@ export function stateAfterFailover(
   return socket.isWaiting ? 'hung' : 'idle'
 }
 
-export function summarize(fault: string, { sockets, ...facts }: PoolSurvey, atMs: number): ConnectionCount {
+export function summarize(fault: string, survey: PoolSurvey, atMs: number): ConnectionCount {
+  const { sockets, openCount: _, ...facts } = survey
   const groups = Map.groupBy(sockets, ({ service, store, state }) => `${service} ${store} ${state}`)
   const held = [...groups.values()].map((same) => {
     const { service, store, state } = same[0]!

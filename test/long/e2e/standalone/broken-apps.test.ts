@@ -32,6 +32,8 @@ for (const [topology, defect, name, verdict, reason] of [
   ['topology.yaml', 'one-bad', 'read-only', 'fail', /still down/],
   ['topology.yaml', 'swallow', 'new-address', 'fail', /acknowledged writes lost/],
   ['topology.yaml', 'leak', 'read-only', 'fail', /used up the database's connections/],
+  ['topology.yaml', 'stale-thread', 'read-only', 'fail', /1 of \d+ concurrent requests then failed/],
+  ['topology.yaml', 'idle-thread', 'read-only', 'pass', /no broken connection remained/],
   ['check.yaml', 'static', 'reset', 'unknown', /requests succeeded while the database was down/],
   ['check.yaml', 'bypass', 'silent', 'unknown', /kept 10 broken connections; use requests that go through its pool/],
   ['check.yaml', 'none', 'new-address', 'pass', /^recovered/],
