@@ -88,7 +88,11 @@ for (const [versions, snippet, text] of [
   [['3.10.0'], /^pool/, /^Acme in app: Paste this in pool\.py:$/],
   [['3.1.0'], /^legacy/, /^Acme in app \(untested\): Paste this in the URL:$/],
   [['3.3.0', '2.0.0rc1'], /^legacy/, /in the URL/],
-  [['1.9'], /^$/, /general advice.*upgrade to acme 2 or later; 1\.9 is installed/],
+  [
+    ['1.9'],
+    /^$/,
+    /general advice.*No known setting helps in the installed version, 1\.9\..*upgrade to acme 2 or later/,
+  ],
   [[''], /^legacy/, /needs acme 2 or later; check your version/],
 ] as const)
   test(`the snippet fits version ${versions.join(' beside ') || 'unknown'}`, async () => {
@@ -127,9 +131,21 @@ test("a wrapper's snippet fits its driver and the database", async () => {
   assert.equal(await snippetWith('pypi/pg8000'), '')
 })
 
-test('a wrapper that is only installed is not stated as the client, unless another case shows its use', async () => {
-  const journal = await drill(hangs, 'pypi/sqlalchemy', 'pypi/psycopg2')
-  assert.match(textOf(journal), /^SQLAlchemy in app, if used directly.*\npsycopg2 in app, if used directly/)
+test('a library and the driver under it do not get competing snippets', async () => {
+  const journal = await drill(hangs, 'npm/knex 3.1.0', 'npm/pg 8.16.3')
+  assert.match(textOf(journal), /^Knex in app: If the app uses node-postgres without Knex, .* Paste this .*:$/)
+  assert.match(snippetsOf(journal).join(), /createKnex/)
+  assert.equal(snippetsOf(journal).length, 1)
+  assert.match(journal.advice!.find(({ wrapper }) => wrapper === 'Knex')!.remedy!.snippet, /new Pool/)
+  assert.equal(snippetsOf(await drill(hangs, 'pypi/django', 'pypi/psycopg-pool', 'pypi/psycopg')).length, 1)
+  const old = await drill(hangs, 'npm/sequelize 5.22.0', 'npm/pg 8.16.3')
+  assert.match(textOf(old), /for Sequelize in app.*No known setting helps in the installed version, 5\.22\.0\./)
+  assert.deepEqual(snippetsOf(old), [])
+})
+
+test('of two unrelated libraries, the one whose use another case shows is advised', async () => {
+  const journal = await drill(hangs, 'pypi/psycopg2', 'pypi/asyncpg 0.30')
+  assert.equal(snippetsOf(journal).length, 2)
   const other = { ...journal, advice: [{ ...journal.advice![0]!, isAmbiguous: false }] }
   assert.deepEqual(fixesOf(journal, [journal, other]), fixesOf(other))
 })

@@ -22,6 +22,8 @@ type Client = Pick<FailedClient, 'service' | 'store'>
 interface Candidate {
   readonly library: string | null
   readonly remedies: readonly Remedy[]
+  /** The other candidates that lie above it, such as an ORM above its driver. The outermost is first. */
+  readonly wrappers?: readonly string[]
 }
 
 /** The app configures its outermost library, so a lower one advises only if that has no remedy for the driver. */
@@ -84,11 +86,18 @@ function findCandidates(record: DrillRecord, client: FailedClient, symptom: Symp
   // Many packages bring an RPC library with them, which need not be the client of this service.
   const isInDoubt = product === undefined && !recognized.some(([top]) => showsUse(signs, top!))
   const hasOnlyGuesses = stacksOf(true).length === 0 && direct.length === 0
-  const candidates = recognized.flatMap((layers) => candidatesOf(libraries, layers, signs))
+  const candidates = recognized.flatMap((layers) => {
+    const wrappers = direct.filter((other) => other.includes(layers[0]!, 1)).map(([top]) => top!.name)
+    return candidatesOf(libraries, layers, signs).map((candidate) => ({ ...candidate, wrappers }))
+  })
   return isInDoubt || hasOnlyGuesses ? [...candidates, { library: null, remedies: [] }] : candidates
 }
 
-const unrecognized = { library: null, remedy: null, requirements: [] }
+type Option = Pick<Advice, 'library' | 'remedy' | 'requirements'>
+
+const unrecognized: Option = { library: null, remedy: null, requirements: [] }
+
+const isSpecific = ({ remedy, requirements }: Option): boolean => remedy !== null || requirements.length > 0
 
 function adviseClient(record: DrillRecord, client: FailedClient): readonly Advice[] {
   const { runbook, evidence } = record
@@ -103,7 +112,8 @@ function adviseClient(record: DrillRecord, client: FailedClient): readonly Advic
   const used = Object.values(librariesOf(runbook.topology)).filter((library) => showsUse(signs, library))
 
   return client.symptoms.flatMap((symptom) => {
-    const options = findCandidates(record, client, symptom).map(({ library, remedies }) => {
+    const candidates = findCandidates(record, client, symptom)
+    const options = candidates.map(({ library, remedies }): Option => {
       const fitting = remedies.filter(({ cures, workers }) => cures.includes(symptom) && (isWorker || !workers))
       const curing = prefer(fitting, ({ workers }) => workers)
       const { remedy, requirements } = chooseByVersion(curing, facts?.versions)
@@ -111,13 +121,21 @@ function adviseClient(record: DrillRecord, client: FailedClient): readonly Advic
     })
     const distinct = [...new Map(options.map((option) => [JSON.stringify(option), option])).values()]
     // The general remedy is the same for every library.
-    const isSpecific = distinct.some(({ remedy, requirements }) => remedy !== null || requirements.length > 0)
     const general = distinct.find(({ library }) => used.some(({ name }) => name === library)) ?? unrecognized
-    const chosen = isSpecific || distinct.length === 1 ? distinct : [general]
+    const chosen = distinct.some(isSpecific) || distinct.length === 1 ? distinct : [general]
+    const wrapperOf = (option: Option): string | undefined =>
+      candidates
+        .flatMap(({ library, wrappers = [] }) => (library === option.library ? wrappers : []))
+        .find((name) => chosen.some((upper) => upper.library === name && isSpecific(upper)))
+    const isAmbiguous = chosen.filter((option) => wrapperOf(option) === undefined).length > 1
     // The diagnosis already has the general remedy for damaged data.
     return chosen
-      .filter(({ remedy, requirements }) => !isDamage(symptom) || remedy !== null || requirements.length > 0)
-      .map((option) => ({ services: [client.service], symptom, isAmbiguous: chosen.length > 1, ...option }))
+      .filter((option) => !isDamage(symptom) || isSpecific(option))
+      .map((option): Advice => {
+        const entry = { services: [client.service], symptom, isAmbiguous, ...option }
+        const wrapper = wrapperOf(option)
+        return wrapper === undefined ? entry : { ...entry, wrapper }
+      })
   })
 }
 

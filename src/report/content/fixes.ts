@@ -73,22 +73,30 @@ function describeRequirement({ name, minimum, installed }: Requirement): string 
   const needed = describeMinimum(name, minimum)
   return installed === null
     ? `The snippet needs ${needed}; check your version, which firedrill could not read.`
-    : `For a snippet, upgrade to ${needed}; ${installed} is installed.`
+    : `No known setting helps in the installed version, ${installed}. For a snippet, upgrade to ${needed}.`
 }
 
-function fixForClient({ services, symptom, library, isAmbiguous, remedy, requirements }: Advice): Fix {
+/** A library that was only found installed may be unused, but a second snippet would compete with its own. */
+function describeBypass({ library }: Advice, all: readonly Advice[]): readonly string[] {
+  const lower = new Set(all.flatMap((other) => (other.wrapper === library && other.remedy ? other.library! : [])))
+  if (lower.size === 0) return []
+  return [`If the app uses ${[...lower].join(' or ')} without ${library}, see "advice" in journal.json instead.`]
+}
+
+function fixForClient(entry: Advice, all: readonly Advice[]): Fix {
+  const { services, symptom, library, isAmbiguous, remedy, requirements } = entry
   const users = services.join(', ')
-  const versions = requirements.map(describeRequirement)
+  const caveats = [...requirements.map(describeRequirement), ...describeBypass(entry, all)]
   if (remedy === null) {
-    if (isDamage(symptom)) return { text: [`${library} in ${users}:`, ...versions].join(' ') }
+    if (isDamage(symptom)) return { text: [`${library} in ${users}:`, ...caveats].join(' ') }
     let scope = `; the client library of ${users} was not recognized`
     if (library !== null) scope = isAmbiguous ? ` for ${users}` : ` for ${library} in ${users}`
     const warnings = symptom === 'hung' ? [retryWarning] : []
-    return { text: [`${generalRemedies[symptom]} (general advice${scope}).`, ...warnings, ...versions].join(' ') }
+    return { text: [`${generalRemedies[symptom]} (general advice${scope}).`, ...warnings, ...caveats].join(' ') }
   }
   const subject = `${library} in ${users}${isAmbiguous ? ', if used directly' : ''}${remedy.tested ? '' : ' (untested)'}`
   return {
-    text: [`${subject}:`, remedy.limitation ?? [], versions, `Paste this ${remedy.where}:`].flat().join(' '),
+    text: [`${subject}:`, remedy.limitation ?? [], caveats, `Paste this ${remedy.where}:`].flat().join(' '),
     instructions: remedy,
   }
 }
@@ -104,18 +112,24 @@ export function fixesForClients(advice: readonly Advice[], drill: readonly Journ
   const isConfirmed = ({ library, services }: Advice): boolean =>
     all.some(
       (other) =>
-        other.remedy && !other.isAmbiguous && other.library === library && isDeepStrictEqual(other.services, services),
+        other.remedy &&
+        !other.isAmbiguous &&
+        !other.wrapper &&
+        other.library === library &&
+        isDeepStrictEqual(other.services, services),
     )
-  const alternatives = Map.groupBy(advice, ({ services, symptom }) => `${services.join()} ${symptom}`)
+  const outermost = advice.filter(({ wrapper }) => wrapper === undefined)
+  const alternatives = Map.groupBy(outermost, ({ services, symptom }) => `${services.join()} ${symptom}`)
   const likeliest = [...alternatives.values()].flatMap((entries) => prefer(entries, isConfirmed))
   const fixes = likeliest.map((entry) => {
-    if (entry.remedy === null) return fixForClient(entry)
-    const same = all.filter((other) => snippetKey(other) === snippetKey(entry))
-    return fixForClient({
+    if (entry.remedy === null) return fixForClient(entry, all)
+    const same = all.filter((other) => !other.wrapper && snippetKey(other) === snippetKey(entry))
+    const combined = {
       ...prefer(same, ({ requirements }) => requirements.length === 0)[0]!,
       services: [...new Set(same.flatMap(({ services }) => services))],
       isAmbiguous: same.every(({ isAmbiguous }) => isAmbiguous),
-    })
+    }
+    return fixForClient(combined, all)
   })
   return distinctFixes(fixes)
 }

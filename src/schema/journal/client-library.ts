@@ -147,6 +147,8 @@ export const advice = z.object({
   library: z.string().nullable(),
   /** Set if the evidence fits other libraries as well. */
   isAmbiguous: z.boolean(),
+  /** The installed library above this one, whose advice applies instead unless the service bypasses it. */
+  wrapper: z.string().optional(),
   /** Null if none is known for this version of the library. */
   remedy: instructions.nullable(),
   /** The packages that are too old for a remedy, or whose version could not be read. */

@@ -6,15 +6,16 @@ recognize:
   packages: [pypi/django]
 remedies:
   - cures: [hung, blocking, old-address, read-only]
-    where: in settings.py, in `DATABASES["default"]`
+    where: at the end of settings.py
     snippet: |-
-      "OPTIONS": {
-          "target_session_attrs": "read-write",
-          "connect_timeout": {{connect}},
-          "tcp_user_timeout": {{tcp_ms}},
-          "keepalives_idle": {{keepalive}},
-          "keepalives_interval": 1,
-      },
+      DATABASES["default"]["CONN_HEALTH_CHECKS"] = True
+      DATABASES["default"].setdefault("OPTIONS", {}).update(
+          target_session_attrs="read-write",
+          connect_timeout={{connect}},
+          tcp_user_timeout={{tcp_ms}},
+          keepalives_idle={{keepalive}},
+          keepalives_interval=1,
+      )
     server: |-
       ALTER ROLE app SET lock_timeout = '{{lock}}s';
       ALTER ROLE app SET idle_in_transaction_session_timeout = '60s';
@@ -26,6 +27,7 @@ remedies:
       keepalive: { seconds: 2, min: 1 }
       lock: { seconds: 3, min: 1 }
     costs:
+      - '`CONN_HEALTH_CHECKS` costs one round trip for each request that reuses a connection. Django ignores it before 4.1, where each closed connection fails one request unless `CONN_MAX_AGE` is 0.'
       - '`target_session_attrs` refuses a standby, so leave it out for read replicas. Behind PgBouncer, it does not check later server connections.'
       - '`connect_timeout` fails a connection that takes over {{connect}} s to open, as when a serverless database wakes up.'
       - '`tcp_user_timeout` (Linux only) and the keepalives close a connection after a network stall of {{tcp}} s. They spare a slow query, but not a large `COPY` or batch that the server stops reading for that long.'
