@@ -43,6 +43,15 @@ void test('an outage in three regions is accessible, and fits on the screen', as
   await auditDashboard(page)
 })
 
+void test('the plot makes room for the label of the first fault', async () => {
+  const plot = page.locator('#plots .u-over').first()
+  const withLabels = await plot.evaluate((element) => element.style.top)
+  live.publish({ ...regionLost, faults: [], drill: { ...regionLost.drill!, steps: [] } })
+  await plot.and(page.locator(`:not([style*="top: ${withLabels}"])`)).waitFor()
+  live.publish(regionLost)
+  await plot.and(page.locator(`[style*="top: ${withLabels}"]`)).waitFor()
+})
+
 void test('a double click opens a menu, which returns the focus, and a refusal is shown', async () => {
   await page.getByText('Region a').first().dblclick()
   await offer(page, /^Fail back/).waitFor()

@@ -107,7 +107,11 @@ class PlotElement extends HTMLElement {
   attributeChangedCallback(_name: string, _previous: string | null, json: string): void {
     const previous = this.#chart
     this.plot = JSON.parse(json) as Plot
-    if (previous !== undefined && this.plot.isLive) return previous.setData(dataOf(this.plot))
+    if (previous !== undefined && this.plot.isLive) {
+      previous.setData(dataOf(this.plot))
+      // uPlot makes room for the first label only if a scale or the size changes.
+      return previous.setSize({ width: previous.width, height: previous.height })
+    }
     this.#chart = draw(this)
     previous?.destroy()
   }

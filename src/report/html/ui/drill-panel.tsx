@@ -1,6 +1,7 @@
 // One drill, or one of its cases: what happened, the chart, why, what to change, and then the evidence.
 import type { ComponentChild } from 'preact'
 import type { Journal } from '#schema/journal/journal.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
 import { caseCommand, caseJournals } from '../../content/cases.ts'
 import { doubtsOf, untestedIn } from '../../content/caveats.ts'
 import { clockOf } from '../../format/clock.ts'
@@ -16,6 +17,7 @@ import { sectionsOf } from '../../content/sections.ts'
 import { isAppDrill, statementsOf } from '../../content/statements.ts'
 import { summarizeSteering } from '../../content/steering.ts'
 import { diagnosisView, factsView, fixView, foldView, groupView, sectionContent } from './blocks.tsx'
+import { formatElapsed } from './plot.tsx'
 import { cardView, leadView } from './layout.tsx'
 import { steeringViews } from './recovery-curves.tsx'
 import { type TimelineData, timelineView } from './timeline.tsx'
@@ -44,9 +46,11 @@ function headingOf(journal: Journal, { topic, question, incidentId }: DiagnosisS
   const { t0, restoredMs, restoredRange } = journal.incidents.find(({ id }) => id === incidentId)!
   const isLowerBound = topic === 'outage' && Boolean(restoredMs) && restoredRange?.highMs === null
   const text = isLowerBound ? 'Why was service down?' : question
-  return journal.incidents.length === 1
-    ? text
-    : `${text} (incident at ${Math.round(clockOf(journal).secondsOf(t0.ns))} s)`
+  if (journal.incidents.length === 1) return text
+  const onChart = `at ${Math.round(clockOf(journal).secondsOf(t0.ns))} s on the chart`
+  // The dashboard counts from the start of the load, because it cannot know when a fault will come.
+  const onDashboard = journal.loadNs && `${formatElapsed(sinceMs(BigInt(journal.loadNs.from), t0.ns))} into the load`
+  return `${text} (${[onDashboard ?? [], onChart].flat().join(', ')})`
 }
 
 /** An app's recovery counts from the database's return, so the heading and the phases would give a second duration. */

@@ -12,6 +12,7 @@ import { type Definition, reloadDefinition } from '../definition.ts'
 import type { ComposeWorld } from '../health.ts'
 import { findInstances } from '../placement.ts'
 import { counterReaderOf, type EdgeTotals, findHiddenLookups, listNetworkOwners, nodeOf } from './counters.ts'
+import { labelOf } from './request-label.ts'
 import { median, TrafficMeter } from './request-traffic.ts'
 import { limitThirdParties } from './third-parties.ts'
 
@@ -55,11 +56,6 @@ function entryOf({ outline, topology }: Definition, { url }: HttpTemplate): stri
   return nodeOf(topology, findInstances(outline, topology.instances, host)[0]!)
 }
 
-/** The query is omitted, because it may contain a token. */
-function labelOf({ method, url }: HttpTemplate): string {
-  return `${method} ${splitUrl(url)[1].split('?')[0] || '/'}`
-}
-
 function listEdges(totals: readonly EdgeTotals[]): Discovery['edges'] {
   const edges = totals.map(({ caller, callee, protocol, port }) => ({ caller, callee, protocol, port }))
   const byId = new Map(edges.map((edge) => [Object.values(edge).join(' '), edge]))
@@ -79,6 +75,7 @@ export async function discover(
   const definition = await reloadDefinition(world.topology)
   const { driver } = valueForSite(definition.clients, areasOf(world.topology)[0]!)
   const sequences = Object.entries(requestsOf(driver))
+  const lastSteps = sequences.map(([, steps]) => steps.at(-1)!)
   const sender = new RequestSender(world)
   const read = await counterReaderOf(world)
   // The first requests fill caches and open connections. They also show which services call others.
@@ -101,7 +98,7 @@ export async function discover(
     }
     const entries = steps.map((step) => entryOf(definition, step))
     const uses = await meter.measure({ entries, send, rounds: isReading(steps) ? rounds.reading : rounds.changing })
-    const label = redactor(definition.secrets)(labelOf(steps.at(-1)!))
+    const label = redactor(definition.secrets)(labelOf(steps.at(-1)!, lastSteps))
     return { name, label, entry: entries.at(-1)!, latencyMs: Math.round(median(latenciesMs)), uses: uses! }
   }
 
