@@ -4,7 +4,7 @@ import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { findingsOf, formatResult, problemsOf } from '#report/content/rules.ts'
-import { busyMachineWarning } from '#report/format/format.ts'
+import { describeBusyMachine } from '#report/format/format.ts'
 import { impactsOf } from '#report/content/impacts.ts'
 import { steeringCaveats } from '#report/content/steering.ts'
 import { advice } from '#schema/journal/client-library.ts'
@@ -110,7 +110,7 @@ export function runOf(journal: Journal, writePath?: WritePath): Run {
     problems[`${result.id} ${result.status}`] = `${result.id}: ${formatResult(result)}`
   for (const { id, reason } of findingsOf(journal)) problems[id] = reason
   for (const caveat of steeringCaveats(journal.topology)) problems[caveat] = caveat
-  const busy = busyMachineWarning(journal)
+  const busy = describeBusyMachine(journal)
   if (busy !== null) problems['machine'] = busy
   const lowered = describeLoweredRate(journal)
   if (lowered !== null) problems['rate'] = `The load was ${lowered}.`

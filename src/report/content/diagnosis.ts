@@ -12,7 +12,7 @@ import { withholdsPass } from '#schema/journal/rules.ts'
 import { formatMs } from '#schema/values.ts'
 import { truncate } from '../format/format.ts'
 
-const maxRows = 4
+const maxWaits = 3
 const maxMainDiagnoses = 4
 /** The other objectives and liveness rules concern an outage. */
 const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
@@ -73,33 +73,27 @@ const quote = (evidence: Evidence | null): string =>
 export const totalMs = (phases: readonly Phase[]): number =>
   phases.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)
 
-/** Adds up the phases of one name. The shortest ones share the last row. */
+/** Adds up the phases of one name. Only the longest waits without a name get a row. */
 function rowsOf(diagnosis: Diagnosis): DiagnosisRow[] {
   const { phases, errors } = diagnosis
   // Such a row would only repeat the heading, above the sentences that answer it.
   const isUndivided = phases.every(({ name, evidence }) => name === null && evidence === null)
   if (isUndivided && (hasCause(diagnosis, 'outage') || errors.length > 0)) return []
-  const groups = [...Map.groupBy(phases, (phase) => phase.name ?? phase.evidence).values()]
+  const waits = phases.filter(({ name, evidence }) => name === null && evidence !== null)
+  const shortWaits = waits.toSorted((left, right) => totalMs([right]) - totalMs([left])).slice(maxWaits)
+  const shown = phases.map((phase) => (shortWaits.includes(phase) ? { ...phase, evidence: null } : phase))
+  const groups = [...Map.groupBy(shown, (phase) => phase.name ?? phase.evidence).values()]
   // The short gaps between log lines must not add up to displace a wait.
   const weightOf = (group: readonly Phase[]): number =>
     group[0]!.evidence === null && totalMs(group) < totalMs(phases) / 4 ? 0 : totalMs(group)
-  const ranked = groups.toSorted((a, b) => weightOf(b) - weightOf(a))
-  const shortest = ranked.length > maxRows ? ranked.slice(maxRows - 1) : []
-  const rows = groups
-    .filter((group) => !shortest.includes(group))
-    .map((group) => ({
-      duration: formatMs(totalMs(group)),
-      phase: phaseLabel(group[0]!, diagnosis),
-      evidence: quote(group[0]!.evidence),
-      setting: group[0]!.setting,
-      isLongest: group === ranked[0],
-    }))
-  if (shortest.length === 0) return rows
-  const rest = phases.filter((phase) => shortest.some((group) => group.includes(phase)))
-  const byName = Map.groupBy(rest, ({ name }) => name ?? restLabel(diagnosis))
-  const parts = [...byName].map(([name, own]) => `${name} ${formatMs(totalMs(own))}`)
-  const duration = formatMs(totalMs(rest))
-  return [...rows, { duration, phase: 'other', evidence: parts.join(', '), setting: null, isLongest: false }]
+  const [longest] = groups.toSorted((left, right) => weightOf(right) - weightOf(left))
+  return groups.map((group) => ({
+    duration: formatMs(totalMs(group)),
+    phase: phaseLabel(group[0]!, diagnosis),
+    evidence: quote(group[0]!.evidence),
+    setting: group[0]!.setting,
+    isLongest: group === longest,
+  }))
 }
 
 function describeTakeover({ newPrimary }: Diagnosis): string[] {

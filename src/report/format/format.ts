@@ -1,6 +1,7 @@
 // Formatting helpers shared by all reports.
 import { faultName } from '#schema/faults/faults.ts'
 import type { Journal } from '#schema/journal/journal.ts'
+import type { Impact } from '#schema/journal/rules.ts'
 import { cpuOf, reduceLoadHint } from '#judge/measure/uncertainty/starvation.ts'
 
 /** Rounds up, so that the result is still a bound. */
@@ -14,18 +15,42 @@ export function truncate(text: string, maxLength = 60): string {
   return text.length > maxLength ? `${text.slice(0, maxLength - 1)}…` : text
 }
 
-/** Returns a warning if machine load may have affected the results; otherwise null. */
-export function busyMachineWarning({ machineLoad }: Journal): string | null {
-  if (machineLoad === null) return null
-  const { cpuWait, maxEventLoopLagMs } = machineLoad
-  const isStarved = cpuWait !== null && cpuWait.ratio >= 0.2
-  const isLate = (maxEventLoopLagMs ?? 0) >= 250
-  if (!isStarved && !isLate) return null
-  const symptoms = [
-    ...(isStarved ? [`${cpuWait.host} waited for ${cpuOf(cpuWait)} ${formatPercent(cpuWait.ratio)} of the time`] : []),
-    ...(isLate ? [`the harness event loop lagged by up to ${Math.round(maxEventLoopLagMs ?? 0)} ms`] : []),
-  ]
+const starvedRatio = 0.2
+const lateHarnessMs = 250
+
+/** Whether a container waited for a CPU long enough to inflate the measured times. */
+export function wasStarved({ machineLoad }: Journal): boolean {
+  return (machineLoad?.cpuWait?.ratio ?? 0) >= starvedRatio
+}
+
+/** Describes how busy the machine was; null if it was not. */
+export function describeBusyMachine(journal: Journal): string | null {
+  const { cpuWait, maxEventLoopLagMs } = journal.machineLoad ?? {}
+  const symptoms: string[] = []
+  if (cpuWait && wasStarved(journal))
+    symptoms.push(`${cpuWait.host} waited for ${cpuOf(cpuWait)} ${formatPercent(cpuWait.ratio)} of the time`)
+  // The load clients measure the times, so a late harness can only have missed evidence.
+  if (journal.verdict === 'unknown' && maxEventLoopLagMs && maxEventLoopLagMs >= lateHarnessMs)
+    symptoms.push(`the harness event loop lagged by up to ${Math.round(maxEventLoopLagMs)} ms`)
+  if (symptoms.length === 0) return null
   return `The machine was busy: ${symptoms.join(', and ')}. Latency and recovery times may be inflated; before comparing results, ${reduceLoadHint}.`
+}
+
+/** A wait for a CPU causes none of these. */
+const certainImpacts = new Set<Impact>(['crash', 'missing-data', 'duplicates', 'hung'])
+
+/** Null unless the verdict could be another on an idle machine. A busy one only lengthens times, so a pass stands. */
+export function busyMachineWarning(journal: Journal): string | null {
+  const { verdict, rules, mapRow, cases } = journal
+  if (cases !== undefined)
+    return cases.map((own) => own.journal && busyMachineWarning(own.journal)).find(Boolean) ?? null
+  const hasCertainFailure = rules.some(
+    ({ status, kind, impacts = [] }) =>
+      status === 'fail' && (kind === 'safety' || impacts.some((impact) => certainImpacts.has(impact))),
+  )
+  // The cells of a map depend on latency, whatever the verdict.
+  const isSettled = mapRow === undefined && (verdict === 'pass' || hasCertainFailure)
+  return isSettled ? null : describeBusyMachine(journal)
 }
 
 /** Names a fault, and the role that its target was resolved from. */

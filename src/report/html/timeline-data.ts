@@ -3,7 +3,7 @@ import { percentile } from '#judge/measure/incidents/windows.ts'
 import type { Incident, Journal } from '#schema/journal/journal.ts'
 import { clockOf } from '../format/clock.ts'
 import { lostIds } from '../format/format-metrics.ts'
-import { busyMachineWarning } from '../format/format.ts'
+import { wasStarved } from '../format/format.ts'
 import { shortName } from '../content/lead.ts'
 import { seriesName } from '../content/load-stats.ts'
 import { lossTables } from '../content/losses.ts'
@@ -57,7 +57,7 @@ function plotsOf({ journal, load, samples }: ReportInput): Plot[] {
     plots.push({ title: 'p99 latency of successful requests (ms)', lines: latency })
   if (hasRise(traffic, 10)) plots.push({ title: 'Traffic by region (%)', lines: traffic, maxY: 100 })
   if (doesLagMatter && hasRise(lag, 0)) plots.push({ title: 'Replication lag (bytes)', lines: lag })
-  if (busyMachineWarning(journal) !== null)
+  if (wasStarved(journal))
     plots.push({ title: 'CPU utilization (%)', lines: [{ label: 'machine', points: cpu }], maxY: 100 })
   return plots
 }

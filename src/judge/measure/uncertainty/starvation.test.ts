@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { busyMachineWarning } from '#report/format/format.ts'
+import type { Journal, Verdict } from '#schema/journal/journal.ts'
+import type { RuleResult } from '#schema/journal/rules.ts'
 import { goodRecord, ns, recordOf, regularOperations, starvedSamples, write } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { objectivesOf } from '#report/content/rules.ts'
@@ -103,11 +105,27 @@ void test('the journal and the warning report CPU wait, whatever the busy percen
   const journal = measure(starved)
   assert.deepEqual(journal.machineLoad?.cpuWait, { host: 'gate.b', ms: 3000, ratio: 0.1 })
   assert.equal(busyMachineWarning(journal), null)
-  assert.match(
-    busyMachineWarning(measure({ ...starved, samples: starvedSamples(0, 10_000) })) ?? '',
-    /gate\.b waited for a CPU 30 %/,
-  )
   assert.equal(measure(goodRecord()).machineLoad?.cpuWait, null)
+})
+
+void test('a busy machine is reported only if it could have changed the verdict', () => {
+  const busy = measure({ ...starved, samples: starvedSamples(0, 10_000) })
+  const late = { ...busy, machineLoad: { ...busy.machineLoad!, cpuWait: null, maxEventLoopLagMs: 400 } }
+  const warningOf = (journal: Journal, verdict: Verdict, failure?: Partial<RuleResult>): string => {
+    const rules = failure ? [{ id: 'rto', kind: 'objective', status: 'fail', reason: '', ...failure } as const] : []
+    return busyMachineWarning({ ...journal, verdict, rules }) ?? 'none'
+  }
+  assert.match(warningOf(busy, 'unknown'), /gate\.b waited for a CPU 30 %/)
+  assert.match(warningOf(busy, 'fail', { impacts: ['slow'] }), /gate\.b waited/)
+  assert.match(warningOf(late, 'unknown'), /lagged by up to 400 ms/)
+  const settled = [
+    warningOf(busy, 'pass'),
+    warningOf(busy, 'fail', { impacts: ['crash'] }),
+    warningOf(busy, 'fail', { kind: 'safety' }),
+    warningOf(late, 'pass'),
+    warningOf(late, 'fail', {}),
+  ]
+  assert.deepEqual(new Set(settled), new Set(['none']))
 })
 
 void test('delay on a remote host is named, and counts even if the primary is on another host', () => {
