@@ -38,7 +38,10 @@ export class ClientFollower {
     while (hasMore) {
       const page = await access.operations(client.next)
       if (page.run !== run) return
-      for (const operation of page.operations) operation.reason &&= world.redact(operation.reason)
+      for (const operation of page.operations) {
+        operation.reason &&= world.redact(operation.reason)
+        operation.errorText &&= world.redact(operation.errorText)
+      }
       history.add(client, page.operations)
       client.next = page.next
       hasMore = page.next < page.end

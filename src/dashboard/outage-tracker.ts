@@ -5,11 +5,11 @@ import { observeAvailability } from '#judge/measure/incidents/availability.ts'
 import { type BadPeriod, type AvailabilitySeries, type StatedHypothesis } from '#judge/measure/incidents/windows.ts'
 import { policy } from '#judge/policy.ts'
 import { maxLiveOutages } from '#schema/world/live-drill.ts'
-import type { Operation } from '#schema/load/operation.ts'
+import { describeFailure, type Operation } from '#schema/load/operation.ts'
 
 /** Earlier operations are not judged again. At a low rate, the period is as long as this many windows take to fill. */
 const judgedWindows = 4
-const maxErrorLength = 120
+const maxErrorLength = 140
 
 type Criteria = StatedHypothesis & { readonly hasEpochs: boolean }
 
@@ -39,11 +39,11 @@ export class OutageTracker {
   #fromMs = -Infinity
 
   add(operation: Operation): void {
-    const { seq, outcome, reason } = operation
+    const { seq, outcome } = operation
     const own = toClientOperation(operation, 0n)
     this.expect(seq + 1, own.intendedMs)
     this.#inFlight.delete(seq)
-    const error = outcome === 'ok' ? undefined : (reason ?? outcome).slice(0, maxErrorLength)
+    const error = outcome === 'ok' ? undefined : describeFailure(operation).slice(0, maxErrorLength)
     if (seq >= this.#firstSeq) this.#bySeq.set(seq, { ...own, error })
   }
 

@@ -157,8 +157,6 @@ export const policy = {
   nearTimeoutRatio: 0.75,
   /** A job that takes this fraction of its limit may exceed it in another run. */
   jobMarginRatio: 0.5,
-  /** A body below this fraction of the shortest normal one may be an error page, which PHP sends with status 200. */
-  minBodyRatio: 0.25,
 
   // Lost and stale data
 

@@ -1,5 +1,5 @@
 // Runs the cases of a runbook one after another in one world. Each is recorded as a drill of its own, in `cases/NAME`.
-import { cp } from 'node:fs/promises'
+import { cp, rm } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { faultOfWorld } from '#chaos/library.ts'
 import { journalOfCases } from '#judge/journal/cases.ts'
@@ -11,6 +11,7 @@ import { saveCombinedResults } from '#report/stored/past-drill.ts'
 import { casesOf, locationsInCase, type RunbookCase, willRun } from '#plan/runbook/cases.ts'
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import type { Operation } from '#schema/load/operation.ts'
+import { isLearned } from '#schema/load/responses.ts'
 import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { messageOf } from '#util/errors.ts'
@@ -27,6 +28,9 @@ import { isFlawless, readUptimeMs } from './reset/repair-apps.ts'
 import { restartApps, staysBroken } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
 import { describeUnreachedStore } from './steps/baseline.ts'
+
+/** A repetition may meet another error page. */
+const maxAttempts = 3
 
 export interface CasesOptions extends DrillOptions {
   /** Returns the world in its initial configuration, or a new one. Without it, a case only waits for a healthy system. */
@@ -127,7 +131,8 @@ class CaseRunner {
       await cp(folder, caseFolder((await this.#openWhole(0)).folder, journal.case!), { recursive: true })
   }
 
-  async run(own: RunbookCase, position: number, count: number): Promise<CaseResult> {
+  /** @param attempt counts from 1. The case is repeated if it has given the workload a condition for its error pages. */
+  async run(own: RunbookCase, position: number, count: number, attempt = 1): Promise<CaseResult> {
     const { loaded, progress, signal } = this.#options
     const { name, runbook } = own
     if (signal.aborted && this.#previous !== undefined) this.#stopReason ??= 'the drill was interrupted'
@@ -135,21 +140,29 @@ class CaseRunner {
     progress.caseBegan?.(name, position, count)
     try {
       const restarts = await this.#restoreWorld()
-      const { journal, survivors, needsRestart, wasOverloaded } = await runDrill({
+      const { journal, survivors, needsRestart, wasOverloaded, evidence, folder } = await runDrill({
         ...this.#options,
         world: this.#world,
         loaded: { ...loaded, runbook, ...(loaded.locations && { locations: locationsInCase(own, loaded.locations) }) },
         case: {
           restarts,
           earlierWrites: this.#earlierWrites,
-          createPlace: (bytes) => this.#createPlace(name, position, bytes),
+          createPlace: (bytes) =>
+            this.#createPlace(name, attempt === 1 ? `${position}` : `${position}-${attempt}`, bytes),
         },
       })
       this.#previous = journal
       this.#earlierWrites = survivors
       this.#needsRestart = needsRestart
       this.#stopReason = wasOverloaded && position === 1 ? 'the app could not carry the load' : findStopReason(journal)
-      return { name, status: journal.verdict, journal }
+      const hasLearned = evidence.responseChanges?.some(isLearned) ?? false
+      // An app that still shows its error page has seemed to recover.
+      this.#needsRestart ||= hasLearned
+      if (!hasLearned || attempt === maxAttempts || this.#stopReason !== null || signal.aborted)
+        return { name, status: journal.verdict, journal }
+      progress.announce?.(`repeating the case ${name}, because error pages counted as successes`)
+      await rm(folder, { recursive: true })
+      return await this.run(own, position, count, attempt + 1)
     } catch (error) {
       if (this.#previous === undefined) throw error
       this.#stopReason = this.#world.redact(messageOf(error))
@@ -199,9 +212,9 @@ class CaseRunner {
     return this.#whole
   }
 
-  async #createPlace(name: string, position: number, neededBytes: number): Promise<DrillPlace> {
+  async #createPlace(name: string, suffix: string, neededBytes: number): Promise<DrillPlace> {
     const { folder, hadLeftoverState } = await this.#openWhole(neededBytes)
-    const drill = `${basename(folder)}.${position}`
+    const drill = `${basename(folder)}.${suffix}`
     return { folder: await openDrillFolder(caseFolder(folder, name)), drill, hadLeftoverState }
   }
 

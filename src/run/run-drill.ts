@@ -69,6 +69,7 @@ import { emptyDnsCaches, mayBeDamaged, type Repair, repairApps } from './reset/r
 import { restartAffectedServices, type RestartContext } from './reset/restart-apps.ts'
 import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
 import { AbortMonitor, abortMonitorOptions } from './abort/abort-monitor.ts'
+import { compareResponses } from './final-state/compare-responses.ts'
 import { sampleSurvivors } from './final-state/earlier-writes.ts'
 import type { CountedAreas } from './steps/isolation.ts'
 import { checkLinearizability } from './final-state/linearizability.ts'
@@ -439,7 +440,8 @@ async function perform(run: Run): Promise<Outcome> {
   const observed = { faults: run.steps.faults, events: run.collector.events, evidence: conducted.evidence }
   const { restarts, ...repair } = await repairApps(context, runbook, observed)
   const outcome = await inspectDataSets(run, { ...conducted, evidence: { ...conducted.evidence, restarts } })
-  const evidence = { ...outcome.evidence, ...(await returnLostRegions(run)) }
+  const compared = await compareResponses(context, run.steps.faults)
+  const evidence = { ...outcome.evidence, ...compared, ...(await returnLostRegions(run)) }
   const record = { ...run.header, ...dataSetRecordsOf(run, [], evidence)[0]! }
   const later = await restartAffectedServices(context, record, repair)
   return { ...outcome, ...repair, evidence: { ...evidence, restarts: [...restarts, ...later] } }

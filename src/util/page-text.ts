@@ -1,7 +1,7 @@
 // Reads the text of a response's body, which may be HTML, JSON or plain text.
 import { is, selectAll } from 'css-select'
 import { type AnyNode, type Element, hasChildren, isTag, isText } from 'domhandler'
-import { parseDocument } from 'htmlparser2'
+import { DomUtils, parseDocument } from 'htmlparser2'
 import { stringsIn } from './json-strings.ts'
 import { parseJson } from './parse-json.ts'
 import type { Redact } from './secrets.ts'
@@ -50,15 +50,63 @@ export function visibleText(body: string): string {
   return isMarkup(body) ? blocksIn(parseDocument(body), invisible).join(' ') : oneLine(body)
 }
 
-function rankedBlocks(html: string): readonly string[] {
+/** The distinct texts of a response. They may contain secrets. */
+export interface PageText {
+  readonly isMarkup: boolean
+  /** The most telling first, and without navigation. For JSON, its strings and its quoted keys. */
+  readonly content: readonly string[]
+  readonly titles: readonly string[]
+  /** For JSON, the quoted keys of its object, or of the first element of its list. */
+  readonly headings: readonly string[]
+  /** The sentences in a page's scripts, which may display them. */
+  readonly scripted: readonly string[]
+}
+
+function literalsIn(script: string): readonly string[] {
+  const literals = script.matchAll(/"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'/g)
+  return Array.from(literals, ([, double, single = '']) => oneLine(double ?? single))
+}
+
+function readMarkup(html: string): PageText {
   const document = parseDocument(html)
   const omitted = `${invisible}, ${navigation}`
   const textsOf = (selector: string): readonly string[] =>
     selectAll<AnyNode, Element>(selector, document)
       .filter((element) => !isInside(element, omitted))
       .flatMap((element) => blocksIn(element, omitted))
-  return [...[alerts, 'title', 'h1, h2', 'main, [role=main]'].flatMap(textsOf), ...blocksIn(document, omitted)]
+  const ranked = [...[alerts, 'title', 'h1, h2', 'main, [role=main]'].flatMap(textsOf), ...blocksIn(document, omitted)]
+  const scripts = selectAll<AnyNode, Element>('script', document).map((script) => DomUtils.textContent(script))
+  return {
+    isMarkup: true,
+    content: [...new Set(ranked)],
+    titles: textsOf('title'),
+    headings: textsOf('h1'),
+    scripted: [...new Set(scripts.flatMap(literalsIn))].filter((text) => /^\p{Lu}\S* /u.test(text)),
+  }
 }
+
+/** A string may hold markup or code for the browser. */
+function textsInString(text: string): readonly string[] {
+  if (isMarkup(text)) return readMarkup(text).content
+  return /\(["'].*\);/s.test(text) ? literalsIn(text) : [oneLine(text)]
+}
+
+export function readPage(body: string): PageText {
+  if (isMarkup(body)) return readMarkup(body)
+  const plain = { isMarkup: false, titles: [], scripted: [] }
+  const json = parseJson(body)
+  if (typeof json !== 'object' || json === null) {
+    const sentences = body.split(/\n|(?<=[.:;!?])\s/).map(oneLine)
+    return { ...plain, content: sentences.filter((sentence) => sentence !== ''), headings: [] }
+  }
+  const [item] = [json].flat() as unknown[]
+  const headings = typeof item === 'object' ? Object.keys(item ?? {}).map((key) => JSON.stringify(key)) : []
+  const strings = stringsIn(json).flatMap(({ text }) => textsInString(text))
+  return { ...plain, content: [...new Set([...strings, ...headings])], headings }
+}
+
+export const shorten = (text: string, length: number): string =>
+  text.length > length ? `${text.slice(0, length)}…` : text
 
 function messagesIn(json: unknown): readonly string[] {
   return stringsIn(json)
@@ -72,8 +120,7 @@ function messagesIn(json: unknown): readonly string[] {
  */
 export function errorText(body: string, redact: Redact): string {
   const redacted = redact(body)
-  const parts = isMarkup(redacted) ? rankedBlocks(redacted) : messagesIn(parseJson(redacted))
+  const parts = isMarkup(redacted) ? readMarkup(redacted).content : messagesIn(parseJson(redacted))
   // Decoding can reveal a secret that was escaped.
-  const line = redact([...new Set(parts)].join(' | ') || visibleText(redacted))
-  return line.length > maxLength ? `${line.slice(0, maxLength)}…` : line
+  return shorten(redact([...new Set(parts)].join(' | ') || visibleText(redacted)), maxLength)
 }

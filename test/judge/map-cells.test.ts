@@ -18,7 +18,8 @@ import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
 import { starvedSamples } from '../fixtures/histories.ts'
 import { measure } from '../fixtures/measure.ts'
 import { type App, healthy, type MapModel, modelledCase, product } from '../fixtures/modelled-map.ts'
-import { interrupted, withReads } from '../rules/records.ts'
+import { interrupted, lossy, withEvidence, withObjectives, withReads } from '../rules/records.ts'
+import { withChange } from '../rules/responses.ts'
 
 const hang = product({ ms: Infinity })
 const stuck: MapModel = { callee: 'broker', job: ({ phase }) => (phase === 'during' ? 'until the heal' : 0) }
@@ -40,7 +41,7 @@ const examples: readonly (readonly [title: string, app: App, model: MapModel, ce
   ['one error in three', product({ status: 500 }, 3), {}, 'ok, fails 500, ok', 3.5],
   ['a misleading status', product({ status: 401 }), {}, 'ok, fails 401!, ok', 3.5],
   ['a page without its data', product({ stale: 'first' }), {}, 'ok, fails 200!, ok', 3.5],
-  ['a page without its sidebar', product({ bodyLength: 3000 }), {}, 'ok, ok, ok', 3.5],
+
   ['errors in all requests', allFail, {}, 'fails 502*, fails 502, fails 502*', 3.5],
   ['a hang with many workers', hang, {}, 'ok, hangs, ok', 7],
   ['one hang in three', product({ ms: Infinity }, 3), {}, 'ok, hangs, ok', 12.5],
@@ -275,9 +276,38 @@ void test('a read that misses the key of a failed write has not failed', () => {
   assert.equal(cellsOf(measure(modelledCase(app))), 'ok, ok, fails 500*')
 })
 
+const summaryOf = (record: DrillRecord): string =>
+  renderTerminalSummary(mapOf(record), { report: '' }).replaceAll(/\s+/g, ' ')
+
 void test('an error page with status 200 is no success', () => {
-  const journal = measure(modelledCase(product({ bodyLength: 38 }, 3)))
+  const record = modelledCase(healthy, { fault: 'reset' })
+  const journal = measure(withChange(record, { request: 'product' }))
   assert.deepEqual([journal.verdict, cellsOf(journal)], ['unknown', 'ok, unknown, ok'])
+  assert.match(
+    summaryOf(withChange(record, { request: 'product', kind: 'accepted-error-page' })),
+    /ok error page ok.*Required app -> cache.*product answered "Oops" with status 200. That error page meets/,
+  )
+})
+
+void test('error pages that counted as writes are no loss, unless they meet a stated condition', () => {
+  const record = withObjectives(lossy, { rpo: '0s' })
+  assert.equal(measure(withChange(record, {})).verdict, 'unknown')
+  for (const change of [{ kind: 'accepted-error-page' }, { kind: 'degraded' }, { request: 'home' }] as const)
+    assert.equal(measure(withChange(record, change)).verdict, 'fail')
+})
+
+void test("a map quotes the app's error, or else the new error in its log", () => {
+  const failing = modelledCase(product({ status: 500, errorText: 'No cache' }))
+  assert.match(summaryOf(failing), /When cache failed, product answered "No cache"/)
+
+  const record = modelledCase(healthy, { fault: 'reset' })
+  const faultMs = sinceMs(record.originNs, record.faults[0]!.lastNs)
+  const errors = [
+    { text: 'ERROR routine', bursts: [1, faultMs + 1, faultMs + 2].map((atMs): [number, number] => [atMs, 1]) },
+    { text: 'ERROR no cache', bursts: [[faultMs + 1, 1] as [number, number]] },
+  ]
+  const services = { services: [{ name: 'app', sinceMs: 0, errors }], observed: { fromMs: 0, toMs: faultMs + 9000 } }
+  assert.match(summaryOf(withEvidence(record, { services })), /without cache, but app logged "ERROR no cache"/)
 })
 
 void test('a hang that has not filled the pool is not reported as contained', () => {

@@ -46,9 +46,9 @@ export const mapExamples: Examples = {
       'fails without a fault',
     ),
     isUnknown(
-      'an error page after the heal',
-      modelledCase(({ phase }) => (phase === 'after' ? { bodyLength: 38 } : {})),
-      'healed, but a response was far shorter',
+      'a rate limit after the heal',
+      modelledCase(({ phase, sinceHealMs }) => (phase === 'after' && sinceHealMs < 500 ? { status: 429 } : {})),
+      'healed, but the app limited',
     ),
     isUnknown(
       'a request that is always slow',

@@ -16,17 +16,19 @@ import { tablesRequest } from '#schema/load/key-tables.ts'
 import { visitRequest } from '#schema/load/search.ts'
 import { type Area, ports } from '#schema/topology/sites.ts'
 import { addEventsRoute, EventLog } from '#util/event-log.ts'
-import { issuedSecretsFile, marksOf } from '#util/issued-secrets.ts'
+import { issuedSecretsFile, marksOf, redactMarked } from '#util/issued-secrets.ts'
 import type { Log } from '#util/log.ts'
 import { expectShape } from '#util/malformed.ts'
 import { messageOf } from '#util/errors.ts'
-import { redactor } from '#util/secrets.ts'
+import { type Redact, redactor } from '#util/secrets.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { type Driver, finalReadTimeoutMs, type Observer, ServersDiverged } from './drivers/driver.ts'
 import { createDriver, createReplicaReader, readMember } from './create-driver.ts'
 import { addFailoverRoutes } from './failover-routes.ts'
 import type { Load } from './load.ts'
 import { summarizeResponse } from './response-summary.ts'
+import { ResponseLog } from './responses/response-log.ts'
+import { addResponseRoutes } from './responses/routes.ts'
 import { createRoleMonitor } from './roles.ts'
 import { addTestDataRoutes } from './external-data-routes.ts'
 import { runTrial } from './trial.ts'
@@ -62,9 +64,15 @@ export function memberAt(node: string, memberByHost: ClientSettings['memberByHos
 /** Limits the memory for an app that sets a new cookie in every response. The secrets of logins are always recorded. */
 const maxMarks = 200_000
 
-function createSecretRecorder(): Observer {
+interface SecretRecorder extends Observer {
+  /** Removes the recorded secrets. Without it, no response is kept or quoted. */
+  readonly redact?: Redact
+}
+
+function createSecretRecorder(): SecretRecorder {
   const recorded = new Set<string>()
   return {
+    redact: (text) => redactMarked(text, recorded),
     onSecret(secret, isOfLogin) {
       const marks = marksOf(secret).filter((mark) => !recorded.has(mark))
       if (marks.length === 0 || (recorded.size > maxMarks && !isOfLogin)) return
@@ -86,7 +94,8 @@ export async function configuredClient(
   // Truncating first could leave part of a password.
   const redact = (text: string): string => removeSecrets(text).slice(0, maxMessageLength)
   const quote = (text: string): string => quoteOutput(redact(text))
-  let driver = await createDriver(settings.driver, clients, observer)
+  const responses = observer.redact && new ResponseLog((text) => observer.redact!(removeSecrets(text)))
+  let driver = await createDriver(settings.driver, clients, { ...observer, responses })
   const events = new EventLog('client', area, undefined, log)
   const roles = await createRoleMonitor(settings, quote)
   let testKey: WrittenKey | undefined
@@ -98,7 +107,7 @@ export async function configuredClient(
     const isChanged = !isDeepStrictEqual(edited.driver, settings.driver)
     if (isChanged) {
       const previous = driver
-      driver = await createDriver(edited.driver, clients, observer)
+      driver = await createDriver(edited.driver, clients, { ...observer, responses })
       previous.close()
       verify = newVerifier()
       testKey = undefined
@@ -131,7 +140,10 @@ export async function configuredClient(
       // With another driver, the shared workloads' data is not in firedrill's own tables.
       ...(settings.driver.kind === 'url' && settings.replicas.length > 0 && { replicas }),
     }),
-    watch: () => roles.watch((kind, service, reason) => events.add(kind, undefined, reason, { region: area, service })),
+    watch() {
+      responses?.restart()
+      return roles.watch((kind, service, reason) => events.add(kind, undefined, reason, { region: area, service }))
+    },
     addRoutes(control, write) {
       addEventsRoute(control, events)
       for (const [store, endpoint] of Object.entries(settings.stores ?? {}))
@@ -145,7 +157,16 @@ export async function configuredClient(
         const response = exchange && summarizeResponse(exchange, removeSecrets)
         return { problem: { ...problem, message: redact(problem.message) }, response, written: testKey }
       })
-      control.put('/workload', ({ body }) => replaceWorkload(expectShape(workloadSettings, body)))
+      control.put('/workload', async ({ body }) => {
+        const reply = await replaceWorkload(expectShape(workloadSettings, body))
+        if (reply.isChanged) responses?.clear()
+        return reply
+      })
+      if (responses !== undefined)
+        addResponseRoutes(control, responses, {
+          current: () => ({ settings: settings.driver, driver }),
+          replace: (edited) => replaceWorkload({ ...settings, driver: edited }),
+        })
       control.post('/visit', async ({ body }) =>
         (await import('./visit.ts')).visit(expectShape(visitRequest, body), observer),
       )

@@ -4,6 +4,7 @@ import { roleChangesOf } from '#judge/measure/metrics/roles.ts'
 import type { Drill } from '#judge/measure/measure.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import type { LogPattern } from '#schema/journal/log-patterns.ts'
+import { describeFailure } from '#schema/load/operation.ts'
 import { templateOf } from '#schema/record/log-template.ts'
 import { causesOf, withoutRepeats } from './causes.ts'
 import { corruptionCauses } from './corruption.ts'
@@ -18,6 +19,8 @@ const maxErrorGroups = 20
 /** A client's error, in the form of a log line so that patterns apply to it. */
 interface Failure extends Line {
   readonly area: string
+  /** In the app's own words, if it gave any. */
+  readonly shown: string
 }
 
 /** In chronological order. As in the RTO, isolated areas do not count. */
@@ -31,8 +34,20 @@ function failuresOf({ context, t0Ms, durationMs }: Outage): readonly Failure[] {
     if (operation.doneMs < t0Ms || atMs >= durationMs || !context.isCounted(operation)) return []
     // A list of details in parentheses would divide one error into many groups.
     const text = raw.replace(/ \(.*;.*$/, '')
-    const template = `${status} ${templateOf(text)}`
-    return { atMs, service: 'clients', area, text, raw, template, isMember: false, isRoutine: false, isNew: true }
+    const shown = recorded.errorText === undefined ? text : describeFailure(recorded)
+    const template = `${status} ${templateOf(shown)}`
+    return {
+      atMs,
+      service: 'clients',
+      area,
+      text,
+      shown,
+      raw,
+      template,
+      isMember: false,
+      isRoutine: false,
+      isNew: true,
+    }
   })
   return failures.toSorted((a, b) => a.atMs - b.atMs)
 }
@@ -42,7 +57,8 @@ function groupErrors(failures: readonly Failure[]): Diagnosis['errors'] {
     .toSorted((a, b) => b.length - a.length)
     .slice(0, maxErrorGroups)
     .map((alike) => ({
-      reason: alike[0]!.text,
+      reason: alike[0]!.shown,
+      ...(alike[0]!.shown !== alike[0]!.text && { quotesApp: true as const }),
       count: alike.length,
       areas: [...new Set(alike.map(({ area }) => area))].toSorted(),
       fromMs: alike[0]!.atMs,

@@ -4,6 +4,7 @@ import {
   type Dependency,
   type Discovery,
   formatDependency,
+  hasNoResult,
   isFailure,
   isSameDependency,
   isThirdParty,
@@ -15,7 +16,7 @@ import {
 } from '#schema/journal/map.ts'
 import { findWeaknesses } from './weaknesses.ts'
 
-const works = ({ behavior }: MapCell): boolean => behavior === 'ok' || behavior === 'slow'
+const works = (cell: MapCell): boolean => ['ok', 'slow'].includes(cell.behavior) && !hasNoResult(cell)
 const fails = ({ behavior }: MapCell): boolean => isFailure(behavior)
 
 function cellsOf(rows: readonly MapRow[], dependency: Dependency | MapRow, fault: MapFault): readonly MapCell[] {
@@ -42,7 +43,7 @@ function needOf(
 ): ResilienceMap['dependencies'][number]['need'] {
   const reset = cellsOf(rows, dependency, 'reset')
   const silent = cellsOf(rows, dependency, 'silent')
-  if (reset.some(fails)) return 'required'
+  if (reset.some(hasNoResult)) return 'required'
   const isDispensable = worksWithout(dependency, rows, discovery)
   if (silent.some(fails)) return isDispensable ? 'optional-until-silent' : 'unknown'
   const uses = usesOf(discovery, dependency)

@@ -4,6 +4,7 @@ import type { Journal } from '#schema/journal/journal.ts'
 import {
   type Discovery,
   effectColumn,
+  hasNoResult,
   isFailure,
   isMostlySlow,
   isThirdParty,
@@ -19,6 +20,7 @@ import { resultOf, wasViolated } from '#schema/journal/rules.ts'
 import { otherHosts } from '#schema/world/third-parties.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { canLoseWrites } from '../measure/history/accepted-loss.ts'
+import { explainAcceptedChange } from '../rules/responses.ts'
 import { coreRules } from '../rules/table.ts'
 
 interface Case {
@@ -153,7 +155,7 @@ const hangDuringFault: Finder = ({ row, requests, journal, discovery }) => {
   let text = hanging.length === requests.length ? 'every request hangs' : clause(hanging, 'hang')
   text += collateral.length > 0 ? `, although ${clause(collateral, 'never use')} it` : ` for at least ${timeout}`
   const isOutside = isThirdParty(discovery, row)
-  if (isDeceptive && !isOutside) text += `. Stopping ${row.callee} does no harm, so it only looks optional`
+  if (isDeceptive && !isOutside) text += `. Requests succeed while ${row.callee} is stopped, so it only looks optional`
   let fix =
     row.fault === 'silent'
       ? `Set connect and read timeouts for ${row.callee} in ${row.caller}, below the client's ${timeout} (load.timeout). They must close the connection and resend no write.`
@@ -176,7 +178,7 @@ const errorsOnlyIfSilent: Finder = ({ row, requests }) => {
   const cells = flagged(requests, 'optional-until-silent').filter(({ behavior }) => behavior === 'fails')
   if (cells.length === 0) return null
   return {
-    text: `${clause(cells, 'fail')}, although stopping ${row.callee} does no harm`,
+    text: `${clause(cells, 'fail')}, although requests succeed while ${row.callee} is stopped`,
     fix: 'Handle a timeout like a refused connection, but do not repeat a write, which may have been applied.',
   }
 }
@@ -190,6 +192,13 @@ const misleadingStatus: Finder = ({ requests }) => {
     fix: 'Return 503, so that alerts fire. Clients may then retry, so make writes idempotent.',
     weight: cells.length,
   }
+}
+
+const changedResponses: Finder = ({ requests }) => {
+  const changes = requests.flatMap(({ change }) => (change ? explainAcceptedChange(change) : []))
+  if (changes.length === 0) return null
+  const fix = [...new Set(changes.map((change) => change.fix))].join(' ')
+  return { text: changes.map(({ text }) => text).join('. '), fix, weight: requests.filter(hasNoResult).length }
 }
 
 const stuckWorker: Finder = ({ row, discovery }) => {
@@ -259,6 +268,7 @@ const finders: readonly Finder[] = [
   collateralErrors,
   errorsOnlyIfSilent,
   misleadingStatus,
+  changedResponses,
   unlessWaiting(stuckWorker, damage('effect'), missedRecovery),
   lastingHang,
   lossySettings,

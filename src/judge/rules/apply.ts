@@ -4,6 +4,7 @@ import { type RuleResult, worstStatus } from '#schema/journal/rules.ts'
 import { messageOf } from '#util/errors.ts'
 import type { Drill } from '../measure/measure.ts'
 import { findExcuse } from './excuses.ts'
+import { hasMiscountedKeys } from './responses.ts'
 import { type Outcome, type Rule, unknown } from './rule.ts'
 
 /**
@@ -18,7 +19,7 @@ export function applyRule<Input>(rule: Rule<Input>, input: Input, drill: Drill):
     if (typeof reason === 'string') return withTarget({ id, kind, status: 'not-applicable', reason }, target)
     const outcomes = [rule.judge(input)]
       .flat()
-      .map((outcome) => unlessExcused(unlessKnown(outcome, drill), rule, drill))
+      .map((outcome) => unlessMiscounted(unlessExcused(unlessKnown(outcome, drill), rule, drill), drill))
     const result: RuleResult = withTarget({ id, kind, ...combine(outcomes) }, target)
     const impacts = outcomes.flatMap((outcome) =>
       ['fail', 'warning'].includes(outcome.status) ? (outcome.impacts ?? []) : [],
@@ -65,6 +66,12 @@ function unlessExcused(outcome: Outcome, { excusedBy }: Pick<Rule, 'excusedBy'>,
   const excuses = misses.flatMap((miss) => findExcuse(excusedBy, miss, drill) ?? [])
   if (misses.length - excuses.length > toleratedMisses) return outcome
   return { ...outcome, ...unknown(`${reason}, but ${excuses[0]}`) }
+}
+
+/** The rule `error-pages` explains this, and names the remedy. */
+function unlessMiscounted(outcome: Outcome, drill: Drill): Outcome {
+  if (outcome.status !== 'fail' || !hasMiscountedKeys(drill)) return outcome
+  return unknown(`${outcome.reason}, but error pages counted as successes`)
 }
 
 function combine(outcomes: readonly Outcome[]): Pick<RuleResult, 'status' | 'reason' | 'parts'> {

@@ -8,6 +8,7 @@ import { objectiveExamples } from '#test/rules/objectives.ts'
 import { poolExamples } from '#test/rules/pools.ts'
 import { safetyExamples } from '#test/rules/safety.ts'
 import { serviceExamples } from '#test/rules/services.ts'
+import { responseExamples } from '#test/rules/responses.ts'
 import { validityExamples } from '#test/rules/validity.ts'
 import { coreRules } from './table.ts'
 
@@ -21,6 +22,7 @@ testExamples(coreRules, {
   ...poolExamples,
   ...serviceExamples,
   ...validityExamples,
+  ...responseExamples,
   ...findingExamples,
   ...mapExamples,
 })

@@ -14,6 +14,7 @@ import { expectations } from './objectives/expectations.ts'
 import { lostWrites, rpo } from './objectives/loss.ts'
 import { failbackFailed, failbackGap, longestGap, rto, rtoFirstWrite } from './objectives/recovery.ts'
 import { regionReturn } from './objectives/region-return.ts'
+import { changedResponses, errorPages } from './responses.ts'
 import type { Period, Rule } from './rule.ts'
 import { safetyRules } from './safety.ts'
 import { faultTested, serviceRecovery } from './services.ts'
@@ -49,9 +50,11 @@ export const coreRules: readonly Rule[] = [
   ...safetyRules,
   ...livenessRules,
   ...validityRules,
+  errorPages,
   faultTested,
   ...watchRules,
   ...mapRules,
+  changedResponses,
   ...findingRules,
 ]
 

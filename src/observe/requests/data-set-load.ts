@@ -171,6 +171,7 @@ export class DataSetLoad {
         for (const operation of batch) {
           operation.dataSet = name
           operation.reason &&= this.#recorder.redact(operation.reason)
+          operation.errorText &&= this.#recorder.redact(operation.errorText)
           this.operations.push(operation)
         }
         this.#recorder.keep(batch)

@@ -41,6 +41,8 @@ interface DiagnosisSentence {
   readonly text: string
   readonly setting: string | null
   readonly isCause: boolean
+  /** Set if it has the app's own error message, which is worth showing beside the causes. */
+  readonly quotesApp?: boolean
 }
 
 /** The answer to one question about an incident, with all of its causes. */
@@ -105,7 +107,7 @@ function describeTakeover({ newPrimary }: Diagnosis): string[] {
   return [`${service} ${role} after ${formatMs(atMs)}, ${use}.`]
 }
 
-function describeErrors({ errors }: Diagnosis): string[] {
+function describeErrors({ errors }: Diagnosis): DiagnosisSentence[] {
   const mostFrequent = errors.toSorted((a, b) => b.count - a.count).slice(0, 2)
   const parts = errors
     .filter((group) => mostFrequent.includes(group))
@@ -113,7 +115,9 @@ function describeErrors({ errors }: Diagnosis): string[] {
       ({ count, reason, areas }) =>
         `${count} × "${truncate(reason, 80)}"${areas.length === 1 && areas.join() !== implicitRegion ? ` in ${areas[0]}` : ''}`,
     )
-  return parts.length === 0 ? [] : [`Clients saw ${parts.join(', then ')}.`]
+  if (parts.length === 0) return []
+  const quotesApp = mostFrequent.some((group) => group.quotesApp)
+  return [{ text: `Clients saw ${parts.join(', then ')}.`, setting: null, isCause: false, quotesApp }]
 }
 
 function headingOf({ restoredMs, restoredRange, ongoingOutageMs }: Incident): string {
@@ -161,9 +165,10 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
         setting,
         isCause: true,
       }))
-    if (topic === 'outage')
-      for (const text of [...describeTakeover(diagnosis), ...describeErrors(diagnosis)])
-        sentences.push({ text, setting: null, isCause: false })
+    if (topic === 'outage') {
+      for (const text of describeTakeover(diagnosis)) sentences.push({ text, setting: null, isCause: false })
+      sentences.push(...describeErrors(diagnosis))
+    }
     if (rows.length + sentences.length === 0) return []
     const question = headings[topic]
     return {

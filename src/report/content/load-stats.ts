@@ -3,7 +3,7 @@
 import type { EffectEvidence } from '#schema/load/effect.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import { templateOf } from '#schema/record/log-template.ts'
-import type { Operation } from '#schema/load/operation.ts'
+import { describeFailure, type Operation } from '#schema/load/operation.ts'
 import type { Area, Region } from '#schema/topology/sites.ts'
 import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { percentile } from '#judge/measure/incidents/windows.ts'
@@ -218,7 +218,7 @@ export class LoadTally {
   }
 
   #countError({ errors }: Tally, tick: number, operation: Operation): void {
-    const text = operation.reason ?? operation.outcome
+    const text = describeFailure(operation)
     const template = `${operation.status} ${templateOf(text)}`
     if (!this.#reasons.has(template) && this.#reasons.size < maxReasons)
       this.#reasons.set(template, truncate(text, 300))

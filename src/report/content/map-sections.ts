@@ -21,7 +21,14 @@ import { caseJournals } from './cases.ts'
 import { nameHosts } from './caveats.ts'
 import type { Fact, ReportTable, Section } from './content.ts'
 import { distinctFixes, type Fix, fixesForClients, fixesForDamage } from './fixes.ts'
-import { flagLabels, formatCell, formatRecovery, formatRemoteLatency, whyUnmeasured } from './map-text.ts'
+import {
+  describeAppErrors,
+  flagLabels,
+  formatCell,
+  formatRecovery,
+  formatRemoteLatency,
+  whyUnmeasured,
+} from './map-text.ts'
 
 const flagMarks = [
   ['collateral', '*'],
@@ -164,6 +171,7 @@ function untestedOf(whole: Journal): readonly string[] {
 export function remarkFacts(whole: Journal): readonly Fact[] {
   const improved = whole.map!.rows.filter(({ hasImproved }) => hasImproved).map(({ name }) => name)
   return [
+    ...describeAppErrors(whole.map!).map((text, index) => ({ label: index === 0 ? 'Errors' : '', text })),
     { label: 'Improved', text: improved.length === 0 ? '' : `${nameCases(improved)}; keep that with --save` },
     { label: 'Not tested', text: untestedOf(whole).join('; ') },
   ].filter(({ text }) => text !== '')

@@ -7,7 +7,14 @@ import { formatCount } from '#schema/values.ts'
 import { wrapLine } from '#util/text-table.ts'
 import { paint, type Screen, type Style } from '#world/host/terminal.ts'
 import { legendOf, markedCell, newFixesOfWeakness, noteFacts, problemsOfCase, verdictFacts } from './map-sections.ts'
-import { formatCell, formatRecovery, whyUnmeasured } from './map-text.ts'
+import {
+  appearanceOf,
+  describeCallerError,
+  formatCell,
+  formatRecovery,
+  isUneventful,
+  whyUnmeasured,
+} from './map-text.ts'
 import { renderRows, renderVerdict, type Row } from './rows.ts'
 
 interface TableColumn {
@@ -54,7 +61,7 @@ function tableLines(map: ResilienceMap, screen: Screen): readonly string[] {
     const cells = rows.map((row) => row.cells[index]!)
     return columnOf(
       request,
-      cells.map((cell) => ({ text: markedCell(cell), style: styles[cell.behavior] })),
+      cells.map((cell) => ({ text: markedCell(cell), style: styles[appearanceOf(cell)] })),
     )
   })
   columns.push(
@@ -130,11 +137,13 @@ export function renderMapSummary(journal: Journal, closing: readonly Row[], scre
 /** The line of progress for a finished case. */
 export function mapCaseRow(journal: Journal): Row {
   const row = journal.mapRow!
-  const bad = row.cells.filter(({ behavior }) => behavior !== 'ok' && behavior !== 'untested')
+  const bad = row.cells.filter((cell) => !isUneventful(cell))
   const parts = [...Map.groupBy(bad, formatCell)].map(
     ([text, cells]) => `${text}: ${cells.map(({ request }) => request).join(', ')}`,
   )
-  const text = problemsOfCase(journal)[0]?.reason ?? whyUnmeasured(row) ?? (parts.join('; ') || 'every request works')
+  const success =
+    row.callerError === undefined ? 'every request works' : `requests succeed, but ${describeCallerError(row)}`
+  const text = problemsOfCase(journal)[0]?.reason ?? whyUnmeasured(row) ?? (parts.join('; ') || success)
   const level = journal.verdict === 'pass' && bad.length > 0 ? 'warning' : journal.verdict
   return { level, label: row.name, text, isOneLine: true }
 }

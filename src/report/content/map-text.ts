@@ -1,13 +1,18 @@
 // The words for a map's rows and cells, which all reports share.
 import {
   effectColumn,
+  hasNoResult,
   type MapCase,
   type MapCell,
   type MapRow,
+  type ResilienceMap,
   slowRoundTripMs,
   type Use,
 } from '#schema/journal/map.ts'
 import { formatMs } from '#schema/values.ts'
+import { truncate } from '../format/format.ts'
+
+const maxLoggedLength = 120
 
 export const flagLabels: Readonly<Record<MapCell['flags'][number], string>> = {
   collateral: 'never uses this dependency',
@@ -20,10 +25,46 @@ export function formatCase({ caller, callee, fault }: MapCase): string {
   return caller === null ? `${callee} ${fault.replace('-', ' ')}` : `${caller} → ${callee} ${fault}`
 }
 
-export function formatCell({ request, behavior, status, latencyMs }: MapCell): string {
+export function formatCell({ request, behavior, status, latencyMs, change }: MapCell): string {
+  if (change?.kind === 'accepted-error-page') return 'error page'
+  if (change !== undefined && behavior === 'ok') return 'degraded'
   if (behavior === 'hangs' && request === effectColumn) return 'stuck'
   if (behavior === 'slow' && latencyMs !== null) return `slow ${(latencyMs / 1000).toFixed(1)} s`
   return status === null ? behavior : `${behavior} ${status}`
+}
+
+/** The behavior whose color and mark the cell gets. */
+export function appearanceOf(cell: MapCell): MapCell['behavior'] {
+  if (cell.change === undefined) return cell.behavior
+  return hasNoResult(cell) ? 'fails' : 'slow'
+}
+
+/** The app's own words in the responses of a cell; undefined if it gave none. */
+export const quotationOf = ({ errorText, change }: MapCell): string | undefined =>
+  errorText ?? (change?.text || undefined)
+
+/** A sentence for each distinct error that the app showed. If it showed none in a case, its log may have one. */
+export function describeAppErrors({ rows }: ResilienceMap): readonly string[] {
+  const shown = rows.flatMap((row) =>
+    row.cells.flatMap((cell) => {
+      const text = quotationOf(cell)
+      return text === undefined ? [] : { row, request: cell.request, text }
+    }),
+  )
+  const answers = [...Map.groupBy(shown, ({ row, text }) => `${row.callee} ${text}`).values()].map((same) => {
+    const requests = new Intl.ListFormat('en-GB').format(new Set(same.map(({ request }) => request)))
+    return `When ${same[0]!.row.callee} failed, ${requests} answered "${same[0]!.text}".`
+  })
+  const logged = rows
+    .filter((row) => row.fault === 'reset' && row.callerError !== undefined && row.cells.every(isUneventful))
+    .map((row) => `Requests succeeded without ${row.callee}, but ${describeCallerError(row)}.`)
+  return [...answers, ...logged]
+}
+
+export const isUneventful = (cell: MapCell): boolean => ['ok', 'untested'].includes(appearanceOf(cell))
+
+export function describeCallerError({ caller, callerError = '' }: MapRow): string {
+  return `${caller} logged "${truncate(callerError, maxLoggedLength)}"`
 }
 
 /** The recovery of the slowest request. An effect counts only if the fault delayed it, because it always takes time. */

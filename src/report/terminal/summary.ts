@@ -87,7 +87,8 @@ function causeRows(journal: Journal): readonly Row[] {
   const rowsOf = (sentences: typeof causes): readonly Row[] =>
     unique(sentences.map(({ text, setting }) => ({ label: '', text, aside: settingOf(setting) })))
   const outage = isAppDrill(journal) ? undefined : explaining.find(({ rows }) => rows.length > 1)
-  return [...rowsOf(causes), ...(outage ? phaseRows(outage) : []), ...(causes.length > 0 ? [] : rowsOf(observations))]
+  const shown = observations.filter(({ quotesApp }) => quotesApp === true || causes.length === 0)
+  return [...rowsOf(causes), ...(outage ? phaseRows(outage) : []), ...rowsOf(shown)]
 }
 
 /** The longest phases of an outage that met its limit, if they have names and cover most of it. */

@@ -56,6 +56,8 @@ export type Phase = z.infer<typeof phase>
 /** Unsuccessful operations with the same reason, apart from numbers and addresses. */
 const errorGroup = z.object({
   reason: z.string(),
+  /** Set if the reason has the app's own words. */
+  quotesApp: z.literal(true).optional(),
   count: z.int(),
   areas: z.array(z.string()),
   fromMs: z.number(),

@@ -1,5 +1,6 @@
 // The resilience map: the dependencies of a stack, and what each request does when one of them fails.
 import { z } from 'zod'
+import { responseChange } from '../load/responses.ts'
 import { entryName } from '../names.ts'
 import { symptom } from './client-library.ts'
 
@@ -105,6 +106,10 @@ const cell = z.object({
   reason: z.string(),
   /** The most frequent status of the failed requests. */
   status: z.int().nullable(),
+  /** The app's most frequent explanation of them. Untrusted. */
+  errorText: z.string().optional(),
+  /** Set if requests succeeded, but their responses differed from the healthy ones. */
+  change: responseChange.optional(),
   latencyMs: z.number().nullable(),
   /** From the heal; null if no recovery was observed. */
   recoveryMs: z.number().nullable(),
@@ -122,6 +127,8 @@ export const mapRow = mapCase.extend({
   isNeededToStart: z.boolean().optional(),
   /** The services that exited on their own during the fault. */
   exited: z.array(z.string()).readonly().optional(),
+  /** The most frequent error that the caller logged during the fault, and not before it. Untrusted. */
+  callerError: z.string().optional(),
   /** Set if only background work uses the dependency, and the workload has no effect that shows it. */
   hasUnobservedJobs: z.literal(true).optional(),
   /** Set if the rule `service-recovery` did not pass, although every request may have recovered. */
@@ -162,6 +169,9 @@ export const isSameDependency = (left: Ends, right: Ends): boolean =>
   left.caller === right.caller && left.callee === right.callee
 
 export const isFailure = (behavior: MapCell['behavior']): boolean => behavior === 'fails' || behavior === 'hangs'
+/** Whether the request was of no use, even if it met its stated condition. */
+export const hasNoResult = ({ behavior, change }: MapCell): boolean =>
+  isFailure(behavior) || change?.kind === 'accepted-error-page'
 export const isWorse = (left: Behavior, right: Behavior): boolean => behaviors.indexOf(left) > behaviors.indexOf(right)
 
 /** @param saved a cell of the saved map, such as `ok or slow` */

@@ -79,6 +79,11 @@ export const requestShape = {
       'A 2xx response is successful if it meets this condition. By default, its body must not report an error.',
     ),
   contains: z.string().min(1).optional().describe('A text that the body of a 2xx response must contain.'),
+  lacks: z
+    .union([z.string().min(1), z.array(z.string().min(1))], { error: 'expected a text, or a list of texts' })
+    .transform((stated) => [stated].flat())
+    .optional()
+    .describe('A text, or several, that the body of a 2xx response must not contain.'),
   redirect: regularExpression
     .optional()
     .describe('If set, the only successful response is a redirect whose whole path and query match.'),
@@ -106,6 +111,9 @@ export const httpTemplate = z.object({
   'max-latency': z.number().optional(),
 })
 export type HttpTemplate = z.infer<typeof httpTemplate>
+
+/** Whether a request of a write may have an effect. */
+export const mayWrite = (step: HttpTemplate): boolean => step.method !== 'GET' || JSON.stringify(step).includes('{key}')
 
 /** A request of an HTTP workload. */
 export interface RequestFacts {

@@ -147,8 +147,8 @@ export const operation = z.object({
   outcome: z.enum(['ok', 'failed', 'unknown']),
   /** The HTTP status, if the driver uses HTTP. */
   status: z.number().nullable(),
-  /** In characters, for a successful named request whose body no `contains` has checked. */
-  bodyLength: z.int().optional(),
+  /** The app's own explanation of an unsuccessful HTTP response. It is redacted, but untrusted. */
+  errorText: z.string().optional(),
   /** The ID that the server assigned to the write, if any. */
   id: z.string().nullable(),
   /** For a write with an ID, the number of the client's login, from 1. Absent if the workload has no login. */
@@ -174,3 +174,9 @@ export const operation = z.object({
   backedOff: z.literal(true).optional(),
 })
 export type Operation = z.infer<typeof operation>
+
+/** Prefers the app's own words to the client's. */
+export function describeFailure({ status, errorText, reason, outcome }: Operation): string {
+  if (errorText === undefined) return reason ?? outcome
+  return status === null ? errorText : `status ${status}: ${errorText}`
+}

@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { clientFacts } from '../journal/client-library.ts'
 import { effectEvidence } from '../load/effect.ts'
+import { responseChange } from '../load/responses.ts'
 import { nanoseconds } from '../nanoseconds.ts'
 import { connectionCount } from './connections.ts'
 import { healthyPeriod, serviceEvidence } from './service-recovery.ts'
@@ -78,6 +79,8 @@ export const evidence = z.object({
   freshWorldError: z.string().optional(),
   /** In chronological order. Absent if no service subscribed to a managed store. */
   subscribers: z.array(subscriberList).readonly().optional(),
+  /** Absent if the responses were not compared. */
+  responseChanges: z.array(responseChange).readonly().optional(),
   effects: effectEvidence.optional(),
   clients: z.array(clientFacts).readonly().optional(),
   /** The readings of a plug-in's observers, under names that it chooses. */

@@ -15,6 +15,7 @@ import { type ComposeWorld, findContainer, findHealthProblems, readMembers } fro
 import { checkHosts } from './hosts.ts'
 import { displayPath, reject } from './source-file.ts'
 import { verifyWorkload, waitUntilReady } from './readiness.ts'
+import { learnFromResponses } from './search/error-pages.ts'
 import { isStarting } from './startup.ts'
 import { dataSetName, servingRegions } from './steering.ts'
 import { composeServices, type ComposeTopology, hasHttpWorkload, membersOf } from './topology.ts'
@@ -108,6 +109,7 @@ export const composeStack: Stack<ComposeTopology> = {
   ],
   commands: addCommands,
   surveyWorkers,
+  learnFromResponses,
   problems: findProblems,
   roles: async (world) => ({ members: await readMembers(world) }),
 }

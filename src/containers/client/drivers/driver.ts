@@ -10,6 +10,7 @@ import type { Operation } from '#schema/load/operation.ts'
 import type { SharedInvocation, WorkloadName } from '#schema/load/workload.ts'
 import type { AttemptOutcome, AttemptRequest } from '#util/attempt.ts'
 import { messageOf } from '#util/errors.ts'
+import type { ResponseLog } from '../responses/response-log.ts'
 
 /** The value of an `add` is an integer below this limit, which has many divisors so that it splits into equal ranges. */
 export const valueLimit = 3600
@@ -47,7 +48,7 @@ export type Result = Pick<Operation, 'outcome'> &
   Partial<
     Pick<
       Operation,
-      'status' | 'bodyLength' | 'id' | 'login' | 'node' | 'epoch' | 'value' | 'replaced' | 'stale' | 'reason' | 'shed'
+      'status' | 'errorText' | 'id' | 'login' | 'node' | 'epoch' | 'value' | 'replaced' | 'stale' | 'reason' | 'shed'
     >
   > & {
     /** Default: `unavailable`. */
@@ -136,6 +137,8 @@ export interface TestData {
 }
 
 export interface Observer {
+  /** Without it, no response is kept or quoted. */
+  readonly responses?: ResponseLog | undefined
   /** Receives each token and cookie that the app issues, possibly many times. */
   readonly onSecret?: (secret: string, isOfLogin: boolean) => void
   /** Receives each request with its response or error. They contain secrets. */

@@ -1,6 +1,6 @@
-// Sends sequences of HTTP requests on behalf of one login. Errors never quote a response, which may contain credentials.
+// Sends sequences of HTTP requests on behalf of one login. Messages never quote a response, which may contain credentials.
 import type { Agent } from 'undici'
-import { type HttpAccess, type HttpTemplate, splitUrl } from '#schema/load/http-template.ts'
+import { type HttpAccess, type HttpTemplate, mayWrite, splitUrl } from '#schema/load/http-template.ts'
 import { createConnectionPool } from '#util/attempt.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { messageOf } from '#util/errors.ts'
@@ -35,6 +35,8 @@ interface Pass {
   /** The current request. */
   index: number
   mayHaveWritten: boolean
+  /** By the index of their requests. */
+  readonly responses: HttpResponse[]
   /** The number of the login that it uses, from 1. */
   login?: number
 }
@@ -54,17 +56,19 @@ const secretName = /token|secret|session|auth|jwt|[cx]srf|nonce/i
 
 function startPass(name: SequenceName, steps: Pass['steps'], attempt: Attempt, values: Record<string, string>): Pass {
   const scope = { values: new Map(Object.entries(values)), cookies: new Cookies() }
-  return { name, steps, attempt, scope, index: 0, mayHaveWritten: false }
+  return { name, steps, attempt, scope, index: 0, mayHaveWritten: false, responses: [] }
 }
 
 /** The current request's key in the topology file. */
 const stepName = ({ name, steps, index }: Pass): string => (steps.length > 1 ? `${name}[${index}]` : name)
 
-function failureOf(pass: Pass, error: unknown): DriverError {
+const requestNameOf = ({ name }: Pass): string => name.replace(/^requests\./, '')
+
+function failureOf(pass: Pass, error: unknown, errorText: string | undefined): DriverError {
   const details = error instanceof DriverError ? error.details : {}
   const prefix = pass.name === 'login' || pass.index > 0 ? `${stepName(pass)}: ` : ''
   const outcome = pass.mayHaveWritten && pass.attempt.sentNs !== null ? 'unknown' : 'failed'
-  return new DriverError(prefix + messageOf(error), { ...details, outcome })
+  return new DriverError(prefix + messageOf(error), { ...(errorText && { errorText }), ...details, outcome })
 }
 
 /** A 404 may pass with time, because a proxy can return it until its backend has started. */
@@ -123,9 +127,12 @@ export class HttpSession {
   ): Promise<Ending> {
     const pass = startPass(name, steps, attempt, { ...this.#values, ...values })
     try {
-      return await (this.#loginSteps.length === 0 ? this.#sendRemaining(pass) : this.#sendLoggedIn(pass))
+      const ending = await (this.#loginSteps.length === 0 ? this.#sendRemaining(pass) : this.#sendLoggedIn(pass))
+      const written = { key: values['key'] ?? '', id: pass.scope.values.get('id') || null }
+      if (!ending.isAbsent) this.#observer.responses?.accept(requestNameOf(pass), steps, pass.responses, written)
+      return ending
     } catch (error) {
-      throw failureOf(pass, error)
+      throw failureOf(pass, error, this.#quote(pass))
     }
   }
 
@@ -177,8 +184,16 @@ export class HttpSession {
       return (await this.#sendRemaining(pass)).scope
     } catch (error) {
       this.#login = null
-      throw failureOf(pass, error)
+      throw failureOf(pass, error, this.#quote(pass))
     }
+  }
+
+  /** The response to the current request. That to a login may have a token that is not yet known as a secret. */
+  #quote(pass: Pass): string | undefined {
+    const response = pass.responses[pass.index]
+    if (response === undefined || targetOf(response) !== undefined) return undefined
+    if (pass.name === 'login' && response.status < 400) return undefined
+    return this.#observer.responses?.quote(requestNameOf(pass), response)
   }
 
   async #sendRemaining(pass: Pass): Promise<Ending> {
@@ -186,8 +201,10 @@ export class HttpSession {
       const step = steps[pass.index]!
       const isLast = pass.index === steps.length - 1
       const hadWritten = pass.mayHaveWritten
-      pass.mayHaveWritten ||= name === 'write' && (step.method !== 'GET' || JSON.stringify(step).includes('{key}'))
+      pass.mayHaveWritten ||= name === 'write' && mayWrite(step)
+      pass.responses.length = pass.index
       const response = await this.#exchange(pass, step)
+      pass.responses.push(response)
       const { status } = response
       const needsLogin = this.#demandsLogin(pass, step, response)
       const isRejected = step.failed?.some((pattern) => matches(pattern, response, scope))
@@ -251,6 +268,8 @@ export class HttpSession {
       })
     if (step.contains !== undefined && !body.includes(fill(step.contains, pass.scope)))
       throw new DriverError(`status ${status}, but the body lacks the text of ${stepName(pass)}.contains`, { status })
+    if (step.lacks?.some((text) => body.includes(fill(text, pass.scope))))
+      throw new DriverError(`status ${status}, but the body has a text of ${stepName(pass)}.lacks`, { status })
     const json = parseJson(body)
     if (json !== null) this.#jsonSteps.add(step)
     // Markup from a JSON API is a maintenance or login page.

@@ -44,8 +44,7 @@ function senderOf(session: HttpSession, settings: DriverSettings): Handlers['req
   return async ({ name, key }, attempt) => {
     const place = name === 'check' ? name : (`requests.${name}` as const)
     const { response } = await session.run(place, requests[name]!, { key }, attempt)
-    const result = { outcome: 'ok', status: response.status } as const
-    return requests[name]!.at(-1)!.contains === undefined ? { ...result, bodyLength: response.body.length } : result
+    return { outcome: 'ok', status: response.status }
   }
 }
 

@@ -20,7 +20,7 @@ export interface ClientOperation extends Readonly<
     | 'region'
     | 'population'
     | 'group'
-    | 'bodyLength'
+    | 'errorText'
   >
 > {
   readonly area: Area
@@ -70,7 +70,7 @@ export function toClientOperation(operation: Operation, originNs: bigint): Clien
     population: operation.population,
     group: operation.group,
     status: operation.status,
-    bodyLength: operation.bodyLength,
+    errorText: operation.errorText,
     shed: operation.shed,
     shedFor: operation.shed && !operation.backedOff ? (operation.reason ?? 'shed') : undefined,
   }

@@ -67,13 +67,10 @@ export function columnsOf(
   const byName = Map.groupBy(observationsOf(context, firstMs), requestOf)
   return requests.map(({ name, latencyMs }) => {
     const { before = [], during: all = [], cutShort = [], after = [] } = Object.groupBy(byName.get(name) ?? [], phaseOf)
-    const shortest = Math.min(...before.flatMap(({ bodyLength }) => bodyLength ?? []))
-    const doubtAbout = ({ status, bodyLength = Infinity }: ClientOperation): string | undefined => {
-      if (status === tooManyRequests)
-        return 'the app limited the request rate (status 429); raise its limit, or lower --rate'
-      if (shortest === Infinity || bodyLength >= policy.minBodyRatio * shortest) return undefined
-      return 'a response was far shorter than usual, like an error page; add "contains" to the request'
-    }
+    const doubtAbout = ({ status }: ClientOperation): string | undefined =>
+      status === tooManyRequests
+        ? 'the app limited the request rate (status 429); raise its limit, or lower --rate'
+        : undefined
     // A server may listen before it has loaded its code, and so delay all requests until its first response.
     const firstSuccess = fault?.startup === 'served' ? all.find(({ outcome }) => outcome === 'ok') : undefined
     const during = all.filter(({ intendedMs }) => intendedMs >= (firstSuccess?.doneMs ?? -Infinity))

@@ -16,7 +16,7 @@ import {
   type MapRow,
   usesOf,
 } from '#schema/journal/map.ts'
-import { type Span, spanSince } from '#schema/nanoseconds.ts'
+import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { mapCaseOf } from '#schema/runbook/runbook.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { policy } from '../../policy.ts'
@@ -27,6 +27,7 @@ import { exitsDuring } from '../history/exits.ts'
 import { type ClientOperation, hasTimedOut } from '../history/operations.ts'
 import { jobSeries, recoveryIn, requestSeries } from '../incidents/series.ts'
 import type { AvailabilitySeries } from '../incidents/windows.ts'
+import { isStackFrame, messageOfLine, mostFrequent } from '#judge/measure/services/error-lines.ts'
 import { reduceLoadHint } from '../uncertainty/starvation.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { classify, type Column, columnsOf, faultSpanOf, hasFailed, latencyOf, typicalLatencyOf } from './columns.ts'
@@ -137,9 +138,9 @@ function judgeRequest(column: Column, scene: Scene): Finding {
   return { behavior, range: [best, worst], reason: isExcused ? `${evidence}, and ${noCpu}` : evidence }
 }
 
-function commonStatusOf(operations: readonly ClientOperation[]): number | null {
-  const groups = [...Map.groupBy(operations, ({ status }) => status)]
-  return groups.toSorted(([, left], [, right]) => right.length - left.length)[0]?.[0] ?? null
+function commonestOf<Value>(values: readonly Value[]): Value | undefined {
+  const groups = [...Map.groupBy(values, (value) => value)]
+  return groups.toSorted(([, left], [, right]) => right.length - left.length)[0]?.[0]
 }
 
 /** The recovery of one series, counted like that of `app-recovery`. */
@@ -154,10 +155,12 @@ function recoveryOf(
 }
 
 function requestCell(column: Column, scene: Scene): MapCell {
-  const finding = findObstacle(scene) ?? judgeRequest(column, scene)
+  const change = scene.drill.context.record.evidence.responseChanges?.find(({ request }) => request === column.name)
+  const miscounted = change?.kind === 'error-page' ? unknown('its error pages counted as successes') : undefined
+  const finding = findObstacle(scene) ?? miscounted ?? judgeRequest(column, scene)
   const { behavior } = finding
   const failures = column.during.filter(hasFailed)
-  const status = behavior === 'fails' ? commonStatusOf(failures) : null
+  const status = behavior === 'fails' ? (commonestOf(failures.map((failure) => failure.status)) ?? null) : null
   const series = requestSeries(scene.drill.context, column.name)
   const recovery = recoveryOf(series, scene, scene.recovery?.isLate === true)
   const flags = [...recovery.flags]
@@ -168,7 +171,11 @@ function requestCell(column: Column, scene: Scene): MapCell {
   const latencyMs = finding.range
     ? typicalLatencyOf(isFailure(behavior) && !isMostlySlow(finding) ? failures : column.during)
     : null
-  return { request: column.name, ...finding, status, latencyMs, ...recovery, flags }
+  const cell: MapCell = { request: column.name, ...finding, status, latencyMs, ...recovery, flags }
+  const errorText = commonestOf(failures.flatMap((failure) => failure.errorText ?? []))
+  if (isFailure(behavior) && errorText !== undefined) cell.errorText = errorText
+  if ((behavior === 'ok' || behavior === 'slow') && change !== undefined) cell.change = change
+  return cell
 }
 
 /** Judges only the first jobs under the fault, so that the result does not depend on how long a backlog could grow. */
@@ -204,6 +211,25 @@ function judgeJobs({ waits }: EffectResult, { drill: { context, starvation }, co
   return { behavior: 'slow', range: [done === first.length ? 'ok' : 'slow', 'slow'], reason }
 }
 
+function findCallerError({ drill: { context }, mapCase, fault, span }: Scene): string | undefined {
+  const { originNs, evidence, runbook } = context.record
+  if (fault === undefined || evidence.services === undefined) return undefined
+  const replicas = runbook.map!.discovery.services.find(({ name }) => name === mapCase.caller)?.replicas ?? []
+  const { services, observed } = evidence.services
+  const ignored = (runbook.topology.ignore?.errors ?? []).map((source) => new RegExp(source))
+  const faultMs = sinceMs(originNs, fault.firstNs) - policy.logClockErrorMs
+  const errors = services
+    .flatMap(({ name, errors: own }) => (replicas.includes(name) ? (own ?? []) : []))
+    .filter(({ text }) => !isStackFrame(text) && !ignored.some((pattern) => pattern.test(text)))
+    .filter(({ bursts }) => !bursts.some(([atMs]) => atMs >= observed.fromMs && atMs < faultMs))
+    .map(({ text, bursts }) => ({
+      text,
+      count: bursts.filter(([atMs]) => atMs >= faultMs && atMs <= span.toMs).length,
+    }))
+  const error = mostFrequent(errors.filter(({ count }) => count > 0))
+  return error && messageOfLine(error.text)
+}
+
 function hasImproved({ name, cells, isNeededToStart }: MapRow, savedMap: SavedMap | undefined): boolean {
   const saved = savedMap?.cases[name] ?? {}
   if (saved === neededToStart) return isNeededToStart === false
@@ -236,6 +262,8 @@ export function measureRow(drill: DrillMetrics, recovery: AppRecovery | undefine
   if (fault?.startup !== undefined && record.interruption === null) row.isNeededToStart = couldNotStart(fault)
   const exits = fault === undefined ? [] : exitsDuring(record, fault)
   if (exits.length > 0) row.exited = [...new Set(exits.map(({ container }) => container.replace(/\.[^.]+$/, '')))]
+  const callerError = findCallerError(scene)
+  if (callerError !== undefined) row.callerError = callerError
   const hasEffect = topology.effect !== undefined && uses.some(({ request }) => request === 'write')
   if (uses.length > 0 && uses.every(isOfWorker) && !hasEffect) row.hasUnobservedJobs = true
   if (hasImproved(row, map.saved)) row.hasImproved = true

@@ -12,13 +12,16 @@ import {
 import { formatCount, formatMs } from '#schema/values.ts'
 import { caseAnchor } from '../../content/cases.ts'
 import {
+  appearanceOf,
   flagLabels,
   formatCase,
   formatCell,
   formatRecovery,
   formatRemoteLatency,
+  quotationOf,
   whyUnmeasured,
 } from '../../content/map-text.ts'
+import { truncate } from '../../format/format.ts'
 import { tableView } from './blocks.tsx'
 import { dependencyAnchor, describePorts, needs } from './map-picture.tsx'
 
@@ -33,11 +36,15 @@ const faultLabels: Readonly<Record<MapFault, string>> = {
 }
 /** This many columns fit into a window of 1200 px, beside the list of cases. */
 const maxNarrowColumns = 6
+const maxQuotationLength = 40
 
 function cellView(row: MapRow, cell: MapCell): ComponentChild {
-  const { request, behavior, flags, reason } = cell
+  const { request, flags, reason } = cell
+  const behavior = appearanceOf(cell)
   // The heading of the rows already states this flag.
   const notes = flags.filter((flag) => flag !== 'optional-until-silent').map((flag) => flagLabels[flag])
+  const quotation = quotationOf(cell)
+  if (quotation !== undefined) notes.unshift(`"${truncate(quotation, maxQuotationLength)}"`)
   const label = `${request}, ${formatCase(row)}: ${[formatCell(cell), ...notes].join(', ')}`
   const style = flags.includes('not-recovered') ? 'not-recovered' : behavior
   return (
@@ -157,7 +164,7 @@ export function evidenceView({ name, cells }: MapRow): ComponentChild {
   const rows = cells.map((cell) => [
     cell.request,
     formatCell(cell),
-    [cell.reason, ...cell.flags.map((flag) => flagLabels[flag])].join('; '),
+    [cell.reason, quotationOf(cell), ...cell.flags.map((flag) => flagLabels[flag])].filter(Boolean).join('; '),
     describeRecovery(cell),
   ])
   const table = { title: '', note: '', columns: ['request', 'result', 'evidence', 'recovery'], rows }

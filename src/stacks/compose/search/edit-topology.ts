@@ -14,17 +14,21 @@ export const toFlow = (value: unknown): string =>
 
 export interface Addition {
   /** The path of the mapping. */
-  readonly parent: readonly string[]
-  /** One key with its value and comments, without indentation. */
+  readonly parent: readonly (string | number)[]
+  /** One key with its value and comments, without indentation. It replaces the value of an existing key. */
   readonly yaml: string
 }
 
 function insert(text: string, mapping: ParsedNode, yaml: string): string {
   const [start] = mapping.range
   if (!isMap(mapping)) return text
-  if (mapping.flow) return `${text.slice(0, start + 1)} ${toFlow(parse(yaml)).slice(2, -2)},${text.slice(start + 1)}`
+  const endOf = ({ range }: ParsedNode): number => text.slice(0, range[1]).trimEnd().length
+  const [name, value] = Object.entries(parse(yaml) as object)[0]!
+  const existing = mapping.items.find(({ key }) => isScalar(key) && key.value === name)?.value
+  if (existing) return text.slice(0, existing.range[0]) + toFlow(value) + text.slice(endOf(existing))
   const last = mapping.items.findLast(({ key }) => !isScalar(key) || key.value !== 'drills')!
-  const valueEnd = text.slice(0, (last.value ?? last.key).range[1]).trimEnd().length
+  const valueEnd = endOf(last.value ?? last.key)
+  if (mapping.flow) return `${text.slice(0, valueEnd)}, ${toFlow(parse(yaml)).slice(2, -2)}${text.slice(valueEnd)}`
   const lineEnd = valueEnd + text.slice(valueEnd).search(/\r?\n|$/)
   const indent = ' '.repeat(start - text.lastIndexOf('\n', start) - 1)
   const newline = text.includes('\r\n') ? '\r\n' : '\n'
@@ -61,7 +65,7 @@ export async function addToTopology(file: SourceFile, addition: Addition): Promi
   } catch (error) {
     const [reason] = messageOf(error).split('\n')
     throw new EditNeeded(
-      `cannot edit ${displayPath(file.path)} (${reason}). Add this yourself:\n${addition.yaml.trim()}`,
+      `cannot edit ${displayPath(file.path)} (${reason}). Add this${addition.parent.length > 0 ? ` to ${addition.parent.join('.')}` : ''} yourself:\n${addition.yaml.trim()}`,
     )
   }
 }

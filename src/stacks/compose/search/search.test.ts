@@ -77,7 +77,7 @@ test('an addition keeps the text of the topology', () => {
     ['workload:\n    write:\n      put: [x] # why', '\n    verify: { query: a }', '\n\n# next\ndrills:   {}\n'],
     ['workload:\r\n  write: |\r\n    x', '\r\n  verify: { query: a }', '\r\n'],
     ['workload:\n  write: x', '\n  verify: { query: a }', ''],
-    ['workload: {', ' verify: { query: a },', ' write: x }'],
+    ['workload: { write: x', ', verify: { query: a }', ' }'],
   ] as const)
     assert.equal(
       withAddition(before + after, { parent: ['workload'], yaml: 'verify: { query: a }' }),

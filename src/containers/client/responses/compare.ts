@@ -1,0 +1,242 @@
+// Compares a request's healthy responses with those after a fault, and derives a condition that separates them. Pure.
+import type { LearnedCondition, ResponseChange } from '#schema/load/responses.ts'
+import { type PageText, readPage, shorten } from '#util/page-text.ts'
+import type { Redact } from '#util/secrets.ts'
+
+/** A response that counted as a success. */
+export interface Sample {
+  readonly status: number
+  readonly body: string
+}
+
+export interface Comparison<Own extends Sample> {
+  /** Other requests than `write` and `read` are `named`. */
+  readonly role: 'write' | 'read' | 'named'
+  /** The first response that the client has ever accepted. The app may then have had less data, as in a new world. */
+  readonly initial: Sample
+  readonly healthy: readonly Sample[]
+  /** From the first fault on, in chronological order. */
+  readonly later: readonly Own[]
+  /** Whether the key of each of these is stored. Undefined if that cannot be determined. */
+  readonly areStored: (samples: readonly Own[]) => Promise<boolean | undefined>
+  readonly redact: Redact
+}
+
+type Difference = Pick<ResponseChange, 'status' | 'text' | 'missing' | 'condition'> & { readonly isErrorPage: boolean }
+
+/** The ratios of the usual text that a response has kept, below which its content is gone or degraded. */
+const keptRatios = { gone: 0.1, goneWithError: 0.2, degraded: 0.8 }
+/** A shorter body may be a mere label, such as `cached` or `fresh`. In characters. */
+const minBodyLength = 80
+/** Content that always varies has no usual text, so only its length shows that it has shrunk. */
+const shrunkRatio = 0.25
+const maxParsedHealthy = 4
+const maxMessageLength = 100
+
+const errorTerms =
+  /error|exception|fatal|fail|unavailable|not available|refused|unable|cannot|can't|could ?n[o']t|went wrong|timed? ?out|try again|maintenance|oops|fehler|erreur/gi
+const successTerms =
+  /success|\b(saved|thanks?|accepted|queued|received)\b|\b(been|was) (created|added|stored|sent|placed|posted|published)/i
+const successFlag = /^"?(ok|created|done|stored)"?$/i
+const negation = /\b(not|no|never|unsuccessful\w*)\b|n't/i
+/** The answer for a lost key must never become a failure, which would hide the loss. */
+const absenceTerms = /not (be )?f(ou|i)nd|n't (be )?f(ou|i)nd|no such|(not|n't) exist|no longer/i
+/** Numbers, keys, tokens and dates. In a topology, braces and `$` would start a placeholder or a variable. */
+const variableText =
+  /\S*\d\S*|\S{25,}|\S*[${}*]\S*|\b(jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(t|tember)?|oct(ober)?|(nov|dec)(ember)?|(mon|tues|wednes|thurs|fri|satur|sun|to|yester)day|mon|tue|wed|thu|fri|sat|sun|morning|afternoon|evening|ago|now)\b/i
+
+const countErrorTerms = (text: string): number => text.match(errorTerms)?.length ?? 0
+const isError = (text: string): boolean => countErrorTerms(text) > 0
+const isSentence = (text: string): boolean => text.includes(' ')
+const lengthOf = (texts: readonly string[]): number => texts.join('').length
+const allTextsOf = ({ content, scripted }: PageText): readonly string[] => [...content, ...scripted]
+
+/** The parts of the texts that do not depend on the time or on the write. */
+function phrasesOf(texts: readonly string[]): readonly string[] {
+  const separator = new RegExp(variableText, 'gi')
+  const parts = texts.flatMap((text) => text.replaceAll(separator, '\n').split('\n'))
+  return [...new Set(parts.map((part) => part.trim()))].filter((part) => /\p{L}{2}/u.test(part))
+}
+
+function acknowledges(text: string, { isMarkup }: PageText): boolean {
+  if (isError(text) || negation.test(text)) return false
+  return successTerms.test(text) || (!isMarkup && successFlag.test(text))
+}
+
+/** The texts of a page that report an error, and that no healthy page has. */
+function newErrorsIn(page: PageText, healthy: readonly PageText[]): readonly string[] {
+  const known = new Set(healthy.flatMap((own) => phrasesOf(allTextsOf(own))))
+  const texts = allTextsOf(page).filter((text) => page.isMarkup || !page.headings.includes(text))
+  return texts.filter((text) => phrasesOf([text]).some((phrase) => isError(phrase) && !known.has(phrase)))
+}
+
+/** As many of the first texts as fit. */
+function quote(texts: readonly string[], redact: Redact): string {
+  const chosen = (texts.some(isSentence) ? texts.filter(isSentence) : texts).map(redact)
+  const fitting = chosen.filter((_, index) => index === 0 || lengthOf(chosen.slice(0, index + 1)) <= maxMessageLength)
+  return shorten(fitting.join(' | '), maxMessageLength)
+}
+
+/** The message of a rejected 2xx response, which may be hidden in a script or among healthy content. Empty if none. */
+export function findErrorMessage(body: string, healthyBody: string, redact: Redact): string {
+  return quote(newErrorsIn(readPage(body), [readPage(healthyBody)]), redact)
+}
+
+/** The phrases that every healthy response has. */
+class Baseline {
+  readonly pages: readonly PageText[]
+  readonly headings: readonly string[]
+  readonly titles: readonly string[]
+  /** Without headings and titles. */
+  readonly content: readonly string[]
+  readonly acknowledgments: readonly string[]
+  readonly minLength: number
+
+  constructor(healthy: readonly Sample[]) {
+    this.minLength = Math.min(...healthy.map(({ body }) => body.length))
+    const stride = Math.ceil(healthy.length / maxParsedHealthy)
+    this.pages = healthy.filter((_, index) => index % stride === 0).map(({ body }) => readPage(body))
+    const common = (select: (page: PageText) => readonly string[]): readonly string[] => {
+      const [first = [], ...others] = this.pages.map((page) => phrasesOf(select(page)))
+      const sets = others.map((phrases) => new Set(phrases))
+      return first.filter((phrase) => sets.every((set) => set.has(phrase)))
+    }
+    this.headings = common(({ headings }) => headings)
+    this.titles = common(({ titles }) => titles)
+    this.content = common(({ content }) => content).filter((own) => ![...this.titles, ...this.headings].includes(own))
+    this.acknowledgments = common((page) => allTextsOf(page).filter((text) => acknowledges(text, page)))
+  }
+}
+
+/** Responses that are alike. */
+interface Variant<Own extends Sample> {
+  readonly samples: readonly Own[]
+  readonly page: PageText
+  readonly errors: readonly string[]
+  readonly lost: readonly string[]
+  readonly isGone: boolean
+  readonly isDegraded: boolean
+}
+
+function assess<Own extends Sample>(samples: readonly Own[], usual: Baseline, hasPassed: boolean): Variant<Own> {
+  const page = readPage(samples[0]!.body)
+  const text = allTextsOf(page).join('\n')
+  const isKept = (phrase: string): boolean => text.includes(phrase)
+  const areAllLost = (phrases: readonly string[]): boolean => phrases.length > 0 && !phrases.some(isKept)
+  const { headings, titles, content } = usual
+  const errors = newErrorsIn(page, usual.pages)
+  const kept = content.filter(isKept)
+  const keptRatio = content.length === 0 ? 1 : lengthOf(kept) / lengthOf(content)
+  const lost = [...headings, ...titles, ...content].filter((phrase) => !isKept(phrase))
+  const variant = { samples, page, errors, lost }
+
+  if (errors.length > 0) {
+    // An empty list has little content to lose, so the app's own severity counts, unless it has more to say than that.
+    const isMostlyError =
+      !page.isMarkup &&
+      errors.some((error) => /^error$/i.test(error)) &&
+      lengthOf(errors.filter(isSentence)) > lengthOf(kept.filter(isSentence)) &&
+      lost.length > 0
+    const isGone = areAllLost(headings.length > 0 ? headings : titles) || keptRatio < keptRatios.goneWithError
+    return { ...variant, isGone: isGone || isMostlyError, isDegraded: true }
+  }
+  // Without a message, a change that lasts may be normal: new writes displace the old entries of a list.
+  const isOtherPage = areAllLost([...headings, ...titles])
+  const isTelling = usual.minLength >= minBodyLength && (hasPassed || isOtherPage)
+  const isBlank = samples[0]!.body.trim() === '' && lost.length > 0
+  const hasNoContent = content.length === 0 ? isOtherPage : keptRatio < keptRatios.gone
+  const isGone = isBlank || (isTelling && hasNoContent && (isOtherPage || !page.isMarkup))
+  const hasShrunk = samples[0]!.body.length < shrunkRatio * usual.minLength
+  return { ...variant, isGone, isDegraded: isTelling && (keptRatio < keptRatios.degraded || hasShrunk) }
+}
+
+/** Parses only one of the responses that have a similar length and as many terms for an error. */
+function variantsOf<Own extends Sample>(later: readonly Own[], usual: Baseline): readonly Variant<Own>[] {
+  const groups = Map.groupBy(later, ({ status, body }) =>
+    [status, Math.round(10 * Math.log(body.length + 1)), countErrorTerms(body)].join(),
+  )
+  const last = assess(later.slice(-1), usual, false)
+  return [...groups.values()].map((samples) => assess(samples, usual, last.lost.length === 0))
+}
+
+async function isErrorPage<Own extends Sample>(
+  { samples, page, errors, isGone }: Variant<Own>,
+  usual: Baseline,
+  { role, initial, areStored }: Comparison<Own>,
+): Promise<boolean> {
+  // An empty list is also the right answer in a new world.
+  if (samples[0]!.body === initial.body) return false
+  if (role === 'named') return isGone
+  if (role === 'read') {
+    const mayMeanAbsent = page.content.some((text) => absenceTerms.test(text))
+    return isGone && errors.length > 0 && !mayMeanAbsent && (await areStored(samples)) === true
+  }
+  // The app has promised to keep such a write, so a condition would hide its loss.
+  if (samples[0]!.status !== 200 || allTextsOf(page).some((text) => acknowledges(text, page))) return false
+  if (errors.length === 0) return isGone && usual.pages[0]!.isMarkup
+  return isGone || (await areStored(samples)) === false
+}
+
+/** Prefers what shows success on a page, which also rules out the errors that were not seen. Data varies more. */
+function deriveCondition<Own extends Sample>(
+  bad: readonly Variant<Own>[],
+  good: readonly Sample[],
+  usual: Baseline,
+  { role, redact }: Comparison<Own>,
+): LearnedCondition | undefined {
+  const isSafe = (phrase: string): boolean => phrase.length <= maxMessageLength && redact(phrase) === phrase
+  const rejected = bad.flatMap(({ samples }) => samples)
+  const contains = (phrases: readonly string[]): LearnedCondition | undefined => {
+    const found = phrases.find(
+      (phrase) =>
+        isSafe(phrase) &&
+        good.every(({ body }) => body.includes(phrase)) &&
+        rejected.every(({ body }) => !body.includes(phrase)),
+    )
+    // The answer for an absent key may lack it too.
+    return found === undefined || role === 'read' ? undefined : { contains: found }
+  }
+  const messages = bad.map(({ errors, samples }) => {
+    const phrases = phrasesOf(errors).filter(
+      (phrase) =>
+        isError(phrase) &&
+        isSafe(phrase) &&
+        samples[0]!.body.includes(phrase) &&
+        good.every(({ body }) => !body.includes(phrase)),
+    )
+    return phrases.find(isSentence) ?? phrases[0]
+  })
+  const lacks = messages.every((message) => message !== undefined) ? { lacks: [...new Set(messages)] } : undefined
+  const anchors = [...usual.titles, ...usual.headings]
+  const preferred = role === 'write' ? [...usual.acknowledgments, ...anchors] : anchors
+  const ofPage = usual.pages[0]!.isMarkup ? contains(preferred) : undefined
+  return ofPage ?? lacks ?? contains([...anchors, ...usual.content])
+}
+
+/** Undefined if the responses have not changed notably. */
+export async function compareResponses<Own extends Sample>(
+  comparison: Comparison<Own>,
+): Promise<Difference | undefined> {
+  const { role, initial, healthy, later, redact } = comparison
+  if (healthy.length === 0 || later.length === 0) return undefined
+  const usual = new Baseline(healthy)
+  const variants = variantsOf(later, usual).toSorted((left, right) => right.samples.length - left.samples.length)
+  const errorPages: Variant<Own>[] = []
+  for (const variant of variants) if (await isErrorPage(variant, usual, comparison)) errorPages.push(variant)
+  // A read may get another page because its key is absent.
+  const degraded = role === 'read' ? [] : variants.filter(({ isGone, isDegraded }) => isGone || isDegraded)
+  const bad = errorPages.length > 0 ? errorPages : degraded
+  if (bad.length === 0) return undefined
+
+  const others = variants.filter((variant) => !bad.includes(variant)).flatMap(({ samples }) => samples)
+  const { samples, page, errors, lost } = bad[0]!
+  // No condition is suggested that would hide a lost write.
+  const hasCondition = errorPages.length > 0 || role === 'named'
+  return {
+    isErrorPage: errorPages.length > 0,
+    status: samples[0]!.status,
+    text: quote(errors.length > 0 || !bad[0]!.isGone ? errors : page.content, redact),
+    missing: quote(lost.slice(0, 1), redact),
+    condition: hasCondition ? deriveCondition(bad, [initial, ...healthy, ...others], usual, comparison) : undefined,
+  }
+}

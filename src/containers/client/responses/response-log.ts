@@ -1,0 +1,140 @@
+// Keeps samples of the responses that a load has accepted, and quotes those that it has rejected.
+import { type DriverSettings, requestsOf, type WrittenKey } from '#schema/load/driver.ts'
+import { type HttpTemplate, mayWrite } from '#schema/load/http-template.ts'
+import type { ResponseChange } from '#schema/load/responses.ts'
+import { monotonicNs } from '#util/clock.ts'
+import { errorText, shorten } from '#util/page-text.ts'
+import type { Redact } from '#util/secrets.ts'
+import { compareResponses, findErrorMessage, type Sample } from './compare.ts'
+
+type TimedSample = Sample & WrittenKey & { readonly atNs: bigint }
+
+interface Series {
+  readonly initial: Sample
+  samples: TimedSample[]
+}
+
+const minIntervalNs = 100_000_000n
+/** For each request, of which the first ones are never dropped, because they precede the fault. */
+const sampleCounts = { first: 4, min: 12, max: 60 }
+const maxCharactersPerRequest = 4_000_000
+const maxErrorLength = 120
+/** Longer bodies of about the same length share their quotation, because parsing them would slow the load. */
+const longBodyLength = 4000
+const maxQuotations = 200
+
+const isAlike = (left: Sample, right: Sample): boolean =>
+  left.status === right.status && Math.abs(left.body.length - right.body.length) <= 0.02 * left.body.length
+
+/** Drops the sample that adds least: one that resembles its predecessor, and is closest in time to its neighbors. */
+function thinOut(samples: TimedSample[]): void {
+  const candidates = samples.slice(sampleCounts.first, -1).map((sample, offset) => {
+    const index = sampleCounts.first + offset
+    const [previous, next] = [samples[index - 1]!, samples[index + 1]!]
+    const isOfNewLength = samples.findIndex((other) => isAlike(other, sample)) === index
+    return { index, isOfNewLength, gap: Number(next.atNs - previous.atNs) }
+  })
+  candidates.sort((left, right) => Number(left.isOfNewLength) - Number(right.isOfNewLength) || left.gap - right.gap)
+  samples.splice(candidates[0]!.index, 1)
+}
+
+/** The request of a list whose response reports the outcome. */
+function decisiveStepOf(name: string, steps: readonly HttpTemplate[]): number {
+  return name === 'write' ? steps.findLastIndex(mayWrite) : steps.length - 1
+}
+
+export class ResponseLog {
+  readonly #redact: Redact
+  /** By the name of the request. */
+  readonly #series = new Map<string, Series>()
+  readonly #quotations = new Map<string, string>()
+
+  constructor(redact: Redact) {
+    this.#redact = redact
+  }
+
+  /** Called when a load starts. */
+  restart(): void {
+    for (const series of this.#series.values()) series.samples = []
+    this.#quotations.clear()
+  }
+
+  /** Called when the workload has changed. */
+  clear(): void {
+    this.#series.clear()
+  }
+
+  /** @param responses one for each of the steps, all of which have succeeded */
+  accept(name: string, steps: readonly HttpTemplate[], responses: readonly Sample[], written: WrittenKey): void {
+    const { status, body } = responses[decisiveStepOf(name, steps)]!
+    if (status >= 300) return
+    const sample = { status, body, ...written, atNs: monotonicNs() }
+    const series = this.#series.get(name) ?? { initial: sample, samples: [] }
+    this.#series.set(name, series)
+    const { samples } = series
+    const isRecent = (other: TimedSample): boolean => sample.atNs - other.atNs < minIntervalNs
+    // The lengths of a growing list vary all the time.
+    const recent = samples.slice(-3).filter(isRecent)
+    if (recent.length === 3 || recent.some((other) => isAlike(other, sample))) return
+    samples.push(sample)
+    const maxCount = Math.min(sampleCounts.max, maxCharactersPerRequest / body.length)
+    if (samples.length > Math.max(sampleCounts.min, maxCount)) thinOut(samples)
+  }
+
+  /** The app's own explanation of a rejected response; undefined if it has none. */
+  quote(name: string, { status, body }: Sample): string | undefined {
+    const id = [name, status, body.length > longBodyLength ? Math.round(body.length / 200) : body].join(' ')
+    if (this.#quotations.size > maxQuotations) this.#quotations.clear()
+    if (!this.#quotations.has(id)) {
+      const healthy = this.#series.get(name)?.initial.body ?? ''
+      const message = status < 300 ? findErrorMessage(body, healthy, this.#redact) : ''
+      this.#quotations.set(id, message || shorten(errorText(body, this.#redact), maxErrorLength))
+    }
+    return this.#quotations.get(id) || undefined
+  }
+
+  /** @param findStored returns the keys that the store has, and rejects if it cannot be read */
+  async compare(
+    driver: DriverSettings,
+    faultNs: bigint,
+    findStored: (writes: readonly WrittenKey[]) => Promise<readonly string[]>,
+  ): Promise<readonly ResponseChange[]> {
+    const areStored = (samples: readonly TimedSample[]): Promise<boolean | undefined> =>
+      findStored(samples.map(({ key, id }) => ({ key, id }))).then(
+        (stored) => samples.every(({ key }) => stored.includes(key)),
+        () => undefined,
+      )
+    const changes: ResponseChange[] = []
+    for (const [request, steps] of Object.entries(requestsOf(driver))) {
+      const series = this.#series.get(request)
+      if (series === undefined) continue
+      const difference = await compareResponses({
+        role: request === 'write' || request === 'read' ? request : 'named',
+        initial: series.initial,
+        healthy: series.samples.filter(({ atNs }) => atNs < faultNs),
+        later: series.samples.filter(({ atNs }) => atNs >= faultNs),
+        areStored,
+        redact: this.#redact,
+      })
+      if (difference === undefined) continue
+      const { isErrorPage, ...details } = difference
+      const step = decisiveStepOf(request, steps)
+      const isStated = (steps[step]!.contains ?? steps[step]!.ok) !== undefined
+      const ofErrorPage = isStated ? 'accepted-error-page' : 'error-page'
+      changes.push({ request, step, kind: isErrorPage ? ofErrorPage : 'degraded', ...details })
+    }
+    return changes
+  }
+}
+
+/** Returns a copy of the settings with the conditions of these changes. */
+export function withConditions(driver: DriverSettings, changes: readonly ResponseChange[]): DriverSettings {
+  const copy = structuredClone(driver)
+  for (const { request, step, condition } of changes) {
+    const template = requestsOf(copy)[request]![step]!
+    if (condition === undefined) continue
+    if ('contains' in condition) template.contains = condition.contains
+    else template.lacks = [...(template.lacks ?? []), ...condition.lacks]
+  }
+  return copy
+}

@@ -1,0 +1,59 @@
+// Responses that counted as successes, although they differed from the healthy ones.
+import { isNamedRequest } from '#schema/load/http-template.ts'
+import { describeChange, formatCondition, isLearned, type ResponseChange } from '#schema/load/responses.ts'
+import type { Drill } from '../measure/measure.ts'
+import { finding, passUnless, type Rule, unknown } from './rule.ts'
+
+const changesOf = ({ context }: Drill): readonly ResponseChange[] => context.record.evidence.responseChanges ?? []
+
+function needsComparison({ context }: Drill): string | null {
+  return context.record.evidence.responseChanges === undefined ? 'no responses were compared' : null
+}
+
+/** A write or a read that got an error page looks like a loss, and can so fail almost any rule. */
+export function hasMiscountedKeys(drill: Drill): boolean {
+  return changesOf(drill).some(({ kind, request }) => kind === 'error-page' && !isNamedRequest(request))
+}
+
+/** Whole sentences about a response that the drill was right to count as a success, and how to reject it. */
+export function explainAcceptedChange(change: ResponseChange): Record<'text' | 'fix', string> {
+  const { request, kind, condition } = change
+  const isErrorPage = kind === 'accepted-error-page'
+  const verdict = isErrorPage ? 'That error page meets its stated condition' : 'That counted as a success'
+  const addition = condition === undefined ? 'a stricter condition' : formatCondition(condition)
+  const text = `${request} ${describeChange(change)}. ${verdict}`
+  if (request === 'write' && !isErrorPage) return { text, fix: 'Return status 503 if a write is not stored.' }
+  return { text, fix: `To count it as a failure, give the request ${addition}.` }
+}
+
+export const errorPages: Rule = {
+  id: 'error-pages',
+  kind: 'validity',
+  summary: 'No error page with a 2xx status counts as a success, unless it meets a stated condition.',
+  remedy: 'Run the drill again, with the `contains` or `lacks` that rejects the page.',
+  excusedBy: [],
+  notApplicable: needsComparison,
+  judge(drill) {
+    const problems = changesOf(drill)
+      .filter(({ kind }) => kind === 'error-page')
+      .map((change) => {
+        const remedy = isLearned(change)
+          ? `run the drill again with ${formatCondition(change.condition!)}`
+          : 'give it a "contains" text that only a healthy response has'
+        return unknown(`${change.request} ${describeChange(change)}, which counted as a success; ${remedy}`)
+      })
+    return passUnless(problems, 'no error page counted as a success')
+  },
+}
+
+export const changedResponses = finding({
+  id: 'changed-responses',
+  summary: 'The responses that count as successes after a fault resemble the healthy ones.',
+  remedy: 'If such a response is of no use, give its request the suggested `contains` or `lacks`.',
+  notApplicable: needsComparison,
+  find: (drill) =>
+    changesOf(drill)
+      .filter(({ kind }) => kind !== 'error-page')
+      .map(explainAcceptedChange)
+      .map(({ text, fix }) => `The request ${text}. ${fix}`),
+})

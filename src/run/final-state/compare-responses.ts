@@ -1,0 +1,24 @@
+// Lets the stack compare the responses of a drill. This follows the final reads, when every write has had its effect.
+import type { Progress } from '#plugins/progress.ts'
+import { stackOf } from '#plugins/registry.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
+import type { Evidence } from '#schema/record/evidence.ts'
+import { messageOf } from '#util/errors.ts'
+import { hasContainers, type RunningWorld } from '#world/running-world.ts'
+
+/** Never rejects. */
+export async function compareResponses(
+  { world, progress, signal }: Readonly<{ world: RunningWorld; progress: Progress; signal: AbortSignal }>,
+  faults: readonly FaultRecord[],
+): Promise<Pick<Evidence, 'responseChanges'>> {
+  const fault = faults.find(({ background }) => !background)
+  if (fault === undefined || signal.aborted || !hasContainers(world)) return {}
+  const say = (text: string): void => progress.announce?.(text)
+  try {
+    const responseChanges = await stackOf(world.topology).learnFromResponses?.(world, BigInt(fault.firstNs), say)
+    return responseChanges === undefined ? {} : { responseChanges }
+  } catch (error) {
+    say(`could not compare the app's responses: ${world.redact(messageOf(error))}`)
+    return {}
+  }
+}
