@@ -54,7 +54,7 @@ test('rejected credentials are reported only if they stay rejected', () => {
   }
   assert.match(
     reasonIf((seq) => seq >= 200),
-    /credentials were rejected \(status 401\) from 10\.\d+ s after fault/,
+    /credentials were rejected \(status 401\) from 10\.\d+ s after the fault/,
   )
   assert.equal(
     reasonIf((seq) => seq === 200),

@@ -56,12 +56,19 @@ export function formatLinearizability(result: Linearizability | undefined): stri
   return `${result?.isLinearizable ?? 'unknown'} (${result?.reason ?? 'the check did not run'})`
 }
 
+/** The origin of times in messages. An ID such as `outage` would read like a part of the sentence. */
+export function firstFaultOf({ faults }: DrillRecord): { readonly name: string; readonly firstNs: string } | undefined {
+  const [first, ...later] = faults.filter(({ background, outside }) => !background && !outside)
+  return first && { name: later.length > 0 ? 'the first fault' : 'the fault', firstNs: first.firstNs }
+}
+
 /** Formats a time relative to the first fault or, without one, to the start of the load. */
-export function formatMoment({ faults, load, originNs }: DrillRecord, ns: string | bigint): string {
-  const fault = faults.find(({ background, outside }) => !background && !outside)
+export function formatMoment(record: DrillRecord, ns: string | bigint): string {
+  const { load, originNs } = record
+  const fault = firstFaultOf(record)
   if (fault === undefined) return `${formatMs(sinceMs(load?.fromNs ?? originNs, ns))} into the load`
   const ms = sinceMs(BigInt(fault.firstNs), ns)
-  return `${formatMs(Math.abs(ms))} ${ms < 0 ? 'before' : 'after'} fault ${fault.id}`
+  return `${formatMs(Math.abs(ms))} ${ms < 0 ? 'before' : 'after'} ${fault.name}`
 }
 
 /** Formats a fault's active period, for example `from 12.30 s to 20.10 s into the load`. */

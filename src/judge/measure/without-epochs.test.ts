@@ -230,7 +230,7 @@ void test('two claimed primaries are a finding, even in one region', () => {
     findingsOf({ rules })
       .filter(({ id }) => id === 'two-primaries')
       .map(({ reason }) => reason),
-    ['db1 and db2 each claimed to be primary for 2.50 s, from 5.50 s after fault cut.'],
+    ['db1 and db2 each claimed to be primary for 2.50 s, from 5.50 s after the fault.'],
   )
   assert.equal(verdict, 'pass')
 })

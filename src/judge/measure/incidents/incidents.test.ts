@@ -392,7 +392,7 @@ void test('a fault that ends before its heal fails the check, but a planned expi
   assert.equal(statusOf(journal, 'faults-active'), 'fail')
   assert.match(
     reasonOf(journal, 'faults-active'),
-    /cut had ended by 15\.00 s after fault cut \(it expired.*its heal began 61\.00 s after fault cut/,
+    /cut had ended by 15\.00 s after the fault \(it expired.*its heal began 61\.00 s after the fault/,
   )
   assert.equal(statusOf(measure(record), 'faults-active'), 'pass')
   const unhealed = recordOf(

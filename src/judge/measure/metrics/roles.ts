@@ -4,6 +4,7 @@ import type { RoleChange } from '#schema/journal/diagnosis.ts'
 import { formatMs } from '#schema/values.ts'
 import { sinceMs, sortByTime, type Span } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
+import { firstFaultOf } from '../format.ts'
 import type { History } from '../history/history.ts'
 import type { DrillRecord } from '../record.ts'
 
@@ -100,9 +101,9 @@ export function rivalPeriods({
 /** Returns a sentence for each of the `rivalPeriods`, with the more precise times of the members' terms. */
 export function describeRivalPrimaries(history: History): readonly string[] {
   const { record, load } = history
-  const fault = record.faults.find(({ background, outside }) => !background && !outside)
+  const fault = firstFaultOf(record)
   const zeroMs = fault === undefined ? load.fromMs : sinceMs(record.originNs, fault.firstNs)
-  const origin = fault === undefined ? 'into the load' : `after fault ${fault.id}`
+  const origin = fault === undefined ? 'into the load' : `after ${fault.name}`
   const terms = termsOf(roleChangesOf(record), record.originNs)
   const sentences = rivalPeriods(history).map(({ primaries, ...sampled }) => {
     const own = termsAt(terms, (sampled.fromMs + sampled.toMs) / 2).filter(({ service }) => primaries.includes(service))
