@@ -53,6 +53,10 @@ const examples: Record<string, readonly [Example, expected: string]> = {
     { healthy: () => page(anvil), failing: oops, lasts: true },
     'error page; Internal Error; contains: "Shop"',
   ],
+  'an error page that the app also showed while it started': [
+    { healthy: () => page(anvil), failing: oops, initial: oops },
+    'error page; Internal Error; contains: "Shop"',
+  ],
   'an error within the layout': [
     { healthy: () => page(anvil), failing: page('<p>Something went wrong.</p>') },
     'error page; Something went wrong.; contains: "Anvil"',

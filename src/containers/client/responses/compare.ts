@@ -162,10 +162,8 @@ function variantsOf<Own extends Sample>(later: readonly Own[], usual: Baseline):
 async function isErrorPage<Own extends Sample>(
   { samples, page, errors, isGone }: Variant<Own>,
   usual: Baseline,
-  { role, initial, areStored }: Comparison<Own>,
+  { role, areStored }: Comparison<Own>,
 ): Promise<boolean> {
-  // An empty list is also the right answer in a new world.
-  if (samples[0]!.body === initial.body) return false
   if (role === 'named') return isGone
   if (role === 'read') {
     const mayMeanAbsent = page.content.some((text) => absenceTerms.test(text))
@@ -222,7 +220,12 @@ export async function compareResponses<Own extends Sample>(
   const usual = new Baseline(healthy)
   const variants = variantsOf(later, usual).toSorted((left, right) => right.samples.length - left.samples.length)
   const errorPages: Variant<Own>[] = []
-  for (const variant of variants) if (await isErrorPage(variant, usual, comparison)) errorPages.push(variant)
+  // The app may have answered before its database had started.
+  const isInitialHealthy = initial.body.trim() !== '' && newErrorsIn(readPage(initial.body), usual.pages).length === 0
+  const good = isInitialHealthy ? [initial, ...healthy] : healthy
+  // An empty list is also the right answer in a new world.
+  const unusual = variants.filter(({ samples }) => good.every(({ body }) => body !== samples[0]!.body))
+  for (const variant of unusual) if (await isErrorPage(variant, usual, comparison)) errorPages.push(variant)
   // A read may get another page because its key is absent.
   const degraded = role === 'read' ? [] : variants.filter(({ isGone, isDegraded }) => isGone || isDegraded)
   const bad = errorPages.length > 0 ? errorPages : degraded
@@ -237,6 +240,6 @@ export async function compareResponses<Own extends Sample>(
     status: samples[0]!.status,
     text: quote(errors.length > 0 || !bad[0]!.isGone ? errors : page.content, redact),
     missing: quote(lost.slice(0, 1), redact),
-    condition: hasCondition ? deriveCondition(bad, [initial, ...healthy, ...others], usual, comparison) : undefined,
+    condition: hasCondition ? deriveCondition(bad, [...good, ...others], usual, comparison) : undefined,
   }
 }
