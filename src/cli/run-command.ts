@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util'
 import { CommanderError } from 'commander'
 import { environmentExitCode } from '#util/errors.ts'
 import { printProgress } from '#world/host/progress.ts'
-import { formatMessage, screenOf } from '#world/host/terminal.ts'
+import { formatMessage, messageScreen } from '#world/host/terminal.ts'
 import { formatError } from './output/format-error.ts'
 import { createProgram } from './program.ts'
 
@@ -22,7 +22,7 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
     }
     process.exitCode = environmentExitCode
     const message = formatError(error, argv)
-    printProgress(formatMessage(screenOf(process.stderr), 'red', message))
+    printProgress(formatMessage(messageScreen(), 'red', message))
     if (!['run', 'map', 'watch', 'compare', 'report'].includes(argv[0] ?? '')) return
     const { writeJunitError, writeOutput } = await import('./output/output-file.ts')
     // Commander stops at the first invalid option, which may precede these.

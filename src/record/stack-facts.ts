@@ -14,13 +14,15 @@ import { parseOrDefault } from '#schema/faults/fault-target.ts'
 import type { DataSet } from '#schema/topology/data-set.ts'
 import { needsIdleStart } from '#plan/runbook/store-cases.ts'
 
-/** Each part of the stack that no drill tests, as an item of the list "Not tested". */
+/** Each part of the stack that no drill tests, and how to include it. */
 function describeNotCovered(services: readonly Service[]): readonly string[] {
   const bypassed = services.flatMap(({ service, isBypassed }) => (isBypassed ? service : [])).join(', ')
   const outside = services.flatMap(({ service, kind, site }) => (kind === 'stack' && !site ? service : [])).join(', ')
   const messages: string[] = []
-  if (bypassed !== '') messages.push(`the recovery of ${bypassed} (bypassed by the workload)`)
-  if (outside !== '') messages.push(`WAN faults on traffic through ${outside} (outside the regions)`)
+  if (bypassed !== '')
+    messages.push(`The workload bypasses ${bypassed}, so its recovery was not tested. Send the workload through it.`)
+  if (outside !== '')
+    messages.push(`No WAN fault affects the traffic through ${outside}, which is in no region. Place it in one.`)
   return messages
 }
 
@@ -28,7 +30,9 @@ function describeUnlistedStores(topology: Topology, services: readonly Service[]
   const listed = topology.dependencies?.map(({ service }) => service)
   const stores = services.filter(({ kind, product, isApp }) => kind === 'stack' && product !== undefined && !isApp)
   const unlisted = stores.map(({ service }) => service).filter((name) => listed?.includes(name) === false)
-  return unlisted.length === 0 ? [] : [`the failover of ${unlisted.join(', ')} (no entry in "dependencies")`]
+  return unlisted.length === 0
+    ? []
+    : [`No case fails over ${unlisted.join(', ')}. Add each store to "dependencies" in the topology.`]
 }
 
 /** A pod would repeat the facts of its owner. */

@@ -41,7 +41,7 @@ void test('reports show the phases and isolated areas, and nothing that does not
 
 void test('lost writes are listed with their key, area, node and ack time', async () => {
   const [html, markdown] = await reports(journal)
-  assert.match(html, /320 acknowledged writes lost[^]*Requests per second[^]*Lost writes lost /)
+  assert.match(html, /320 acknowledged writes were lost[^]*Requests per second[^]*Lost writes lost /)
   const key = journal.lost['database']?.[0]?.id
   assert.match(html, new RegExp(`Lost writes: 320 [^]* ${key} us-east-1 db1 \\d+ ms`))
   assert.ok(markdown.includes(`lost writes:** ${key},`))
@@ -73,10 +73,10 @@ void test('reports show metadata, resolved roles, skipped steps, and the bound o
     /owner sre\W+tags one, two/,
     /us-east-1 \(region of primary\) with db1 \(primary\)/,
     /Go home.*no such command/,
-    /lower bound.*page cache/,
+    /unsynced data.*page cache/,
   ]
   for (const text of await reports(full)) for (const pattern of expected) assert.match(text, pattern)
-  assert.match(renderTerminalSummary(full, { report: '' }), /region-return .*us-east-1\n +Not tested .*unsynced data/)
+  assert.match(renderTerminalSummary(full, { report: '' }), /region-return .*us-east-1.*Not tested .*unsynced data/s)
   assert.match(renderJunit(full), /Go home"><skipped message="no such command"/)
 })
 

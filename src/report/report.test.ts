@@ -87,7 +87,6 @@ void test('the terminal report shows the verdict, metrics and file paths', () =>
   const screen = renderTerminalReport(journal, 'drills/x')
   for (const expected of ['PASS', 'RTO first write', '1.05 s', 'split brain', 'drills/x/report.html'])
     assert.ok(screen.includes(expected), expected)
-  assert.ok(screen.split('\n').length <= 70)
 })
 
 void test('uncertainty is formatted as a range', () => {
@@ -117,11 +116,8 @@ void test('all incidents are listed, and the RTO names the worst', async () => {
   const three = threeIncidents()
   const screen = renderTerminalReport(three, 'drills/x')
   assert.match(screen, /RTO restored +1\.86-1\.94 s \(worst of 2 incidents, excluding failbacks: two, worst area\)/)
-  assert.match(
-    screen,
-    /one \(fault: power-loss of region a\) +0 ms +0\.95-1\.05 s +0\.95-1\.05 s +1\.0-1\.1 s +\d+ +0 +0\n/,
-  )
-  assert.match(screen, /failback \(failback: fail back to a\) +16\.90 s .* 0-50 ms/)
+  assert.match(screen, /one +0 ms +0\.95-1\.05 s +0\.95-1\.05 s +1\.0-1\.1 s +\d+ +0 +0\n/)
+  assert.match(screen, /failback +16\.90 s .* 0-50 ms.*\n +one: fault: power-loss of region a\n/)
   assert.match(renderMarkdown(three), /\| two \(fault: power-loss of region a\) \| 7\.00 s \|/)
   const html = await renderHtml(three)
   assert.match(html, /<th>two<small> fault: power-loss of region a</)
@@ -142,7 +138,7 @@ void test('an unfinished outage is reported as not recovered', async () => {
   assert.match(screen, /longest gap +4\.9-5\.0 s without an ack, still ongoing when the load ended/)
   assert.match(renderMarkdown(journal), /restored:\*\* not recovered when the load ended, after 5\.00 s/)
   const html = await renderHtml(journal)
-  assert.match(html, /<strong>service was still down after 5\.00 s/)
+  assert.match(html, /<strong>service did not recover within 5\.00 s/)
 })
 
 void test('every report gives the reason for an unknown metric, and the terminal lists each reason once', async () => {

@@ -47,14 +47,14 @@ void test('continues after a refused drill, and reports it as a JUnit error with
   )
   const screen = renderSuiteSummary(outcomes.map(namedResultOf), [])
   assert.match(screen, /^ERROR +Suite of 3 runbooks · 1 did not run, 1 failed, 1 passed$/m)
-  assert.match(screen, /✓ region-loss +down for 1\.05 s .*; no write lost/)
-  assert.match(screen, /! region-loss-lagging +did not run: no <world>$/m)
+  assert.match(screen, /✓ region-loss +Service was down for 1\.05 s /)
+  assert.match(screen, /! region-loss-lagging +It did not run: no <world>\.$/m)
 })
 
 void test('the summary shows the findings of a drill that passed', () => {
   const journal = withResult(passed.journal, 'stale-reads', { status: 'warning', reason: 'Reads were stale.' })
   const outcome = { loaded: runbooks[0]!, startedAt: '', tookMs: 0, result: { ...passed, journal }, refused: null }
-  assert.match(renderSuiteSummary([namedResultOf(outcome)], []), /stale-reads: Reads were stale/)
+  assert.match(renderSuiteSummary([namedResultOf(outcome)], []), /Reads were stale/)
 })
 
 void test('starts no further drill after Ctrl-C, but reports each one', async () => {

@@ -160,6 +160,8 @@ export function formatCount(number: number, noun: string): string {
   return `${number.toLocaleString('en-US')} ${noun}${number === 1 ? '' : 's'}`
 }
 
+export const wasOrWere = (count: number): string => (count === 1 ? 'was' : 'were')
+
 /** Formats a limit without rounding away milliseconds: `8.824 s`, `215 ms`. */
 export function formatExactMs(ms: number): string {
   return ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(3).replace(/\.(\d\d)0$/, '.$1')} s`

@@ -26,13 +26,17 @@ export function splitTable(rows: readonly (readonly string[])[], width: number):
 }
 
 /** A part of a command with options could be pasted and run. */
-const command = /(?:\S+=\S+ )?\S*(?:firedrill|docker) (?=(?:[^\s;,]+ ){0,3}--)[^;]*;?/
+const command = /(?:\S+=\S+ )?\S*(?:firedrill|docker) (?=(?:[^\s;,]+ ){0,3}--)(?:(?!;|[.,] ).)*\S*/
+const code = /[^\s`]*`[^`]+`\S*/
 const shortRemark = /[^\s(]*\([^()]{1,30}\)\S*/
 /** A unit stays with its number. At the start of a line, `::` would be a CI command. */
 const attached = / +(?:::|m?s\b|%)\S*/
-const unbreakable = new RegExp(` *(?:${command.source}|${shortRemark.source}|\\S+)(?:${attached.source})*`, 'g')
+const unbreakable = new RegExp(
+  ` *(?:${code.source}|${command.source}|${shortRemark.source}|\\S+)(?:${attached.source})*`,
+  'g',
+)
 
-/** Breaks a sanitized line between words, so that each part fits if its words do. Colors take no room. */
+/** Breaks a sanitized line between words, so that each part fits if its words, commands and code do. Colors take no room. */
 export function wrapLine(line: string, columns: number, indent: number): readonly string[] {
   const lines = ['']
   let width = 0

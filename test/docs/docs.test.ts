@@ -253,6 +253,7 @@ void test("the tutorial and its output use at most eight of the glossary's terms
 void test("a guide's output may differ only in its times, nonzero losses and omissions", () => {
   const printed = 'FAIL  Lose a region (seed 1)\n  RPO   3 lost, 709 ms'
   assert.deepEqual(missingLines(['FAIL Lose a region …', 'RPO 17 lost, 1.20 s'], printed), [])
+  assert.deepEqual(missingLines(['RPO 17 lost, in all'], '  RPO   3 lost,\n          in all\n  RTO 1 s'), [])
   const wrong = ['PASS …', 'FAIL Lose a region', 'RPO 0 lost…']
   assert.deepEqual(missingLines(wrong, printed), wrong)
 })

@@ -40,13 +40,25 @@ export function exitCodeOf(shown: readonly string[]): number {
 const normalize = (line: string): string =>
   line
     .replaceAll(/\b\d[\d.]* m?s\b/g, 'TIME')
-    .replaceAll(/\b[1-9]\d* lost/g, 'SOME lost')
+    .replaceAll(/\b[1-9]\d* (?:was |were )?lost/g, 'SOME lost')
     .replaceAll(/\s+/g, ' ')
     .trim()
 
-/** Returns the shown lines that were not printed. Times and nonzero losses may differ, and `…` stands for any text. */
+const maxWrappedLines = 4
+
+/** The line alone, and joined with each further line that is indented more, and so may continue it. */
+function withContinuations(line: string, index: number, lines: readonly string[]): readonly string[] {
+  const candidates = [line]
+  for (const next of lines.slice(index + 1, index + maxWrappedLines)) {
+    if (next.search(/\S/) <= line.search(/\S/)) break
+    candidates.push(`${candidates.at(-1)} ${next}`)
+  }
+  return candidates
+}
+
+/** Returns the shown lines that were not printed, wrapped or not. Times and nonzero losses may differ, and `…` stands for any text. */
 export function missingLines(shown: readonly string[], printed: string): readonly string[] {
-  const lines = printed.split('\n').map(normalize)
+  const lines = printed.split('\n').flatMap(withContinuations).map(normalize)
   return shown.filter((line) => {
     const parts = normalize(line).split(/ ?… ?/)
     const pattern = new RegExp(`^${parts.map((part) => RegExp.escape(part)).join('.*')}$`)

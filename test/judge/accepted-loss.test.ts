@@ -27,7 +27,7 @@ test('a running drill ignores the same reads as the verdict, so that its sample 
 
 test('the summary of an accepted loss does not claim that no write was lost', () => {
   const summary = renderTerminalSummary(measure(withObjectives(accepted, { rpo: '0s' })), { report: '' })
-  assert.match(summary, /rpo +no write lost except those accepted/)
+  assert.match(summary, /rpo +No write was lost except/)
 })
 
 test('a map names the setting with which a killed server can lose writes', () => {

@@ -10,7 +10,8 @@ import { loadTopology } from '#plan/topology/topology-file.ts'
 import { loadRunbook } from '#plan/runbook/validate.ts'
 import type { Journal, Verdict } from '#schema/journal/journal.ts'
 import { resultOf } from '#schema/journal/rules.ts'
-import { untestedIn } from '#report/content/caveats.ts'
+import { journalOfCases } from '#judge/journal/cases.ts'
+import { caveatsOf } from '#report/content/caveats.ts'
 import { objectivesOf } from '#report/content/rules.ts'
 import { toDrillFiles } from '../checker/as-files.ts'
 import { differences, journalFile } from '../checker/journal-metrics.ts'
@@ -56,11 +57,15 @@ const failsRatio = (ratio: number) => (afterMs: number, chance: number) =>
   afterMs < 0 || chance < ratio ? 'error' : 'ok'
 
 const apps: Readonly<Record<string, readonly [AppModel, Verdict, RegExp]>> = {
-  'recovers in time': [{ respond: recoversAfter(8500) }, 'pass', /^recovered 8\.\d+ s after the database returned/],
+  'recovers in time': [
+    { respond: recoversAfter(8500) },
+    'pass',
+    /^requests recovered 8\.\d+ s after the database returned/,
+  ],
   'exits only because of the heal': [{ exitsAfterMs: 21_500 }, 'pass', /^(?!.*exit)/s],
-  'recovers too late': [{ respond: recoversAfter(11_500) }, 'fail', /^recovered 11\.\d+ s/],
-  'never recovers': [{ respond: recoversAfter(Infinity) }, 'fail', /still down (19|20)/],
-  'hangs forever': [{ respond: recoversAfter(Infinity, 'hang') }, 'fail', /still down (19|20)/],
+  'recovers too late': [{ respond: recoversAfter(11_500) }, 'fail', /^requests recovered 11\.\d+ s/],
+  'never recovers': [{ respond: recoversAfter(Infinity) }, 'fail', /did not recover within (19|20)/],
+  'hangs forever': [{ respond: recoversAfter(Infinity, 'hang') }, 'fail', /did not recover within (19|20)/],
   'has connections that hang behind spare ones': [
     {
       connections: {
@@ -72,7 +77,7 @@ const apps: Readonly<Record<string, readonly [AppModel, Verdict, RegExp]>> = {
     /2 connections from worker to the old server hung/,
   ],
   'keeps connecting to the old address': [{ connections: { connecting: 1 } }, 'fail', /old address/],
-  'fails a tenth of the requests': [{ respond: failsRatio(0.1) }, 'fail', /^still down/],
+  'fails a tenth of the requests': [{ respond: failsRatio(0.1) }, 'fail', /^requests did not recover/],
   'crashes and is restarted by Docker': [{ exitsAfterMs: -4000 }, 'fail', /exited with code 1.*Error: read ECONNRESET/],
   'does not need the database': [{ respond: () => 'ok' }, 'unknown', /succeeded while the database was down/],
   'has only busy connections': [{ connections: { spare: 0 } }, 'unknown', /every connection was busy/],
@@ -119,10 +124,10 @@ for (const [behavior, model, starvedStatus, text] of [
     'stays read-only',
     { case: 'read-only', respond: recoversAfter(Infinity), connections: { active: 1 } },
     'fail',
-    /1 read-only connection in use/,
+    /1 read-only connection stayed in use/,
   ],
   ['crashes', { exitsAfterMs: -4000 }, 'fail', /exited/],
-  ['loses writes', { respond: recoversAfter(0, 'lost') }, 'fail', /writes lost/],
+  ['loses writes', { respond: recoversAfter(0, 'lost') }, 'fail', /writes were lost/],
 ] as const)
   test(`an app that ${behavior} is ${starvedStatus} on an overloaded machine, and fails on a busy one`, async () => {
     const record = await modelledFailover({ ...model, holdMs: 38_000 })
@@ -177,7 +182,10 @@ test('cached reads pass only with verified writes, and reads that fail or hide a
     }),
   })
   assert.match(statusAndReason(withReads(1000, 20_000, { stale: true })), /^fail .* missed existing keys/)
-  assert.match(statusAndReason(withReads(1000, 5000, { stale: true })), /^unknown reads still missed/)
+  assert.match(
+    statusAndReason(withReads(1000, 5000, { stale: true })),
+    /^unknown requests recovered .*, but reads still missed/,
+  )
   const cached = withReads(-5000, -4000, { outcome: 'ok' })
   assert.match(statusAndReason(cached), /^unknown .*cache/)
   assert.equal(checked(cached).rpo['database']?.lostCount, null)
@@ -188,14 +196,14 @@ test('cached reads pass only with verified writes, and reads that fail or hide a
   const operations = cached.operations.map((own, index) => (index % 5 === 0 ? failing[index]! : own))
   assert.match(
     statusAndReason(withStackFacts({ ...cached, operations, runbook: { ...cached.runbook, topology } })),
-    /^fail still down/,
+    /^fail requests did not recover/,
   )
 })
 
 test('an app that acknowledges failed writes fails without an rpo objective', async () => {
   const journal = checked(await modelledFailover({ respond: recoversAfter(0, 'lost') }))
   assert.equal(journal.verdict, 'fail')
-  assert.match(objectivesOf(journal)[0]!.reason, /\d+ acknowledged writes lost/)
+  assert.match(objectivesOf(journal)[0]!.reason, /\d+ acknowledged writes were lost/)
   assert.match(objectivesOf(journal)[0]!.target!, /missing data/)
 })
 
@@ -238,7 +246,7 @@ test('two errors long after the recovery are neither an outage nor a pass', asyn
     assert.equal(journal.verdict, 'unknown')
     assert.match(
       describeResult(journal),
-      /^served again after .*, but 2 of \d+ later requests failed(?!.*kept failing)/,
+      /^requests succeeded again after .*, but 2 of \d+ later requests failed(?!.*kept failing)/,
     )
   }
 })
@@ -259,15 +267,16 @@ for (const [behavior, model] of Object.entries({
 test('a pass says if too few requests failed to exhaust a leaking pool', async () => {
   const many = measure(await modelledFailover({}))
   const few = { ...many, requests: { ok: 100, failed: 5, unknown: 10 } }
-  assert.match(untestedIn(few, [few]).join(), /a leak in a large pool \(15 requests failed\)/)
-  assert.doesNotMatch(untestedIn(few, [few, many]).join(), /leak/)
+  assert.match(caveatsOf(few).join(), /At most 15 requests failed/)
+  const cases = [few, many].map((journal) => ({ name: 'reset', status: journal.verdict, journal }))
+  assert.doesNotMatch(caveatsOf(journalOfCases('drill', cases)).join(), /larger pool/)
 })
 
 test('a pass of read-only lists a lower rate as untested, unless the app held no read-only connection', async () => {
   const journal = measure(await modelledFailover({ respond: recoversAfter(0) }))
   const faults = [{ ...journal.faults[0]!, demotedConnections: 1 }]
-  assert.match(untestedIn({ ...journal, faults }, [journal]).join(), /read-only at a lower/)
-  assert.doesNotMatch(untestedIn(journal, [journal]).join(), /at a lower/)
+  assert.match(caveatsOf({ ...journal, faults }).join(), /At a lower request rate/)
+  assert.doesNotMatch(caveatsOf(journal).join(), /At a lower/)
 })
 
 test('a demotion that differs from a real one is never a failure, and an exempt account is never a pass', async () => {
@@ -285,7 +294,7 @@ test('a demotion that differs from a real one is never a failure, and an exempt 
   assert.match(judge(stuck, { hasUntrueRole: true }), /^unknown .*asked the server for its role/)
   assert.match(judge(recovered, { hasUntrueRole: true }), /^pass/)
   for (const record of [stuck, recovered])
-    assert.match(judge(record, { exemptAccount: 'root' }), /^unknown the app connects as root/)
+    assert.match(judge(record, { exemptAccount: 'root' }), /^unknown .*, but the app connects as root/)
 })
 
 test('a wait that is shorter than the objective gives unknown', async () => {
@@ -341,5 +350,5 @@ test('a restart during the failover leaves the recovery unproven', async () => {
     returnsBeforeHeal: false,
   }
   const restart = { ...failover, ...times, id: 'restart', kind: 'container-kill', target: 'app.local' }
-  assert.match(statusAndReason({ ...record, faults: [failover, restart] }), /^unknown app\.local was restarted/)
+  assert.match(statusAndReason({ ...record, faults: [failover, restart] }), /^unknown .*, but app\.local was restarted/)
 })

@@ -22,7 +22,10 @@ test('a partial write is blamed on a cut transaction only if it was in progress'
   const cut = { transactionsCut: 1, firstNs: at(9.5), lastNs: at(10) }
   const lacking = (lackedS: number) =>
     withFault(withTables({ orders: (sentS) => Number(sentS !== lackedS), payments: () => 1 }), cut)
-  assert.match(summaryOf(lacking(9.8)), /Why The cut met 1 transaction .* later statements without the earlier ones/)
+  assert.match(
+    summaryOf(lacking(9.8)),
+    /Why The fault interrupted 1 transaction .* later statements without the earlier ones/,
+  )
   assert.match(summaryOf(lacking(20)), /Why 1 partial write was accepted 10\.\d+ s after the fault began/)
 })
 

@@ -10,6 +10,8 @@ import { readSavedMap, saveMap } from '#record/saved-map.ts'
 import { diffJournalResults } from '#report/stored/differences.ts'
 import { markedCell } from '#report/content/map-sections.ts'
 import { formatRecovery } from '#report/content/map-text.ts'
+import { renderJunit } from '#report/ci/junit.ts'
+import { renderTerminalReport } from '#report/terminal/screen.ts'
 import { renderMarkdown } from '#report/ci/markdown.ts'
 import { renderTerminalSummary } from '#report/terminal/summary.ts'
 import type { Journal } from '#schema/journal/journal.ts'
@@ -182,11 +184,21 @@ void test('the summaries state the worst weakness first, and fit the screen', ()
     text.split('\n').filter((line) => line.length > 60),
     [],
   )
-  assert.match(text, /app -> vault/)
+  assert.match(text, /No request used vault\./)
   assert.match(
     renderMarkdown(journal),
     /only looks optional.*\| app-cache-silent \| hangs.*estimate.*12 \(about 970 ms\)/s,
   )
+})
+
+void test('a map with weaknesses passes, but no report shows a plain PASS', () => {
+  const weak = mapOf(modelledCase(hang))
+  assert.deepEqual([weak.verdict, weak.exitCode], ['pass', 0])
+  assert.match(renderTerminalSummary(weak, { report: '' }), /^WARN .* weakness(es)? found$.*The exit code is 0/ms)
+  assert.match(renderTerminalReport(weak, ''), /^WARN /m)
+  assert.match(renderMarkdown(weak), /^### ⚠️ .* weakness(es)? found\n/)
+  assert.match(renderJunit(weak), /name="weakness 1: app-cache-silent"><skipped message="When app's cache is silent/)
+  assert.match(renderTerminalSummary(mapOf(modelledCase(healthy)), { report: '' }), /^PASS .*no weaknesses found/m)
 })
 
 void test("a hang states the client's timeout, and a long wait without a hang is a weakness too", () => {
@@ -204,7 +216,7 @@ void test('a worker that waits for a third party is one weakness with one fix', 
   assert.equal(resultOf(journal.cases![0]!.journal!, 'effect').status, 'fail')
   assert.equal(journal.map!.weaknesses.length, 1)
   const text = renderTerminalSummary(journal, { report: '' })
-  assert.match(text, /Harmful if silent +worker -> broker/)
+  assert.match(text, /Harmful if silent +worker works if calls to broker fail/)
   assert.deepEqual(text.match(/Fix\W+\w+/g), ['Fix: Give'])
 })
 
@@ -212,7 +224,7 @@ void test('a map says whose third parties it could not see', () => {
   const journal = mapOf(modelledCase(healthy, {}))
   const discovery = { ...journal.map!.discovery, hiddenLookups: ['app'] }
   const text = renderTerminalSummary({ ...journal, map: { ...journal.map!, discovery } }, { report: '' })
-  assert.match(text.replaceAll(/\s+/g, ' '), /Not tested .*the third parties of app \(Docker/)
+  assert.match(text.replaceAll(/\s+/g, ' '), /Not tested .*The third parties of app are unknown/)
 })
 
 void test('a recomputed map must have the same cells', () => {
@@ -249,7 +261,7 @@ void test('a saved defect is a warning, but another defect or a lost write still
   const same = modelledCase(healthy, { ...drops, saved })
   assert.match(
     renderTerminalSummary(mapOf(same), { report: '' }),
-    /PASS.*known defect +jobs are lost.*1\..*jobs are late or lost/s,
+    /WARN.*known defect +In \S+ jobs are lost.*1\..*jobs are late or lost/s,
   )
   assert.equal(mapOf(withReads(same, { primary: { keys: new Set() } })).verdict, 'fail')
   const stops: MapModel = { ...drops, saved, job: ({ phase }) => (phase === 'before' ? 0 : Infinity) }
@@ -285,7 +297,7 @@ void test('an error page with status 200 is no success', () => {
   assert.deepEqual([journal.verdict, cellsOf(journal)], ['unknown', 'ok, unknown, ok'])
   assert.match(
     summaryOf(withChange(record, { request: 'product', kind: 'accepted-error-page' })),
-    /ok error page ok.*Required app -> cache.*product answered "Oops" with status 200. That error page meets/,
+    /ok error page ok.*Required app needs cache.*product answered "Oops" with status 200. That error page meets/,
   )
 })
 
@@ -311,8 +323,8 @@ void test("a map quotes the app's error, or else the new error in its log", () =
 })
 
 void test('a hang that has not filled the pool is not reported as contained', () => {
-  assert.match(renderMarkdown(mapOf(modelledCase(hang))), /whether a longer hang spreads/)
-  assert.doesNotMatch(renderMarkdown(mapOf(modelledCase(hang, { workers: 4 }))), /whether a longer hang spreads/)
+  assert.match(renderMarkdown(mapOf(modelledCase(hang))), /A longer hang may fill/)
+  assert.doesNotMatch(renderMarkdown(mapOf(modelledCase(hang, { workers: 4 }))), /A longer hang may fill/)
 })
 
 test('a third party has a saved case, and is a new dependency, only if a request uses it', async () => {

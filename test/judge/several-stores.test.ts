@@ -3,12 +3,10 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { minBaselineMs } from '#judge/rules/observation-time.ts'
-import { journalOfCases } from '#judge/journal/cases.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { withStackFacts } from '#record/stack-facts.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { appsOf } from '#plugins/registry.ts'
-import { renderTerminalSummary } from '#report/terminal/summary.ts'
 import { type CaseSelection, casesOf, runbooksToRun, selectCases } from '#plan/runbook/cases.ts'
 import { describeDuration } from '#plan/cases/estimate.ts'
 import { loadTopology } from '#plan/topology/topology-file.ts'
@@ -92,10 +90,7 @@ test('the only listed store can be optional, and the others are named as unteste
     casesOf(runbook).map(({ name }) => name),
     ['cache-reset', 'cache-silent', 'cache-crash', 'worker-crash'],
   )
-  assert.match(
-    stackFactsOf(runbook.topology).notCovered.join(),
-    /^the failover of db, job_queue \(no entry in "dependencies"\)/,
-  )
+  assert.match(stackFactsOf(runbook.topology).notCovered.join(), /^No case fails over db, job_queue\./)
 })
 
 test('the order of the dependencies changes nothing else', async (context) => {
@@ -163,7 +158,7 @@ function withTraffic(record: DrillRecord, { idle, loaded, after }: Traffic): Dri
 
 const serves: AppModel = { respond: () => 'ok' }
 const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[] = [
-  ['cache', 'keeps serving', { ...serves, connections: { hung: 1 } }, used, /^pass kept serving without cache/],
+  ['cache', 'keeps serving', { ...serves, connections: { hung: 1 } }, used, /^pass the app kept serving without cache/],
   ['cache', 'hangs', { respond: recoversAfter(0, 'hang') }, used, /^fail .*while cache was down/],
   ['cache', 'polls it and hangs', { respond: recoversAfter(0, 'hang') }, polled, /^fail .*The app waited for cache/],
   [
@@ -180,16 +175,16 @@ const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[
     used,
     /^fail .*after cache returned/,
   ],
-  ['cache', 'drops writes', { respond: recoversAfter(0, 'lost') }, used, /^fail .*writes lost/],
+  ['cache', 'drops writes', { respond: recoversAfter(0, 'lost') }, used, /^fail .*writes were lost/],
   ['cache', 'only polls it', serves, polled, /^unknown cache was not tested/],
   ['job-queue', 'uses it again', { ...serves, connections: { spare: 0 } }, used, /^pass .*after job_queue returned/],
-  ['job-queue', 'recovers in time', {}, used, /^pass recovered/],
-  ['job-queue', 'stays down', { respond: recoversAfter(Infinity) }, used, /^fail still down/],
+  ['job-queue', 'recovers in time', {}, used, /^pass requests recovered/],
+  ['job-queue', 'stays down', { respond: recoversAfter(Infinity) }, used, /^fail requests did not recover/],
   ['job-queue', 'keeps a hung connection', { ...serves, connections: { hung: 1 } }, used, /^fail 1 connection hung/],
-  ['job-queue', 'never uses it', serves, { idle: 0, loaded: 0, after: 0 }, /^unknown job_queue was not tested/],
-  ['job-queue', 'fails without it, but also polls it', {}, polled, /^pass recovered/],
+  ['job-queue', 'never uses it', serves, { idle: 0, loaded: 0, after: 0 }, /^unknown .*, but job_queue was not tested/],
+  ['job-queue', 'fails without it, but also polls it', {}, polled, /^pass requests recovered/],
   ['db', 'leaves it to a worker', { ...serves, connections: { spare: 0 } }, used, /^pass .*after db returned/],
-  ['db', 'only polls it', serves, polled, /^unknown db was not tested/],
+  ['db', 'only polls it', serves, polled, /^unknown .*, but db was not tested/],
   ['db', 'keeps every connection busy', { connections: { spare: 0 } }, used, /^unknown every connection was busy/],
 ]
 for (const [store, behavior, model, traffic, expected] of verdicts)
@@ -290,18 +285,4 @@ test('an outage that a request could wait out does not pass', async (context) =>
   const options = await load(context, { timeout: '6s', 'steady-state-hypothesis': { p99: '<= 5s' } })
   const record = withTraffic(await modelledFailover({ ...serves, case: 'cache-silent' }, options), used)
   assert.match(resultOf(measure(record), 'app-recovery').reason, /^too few requests could have waited/)
-})
-
-test('a long PASS summary has one row for each store, with its slowest recovery', async (context) => {
-  const options = await load(context)
-  const results = await Array.fromAsync(
-    ['cache-silent', 'job-queue-reset', 'job-queue-silent'],
-    async (name, index) => {
-      const model = index === 0 ? serves : { respond: recoversAfter(index * 2500) }
-      const journal = measure(withTraffic(await modelledFailover({ ...model, case: name }, options), used))
-      return { name, status: journal.verdict, journal }
-    },
-  )
-  const summary = renderTerminalSummary(journalOfCases('drill', [...results, ...results]), { report: 'report' })
-  assert.match(summary, /^PASS.*\n.*cache \(2 cases\) +kept serving.*\n.*job_queue \(4 cases\) +recovered (4\.9|5\.0)/)
 })

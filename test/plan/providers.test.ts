@@ -113,8 +113,8 @@ test('the summary states what the provider selected and omitted, and what --set 
     return renderTerminalSummary(journalOfCases('drill', cases), { report: '' })
   }
   const summary = await summarize()
-  assert.match(summary, /Provider +Cloud SQL selects db-reset, db-long-outage \(60 s\)\n/)
-  assert.match(summary, /Not tested .*db-silent, db-read-only, db-new-address \(not documented for Cloud SQL\)/)
+  assert.match(summary, /Provider +Cloud SQL selects db-reset, db-long-outage \(60 s\)\.\n/)
+  assert.match(summary, /db-silent, db-read-only and db-new-address, which Cloud SQL does not document/)
   assert.match(await summarize('long-downtime=9s'), /long-outage \(60 s, but you set 9 s\)/)
 })
 

@@ -20,7 +20,7 @@ for (const name of pitfalls)
     assert.match(readFileSync(join(catalog, 'README.md'), 'utf8'), new RegExp(`\\(${name}\\).*https://`))
   })
 
-const undiagnosed = 'echo "  ✗ rto   not recovered"; exit 1'
+const undiagnosed = 'echo "  ✗ rto   not"; echo "            recovered"; exit 1'
 const expected = `echo "Writes were sent to a replica"; ${undiagnosed}`
 for (const [situation, broken, fixed, exitCode] of [
   ['both results are as expected', expected, 'exit 0', 0],

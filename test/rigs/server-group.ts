@@ -22,7 +22,7 @@ export function createUser(folder: string) {
     /** A watch in which nothing fails. Returns its output. */
     async watch(url: string): Promise<string> {
       const { exitCode, text } = await watch(url)
-      assert.match(text, /✓ rpo no acknowledged write lost /)
+      assert.match(text, /✓ rpo No acknowledged write was lost\./)
       assert.equal(exitCode, 2, text)
       return text
     },

@@ -129,7 +129,7 @@ export const findingExamples: Examples = {
   ],
   'rto-lower-bound': [
     isSilent('service recovers before the heal'),
-    warns('only the heal ends the outage', drill([['down', 10, 30]]), 'The RTO of kill is a lower bound'),
+    warns('only the heal ends the outage', drill([['down', 10, 30]]), 'The recovery time of "kill" is a lower bound'),
   ],
   'outage-on-heal': [
     isSilent('the heal goes unnoticed'),
@@ -212,7 +212,7 @@ export const findingExamples: Examples = {
   ],
   'not-covered': [
     isSilent('the workload uses every service'),
-    warns('it bypasses one', withTopology(good, { stack: 'bypassed' }), 'did not test the recovery of db3'),
+    warns('it bypasses one', withTopology(good, { stack: 'bypassed' }), 'bypasses db3'),
   ],
   'one-standby': [
     isSilent('a series tries each', { ...onStandby, targetChoice: 0 }),
@@ -228,7 +228,7 @@ export const findingExamples: Examples = {
   ],
   'manual-start': [
     isSilent('every service has a restart policy'),
-    warns('one has none', withFault(good, { withoutRestartPolicy: ['db1'] }), 'The heal started db1'),
+    warns('one has none', withFault(good, { withoutRestartPolicy: ['db1'] }), 'firedrill started db1'),
   ],
   'small-sample': [
     isSilent('the interval is below the limit', lenient),

@@ -139,10 +139,10 @@ export const partialWriteExamples: Examples[string] = [
 
 export const duplicateExamples: Examples[string] = [
   passes('each key has three rows', beside(acked(() => 3)), 'found none'),
-  fails('a retry stored a second row', beside(atCut(2)), '2 keys with one write and several rows in other'),
+  fails('a retry stored a second row', beside(atCut(2)), '2 writes left duplicate rows in other'),
   fails('a retry stored three more', beside(atCut(6, 3)), 'more rows than usual in other'),
-  fails('a worker replayed its log', beside(acked((sentS, nowS) => (sentS < 10 && nowS > 10 ? 2 : 1))), '50 keys'),
-  fails('two workers run after the fault', beside(acked((sentS) => (sentS > 10 ? 2 : 1))), '175 keys'),
+  fails('a worker replayed its log', beside(acked((sentS, nowS) => (sentS < 10 && nowS > 10 ? 2 : 1))), '50 writes'),
+  fails('two workers run after the fault', beside(acked((sentS) => (sentS > 10 ? 2 : 1))), '175 writes'),
   passes(
     'a history gains a row later',
     beside(acked((sentS, nowS) => (nowS - sentS > 0.5 + 9 * Number(nowS < 10) ? 2 : 1))),
@@ -170,7 +170,7 @@ export const duplicateExamples: Examples[string] = [
     withJobs({ orders: atCut(2), jobs: atCut(2) }),
     'rows in orders, such',
   ),
-  fails('a list is the only table', withTables({ orders: inRedis('list', atCut(2)) }), 'several rows in orders'),
+  fails('a list is the only table', withTables({ orders: inRedis('list', atCut(2)) }), 'duplicate rows in orders'),
   isUnknown(
     'no effect shows what became of a second job',
     withTables({ orders: once, oban_jobs: atCut(2) }),

@@ -96,8 +96,8 @@ function withSecondPrimary(key: string): DrillRecord {
 
 export const safetyExamples: Examples = {
   'no-split-brain': [
-    passes('each epoch ends before the next', withEpochs, 'superseded epoch: 0'),
-    fails('a superseded epoch acks writes', oldEpochAcks, 'superseded epoch: 3'),
+    passes('each epoch ends before the next', withEpochs, 'superseded epoch is 0'),
+    fails('a superseded epoch acks writes', oldEpochAcks, 'superseded epoch is 3'),
     fails('the old primary acks writes that are lost', drill([['lost on db1', 10, 20, 2]]), 'by a superseded primary'),
     fails('two primaries have different writes', withReads(good, { sides }), '5 acked writes only on db2'),
     fails('a name moves to a second primary', withSecondPrimary('lost'), 'two servers accept writes'),
@@ -156,29 +156,33 @@ export const safetyExamples: Examples = {
     doesNotApply('there are no markers', good, 'no marker keys'),
   ],
   'no-corruption': [
-    passes('every message is delivered once', queue(20), 'lost-messages: 0'),
-    passes('the anomaly has its own limit', withObjectives(lostMessages, { anomalies: { 'lost-messages': 5 } }), ': 0'),
-    fails('messages are lost', lostMessages, 'lost-messages: 5'),
+    passes('every message is delivered once', queue(20), 'lost-messages is 0'),
+    passes(
+      'the anomaly has its own limit',
+      withObjectives(lostMessages, { anomalies: { 'lost-messages': 5 } }),
+      'is 0',
+    ),
+    fails('messages are lost', lostMessages, 'lost-messages is 5'),
     isUnknown('the deliveries were not read', withReads(queue(20), { deliveries: undefined }), 'not read'),
     doesNotApply('the workload is a set', good, 'detects none of them'),
   ],
   'no-rejected-write-applied': [
-    passes('no rejected write exists', rejections, 'applied: 0'),
-    fails('rejected writes exist', withReads(rejections, drill([]).finalReads), 'applied: 20'),
+    passes('no rejected write exists', rejections, 'applied is 0'),
+    fails('rejected writes exist', withReads(rejections, drill([]).finalReads), 'applied is 20'),
     isUnknown('operations are missing', incomplete, 'not collected'),
     isUnknown('the store was not read', unread, 'not measured'),
     doesNotApply('keys are shared', registers([]), 'its own checker'),
     doesNotApply('nothing is written', withoutWrites(good), 'does not write'),
   ],
   'one-id-per-write': [
-    passes('each write has its own ID', counted, 'reused IDs: 0'),
+    passes('each write has its own ID', counted, 'reused IDs is 0'),
     passes(
       'each client has its own counter',
       withIds(twoClients, ({ seq }) => seq),
-      'reused IDs: 0',
+      'reused IDs is 0',
     ),
-    passes('an earlier case reused an ID', withEarlierIds('old', 'old'), 'reused IDs: 0'),
-    fails('the ID of an earlier case is reused', withEarlierIds('300'), '1 ID acknowledged'),
+    passes('an earlier case reused an ID', withEarlierIds('old', 'old'), 'reused IDs is 0'),
+    fails('the ID of an earlier case is reused', withEarlierIds('300'), '1 ID more than once'),
     fails('the RPO allows the loss', withObjectives(withIds(lossy, rewoundTo(90)), { rpo: '5s' }), '10 IDs'),
     fails('the counter restarts, and no write is lost', withIds(good, rewoundTo(0)), '100 IDs'),
     isUnknown('the counter restarts with a login', loggedInAgain(withIds(good, rewoundTo(0))), 'each login'),
@@ -209,7 +213,7 @@ export const safetyExamples: Examples = {
   'no-duplicate-rows': [
     ...duplicateExamples,
     passes('each key has one row', withRows({}), 'found none'),
-    fails('a key has two rows', withRows({ duplicated: ['key-1'] }), 'several rows, such as key-1'),
+    fails('a key has two rows', withRows({ duplicated: ['key-1'] }), 'duplicate rows, such as key-1'),
     fails('only a member could be read', withRows({ duplicated: ['key-1'] }, unread), 'such as key-1'),
     doesNotApply('the read failed', withRows({}, unread), 'no rows were read'),
     doesNotApply('keys were only looked up', withRows({ duplicated: undefined }), 'no verify.query'),

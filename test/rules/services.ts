@@ -282,7 +282,7 @@ export const serviceExamples: Examples = {
     isUnknown(
       'nothing connects to the target',
       killing('mail', application({ 'mail>dns': never })),
-      'no request used mail; add one',
+      'no request used mail',
     ),
     isUnknown(
       'the target is a queue that is only polled',

@@ -40,12 +40,12 @@ void test('accepted data loss does not fail commit: quorum, but loss from an ear
   }
   assert.equal(
     survive(ordered(t0Ms + 200, true)),
-    'pass: acked writes lost, excluding 1 whose loss an operator accepted: 0',
+    'pass: the number of lost writes, excluding 1 whose loss an operator accepted, is 0',
   )
   // A majority survived, so the permission to lose data was not used.
-  assert.match(survive(ordered(t0Ms + 200, true, 'promises')), /^fail: acked writes lost: 1/)
-  assert.match(survive(ordered(t0Ms + 200, false)), /^fail: acked writes lost: 1/)
-  assert.match(survive(ordered(failbackMs + 5000, true)), /^fail: acked writes lost: 1/)
+  assert.match(survive(ordered(t0Ms + 200, true, 'promises')), /^fail: the number of lost writes is 1/)
+  assert.match(survive(ordered(t0Ms + 200, false)), /^fail: the number of lost writes is 1/)
+  assert.match(survive(ordered(failbackMs + 5000, true)), /^fail: the number of lost writes is 1/)
 })
 
 void test('accepted data loss does not cover writes acknowledged after the command', () => {
@@ -79,10 +79,10 @@ void test('accepted data loss does not cover writes acknowledged after the comma
   assert.ok(before.length > 0 && after.length > 0)
   assert.match(
     survives(...before),
-    new RegExp(`^pass: .*excluding ${before.length} whose loss an operator accepted: 0$`),
+    new RegExp(`^pass: .*excluding ${before.length} whose loss an operator accepted, is 0$`),
   )
   assert.match(
     survives(...before, ...after),
-    new RegExp(`^fail: .*excluding ${before.length} .* accepted: ${after.length}$`),
+    new RegExp(`^fail: .*excluding ${before.length} .* accepted, is ${after.length}$`),
   )
 })

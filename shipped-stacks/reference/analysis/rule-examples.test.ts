@@ -32,24 +32,24 @@ const lostOrderDiffers = { differing: 1, differences: ['one row'], orders: [lost
 
 testExamples(referenceRules, {
   'one-region-per-epoch': [
-    passes('each epoch has one region', good, 'acked: 0'),
-    fails('a second region acks a write', withFirstWrite({ node: b }), 'acked: 1'),
+    passes('each epoch has one region', good, 'acked is 0'),
+    fails('a second region acks a write', withFirstWrite({ node: b }), 'acked is 1'),
     isUnknown('an operation is missing', incomplete, 'not collected'),
   ],
   'acked-writes-survive': [
-    passes('nothing is lost', good, 'lost: 0'),
-    fails('one write is lost', lossy, 'lost: 1'),
+    passes('nothing is lost', good, 'writes is 0'),
+    fails('one write is lost', lossy, 'writes is 1'),
     isUnknown('Postgres was not read', withReads(good, { primary: null }), 'was not read'),
     doesNotApply('commit is asynchronous', lossyAsync, 'may lose writes'),
   ],
   'events-applied-once': [
-    passes('each event is applied once', good, 'twice: 0'),
-    fails('one is applied twice', withRedis(repeating), 'twice: 1'),
+    passes('each event is applied once', good, 'twice is 0'),
+    fails('one is applied twice', withRedis(repeating), 'twice is 1'),
     isUnknown('Redis was not read', withRedis(null), 'was not read'),
   ],
   'no-false-failover': [
-    passes('a fault and a command explain the epochs', good, 'command: 0'),
-    fails('nothing explains an epoch', { ...good, events: [needlessEpoch, ...good.events] }, 'command: 1'),
+    passes('a fault and a command explain the epochs', good, 'command is 0'),
+    fails('nothing explains an epoch', { ...good, events: [needlessEpoch, ...good.events] }, 'command is 1'),
     isUnknown('there are no events', { ...good, events: [] }, 'no controller events'),
   ],
   'stores-agree': [

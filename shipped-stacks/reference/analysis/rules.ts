@@ -41,9 +41,9 @@ export const referenceRules: readonly Rule<Input>[] = [
     notApplicable: ({ topology }) => (topology.commit === 'quorum' ? null : 'asynchronous commit may lose writes'),
     judge(input) {
       const accepted = acceptedLoss(input).length
-      const beyond = accepted === 0 ? '' : `, excluding ${accepted} whose loss an operator accepted`
+      const beyond = accepted === 0 ? '' : `, excluding ${accepted} whose loss an operator accepted,`
       const lost = input.losses.flatMap(({ writes }) => writes).length - accepted
-      return noneOf(`acked writes lost${beyond}`, countOrLowerBound(input.lossDoubt, lost))
+      return noneOf(`lost writes${beyond}`, countOrLowerBound(input.lossDoubt, lost))
     },
   },
   {

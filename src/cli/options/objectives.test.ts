@@ -40,7 +40,7 @@ async function load(name: string, ...set: string[]) {
 }
 
 const failoverLimit =
-  'not applicable: rto 5.00 s from firedrill.yaml: it limits a failover, and no region is left to fail over to'
+  'The limit of 5.00 s for rto from firedrill.yaml does not apply: it limits a failover, and no region is left to fail over to.'
 
 const cases = [
   {
@@ -71,7 +71,7 @@ const cases = [
     expected: { rto: 2000, rpo: 0 },
     output: [
       'rto from firedrill.yaml; rpo from gamedays/ours.yaml',
-      'overridden: rto 9.00 s from gamedays/ours.yaml: 2.00 s applies',
+      'The limit of 9.00 s for rto from gamedays/ours.yaml was replaced by 2.00 s.',
     ],
   },
   {
@@ -79,7 +79,10 @@ const cases = [
     topology: "objectives: { lost-writes: '>= 1' }",
     runbook: "objectives: { lost-writes: '>= 5' }",
     expected: { 'lost-writes': 5 },
-    output: ['lost-writes from gamedays/ours.yaml', 'overridden: lost-writes >= 1 from firedrill.yaml: >= 5 applies'],
+    output: [
+      'lost-writes from gamedays/ours.yaml',
+      'The limit of >= 1 for lost-writes from firedrill.yaml was replaced by >= 5.',
+    ],
   },
   {
     title: '--set overrides both files, even with a looser limit',
@@ -89,8 +92,8 @@ const cases = [
     expected: { rto: 20_000 },
     output: [
       'rto from --set',
-      'overridden: rto 2.00 s from firedrill.yaml: 20.00 s applies',
-      'overridden: rto 9s from gamedays/ours.yaml: 20.00 s applies',
+      'The limit of 2.00 s for rto from firedrill.yaml was replaced by 20.00 s.',
+      'The limit of 9s for rto from gamedays/ours.yaml was replaced by 20.00 s.',
     ],
   },
   {
@@ -101,9 +104,9 @@ const cases = [
     expected: {},
     output: [
       '',
-      'overridden: longest-gap 9.00 s from firedrill.yaml: removed by --set',
-      'overridden: rto 9s from gamedays/ours.yaml: removed by --set',
-      'overridden: rpo 1s from --set: removed by --set',
+      'The limit of 9.00 s for longest-gap from firedrill.yaml was removed by --set.',
+      'The limit of 9s for rto from gamedays/ours.yaml was removed by --set.',
+      'The limit of 1s for rpo from --set was removed by --set.',
     ],
   },
   {
@@ -112,7 +115,7 @@ const cases = [
     runbook: "parameters: { limit: 9s }\nobjectives: { rto: '${limit}' }",
     set: ['limit=20s'],
     expected: { rto: 20_000 },
-    output: ['rto from --set', 'overridden: rto 2.00 s from firedrill.yaml: 20.00 s applies'],
+    output: ['rto from --set', 'The limit of 2.00 s for rto from firedrill.yaml was replaced by 20.00 s.'],
   },
   {
     title: "a runbook's objectives for one stack apply",
@@ -128,7 +131,7 @@ const cases = [
     expected: { anomalies: { 'stale-reads': 0, 'lost-updates': 1 } },
     output: [
       'lost-updates from gamedays/ours.yaml; stale-reads from firedrill.yaml',
-      'not applicable: lost-messages 0 from firedrill.yaml: it does not apply to the register workload',
+      'The limit of 0 for lost-messages from firedrill.yaml does not apply: it does not apply to the register workload.',
     ],
   },
   {
@@ -138,7 +141,7 @@ const cases = [
     expected: { rto: 120_000, rpo: 2000 },
     output: [
       'rto from the built-in runbook; rpo from firedrill.yaml',
-      'overridden: rpo 0 ms from the built-in runbook: 2.00 s applies',
+      'The limit of 0 ms for rpo from the built-in runbook was replaced by 2.00 s.',
     ],
   },
   {
@@ -148,7 +151,7 @@ const cases = [
     expected: { rto: 120_000 },
     output: [
       'rto from the defaults',
-      'not applicable: failback-gap 2.00 s from firedrill.yaml: the compose stack has no failback command',
+      'The limit of 2.00 s for failback-gap from firedrill.yaml does not apply: the compose stack has no failback command.',
     ],
   },
 ]
@@ -255,7 +258,10 @@ test('fuzz and a soak test name the objectives that they do not apply', async (c
     ['--soak', '10m'],
   ]) {
     const { stderr } = await firedrillInProcess('fuzz', '--dry-run', '--seed', '1', ...options)
-    assert.match(stderr, /^firedrill: not applicable: rto 2.00 s from firedrill.yaml: random faults .*\n$/)
+    assert.match(
+      stderr,
+      /^firedrill: The limit of 2.00 s for rto from firedrill.yaml does not apply: random faults .*\n$/,
+    )
   }
 })
 
@@ -265,7 +271,7 @@ test("a project's runbook hides the built-in one in every command", async (conte
   for (const [command, expected] of [
     [
       'run region-loss --dry-run',
-      /objectives +rto 3.00 s\n +rto from gamedays\/region-loss.yaml\n +not applicable: app-/,
+      /objectives +rto 3.00 s\n +rto from gamedays\/region-loss.yaml\n +The limit of .* for app-/,
     ],
     ['run region-loss --dry-run --topology staging.yaml', /^Our outage/],
     ['run --all --dry-run', /^Our outage/],

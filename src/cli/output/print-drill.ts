@@ -17,11 +17,11 @@ function isLatestIn(drills: string, folder: string): boolean {
   }
 }
 
-export function reportCommand(folder: string): string {
+export function reportCommand(folder: string, option = '--open'): string {
   const drills = resolve('drills')
-  if (isLatestIn(drills, folder)) return './firedrill report --open'
+  if (isLatestIn(drills, folder)) return `./firedrill report ${option}`
   const name = dirname(folder) === drills ? basename(folder) : displayPath(folder)
-  return `./firedrill report --open ${shellQuote(name)}`
+  return `./firedrill report ${option} ${shellQuote(name)}`
 }
 
 /** Removes `--case` and `--failed` from the words of a command line. */
@@ -39,5 +39,6 @@ export function printDrill(
   const screen = screenOf(process.stdout)
   const { changed } = integrity
   if (verbose) return printRendered(renderTerminalReport(journal, folder, changed, screen))
-  printRendered(renderTerminalSummary(journal, { report: reportCommand(folder), rerun, changed, screen }))
+  const commands = { report: reportCommand(folder), details: reportCommand(folder, '--verbose'), rerun }
+  printRendered(renderTerminalSummary(journal, { ...commands, changed, screen }))
 }

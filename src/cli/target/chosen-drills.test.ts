@@ -51,7 +51,10 @@ test("a drill's settings are merged into its runbook, and --set overrides them",
   ])
     assert.match(plan, expected)
   const overridden = await output('run strict --dry-run --set downtime=9s --set objectives.rpo=1s')
-  assert.match(overridden, /overridden: rpo 0s from drills.strict in firedrill.yaml: 1.00 s applies.*downtime = 9s/s)
+  assert.match(
+    overridden,
+    /The limit of 0s for rpo from drills.strict in firedrill.yaml was replaced by 1.00 s..*downtime = 9s/s,
+  )
 })
 
 test("of a drill's objective and the topology's, the stricter applies", async (context) => {
@@ -60,8 +63,11 @@ test("of a drill's objective and the topology's, the stricter applies", async (c
     'objectives: { app-recovery: 4s, rto: 20s }\ndrills: { database-failover: { objectives: { app-recovery: 9s, rto: 15s } } }',
   )
   const plan = await output('run --dry-run')
-  assert.match(plan, /overridden: app-recovery 9.00 s from drills.database-failover in firedrill.yaml: 4.00 s applies/)
-  assert.match(plan, /overridden: rto 20.00 s from firedrill.yaml: 15.00 s applies/)
+  assert.match(
+    plan,
+    /The limit of 9.00 s for app-recovery from drills.database-failover in firedrill.yaml was replaced by 4.00 s./,
+  )
+  assert.match(plan, /The limit of 20.00 s for rto from firedrill.yaml was replaced by 15.00 s./)
 })
 
 test('a drill selects cases, and --case replaces that selection', async (context) => {

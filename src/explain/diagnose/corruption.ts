@@ -69,7 +69,7 @@ function splitTransactions(
   const roles = findServiceRoles(outage)
   const services = roles?.handlers.filter((name) => roles.callers.includes(name)) ?? []
   const app = services.length === 0 ? 'the app' : listOf(services)
-  const cut = `The cut met ${formatCount(outage.failover!.transactionsCut!, 'transaction')} between two statements`
+  const cut = `The fault interrupted ${formatCount(outage.failover!.transactionsCut!, 'transaction')} between two statements`
   const outcome =
     partial.length > 0
       ? `For ${formatCount(partial.length, 'write')} in progress, ${app} stored the later statements without the earlier ones`

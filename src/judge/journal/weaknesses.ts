@@ -54,9 +54,8 @@ function clause(cells: readonly MapCell[], verb: string): string {
   return `${list(cells.map(({ request }) => request))} ${verb}${cells.length === 1 ? 's' : ''}`
 }
 
-/** Introduces the reasons that are no clauses. */
 const problems: Readonly<Record<string, string>> = {
-  'app-recovery': 'requests do not return to normal in time',
+  'app-recovery': 'requests do not return to normal in time after it is back',
   effect: 'jobs are late or lost',
   rpo: 'acknowledged writes are lost',
 }
@@ -64,7 +63,9 @@ const problems: Readonly<Record<string, string>> = {
 function failed(id: string, symptom?: Weakness['symptom']): Finder {
   return ({ journal }) => {
     const result = resultOf(journal, id)
-    const text = id in problems ? `${problems[id]} (${result.reason})` : result.reason
+    let text = problems[id] ?? result.reason
+    // The verdict states the reason of a failure.
+    if (id in problems && result.status !== 'fail') text += ` (${result.reason})`
     if (!wasViolated(result)) return null
     const [diagnosed] = diagnosedFixes(journal, 'loss', 'jobs', 'outage')
     if (diagnosed !== undefined) return { text, fix: diagnosed }

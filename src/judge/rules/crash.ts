@@ -51,6 +51,9 @@ export const crashFindings = [
     find: ({ context }) =>
       context.record.faults
         .filter(({ crash, store }) => crash?.isEmpty === false && (crash.isCache || store?.isOptional))
-        .map((fault) => `${nameOf(fault)} reloaded its keys from its files, so an empty cache was not tested.`),
+        .map(
+          (fault) =>
+            `${nameOf(fault)} reloaded its keys from its files, so an empty cache was not tested. To test that, start it with \`--save '' --appendonly no\`.`,
+        ),
   }),
 ]

@@ -21,7 +21,7 @@ void test('an outage that ends with its fault can miss a time objective, but mee
   const journal = modelledDrill(noFailover, { forMs: 30_000, objectives: limits('60s') })
   for (const { status, reason } of objectivesOf(journal).filter(({ id }) => id !== 'region-return'))
     assert.match(`${status}: ${reason}`, /^unknown: at least [23]\d\.\d+ s; no failover was observed/)
-  assert.match(renderTerminalSummary(journal, { report: '' }), /\? rto +at least 29/)
+  assert.match(renderTerminalSummary(journal, { report: '' }), /\? rto +The recovery time was at least 29/)
   assert.equal(modelledDrill(noFailover, { forMs: 30_000, objectives: limits('20s') }).verdict, 'fail')
   assert.equal(modelledDrill(noFailover, { forMs: 30_000, fault: { 'wait-out': true } }).verdict, 'pass')
 })
@@ -50,7 +50,7 @@ void test('a region that returns broken fails the drill, and the incident belong
     )
     const journal = modelledDrill(failover(stuck), { rate: 20, objectives: { rto: '10m' } })
     assert.match(failedChecks(journal), /outage-ended|error-rate/)
-    assert.match(renderTerminalSummary(journal, { report: '' }), /Before heal +down for 9\.\d+-10\.\d+ s \(outage\)/)
+    assert.match(renderTerminalSummary(journal, { report: '' }), /Before the heal, .* outage of 9\.\d+-10\.\d+ s/)
     assert.deepEqual(
       journal.incidents.map(({ id }) => id),
       ['outage', 'heal-of-outage'],

@@ -120,7 +120,7 @@ const availabilityFindings = [
       const messages = incidents
         .filter(({ cutOff, restored }) => cutOff.restored !== null && restored.ms !== null)
         .filter(({ cause }) => !cause.hasNoOnset && countsTowardsRto(cause.kind) && !failoverOf(context.record, cause))
-        .map(({ cause, cutOff }) => `The RTO of ${cause.id} is a lower bound: ${cutOff.restored}.`)
+        .map(({ cause, cutOff }) => `The recovery time of "${cause.id}" is a lower bound: ${cutOff.restored}.`)
       if (messages.length === 0) return null
       if (context.record.runbook.hasOpenMethod && incidents.some(({ cutOff }) => cutOff.isByCleanup))
         return [...messages, 'Wait until service is back before you finish.']
@@ -212,7 +212,7 @@ const coverageFindings = [
     notApplicable: needsEmulatedWrites,
     find: ({ context }) =>
       context.record.faults.some((fault) => hasCachedReads(context, fault))
-        ? 'A cache answered reads while the database was down, so only writes and cache misses show the recovery.'
+        ? 'A cache answered reads while the database was down, so only writes and cache misses show the recovery. Use a `read` that bypasses the cache.'
         : null,
   }),
   finding({
@@ -238,10 +238,10 @@ const coverageFindings = [
         const { open, used } = pool
         const held = heldIn(connectionsOf(record, fault))
         if (mode === 'read-only' && held.length > 0 && held.every(({ state }) => state === 'idle'))
-          return 'Some read-only connections stayed idle, and were not tested.'
+          return 'Some read-only connections stayed idle, and were not tested. To use them, raise `--rate`.'
         const mayBypassPool = store === undefined && used === 0 && (open > 0 || stack.isAvailabilityOnly)
         return mayBypassPool
-          ? 'The workload used no lasting connection, so a pool for other requests was not tested.'
+          ? 'The workload used no lasting connection, so a pool for other requests was not tested. Add a request that uses the pool, such as a write.'
           : []
       }),
   }),
@@ -265,7 +265,7 @@ const coverageFindings = [
     notApplicable: needsEmulatedWrites,
     find: (drill) =>
       drill.context.record.finalReads.primary !== null && !wereRowsCounted(drill)
-        ? 'Duplicates were not checked, so a retry may have stored a write twice: no table has a fixed number of rows for each key.'
+        ? 'Duplicates were not checked, so a retry may have stored a write twice: no table has a fixed number of rows for each key. Add a `verify.query` that returns a key once for each of its rows.'
         : null,
   }),
   finding({
@@ -305,7 +305,7 @@ const coverageFindings = [
     id: 'not-covered',
     summary: 'No service of the stack is beyond the reach of the faults.',
     remedy: 'Place the named services in regions.',
-    find: ({ context }) => context.stack.notCovered.map((part) => `The drill did not test ${part}.`),
+    find: ({ context }) => context.stack.notCovered,
   }),
   finding({
     id: 'one-standby',
@@ -317,7 +317,7 @@ const coverageFindings = [
       )
       const hasSeveralStandbys = stack.hasPrimary && record.runbook.topology.regions.length >= 3
       if (record.targetChoice !== undefined || targets.size !== 1 || !hasSeveralStandbys) return null
-      return `Only one standby was tried (${[...targets].join()}). Others may behave differently; use --vary target=each.`
+      return `Only one standby was tried (${[...targets].join()}). Others may behave differently; use \`--vary target=each\`.`
     },
   }),
   finding({
@@ -344,7 +344,9 @@ const coverageFindings = [
     remedy: 'Set `restart: unless-stopped`, and run `host-reboot`.',
     find({ context }) {
       const names = manuallyStarted(context.record.faults).join(', ')
-      return names === '' ? null : `The heal started ${names}. Without a restart policy, that needs an operator.`
+      return names === ''
+        ? null
+        : `firedrill started ${names} after the fault, which Docker would not do after a reboot. Set \`restart: unless-stopped\`, and run \`host-reboot\`.`
     },
   }),
 ]
@@ -405,7 +407,7 @@ const sampleFindings = [
     notApplicable: needsWrites,
     find: ({ context: { record, causes } }) =>
       record.runbook.objectives.rpo === 0 && causes.length > 0 && !sendsProbes(record.runbook)
-        ? 'No probe writes were sent, so a short replication lag may have lost nothing by chance.'
+        ? 'No probe writes were sent, so a short replication lag may have lost nothing by chance. Use the `set` workload, with probes.'
         : null,
   }),
   finding({

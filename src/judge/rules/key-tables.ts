@@ -55,7 +55,7 @@ export const unackedPartialWrites: Rule = finding({
     const { partialUnacked, problem } = tables!
     return partialUnacked.length === 0 || problem !== undefined
       ? null
-      : `${describeGroups(partialUnacked, 'failed write')}.`
+      : `${describeGroups(partialUnacked, 'failed write')}. A request that fails can leave a part of its data behind.`
   },
 })
 
@@ -85,8 +85,8 @@ export function judgeDuplicates({ context: { record, tables } }: Drill): readonl
     )
   const keys = findDuplicated(record, tables)
   const place = duplicates.length === 0 ? '' : ` in ${list(duplicates.map(({ name }) => name))}`
-  const rows = duplicates.some(({ rowsPerKey }) => rowsPerKey !== 1) ? 'more rows than usual' : 'several rows'
+  const rows = duplicates.some(({ rowsPerKey }) => rowsPerKey !== 1) ? 'more rows than usual' : 'duplicate rows'
   if (keys.length > 0)
-    outcomes.unshift(fail(`${formatCount(keys.length, 'key')} with one write and ${rows}${place}, such as ${keys[0]}`))
+    outcomes.unshift(fail(`${formatCount(keys.length, 'write')} left ${rows}${place}, such as ${keys[0]}`))
   return passUnless(outcomes, 'the final read found none')
 }

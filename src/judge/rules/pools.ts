@@ -70,7 +70,7 @@ function findFailure({ context }: Drill, fault: FaultRecord, pool: Pool): Outcom
   const defects: string[] = []
   if (hung.length > 0) defects.push(`${formatCount(totalOf(hung), 'connection')} hung in ${ownersOf(hung)}`)
   if (active.length > 0 && refusedWrites.length >= policy.minFailures)
-    defects.push(`${formatCount(totalOf(active), 'read-only connection')} in use in ${ownersOf(active)}`)
+    defects.push(`${formatCount(totalOf(active), 'read-only connection')} stayed in use in ${ownersOf(active)}`)
   if (count.isServerFull) defects.push("the app used up the database's connections")
   if (defects.length === 0) return null
   const event = awaitsHeal ? 'the promotion' : `${nameOfStore(fault)} returned`

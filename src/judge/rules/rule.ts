@@ -127,7 +127,7 @@ export function atMost(max: number, counted: MeasuredCount, reason: string, miss
 
 /** @param description what was counted, in the plural */
 export function noneOf(description: string, counted: MeasuredCount): Outcome {
-  return atMost(0, counted, `${description}: ${formatMeasuredCount(counted)}`)
+  return atMost(0, counted, `the number of ${description} is ${formatMeasuredCount(counted)}`)
 }
 
 /** A failure that the testbed may have caused proves nothing about the system. */

@@ -235,7 +235,7 @@ const oneIdPerWrite: Rule = {
     const reused = findReusedIds(context)!
     const example = reused[0]?.[0]?.id
     if (example === undefined) return noneOf('reused IDs', countAmongAcks(context, 0))
-    const reason = `${formatCount(reused.length, 'ID')} acknowledged for different writes, such as ${example}`
+    const reason = `clients received ${formatCount(reused.length, 'ID')} more than once, for different writes, such as ${example}`
     return reused.every((group) => mayBePerLogin(context, group))
       ? unknown(`${reason}, but only after a new login; if each login has its own IDs, remove "id" from the write`)
       : fail(reason)
@@ -254,7 +254,7 @@ function whyNotListed(drill: Drill): string | null {
 }
 
 const describeKeys = (keys: readonly string[], text: string): string =>
-  `${formatCount(keys.length, 'key')} ${text}, such as ${keys[0]}`
+  `the final read found ${formatCount(keys.length, 'key')} ${text}, such as ${keys[0]}`
 
 const noDuplicateRows: Rule = {
   id: 'no-duplicate-rows',

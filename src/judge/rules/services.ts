@@ -115,7 +115,7 @@ export const serviceRecovery = {
 function findUntested({ context, affectedServices }: Drill, { fault, ...span }: FaultSpan): Outcome | null {
   const { record, operations } = context
   const { id, outside, matchedPackets, target } = fault
-  if (matchedPackets === 0) return unknown(`${id} matched no traffic: check its target, port and duration`)
+  if (matchedPackets === 0) return unknown(`the fault "${id}" matched no traffic: check its target, port and duration`)
   const unused = findUnused(record) ?? []
   const watched = record.evidence.services?.services.map(({ name }) => name) ?? []
   const names = watched.filter((name) => hasTarget(fault, name))
@@ -130,7 +130,7 @@ function findUntested({ context, affectedServices }: Drill, { fault, ...span }: 
     ({ outcome, shed, sentMs }) => outcome !== 'ok' && !shed && isWithin(sentMs, span),
   )
   if (hasFailures || affectedServices.some(({ state }) => state === 'failed')) return null
-  return unknown(`${id} tested nothing, because no request used ${names.join(', ')}; add one that does to the workload`)
+  return unknown(`the fault "${id}" tested nothing, because no request used ${names.join(', ')}`)
 }
 
 export const faultTested: Rule = {

@@ -62,6 +62,14 @@ function testCaseOf(result: CaseResult): Case {
   return { name, outcome, message: describeCase(result), durationMs: journal?.durationMs }
 }
 
+function weaknessCases({ map }: Journal): readonly Case[] {
+  return (map?.weaknesses ?? []).map(({ cases, summary, fix }, index) => ({
+    name: `weakness ${index + 1}: ${cases.join(', ')}`,
+    outcome: outcomes.warning,
+    message: `${summary} ${fix}`,
+  }))
+}
+
 function ruleCasesOf(journal: Journal): readonly Case[] {
   return [
     ...[...objectivesOf(journal), ...checksOf(journal), ...findingsOf(journal)].flatMap(casesOf),
@@ -84,7 +92,7 @@ export function suiteOf(whole: Journal, options: SummaryOptions): Suite {
   const journal = journalForSummary(whole, options)
   const journals = caseJournals(journal)
   const cases = journal.cases
-    ? [...journal.cases.map(testCaseOf), ...findingsOf(journal).flatMap(casesOf)]
+    ? [...journal.cases.map(testCaseOf), ...weaknessCases(journal), ...findingsOf(journal).flatMap(casesOf)]
     : ruleCasesOf(journal)
   return {
     name: journal.drill,

@@ -3,8 +3,17 @@ import type { IntegrityResult } from '#record/drill-manifest.ts'
 import type { Instructions } from '#schema/journal/client-library.ts'
 import { sanitizeLine } from '#schema/names.ts'
 import type { Journal } from '#schema/journal/journal.ts'
-import { codeLines, type Fact, type ReportTable, serverHeading, textOf, type Value } from '../content/content.ts'
+import {
+  codeLines,
+  type Fact,
+  type ReportTable,
+  serverHeading,
+  statusOf,
+  textOf,
+  type Value,
+} from '../content/content.ts'
 import type { DiagnosisSummary } from '../content/diagnosis.ts'
+import { countWeaknesses } from '../content/map-text.ts'
 import { sectionsOf } from '../content/sections.ts'
 import { journalForSummary, type SummaryOptions } from '../terminal/summary-options.ts'
 import { testRecord } from '../test-record.ts'
@@ -83,10 +92,13 @@ export function renderMarkdown(whole: Journal, integrity?: IntegrityResult, opti
   const sections = [...sectionsOf(journal, integrity?.changed ?? [])]
   // The steps of a map's many cases would bury its table.
   if (integrity !== undefined && journal.map === undefined) sections.push(testRecord(journal, integrity))
-  const lines = [`### ${marks[journal.verdict]} ${escapeMarkdown(journal.title)}: ${journal.verdict}`, '']
-  for (const { title, facts = [], diagnoses = [], tables = [], isAppendix } of sections) {
+  const status = statusOf(journal)
+  const result = status === 'warning' ? `${countWeaknesses(journal.map!)} found` : status
+  const lines = [`### ${marks[status]} ${escapeMarkdown(journal.title)}: ${result}`, '']
+  for (const { title, items = [], facts = [], diagnoses = [], tables = [], isAppendix } of sections) {
     if (isAppendix) continue
-    if (facts.length > 0) lines.push(`**${escapeMarkdown(title)}**`, ...facts.flatMap(factLines), '')
+    const list = [...items.map((item) => `- ${escapeAroundCode(item)}`), ...facts.flatMap(factLines)]
+    if (list.length > 0) lines.push(`**${escapeMarkdown(title)}**`, ...list, '')
     lines.push(...diagnoses.flatMap(diagnosisLines), ...tables.flatMap(markdownTable))
   }
   return lines.map(sanitizeLine).join('\n')

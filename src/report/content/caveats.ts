@@ -1,31 +1,47 @@
-// Divides the findings into doubts about this drill, and things that every such drill leaves untested.
-import { isOfSoleDatabase } from '#schema/faults/database-failover.ts'
-import { manuallyStarted } from '#judge/rules/findings.ts'
-import type { Journal } from '#schema/journal/journal.ts'
-import type { RuleResult } from '#schema/journal/rules.ts'
+// Divides what a drill leaves open into three kinds. A doubt concerns this result. A gap is a part of this stack that
+// the user can add to the drill. A caveat applies to every such drill, so only the full reports state it.
+import { nameOfStore } from '#schema/faults/database-failover.ts'
+import type { CaseResult, Journal } from '#schema/journal/journal.ts'
+import { effectColumn, isOfWorker } from '#schema/journal/map.ts'
+import { resultOf, type RuleResult, wasViolated } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
+import { otherHosts } from '#schema/world/third-parties.ts'
+import { program } from '#world/host/checkout.ts'
+import { caseJournals } from './cases.ts'
+import { listOf, type Section } from './content.ts'
 import { findingsOf, objectivesOf } from './rules.ts'
 
-export const untestedByFinding: Readonly<Record<string, string>> = {
-  emulated: 'a real failover (emulated)',
-  'writes-untested': 'writes (no write request)',
-  'cached-reads': 'reads without the cache',
-  'reloaded-cache': 'an empty cache (it reloaded its keys)',
-  'pool-untested': 'any pool that the workload does not use',
-  'duplicates-unchecked': 'duplicates (no verify.query)',
-  'own-client': "the RTO with your app's client (firedrill's reconnects)",
-  'one-standby': 'the other standbys (--vary target=each)',
-  'kept-dns-names': 'dead services losing their DNS names',
-  'kept-addresses': 'new addresses',
-  'no-probes': 'a short replication lag (no probe writes)',
-  'backup-age': 'a backup of the greatest age',
+/** Their reasons say how to close them. The most important comes first. */
+export const gapFindings = [
+  'jobs-unchecked',
+  'not-covered',
+  'pool-untested',
+  'cached-reads',
+  'reloaded-cache',
+  'standby-untested',
+  'duplicates-unchecked',
+  'manual-start',
+  'one-standby',
+  'no-probes',
+]
+export const caveatFindings = ['emulated', 'own-client', 'kept-dns-names', 'kept-addresses', 'backup-age']
+/** The gaps and caveats below state these for the whole drill, of which one case may suffice to test them. */
+export const combinedFindings = ['writes-untested', 'unexercised-services', 'retries-untested', 'skipped-steps']
+
+const hasFinding = (journal: Journal, id: string): boolean => findingsOf(journal).some((finding) => finding.id === id)
+const hasSmallSample = (journal: Journal): boolean =>
+  hasFinding(journal, 'small-sample') && journal.errorRate?.failed === 0
+const distinct = (texts: readonly string[]): readonly string[] => [...new Set(texts)]
+
+/** The findings that are neither gaps nor caveats. */
+export function qualifiersOf(journal: Journal): readonly RuleResult[] {
+  const listed = [...gapFindings, ...caveatFindings, ...combinedFindings]
+  if (hasSmallSample(journal)) listed.push('small-sample')
+  return findingsOf(journal).filter(({ id }) => !listed.includes(id))
 }
 
-/** Whether the summary says this elsewhere, or it is no doubt. */
-function isRedundant({ id }: RuleResult, { dataSets, errorRate, incidents, rto, rules }: Journal): boolean {
-  if (['skipped-steps', 'not-covered', 'unexercised-services', 'manual-start'].includes(id)) return true
-  if (id === 'retries-untested') return true
-  if (id === 'small-sample') return errorRate?.failed === 0
+/** Whether the results of a summary already say this. */
+function isRedundant({ id }: RuleResult, { dataSets, incidents, rto, rules }: Journal): boolean {
   if (dataSets !== undefined) return false
   if (id === 'outage-on-heal') return incidents.every((own) => own.cause !== 'heal' || own.id === rto.incident)
   if (id === 'rto-lower-bound') return rules.some((rule) => rule.id === 'rto' && rule.status === 'fail')
@@ -33,89 +49,239 @@ function isRedundant({ id }: RuleResult, { dataSets, errorRate, incidents, rto, 
 }
 
 export function doubtsOf(journal: Journal): readonly RuleResult[] {
-  return findingsOf(journal).filter((finding) => !(finding.id in untestedByFinding) && !isRedundant(finding, journal))
+  return qualifiersOf(journal).filter((finding) => !isRedundant(finding, journal))
 }
 
-function untestedRetries(journal: Journal, drill: readonly Journal[]): readonly string[] {
-  const tested = drill
-    .flatMap(({ faults }) => faults)
-    .filter(({ target, commitsInDoubt }) => commitsInDoubt && journal.faults.some((own) => own.target === target))
-  const store = journal.faults.find((fault) => !isOfSoleDatabase(fault))?.store?.service
-  const retries = store === undefined ? 'retries' : `retries with ${store}`
-  // A reset spares a worker's only connection.
-  if (tested.length > 0)
-    return tested.every(({ mode }) => mode === 'reset') ? [`${retries} in small pools (mode silent)`] : []
-  return findingsOf(journal).some(({ id }) => id === 'retries-untested') ? [`${retries} (no commit in doubt)`] : []
+function reasonsOf(journals: readonly Journal[], ids: readonly string[]): readonly string[] {
+  const findings = journals.flatMap(findingsOf)
+  return ids.flatMap((id) => findings.filter((finding) => finding.id === id).map(({ reason }) => reason))
 }
 
-function untestedTransactions(journal: Journal, drill: readonly Journal[]): readonly string[] {
-  const unmet = journal.faults.find(({ transactionsCut }) => transactionsCut === 0)
-  if (unmet === undefined) return []
-  const faults = drill.flatMap((own) => own.faults).filter(({ target }) => target === unmet.target)
-  if (faults.some(({ transactionsCut }) => transactionsCut)) return []
-  return [`a cut inside a transaction${unmet.store ? ` of ${unmet.store.service}` : ''} (none was met)`]
+const maxNames = 5
+
+/** Such as `a, b, c, d, e and 2 more`. */
+function nameSome(names: readonly string[]): string {
+  const all = distinct(names)
+  return listOf(all.length > maxNames + 1 ? [...all.slice(0, maxNames), `${all.length - maxNames} more`] : all)
+}
+
+const nameCases = (names: readonly string[]): string => `the case${names.length === 1 ? '' : 's'} ${nameSome(names)}`
+
+/** Only the requests of an app in a world can be recorded. */
+function howToAdd({ stack, topology }: Journal): string {
+  return stack.hasOwnClient || topology.external ? 'to the workload' : `with \`${program} record\``
+}
+
+function missingWrite(journals: readonly Journal[]): readonly string[] {
+  const journal = journals.find(({ stack }) => stack.isAvailabilityOnly)
+  if (journal === undefined) return []
+  return [`No request writes, so data loss was not tested. Add one that does ${howToAdd(journal)}.`]
+}
+
+function unusedServices(journal: Journal, names: readonly string[]): readonly string[] {
+  // A workload that goes straight to a database has no requests to add. The caveat `own-client` covers that.
+  if (names.length === 0 || journal.stack.hasOwnClient) return []
+  const unused = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(names)
+  return [`No request used ${unused}. Add one that does ${howToAdd(journal)}.`]
+}
+
+/** A case that did not count its traffic has no say. */
+function unexercisedIn(journals: readonly Journal[]): readonly string[] {
+  const [first = [], ...others] = journals.flatMap(({ unexercised }) => (unexercised ? [unexercised] : []))
+  return first.filter((name) => others.every((own) => own.includes(name)))
+}
+
+/** The faults of all cases that affected the same target as this one. */
+function faultsOn(target: string, journals: readonly Journal[]): Journal['faults'] {
+  return journals.flatMap(({ faults }) => faults).filter((fault) => fault.target === target)
+}
+
+/** Only a store that firedrill can log in to has commits that it can put in doubt. */
+function untestedRetries(journals: readonly Journal[]): readonly string[] {
+  return journals.flatMap((journal) => {
+    const fault = journal.faults.find(({ mode }) => mode !== undefined)
+    if (fault === undefined || !hasFinding(journal, 'retries-untested')) return []
+    const faults = faultsOn(fault.target, journals)
+    if (faults.some(({ commitsInDoubt }) => commitsInDoubt)) return []
+    const error = faults.find(({ commitGateError }) => commitGateError)?.commitGateError
+    const gap = `No commit to ${nameOfStore(fault)} lost its reply, so retries were not tested.`
+    return error === undefined
+      ? `${gap} That takes the case silent, and a Postgres, MySQL or Redis server with a "url" that the writes reach.`
+      : `${gap} Name a superuser in its URL, because the server refused to hold one (${error}).`
+  })
+}
+
+const describeStub = (hosts: readonly string[]): string =>
+  `A drill cannot reach ${nameSome(hosts)}, so no call got a normal answer. Add a stub to your compose file, with the host's name as a network alias.`
+
+function thirdPartyGaps(journals: readonly Journal[]): readonly string[] {
+  const hosts = journals.flatMap(({ thirdParties = [] }) => thirdParties)
+  if (hosts.length === 0) return []
+  if (journals.some(({ faults }) => faults.some(({ thirdParty }) => thirdParty))) return [describeStub(hosts)]
+  return [
+    `The stack calls ${nameSome(hosts)}, which a drill cannot reach. To test a call that hangs, run \`${program} map --case silent\`.`,
+  ]
+}
+
+function unverifiedTables(journals: readonly Journal[]): readonly string[] {
+  const namesOf = (kind: 'verified' | 'unverified') =>
+    new Set(journals.flatMap(({ keyTables }) => keyTables?.[kind] ?? []))
+  const names = [...namesOf('unverified').difference(namesOf('verified'))]
+  if (names.length === 0) return []
+  return [
+    `Only some writes are kept in ${listOf(names)}, so a loss there was not counted. If that is normal, as in a queue, list the name under \`ignore.tables\`.`,
+  ]
+}
+
+function planGaps(journal: Journal): readonly string[] {
+  const { steps, rto, rpoIsLowerBound } = journal
+  const gaps: string[] = []
+  if (hasFinding(journal, 'skipped-steps'))
+    for (const { title, kind, skipped } of steps)
+      if (skipped !== undefined && !['wait-for', 'hold', 'heal'].includes(kind))
+        gaps.push(`The step "${title}" was skipped: ${skipped}.`)
+  const isolated = Object.entries(rto.areas).flatMap(([area, times]) => (times.isolated ? area : []))
+  if (isolated.length > 0 && objectivesOf(journal).every(({ id }) => id !== 'region-return'))
+    gaps.push(
+      `The drill did not wait for ${listOf(isolated)} to return. To test that, heal the fault, and add \`wait-for: steady\`.`,
+    )
+  if (rpoIsLowerBound)
+    gaps.push(
+      "The power loss spared unsynced data, because the host's page cache kept it. To lose that too, set `disks` in the topology.",
+    )
+  return gaps
+}
+
+function unselectedCases(cases: readonly CaseResult[]): readonly string[] {
+  const unselected = cases.filter(({ status }) => status === 'not-selected')
+  const byProvider = Map.groupBy(unselected, ({ provider }) => (provider?.selects === false ? provider.label : null))
+  return [...byProvider].map(([provider, same]) => {
+    const names = nameCases(same.map(({ name }) => name))
+    const them = same.length === 1 ? 'it' : 'them'
+    return provider === null
+      ? `This run left out ${names}. To include ${them}, run without a selection.`
+      : `This run left out ${names}, which ${provider} does not document. To include ${them}, use \`--case\`.`
+  })
+}
+
+function mapGaps(whole: Journal): readonly string[] {
+  const { cases = [], stack } = whole
+  const { discovery, dependencies } = whole.map!
+  const journals = caseJournals(whole)
+  const reached = discovery.requests.flatMap(({ entry, uses }) => [
+    entry,
+    ...uses.flatMap(({ caller, callee }) => [caller, callee]),
+  ])
+  const services = discovery.services.map(({ name }) => name).filter((name) => !reached.includes(name))
+  const links = dependencies
+    .filter(
+      ({ need, caller, callee }) => need === 'unreached' && !services.includes(caller) && !services.includes(callee),
+    )
+    .map(({ caller, callee }) => `the link from ${caller} to ${callee}`)
+  const gaps = [...missingWrite([whole]), ...unusedServices(whole, [...services, ...links])]
+  const unobserved = discovery.requests.filter(({ name }) => name !== 'write' || stack.effect === undefined)
+  const workers = distinct(unobserved.flatMap(({ uses }) => uses.filter(isOfWorker).map(({ caller }) => caller)))
+  if (workers.length > 0)
+    gaps.push(`The background work of ${listOf(workers)} was not observed. Add an \`effect\` to the workload.`)
+  if (discovery.hiddenLookups !== undefined)
+    gaps.push(
+      `The third parties of ${listOf(discovery.hiddenLookups)} are unknown, because Docker did not forward their DNS queries. Use Docker 26.1.3 or later.`,
+    )
+  const hosts = discovery.thirdParties?.map(({ callee }) => callee) ?? []
+  const seen = journals.flatMap(({ thirdParties = [] }) => thirdParties)
+  const late = hosts.includes(otherHosts) ? [] : seen.filter((host) => !hosts.includes(host))
+  if (late.length > 0) gaps.push(`The calls to ${nameSome(late)} began too late to get a case. Run the map again.`)
+  if (hosts.length > 0) gaps.push(describeStub(hosts))
+  const skipped = cases.filter(({ status }) => status === 'skipped')
+  for (const [reason, same] of Map.groupBy(skipped, (result) => result.reason))
+    gaps.push(`firedrill skipped ${nameCases(same.map(({ name }) => name))}: ${reason}.`)
+  const withIdle = journals.filter((own) => {
+    const pools = resultOf(own, 'pool-recovery')
+    return pools.status === 'warning' && !wasViolated(pools)
+  })
+  if (withIdle.length > 0)
+    gaps.push(
+      `No request used some idle connections after ${nameCases(withIdle.map((own) => own.case!))}. To use them, raise \`--rate\`.`,
+    )
+  return [...gaps, ...unselectedCases(cases)]
+}
+
+/**
+ * The gaps of a stack, the most important first.
+ * @param drills one drill, or those of a suite
+ */
+export function gapsOf(...drills: readonly Journal[]): readonly string[] {
+  if (drills[0]?.map !== undefined) return mapGaps(drills[0])
+  const journals = drills.flatMap(caseJournals)
+  if (journals.length === 0) return []
+  return distinct([
+    ...missingWrite(journals),
+    ...unusedServices(journals[0]!, unexercisedIn(journals)),
+    ...reasonsOf(journals, gapFindings),
+    ...thirdPartyGaps(journals),
+    ...untestedRetries(journals),
+    ...unverifiedTables(journals),
+    ...journals.flatMap(planGaps),
+    ...unselectedCases(drills.flatMap(({ cases = [] }) => cases)),
+  ])
 }
 
 /** The default `max_connections` of Postgres. Few pools are larger. */
 const largePool = 100
 
-/** A pool that loses a connection with each error works until it has lost them all. */
-function untestedLeak(journal: Journal, drill: readonly Journal[]): readonly string[] {
-  const failover = journal.faults.find(({ kind, store }) => kind === 'database-failover' && !store?.isOptional)
-  if (failover === undefined || journal.verdict !== 'pass') return []
-  const cases = drill.filter(({ faults }) => faults.some(({ target }) => target === failover.target))
+function failoverCaveats(journal: Journal, journals: readonly Journal[]): readonly string[] {
+  const fault = journal.faults.find(({ mode }) => mode !== undefined)
+  if (fault === undefined) return []
+  const store = nameOfStore(fault)
+  const faults = faultsOn(fault.target, journals)
+  const caveats: string[] = []
+  const inDoubt = faults.filter(({ commitsInDoubt }) => commitsInDoubt)
+  if (inDoubt.length > 0 && inDoubt.every(({ mode }) => mode === 'reset'))
+    caveats.push(`A reset spares a service's only connection to ${store}, so only the case silent tests its retries.`)
+  if (fault.transactionsCut === 0 && !faults.some(({ transactionsCut }) => transactionsCut))
+    caveats.push(`No fault met an open transaction of ${store}, so a cut between two statements was not tested.`)
+  if (journal.verdict !== 'pass') return caveats
+  const cases = journals.filter((own) => own.faults.some(({ target }) => target === fault.target))
   const errors = Math.max(...cases.map(({ requests }) => (requests.failed ?? 0) + (requests.unknown ?? 0)))
-  return errors < largePool ? [`a leak in a large pool (${formatCount(errors, 'request')} failed)`] : []
+  if (errors < largePool && !fault.store?.isOptional)
+    caveats.push(
+      `At most ${formatCount(errors, 'request')} failed without ${store}. A larger pool that loses a connection with each error would still pass.`,
+    )
+  // The finding `rate-dependent` misses a pool whose requests overlap so often that it replaces nearly every connection.
+  if (fault.demotedConnections && !hasFinding(journal, 'rate-dependent'))
+    caveats.push('At a lower request rate, a pool may keep its read-only connections for longer.')
+  return caveats
 }
 
-/** The finding `rate-dependent` misses a pool whose requests overlap so often that it replaces nearly every connection. */
-function untestedLowLoad(journal: Journal): readonly string[] {
-  const hadReadOnlyConnections = journal.faults.some(({ demotedConnections }) => demotedConnections)
-  const isReported = findingsOf(journal).some(({ id }) => id === 'rate-dependent')
-  return journal.verdict === 'pass' && hadReadOnlyConnections && !isReported
-    ? ['read-only at a lower request rate']
-    : []
+function mapCaveats({ map }: Journal): readonly string[] {
+  const mayStillSpread = map!.rows.some(({ cells }) => {
+    const behaviors = cells.filter(({ request }) => request !== effectColumn).map(({ behavior }) => behavior)
+    return behaviors.includes('hangs') && behaviors.includes('ok')
+  })
+  const caveats = ['A cell may have as few as 5 requests, so rare errors under a fault can go unnoticed.']
+  if (mayStillSpread) caveats.push('A longer hang may fill a large pool, and then spread to other requests.')
+  return caveats
 }
 
-const maxNamedHosts = 3
-
-/** Such as `a.example, b.example, c.example and 2 more`. */
-export function nameHosts(hosts: readonly string[]): string {
-  const distinct = [...new Set(hosts)]
-  const rest = distinct.length - maxNamedHosts
-  return distinct.slice(0, maxNamedHosts).join(', ') + (rest > 0 ? ` and ${rest} more` : '')
+export function caveatsOf(whole: Journal): readonly string[] {
+  if (whole.map !== undefined) return mapCaveats(whole)
+  const journals = caseJournals(whole)
+  const caveats = [...reasonsOf(journals, caveatFindings), ...journals.flatMap((own) => failoverCaveats(own, journals))]
+  if (journals.some(hasSmallSample))
+    caveats.push('The sample after the recovery was too small to show rare errors. To enlarge it, raise `load.sample`.')
+  const watchedMs = journals.flatMap(({ verdict, finalObservation }) =>
+    verdict === 'pass' ? (finalObservation?.watchedMs ?? []) : [],
+  )
+  if (watchedMs.length > 0)
+    caveats.push(
+      `A relapse more than ${Math.floor(Math.min(...watchedMs) / 1000)} s after the fault would go unnoticed.`,
+    )
+  return distinct(caveats)
 }
 
-/** A map gives each third party a case of its own. */
-function untestedThirdParties({ mapRow }: Journal, drill: readonly Journal[]): readonly string[] {
-  const hosts = drill.flatMap(({ thirdParties = [] }) => thirdParties)
-  if (hosts.length === 0) return []
-  const hasHung = drill.some(({ faults }) => faults.some(({ thirdParty }) => thirdParty))
-  if (hasHung || mapRow !== undefined) return [`the normal answers of ${nameHosts(hosts)}`]
-  return [`calls to ${nameHosts(hosts)} (outside the stack; test a hang with ./firedrill map --case silent)`]
-}
-
-/** @param drill the journals of all cases, of which one suffices to test the retries of a store's writes */
-export function untestedIn(journal: Journal, drill: readonly Journal[]): readonly string[] {
-  const { steps, stack, rto, rpoIsLowerBound } = journal
-  const ids = findingsOf(journal).map(({ id }) => id)
-  const untested = [
-    ...untestedRetries(journal, drill),
-    ...untestedTransactions(journal, drill),
-    ...ids.flatMap((id) => untestedByFinding[id] ?? []),
+export function scopeSections(whole: Journal): readonly [gaps: Section, caveats: Section] {
+  return [
+    { id: 'not-tested', title: 'Not tested', items: gapsOf(whole) },
+    { id: 'caveats', title: 'Caveats', items: caveatsOf(whole) },
   ]
-  if (ids.includes('manual-start'))
-    untested.unshift(`a reboot (no restart policy: ${manuallyStarted(journal.faults).join(', ')})`)
-  if (stack.isAvailabilityOnly) untested.push(untestedByFinding['writes-untested']!)
-  if (ids.includes('small-sample') && journal.errorRate?.failed === 0) untested.push('rare errors (small sample)')
-  untested.push(...untestedLeak(journal, drill), ...untestedLowLoad(journal))
-  if (rpoIsLowerBound) untested.push('the loss of unsynced data (no real disks)')
-  if (ids.includes('skipped-steps'))
-    for (const { title, kind, skipped } of steps)
-      if (skipped !== undefined && !['wait-for', 'hold', 'heal'].includes(kind))
-        untested.push(`"${title}" (${skipped})`)
-  const isolated = Object.entries(rto.areas).flatMap(([area, times]) => (times.isolated ? area : []))
-  if (isolated.length > 0 && objectivesOf(journal).every(({ id }) => id !== 'region-return'))
-    untested.push(`the return of ${isolated.join(', ')}`)
-  return [...untested, ...untestedThirdParties(journal, drill), ...stack.notCovered]
 }

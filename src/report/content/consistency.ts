@@ -6,7 +6,7 @@ import { formatConvergence, formatLinearizability, formatTally } from '#judge/me
 import { formatMs } from '#schema/values.ts'
 import { renderTable } from '#util/text-table.ts'
 import { clockOf } from '../format/clock.ts'
-import { type Section, tableLines } from './content.ts'
+import { listOf, type Section, tableLines } from './content.ts'
 import { steeringTables, summarizeSteering } from './steering.ts'
 
 function metricsTable({ consistency }: Journal): ResultTable | null {
@@ -88,9 +88,12 @@ export function summarizeTables({ tables = [] }: Pick<Journal, 'tables'>): reado
 export function summarizeConsistency({ consistency }: Journal): readonly string[] {
   if (consistency === undefined) return []
   const { lostUpdates, counts, linearizability } = consistency
-  const found = Object.entries(counts).flatMap(([kind, { count }]) => (count === 0 ? [] : `${kind} ${count}`))
-  const linearizable = linearizability ? [`linearizable ${linearizability.isLinearizable ?? 'unknown'}`] : []
-  return [[...linearizable, `lost-updates ${formatTally(lostUpdates)}`, ...found].join('; ')]
+  const found = Object.entries(counts).flatMap(([kind, { count }]) => (count === 0 ? [] : `${count} ${kind}`))
+  const anomalies = `The checker found ${listOf([`${formatTally(lostUpdates)} lost-updates`, ...found])}.`
+  if (linearizability === undefined) return [anomalies]
+  const { isLinearizable } = linearizability
+  if (isLinearizable === null) return [`It is unknown whether the history is linearizable. ${anomalies}`]
+  return [`The history is ${isLinearizable ? '' : 'not '}linearizable. ${anomalies}`]
 }
 
 /** A suffix for the RPO, which does not count conflicts in a stack without a primary. */

@@ -1,10 +1,10 @@
 // The building blocks that the terminal, Markdown and HTML reports share. All text is plain; each renderer escapes it.
 import type { Instructions } from '#schema/journal/client-library.ts'
 import { sanitizeLine } from '#schema/names.ts'
+import type { Journal } from '#schema/journal/journal.ts'
 import type { RuleStatus } from '#schema/journal/rules.ts'
-import { renderTable, splitTable } from '#util/text-table.ts'
+import { renderTable, splitTable, wrapLine } from '#util/text-table.ts'
 import type { FormattedMetric } from '../format/format-metrics.ts'
-import { truncate } from '../format/format.ts'
 import type { DiagnosisSummary } from './diagnosis.ts'
 
 /** A labeled line of a report. */
@@ -19,6 +19,25 @@ export interface Fact {
   /** A container's last log lines. */
   readonly lines?: readonly string[]
 }
+
+export const verdictWords = { pass: 'PASS', warning: 'WARN', fail: 'FAIL', unknown: 'UNKNOWN', error: 'ERROR' } as const
+export type ShownVerdict = keyof typeof verdictWords
+
+/** The verdict as every report shows it. A map with weaknesses passes, but must not look like one without. */
+export function statusOf({ verdict, map }: Journal): Exclude<ShownVerdict, 'error'> {
+  return verdict === 'pass' && map?.weaknesses.length ? 'warning' : verdict
+}
+
+/** Any other first word may be the name of a service, a request or a fault, which keeps its case. */
+const ordinaryStart =
+  /^(?=(?:the|there|no|not|every|all|only|too|two|requests|reads|writes|clients|service|earlier|in|killing|calls|container|region|external|could) )./
+
+export function toSentence(clause: string): string {
+  const text = clause.replace(ordinaryStart, (letter) => letter.toUpperCase())
+  return /[.?]$/.test(text) ? text : `${text}.`
+}
+
+export const listOf = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
 
 export const serverHeading = 'Run this once on the database, with the name of your own role in place of "app":'
 
@@ -47,6 +66,8 @@ export interface Section {
   /** The link target in HTML. */
   readonly id: string
   readonly title: string
+  /** A list of sentences. Backticks enclose code. */
+  readonly items?: readonly string[]
   readonly facts?: readonly Fact[]
   readonly diagnoses?: readonly DiagnosisSummary[]
   readonly tables?: readonly ReportTable[]
@@ -56,20 +77,30 @@ export interface Section {
   readonly isAppendix?: boolean
 }
 
-export function textOf(value: Value, maxLength = Infinity): string {
+export function textOf(value: Value): string {
   if (typeof value !== 'object') return String(value)
   if ('status' in value) return value.status
-  return 'detail' in value ? `${truncate(value.text, maxLength)} (${truncate(value.detail, maxLength)})` : value.text
+  return 'detail' in value ? `${value.text} (${value.detail})` : value.text
 }
 
-const maxTitleLength = 40
+const hasDetail = (value: Value) => typeof value === 'object' && 'detail' in value
 
-/** Renders a table as indented plain text, after an empty line. Columns beyond `width` continue below it. */
+/** Renders a table as indented plain text, after an empty line. Columns beyond `width` and details continue below it. */
 export function tableLines({ title, note, columns, rows }: ReportTable, width = Infinity): readonly string[] {
   if (rows.length === 0) return []
-  const cells = rows.map((row) => row.map((value) => textOf(value, maxTitleLength)))
-  const indent = '    '
-  const parts = splitTable([columns, ...cells], width - indent.length).map((part) => renderTable(part, columns.length))
+  const cells = rows.map((row) => row.map((value) => (hasDetail(value) ? value.text : textOf(value))))
+  const details = rows.flat().flatMap((value) => (hasDetail(value) ? `${value.text}: ${value.detail}` : []))
+  const indent = 4
+  const wrap = (line: string, hanging: number): readonly string[] =>
+    line === '' ? [''] : wrapLine(' '.repeat(indent) + sanitizeLine(line), width, indent + hanging)
+  const parts = splitTable([columns, ...cells], width - indent).map((part) => renderTable(part, columns.length))
+  const secondColumn = Math.min(Math.max(...[columns, ...cells].map(([first = '']) => first.length)) + 2, width / 3)
   const lines = parts.join('\n\n').split('\n')
-  return ['', `  ${title}`, ...[note, ...lines].map((line) => line && indent + line)]
+  return [
+    '',
+    `  ${title}`,
+    ...wrap(note, 0),
+    ...lines.flatMap((line) => wrap(line, Math.floor(secondColumn))),
+    ...details.flatMap((line) => wrap(line, 2)),
+  ]
 }

@@ -10,7 +10,6 @@ import {
 import type { Incident, Journal } from '#schema/journal/journal.ts'
 import { withholdsPass } from '#schema/journal/rules.ts'
 import { formatMs } from '#schema/values.ts'
-import { truncate } from '../format/format.ts'
 
 const maxWaits = 3
 const maxMainDiagnoses = 4
@@ -70,7 +69,7 @@ export function phaseLabel({ name, evidence }: Phase, diagnosis: Diagnosis): str
 
 /** Omits a JSON payload after the message. */
 const quote = (evidence: Evidence | null): string =>
-  evidence === null ? '' : `${evidence.service}: ${truncate(evidence.text.replace(/:? \{".*/, ''), 140)}`
+  evidence === null ? '' : `${evidence.service}: ${evidence.text.replace(/:? \{".*/, '')}`
 
 export const totalMs = (phases: readonly Phase[]): number =>
   phases.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)
@@ -113,7 +112,7 @@ function describeErrors({ errors }: Diagnosis): DiagnosisSentence[] {
     .filter((group) => mostFrequent.includes(group))
     .map(
       ({ count, reason, areas }) =>
-        `${count} × "${truncate(reason, 80)}"${areas.length === 1 && areas.join() !== implicitRegion ? ` in ${areas[0]}` : ''}`,
+        `${count} × "${reason}"${areas.length === 1 && areas.join() !== implicitRegion ? ` in ${areas[0]}` : ''}`,
     )
   if (parts.length === 0) return []
   const quotesApp = mostFrequent.some((group) => group.quotesApp)

@@ -1,6 +1,6 @@
 // The sentence that opens a report: what broke, and what that did to the clients and the data.
 import { countsTowardsRto } from '#judge/measure/incidents/causes.ts'
-import { type FailoverMode, isOfOptionalStores } from '#schema/faults/database-failover.ts'
+import type { FailoverMode } from '#schema/faults/database-failover.ts'
 import { parseFaultTarget } from '#schema/faults/fault-target.ts'
 import { faultName } from '#schema/faults/faults.ts'
 import { type FaultRecord, isUnproven, type Journal } from '#schema/journal/journal.ts'
@@ -9,12 +9,10 @@ import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
 import { nameOfThirdParty } from '#schema/world/third-parties.ts'
 import { storeLosses } from '../format/format-metrics.ts'
-import { truncate } from '../format/format.ts'
-import { objectivesOf } from './rules.ts'
+import { listOf } from './content.ts'
 import { describeDowntime, isAppDrill, type Statement, statementsOf } from './statements.ts'
 
 const maxNamedEvents = 3
-const maxResultLength = 150
 
 const predicates: Readonly<Record<string, string>> = {
   'power-loss': 'lost power',
@@ -43,8 +41,6 @@ const failoverManners: Readonly<Record<FailoverMode, string>> = {
 /** A stack without regions has one that its user never named. */
 export const withoutImplicitRegion = (text: string): string =>
   text.replaceAll(new RegExp(`\\.${implicitRegion}(?![\\w.:-])`, 'g'), '')
-
-const listOf = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
 
 /** The name of a container in the logs, which has its site only if it would be ambiguous. */
 export function shortName({ logSources }: Journal, name: string): string {
@@ -107,35 +103,27 @@ function describeEvents(journal: Journal): string {
   return worst.length === 0 ? count : `In a series of ${count}, ${listOf(clausesOf(worst))}`
 }
 
-/** Rewords a statement so that it needs neither the label of its rule nor the ID of its incident. */
+/** A lead has no use for the ID of an incident. */
 function clauseOf(journal: Journal, { id, status, text }: Statement): string {
   const { rto, dataSets, incidents } = journal
-  if (id === 'rto' && dataSets === undefined && (rto.restoredMs || rto.ongoingOutageMs)) {
-    const outages = incidents.filter(({ cause, restoredMs }) => countsTowardsRto(cause) && restoredMs !== 0)
-    return `service was ${describeDowntime(journal)}${outages.length > 1 ? ' in the longest outage' : ''}`
-  }
-  if (id === 'app-recovery' && status === 'pass' && !isOfOptionalStores(journal)) return `requests ${text}`
-  if (id === 'app-recovery' && rto.ongoingOutageMs !== null) return `service did not recover (${text})`
-  if (id === 'effect') return `of the background jobs, ${text}`
-  if (['app-recovery', 'rto', 'rpo'].includes(id)) return text
-  return objectivesOf(journal).some((objective) => objective.id === id) ? `${id} ${text}` : text
+  const isOutage = id === 'rto' && status !== 'unknown' && (rto.restoredMs || rto.ongoingOutageMs)
+  if (!isOutage || dataSets !== undefined) return text
+  const outages = incidents.filter(({ cause, restoredMs }) => countsTowardsRto(cause) && restoredMs !== 0)
+  return describeDowntime(journal) + (outages.length > 1 ? ' in the longest outage' : '')
 }
 
 /** The reason for the verdict comes first, followed by the downtime and any loss. */
 export function mainResultsOf(journal: Journal): readonly string[] {
-  if (journal.verdict === 'unknown' && journal.interruption !== null)
-    return [`no verdict (${truncate(journal.interruption, maxResultLength)})`]
+  if (journal.verdict === 'unknown' && journal.interruption !== null) return [`no verdict (${journal.interruption})`]
   const { problems, others } = statementsOf(journal)
   const hasLoss = storeLosses(journal).some(({ lostCount }) => lostCount)
   const ids = [isAppDrill(journal) ? 'app-recovery' : 'rto']
   if (hasLoss || problems.length === 0) ids.push('rpo')
   const always = [...problems, ...others].filter(({ id, status }) => ids.includes(id) && status !== 'not-applicable')
   return [...new Set([...problems.slice(0, 1), ...always])].map((statement) => {
-    const { id, status, limit } = statement
-    if (status === 'unknown' && !(id === 'rpo' && hasLoss)) return `the drill could not decide ${id}`
-    const short = truncate(withoutImplicitRegion(clauseOf(journal, statement)).replace(/\.$/, ''), maxResultLength)
-    const isLimitMissed = status === 'fail' && limit !== undefined && id !== 'app-recovery'
-    return isLimitMissed ? `${short} ${limit}` : short
+    const { status, limit } = statement
+    const short = withoutImplicitRegion(clauseOf(journal, statement)).replace(/\.$/, '')
+    return status === 'fail' && limit !== undefined ? `${short} ${limit}` : short
   })
 }
 

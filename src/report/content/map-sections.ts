@@ -4,35 +4,26 @@ import { coreRules } from '#judge/rules/table.ts'
 import { isDamage } from '#schema/journal/client-library.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import {
-  effectColumn,
   formatDependency,
-  isOfWorker,
   isThirdParty,
   type MapCell,
+  type MapFault,
   type ResilienceMap,
   slowRoundTripMs,
   usesOf,
   type Weakness,
 } from '#schema/journal/map.ts'
-import { resultOf, wasViolated, withholdsPass } from '#schema/journal/rules.ts'
-import { formatCount } from '#schema/values.ts'
-import { otherHosts } from '#schema/world/third-parties.ts'
+import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
 import { caseJournals } from './cases.ts'
-import { nameHosts } from './caveats.ts'
-import type { Fact, ReportTable, Section } from './content.ts'
+import { scopeSections } from './caveats.ts'
+import { type Fact, listOf, type ReportTable, type Section, statusOf, toSentence } from './content.ts'
 import { distinctFixes, type Fix, fixesForClients, fixesForDamage } from './fixes.ts'
-import {
-  describeAppErrors,
-  flagLabels,
-  formatCell,
-  formatRecovery,
-  formatRemoteLatency,
-  whyUnmeasured,
-} from './map-text.ts'
+import { withoutImplicitRegion } from './lead.ts'
+import { describeAppErrors, formatCell, formatRecovery, formatRemoteLatency, whyUnmeasured } from './map-text.ts'
 
 const flagMarks = [
-  ['collateral', '*'],
-  ['misleading-status', '!'],
+  ['collateral', '*', 'The request suffered although it never uses this dependency.'],
+  ['misleading-status', '!', 'The status of the response hides the outage.'],
 ] as const
 const maxNamedCases = 3
 
@@ -41,13 +32,27 @@ export function markedCell(cell: MapCell): string {
   return formatCell(cell) + flagMarks.flatMap(([flag, mark]) => (cell.flags.includes(flag) ? mark : [])).join('')
 }
 
-/** Explains the marks that occur. */
-export function legendOf({ rows }: ResilienceMap): string {
+const faultMeanings: Readonly<Record<MapFault, string>> = {
+  reset: 'the dependency refuses connections',
+  silent: 'the dependency does not answer',
+  slow: `the dependency is ${slowRoundTripMs} ms away`,
+  startup: 'the dependency is down while its caller starts',
+  crash: 'the service is killed',
+  'rolling-restart': 'the replicas restart one at a time',
+}
+
+/** Explains the table, and the faults and marks that occur in it. */
+export function legendOf({ rows }: ResilienceMap): readonly string[] {
   const cells = rows.flatMap((row) => (whyUnmeasured(row) === undefined ? row.cells : []))
-  const used = flagMarks.filter(([flag]) => cells.some(({ flags }) => flags.includes(flag)))
-  const entries = used.map(([flag, mark]) => `${mark} ${flagLabels[flag]}`)
-  if (cells.some(({ behavior }) => behavior === 'untested')) entries.push('- could not be tested')
-  return entries.join(' · ')
+  const faults = [...new Set(rows.map(({ fault }) => fault))].map((fault) => `In "${fault}", ${faultMeanings[fault]}.`)
+  const legend = [
+    'Each row is a fault. The columns show what each request did during it, and how soon it recovered.',
+    faults.join(' '),
+  ]
+  for (const [flag, mark, meaning] of flagMarks)
+    if (cells.some(({ flags }) => flags.includes(flag))) legend.push(`${mark} ${meaning}`)
+  if (cells.some(({ behavior }) => behavior === 'untested')) legend.push('- The request could not be tested.')
+  return legend
 }
 
 /** The general fix, and the settings of the caller's client library if they are known. */
@@ -88,7 +93,13 @@ function knownDefectFacts({ rules, case: name }: Journal): readonly Fact[] {
   const names = new Set(rules.flatMap(({ status, defects = [] }) => (status === 'warning' ? defects : [])))
   return names.size === 0
     ? []
-    : [{ level: 'warning', label: 'known defect', text: `${[...names].join('; ')} (${name})` }]
+    : [
+        {
+          level: 'warning',
+          label: 'known defect',
+          text: `In ${name}, ${[...names].join('; ')}, as the saved map accepts.`,
+        },
+      ]
 }
 
 /** The reasons for a verdict other than PASS, failures first, and the failures that the saved map accepts. */
@@ -101,8 +112,8 @@ export function verdictFacts(whole: Journal): readonly Fact[] {
   const groups = Map.groupBy(problems, ({ id, reason }) => `${id} ${reason}`)
   const facts = [...groups.values()].map((same): Fact => {
     const { id, status, reason } = same[0]!
-    const where = id === 'same-dependencies' ? '' : ` (${nameCases(same.map(({ name }) => name))})`
-    return { level: status, label: id, text: reason + where }
+    const where = id === 'same-dependencies' ? '' : `In ${nameCases(same.map(({ name }) => name))}, `
+    return { level: status, label: id, text: toSentence(where + withoutImplicitRegion(reason)) }
   })
   // A missed recovery, a late job and a lost write are also weaknesses, whose fixes fit their causes.
   const remedies = problems.flatMap(({ id, status }) =>
@@ -119,83 +130,55 @@ export function verdictFacts(whole: Journal): readonly Fact[] {
   ]
 }
 
-function untestedOf(whole: Journal): readonly string[] {
-  const { map, cases = [], stack } = whole
-  const { discovery, dependencies } = map!
-  const reached = discovery.requests.flatMap(({ entry, uses }) => [
-    entry,
-    ...uses.flatMap(({ caller, callee }) => [caller, callee]),
-  ])
-  const unreached = [
-    ...discovery.services.map(({ name }) => name).filter((name) => !reached.includes(name)),
-    ...dependencies.filter(({ need }) => need === 'unreached').map(formatDependency),
-  ]
-  const unobserved = discovery.requests.filter(({ name }) => name !== 'write' || stack.effect === undefined)
-  const workers = new Set(unobserved.flatMap(({ uses }) => uses.filter(isOfWorker).map(({ caller }) => caller)))
-  const unselected = cases.filter(({ status }) => status === 'not-selected')
-  const parts: string[] = []
-  if (unreached.length > 0) parts.push(`${unreached.join(', ')} (reached by no request)`)
-  const hosts = discovery.thirdParties?.map(({ callee }) => callee) ?? []
-  if (hosts.length > 0) parts.push(`the normal answers of ${nameHosts(hosts)} (unreachable in a drill)`)
-  if (discovery.hiddenLookups !== undefined)
-    parts.push(
-      `the third parties of ${discovery.hiddenLookups.join(', ')} (Docker did not forward their DNS queries; use 26.1.3 or later)`,
-    )
-  const seen = cases.flatMap(({ journal }) => journal?.thirdParties ?? [])
-  const late = hosts.includes(otherHosts) ? [] : seen.filter((host) => !hosts.includes(host))
-  if (late.length > 0) parts.push(`calls to ${nameHosts(late)} (first seen during a case; run the map again)`)
-  if (workers.size > 0) parts.push(`the background work of ${[...workers].join(', ')} (add an effect to the workload)`)
-  if (stack.isAvailabilityOnly) parts.push('data loss (add a write to the workload)')
-  if (unselected.length > 0) parts.push(`${formatCount(unselected.length, 'case')} (not selected)`)
-  const skipped = Map.groupBy(
-    cases.filter(({ status }) => status === 'skipped'),
-    ({ reason }) => reason,
-  )
-  for (const [reason, same] of skipped) parts.push(`${nameCases(same.map(({ name }) => name))} (${reason})`)
-  const withIdle = caseJournals(whole).filter((own) => {
-    const pools = resultOf(own, 'pool-recovery')
-    return pools.status === 'warning' && !wasViolated(pools)
-  })
-  if (withIdle.length > 0)
-    parts.push(`idle connections that no request used after ${nameCases(withIdle.map((own) => own.case!))}`)
-  const mayStillSpread = map!.rows.some(({ cells }) => {
-    const behaviors = cells.filter(({ request }) => request !== effectColumn).map(({ behavior }) => behavior)
-    return behaviors.includes('hangs') && behaviors.includes('ok')
-  })
-  if (mayStillSpread)
-    parts.push('whether a longer hang spreads to other requests (a large pool may not have filled up)')
-  return [...parts, 'rare errors under a fault (a cell may have as few as 5 requests)']
-}
-
-/** The notes that the picture does not show. */
+/** Explains why a map with weaknesses has the exit code 0, and what to do about a change for the better. */
 export function remarkFacts(whole: Journal): readonly Fact[] {
+  const facts: Fact[] = []
+  if (statusOf(whole) === 'warning') {
+    const text =
+      resultOf(whole, 'no-worse-cell').status === 'pass'
+        ? 'The exit code is 0, because nothing is worse than in the saved map.'
+        : 'The exit code is 0, because a weakness alone does not fail a map. To make later runs fail if a request does worse than today, save this map with `--save`.'
+    facts.push({ label: 'Exit code', text })
+  }
   const improved = whole.map!.rows.filter(({ hasImproved }) => hasImproved).map(({ name }) => name)
-  return [
-    ...describeAppErrors(whole.map!).map((text, index) => ({ label: index === 0 ? 'Errors' : '', text })),
-    { label: 'Improved', text: improved.length === 0 ? '' : `${nameCases(improved)}; keep that with --save` },
-    { label: 'Not tested', text: untestedOf(whole).join('; ') },
-  ].filter(({ text }) => text !== '')
+  if (improved.length > 0)
+    facts.push({
+      label: 'Improved',
+      text: `${nameCases(improved)} did better than in the saved map. To keep that, use \`--save\`.`,
+    })
+  return facts
 }
 
-function describeThirdParties({ discovery: { thirdParties = [] } }: ResilienceMap): string {
-  const texts = thirdParties.map(({ hostCount, ...ends }) =>
-    hostCount === undefined ? formatDependency(ends) : `${formatDependency(ends)} (${hostCount})`,
-  )
-  return texts.join(', ')
+/** Each completes "app …", with the names of its dependencies. */
+const needs = [
+  { need: 'required', label: 'Required', describe: (names: string) => `needs ${names}` },
+  {
+    need: 'optional-until-silent',
+    label: 'Harmful if silent',
+    describe: (names: string) => `works if calls to ${names} fail at once, but not if they get no answer`,
+  },
+  { need: 'optional', label: 'Optional', describe: (names: string) => `works without ${names}` },
+] as const
+
+function sentencesByCaller(
+  links: readonly { readonly caller: string; readonly callee: string }[],
+  describe: (names: string) => string,
+): string {
+  const callers = [...Map.groupBy(links, ({ caller }) => caller)]
+  return callers.map(([caller, own]) => `${caller} ${describe(listOf(own.map(({ callee }) => callee)))}.`).join(' ')
 }
 
-export function noteFacts(whole: Journal): readonly Fact[] {
-  const withNeed = (wanted: string) =>
-    whole
-      .map!.dependencies.filter(({ need }) => need === wanted)
-      .map(formatDependency)
-      .join(', ')
+export function dependencyFacts({ discovery: { thirdParties = [] }, dependencies }: ResilienceMap): readonly Fact[] {
+  const hosts = thirdParties.map(({ caller, callee, hostCount }) => ({
+    caller,
+    callee: hostCount === undefined ? callee : `${callee} (${hostCount})`,
+  }))
   return [
-    { label: 'Third parties', text: describeThirdParties(whole.map!) },
-    { label: 'Required', text: withNeed('required') },
-    { label: 'Harmful if silent', text: withNeed('optional-until-silent') },
-    { label: 'Optional', text: withNeed('optional') },
-    ...remarkFacts(whole),
+    { label: 'Third parties', text: sentencesByCaller(hosts, (names) => `calls ${names}, outside the stack`) },
+    ...needs.map(({ need, label, describe }) => {
+      const links = dependencies.filter((dependency) => dependency.need === need)
+      return { label, text: sentencesByCaller(links, describe) }
+    }),
   ].filter(({ text }) => text !== '')
 }
 
@@ -205,7 +188,7 @@ function cellsTable(map: ResilienceMap): ReportTable {
     return [reason ? { text: row.name, detail: reason } : row.name, ...row.cells.map(markedCell), formatRecovery(row)]
   })
   const columns = ['case', ...map.rows[0]!.cells.map(({ request }) => request), 'recovery']
-  return { title: 'Requests during each fault', note: legendOf(map), columns, rows }
+  return { title: 'Requests during each fault', note: legendOf(map).join(' '), columns, rows }
 }
 
 function roundTripsTable({ discovery, dependencies }: ResilienceMap): ReportTable {
@@ -238,10 +221,12 @@ export function mapSections(whole: Journal): readonly Section[] {
     ...newFixesOfWeakness(whole, weakness).map((fix) => ({ ...fix, label: 'fix' })),
   ])
   return [
-    { id: 'map-verdict', title: 'Verdict', facts: verdictFacts(whole) },
+    { id: 'map-verdict', title: 'Verdict', facts: [...verdictFacts(whole), ...remarkFacts(whole)] },
     { id: 'map-weaknesses', title: 'Weaknesses, the worst first', facts: weaknesses },
     { id: 'map-cells', title: 'Map', tables: [cellsTable(map)] },
-    { id: 'map-notes', title: 'Dependencies', facts: noteFacts(whole) },
+    { id: 'map-errors', title: 'Errors', items: describeAppErrors(map) },
+    { id: 'map-notes', title: 'Dependencies', facts: dependencyFacts(map) },
+    ...scopeSections(whole),
     { id: 'map-round-trips', title: 'Round trips for each request', tables: [roundTripsTable(map)] },
   ]
 }

@@ -6,16 +6,27 @@ import { resultOf } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { wrapLine } from '#util/text-table.ts'
 import { paint, type Screen, type Style } from '#world/host/terminal.ts'
-import { legendOf, markedCell, newFixesOfWeakness, noteFacts, problemsOfCase, verdictFacts } from './map-sections.ts'
+import { gapsOf } from './caveats.ts'
+import { statusOf, toSentence } from './content.ts'
+import {
+  dependencyFacts,
+  legendOf,
+  markedCell,
+  newFixesOfWeakness,
+  problemsOfCase,
+  remarkFacts,
+  verdictFacts,
+} from './map-sections.ts'
 import {
   appearanceOf,
-  describeCallerError,
-  formatCell,
+  countWeaknesses,
+  describeAppErrors,
+  describeRow,
   formatRecovery,
   isUneventful,
   whyUnmeasured,
 } from './map-text.ts'
-import { renderRows, renderVerdict, type Row } from './rows.ts'
+import { itemRows, renderRows, renderVerdict, type Row } from './rows.ts'
 
 interface TableColumn {
   readonly title: string
@@ -32,8 +43,6 @@ const styles: Readonly<Record<MapCell['behavior'], Style>> = {
   untested: 'dim',
 }
 const gap = '  '
-/** The first weaknesses have their fixes, and the next only a sentence. */
-const shownWeaknesses = { withFix: 3, total: 10 }
 
 function columnOf(title: string, cells: TableColumn['cells']): TableColumn {
   return { title, cells, width: Math.max(title.length, ...cells.map(({ text }) => text.length)) }
@@ -98,52 +107,53 @@ function tableLines(map: ResilienceMap, screen: Screen): readonly string[] {
     ),
     ...rows.flatMap((row, index) => rowLines(page, row, index)),
   ])
-  const legend = legendOf(map)
-  return legend === '' ? lines : [...lines, gap + paint(screen, 'dim', legend)]
+  const legend = legendOf(map).flatMap((text) => wrapLine(gap + text, screen.columns, 2 * gap.length))
+  return [...lines, ...legend.map((text) => paint(screen, 'dim', text))]
 }
 
 function weaknessRows(journal: Journal): readonly Row[] {
-  const { weaknesses } = journal.map!
-  const rows = weaknesses.slice(0, shownWeaknesses.total).flatMap((weakness, index): Row[] => {
-    const fixes = index < shownWeaknesses.withFix ? newFixesOfWeakness(journal, weakness) : []
-    return [
-      { label: `${index + 1}.`, text: weakness.summary },
-      ...fixes.map((fix): Row => ({ ...fix, label: '', text: `Fix: ${fix.text}`, style: 'cyan' })),
-    ]
-  })
-  const rest = weaknesses.length - shownWeaknesses.total
-  return rest > 0 ? [...rows, { label: '', text: `The report has ${rest} more.`, style: 'dim' }] : rows
+  return journal.map!.weaknesses.flatMap((weakness, index): Row[] => [
+    { label: `${index + 1}.`, text: weakness.summary },
+    ...newFixesOfWeakness(journal, weakness).map((fix): Row => ({
+      ...fix,
+      label: '',
+      text: `Fix: ${fix.text}`,
+      style: 'cyan',
+    })),
+  ])
 }
 
-/** @param closing the commands to type next */
-export function renderMapSummary(journal: Journal, closing: readonly Row[], screen: Screen): string {
-  const { rows, weaknesses } = journal.map!
-  const found = weaknesses.length === 1 ? '1 weakness' : `${weaknesses.length || 'no'} weaknesses`
-  const asides = [formatCount(rows.length, 'case'), `${found} found`]
-  if (journal.verdict === 'pass' && resultOf(journal, 'no-worse-cell').status === 'pass')
+/**
+ * @param changes warnings about files that were modified after the drill
+ * @param commands those to type next
+ */
+export function renderMapSummary(
+  journal: Journal,
+  changes: readonly Row[],
+  commands: readonly Row[],
+  screen: Screen,
+): string {
+  const map = journal.map!
+  const asides = [formatCount(map.rows.length, 'case'), `${countWeaknesses(map)} found`]
+  if (statusOf(journal) === 'pass' && resultOf(journal, 'no-worse-cell').status === 'pass')
     asides.push('no worse than the saved map')
+  const dependencies = renderRows([...dependencyFacts(map), ...itemRows('Errors', describeAppErrors(map))], screen)
   return [
-    ...tableLines(journal.map!, screen),
+    ...tableLines(map, screen),
     '',
-    ...renderRows(noteFacts(journal), screen),
-    '',
-    ...renderVerdict(journal.verdict, journal.title, asides.join(' · '), screen),
-    ...renderRows(verdictFacts(journal), screen),
+    ...(dependencies.length === 0 ? [] : [...dependencies, '']),
+    ...renderVerdict(statusOf(journal), journal.title, asides.join(' · '), screen),
+    ...renderRows([...changes, ...verdictFacts(journal)], screen),
     ...renderRows(weaknessRows(journal), screen),
-    ...renderRows(closing, screen),
+    ...renderRows([...itemRows('Not tested', gapsOf(journal)), ...remarkFacts(journal), ...commands], screen),
   ].join('\n')
 }
 
 /** The line of progress for a finished case. */
 export function mapCaseRow(journal: Journal): Row {
   const row = journal.mapRow!
-  const bad = row.cells.filter((cell) => !isUneventful(cell))
-  const parts = [...Map.groupBy(bad, formatCell)].map(
-    ([text, cells]) => `${text}: ${cells.map(({ request }) => request).join(', ')}`,
-  )
-  const success =
-    row.callerError === undefined ? 'every request works' : `requests succeed, but ${describeCallerError(row)}`
-  const text = problemsOfCase(journal)[0]?.reason ?? whyUnmeasured(row) ?? (parts.join('; ') || success)
-  const level = journal.verdict === 'pass' && bad.length > 0 ? 'warning' : journal.verdict
-  return { level, label: row.name, text, isOneLine: true }
+  const isEventful = !row.cells.every(isUneventful)
+  const text = problemsOfCase(journal)[0]?.reason ?? describeRow(row)
+  const level = journal.verdict === 'pass' && isEventful ? 'warning' : journal.verdict
+  return { level, label: row.name, text: toSentence(text) }
 }

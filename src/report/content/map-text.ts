@@ -10,9 +10,7 @@ import {
   type Use,
 } from '#schema/journal/map.ts'
 import { formatMs } from '#schema/values.ts'
-import { truncate } from '../format/format.ts'
-
-const maxLoggedLength = 120
+import { listOf } from './content.ts'
 
 export const flagLabels: Readonly<Record<MapCell['flags'][number], string>> = {
   collateral: 'never uses this dependency',
@@ -52,7 +50,7 @@ export function describeAppErrors({ rows }: ResilienceMap): readonly string[] {
     }),
   )
   const answers = [...Map.groupBy(shown, ({ row, text }) => `${row.callee} ${text}`).values()].map((same) => {
-    const requests = new Intl.ListFormat('en-GB').format(new Set(same.map(({ request }) => request)))
+    const requests = listOf([...new Set(same.map(({ request }) => request))])
     return `When ${same[0]!.row.callee} failed, ${requests} answered "${same[0]!.text}".`
   })
   const logged = rows
@@ -63,8 +61,30 @@ export function describeAppErrors({ rows }: ResilienceMap): readonly string[] {
 
 export const isUneventful = (cell: MapCell): boolean => ['ok', 'untested'].includes(appearanceOf(cell))
 
-export function describeCallerError({ caller, callerError = '' }: MapRow): string {
-  return `${caller} logged "${truncate(callerError, maxLoggedLength)}"`
+function describeCallerError({ caller, callerError = '' }: MapRow): string {
+  return `${caller} logged "${callerError}"`
+}
+
+function describeCell(cell: MapCell): string {
+  const { request, behavior, status, latencyMs, change } = cell
+  const subject = request === effectColumn ? 'the background work' : request
+  if (change?.kind === 'accepted-error-page') return `${subject} returns an error page`
+  if (change !== undefined && behavior === 'ok') return `${subject} is degraded`
+  if (behavior === 'hangs' && request === effectColumn) return `${subject} is stuck`
+  if (behavior === 'slow') return `${subject} ${latencyMs === null ? 'is slow' : `takes ${formatMs(latencyMs)}`}`
+  if (behavior === 'unknown' || behavior === 'untested') return `${subject} is ${behavior}`
+  return status === null ? `${subject} ${behavior}` : `${subject} ${behavior} with status ${status}`
+}
+
+export function describeRow(row: MapRow): string {
+  const affected = row.cells.filter((cell) => !isUneventful(cell))
+  if (affected.length > 0) return whyUnmeasured(row) ?? listOf(affected.map(describeCell))
+  const success = row.callerError ? `requests succeed, but ${describeCallerError(row)}` : 'every request works'
+  return whyUnmeasured(row) ?? success
+}
+
+export function countWeaknesses({ weaknesses: { length } }: ResilienceMap): string {
+  return length === 1 ? '1 weakness' : `${length || 'no'} weaknesses`
 }
 
 /** The recovery of the slowest request. An effect counts only if the fault delayed it, because it always takes time. */

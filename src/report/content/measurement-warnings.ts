@@ -3,10 +3,12 @@ import type { AreaCollection, FaultRecord, Journal, Stall } from '#schema/journa
 import { formatFaultPeriod } from '#judge/measure/format.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import { sum } from '#util/distribution.ts'
 import { clockOf, type ReportClock } from '../format/clock.ts'
 import { busyMachineWarning } from '../format/format.ts'
+import { caseJournals } from './cases.ts'
+import { qualifiersOf } from './caveats.ts'
 import type { Fact, ReportTable } from './content.ts'
-import { findingFacts } from './rules.ts'
 
 const maxSpans = 3
 const maxStalls = 5
@@ -41,13 +43,17 @@ function areaProblems(journal: Journal): readonly string[] {
 function describeLoadDeviations(journal: Journal): readonly string[] {
   const problems = areaProblems(journal)
   if (problems.length === 0) return []
-  const sum = (of: (each: AreaCollection) => number): number =>
+  const totalOf = (of: (each: AreaCollection) => number): number =>
     Object.values(journal.collection).reduce((total, each) => total + of(each), 0)
   const kinds = loadDeviationKinds.flatMap((kind) => {
-    const total = sum((each) => each[kind])
+    const total = totalOf((each) => each[kind])
     return total === 0 ? [] : [`${kind} ${total}`]
   })
-  const totals = [`planned ${sum((each) => each.planned)}`, `collected ${sum((each) => each.collected)}`, ...kinds]
+  const totals = [
+    `planned ${totalOf((each) => each.planned)}`,
+    `collected ${totalOf((each) => each.collected)}`,
+    ...kinds,
+  ]
   return [`${totals.join(', ')}; times from ${clockOf(journal).zero}`, ...problems]
 }
 
@@ -138,23 +144,22 @@ function describeStalls(journal: Journal): readonly string[] {
 }
 
 /** Background for the full reports. Anything that must be read with the verdict is a finding instead. */
-export function describeNotes({ faults, steps, rpoIsLowerBound }: Journal): readonly string[] {
-  const isolated = [...new Set(faults.flatMap(({ isolatedAreas }) => isolatedAreas))].join(', ')
-  return [
-    ...(isolated === ''
-      ? []
-      : [
-          `The clients in ${isolated} were isolated with their region. They count towards the RPO, but not towards the RTO while other clients are connected.`,
-        ]),
-    ...(rpoIsLowerBound
-      ? [
-          "The RPO after power-loss is a lower bound, because the host's page cache survives the fault, except on real disks (topology.disks).",
-        ]
-      : []),
-    ...steps.flatMap(({ title, skipped }) =>
-      skipped === undefined ? [] : `Skipped the optional step "${title}": ${skipped}.`,
-    ),
-  ]
+export function describeNotes(journal: Journal): readonly string[] {
+  const faults = caseJournals(journal).flatMap((own) => own.faults)
+  const isolated = [...new Set(journal.faults.flatMap(({ isolatedAreas }) => isolatedAreas))].join(', ')
+  const commits = sum(faults.map(({ commitsInDoubt = 0 }) => commitsInDoubt))
+  const transactions = sum(faults.map(({ transactionsCut = 0 }) => transactionsCut))
+  const notes: string[] = []
+  if (isolated !== '')
+    notes.push(
+      `The clients in ${isolated} were isolated with their region. They count towards the RPO, but not towards the RTO while other clients are connected.`,
+    )
+  if (commits > 0) notes.push(`To test retries, firedrill dropped the reply to ${formatCount(commits, 'commit')}.`)
+  if (transactions > 0)
+    notes.push(`To test atomicity, firedrill cut ${formatCount(transactions, 'transaction')} between two statements.`)
+  for (const { title, skipped } of journal.steps)
+    if (skipped !== undefined) notes.push(`Skipped the optional step "${title}": ${skipped}.`)
+  return notes
 }
 
 export function changeFacts(changed: readonly string[]): readonly Fact[] {
@@ -175,7 +180,7 @@ export function warningsOf(journal: Journal, changed: readonly string[]): readon
   return [
     ...changeFacts(changed),
     ...facts('error', 'ended early', [journal.interruption]),
-    ...findingFacts(journal),
+    ...qualifiersOf(journal).map(({ id, reason }): Fact => ({ label: id, text: reason, level: 'warning' })),
     ...facts('error', 'fault', journal.faults.map(describeEarlyEnd)),
     ...facts('error', 'external', describeExternalFaults(journal)),
     ...facts('warning', 'operations', describeLoadDeviations(journal)),

@@ -13,17 +13,17 @@ export function describeAppliedSources(sources: readonly ObjectiveSource[] = [])
 export function unappliedFacts(sources: readonly ObjectiveSource[] = []): readonly Fact[] {
   return sources.flatMap(({ name, limit, source, status, reason }): Fact[] => {
     if (status === 'applied') return []
-    const stated = `${name} ${limit} from ${source}`
+    const stated = `The limit of ${limit} for ${name} from ${source}`
     if (status === 'not-applicable')
-      return [{ label: 'not applicable', text: `${stated}: ${reason}`, level: 'warning' }]
+      return [{ label: 'not applicable', text: `${stated} does not apply: ${reason}.`, level: 'warning' }]
     const winner = sources.find((other) => other.name === name && other.status === 'applied')
-    const outcome = winner === undefined ? 'removed by --set' : `${winner.limit} applies`
-    return [{ label: 'overridden', text: `${stated}: ${outcome}`, level: 'warning' }]
+    const outcome = winner === undefined ? 'removed by --set' : `replaced by ${winner.limit}`
+    return [{ label: 'overridden', text: `${stated} was ${outcome}.`, level: 'warning' }]
   })
 }
 
 export function describeUnapplied(sources: readonly ObjectiveSource[] | undefined): readonly string[] {
-  return unappliedFacts(sources).map(({ label, text }) => `${label}: ${text}`)
+  return unappliedFacts(sources).map(({ text }) => text)
 }
 
 export function objectiveSourceFacts(sources: readonly ObjectiveSource[] | undefined): readonly Fact[] {

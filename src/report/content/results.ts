@@ -18,7 +18,7 @@ import {
 } from '../format/format-metrics.ts'
 import { faultLabel } from '../format/format.ts'
 import { conflictCaveat } from './consistency.ts'
-import type { Fact, ReportTable } from './content.ts'
+import { type Fact, listOf, type ReportTable } from './content.ts'
 import { describeRequest, recoveryScopeSuffix } from './incidents.ts'
 import { describeNotes, faultEndNs } from './measurement-warnings.ts'
 
@@ -93,7 +93,8 @@ function describeUnknownMetrics(journal: Journal): readonly string[] {
 }
 
 export function metricFacts(journal: Journal): readonly Fact[] {
-  const { loadNs } = journal
+  const { loadNs, keyTables } = journal
+  const tables = keyTables?.verified ?? []
   const lowered = describeLoweredRate(journal)
   const { span, zero } = clockOf(journal)
   return [
@@ -101,6 +102,7 @@ export function metricFacts(journal: Journal): readonly Fact[] {
     { label: 'load', text: loadNs === null ? 'none' : `${span(loadNs.from, loadNs.to)}, relative to ${zero}` },
     ...(lowered === null ? [] : [{ label: 'rate', text: lowered }]),
     ...measuredFacts(journal),
+    ...(tables.length === 0 ? [] : [{ label: 'tables', text: `firedrill looked up each write in ${listOf(tables)}.` }]),
     ...describeUnknownMetrics(journal).map((text): Fact => ({ label: 'unknown', text, level: 'unknown' })),
     ...describeNotes(journal).map((text) => ({ label: 'note', text })),
   ]

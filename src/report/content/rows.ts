@@ -2,10 +2,9 @@
 import type { Instructions } from '#schema/journal/client-library.ts'
 import { sanitizeLine } from '#schema/names.ts'
 import type { RuleStatus } from '#schema/journal/rules.ts'
-import type { Verdict } from '#schema/journal/journal.ts'
 import { wrapLine } from '#util/text-table.ts'
 import { paint, type Screen, type Style } from '#world/host/terminal.ts'
-import { codeLines, serverHeading } from './content.ts'
+import { codeLines, serverHeading, type ShownVerdict, verdictWords } from './content.ts'
 
 export type Level = RuleStatus | 'error'
 
@@ -26,10 +25,16 @@ export interface Row {
   readonly style?: Style
   /** Follows the text, dimmed. */
   readonly aside?: string | undefined
-  /** Cut off instead of wrapped. */
-  readonly isOneLine?: boolean
+  /** Never wrapped, so that it can be pasted. */
+  readonly isCommand?: boolean
   readonly instructions?: Instructions
 }
+
+export const labelFirst = (label: string, rows: readonly Row[]): Row[] =>
+  rows.map((row, index) => ({ ...row, label: index === 0 ? label : '' }))
+
+export const itemRows = (label: string, items: readonly string[]): Row[] =>
+  items.map((text, index) => ({ label: index === 0 ? label : '', text }))
 
 /** Code is neither indented nor wrapped, so that it can be pasted. */
 function instructionLines({ snippet, server, notes, docs }: Instructions, screen: Screen): readonly string[] {
@@ -40,31 +45,28 @@ function instructionLines({ snippet, server, notes, docs }: Instructions, screen
   return [...lines, ...notes.flatMap((note) => prose(`- ${note}`)), paint(screen, 'dim', `  ${sanitizeLine(docs)}`), '']
 }
 
-/** Aligns the texts, and wraps each below its own start. */
+/** Aligns the texts. A wrapped text is indented further than the next row, and a long label gets its own line. */
 export function renderRows(rows: readonly Row[], screen: Screen, minLabelWidth = 0): readonly string[] {
   const labelOf = ({ level, label }: Row): string => sanitizeLine(level ? `${marks[level].sign} ${label}` : label)
-  const width = Math.max(minLabelWidth, ...rows.map((row) => labelOf(row).length))
+  const widths = rows.map((row) => labelOf(row).length).filter((length) => length <= screen.columns / 3)
+  const width = Math.max(minLabelWidth, ...widths)
   return rows.flatMap((row) => {
     const { level, text, aside = '' } = row
     const label = labelOf(row)
     const style = row.style ?? (level === 'fail' || level === 'error' ? 'red' : 'none')
-    const start = paint(screen, level ? marks[level].color : 'bold', label) + ' '.repeat(width - label.length)
+    const painted = paint(screen, level ? marks[level].color : 'bold', label)
+    const lines = label.length > width ? [`  ${painted}`] : []
+    const start = label.length > width ? ' '.repeat(width) : painted + ' '.repeat(width - label.length)
     const body = [paint(screen, style, sanitizeLine(text)), paint(screen, 'dim', sanitizeLine(aside))]
-    const lines = wrapLine(`  ${start}  ${body.filter(Boolean).join(' ')}`, screen.columns, width + 4)
-    if (row.instructions) return [...lines, ...instructionLines(row.instructions, screen)]
-    if (lines.length === 1 || !row.isOneLine) return lines
-    const [first] = wrapLine(sanitizeLine(text), screen.columns - width - 5, 0)
-    return `  ${start}  ${paint(screen, style, `${first}…`)}`
+    const columns = row.isCommand ? Infinity : screen.columns
+    lines.push(...wrapLine(`  ${start}  ${body.filter(Boolean).join(' ')}`, columns, width + 6))
+    return row.instructions ? [...lines, ...instructionLines(row.instructions, screen)] : lines
   })
 }
 
-export function renderVerdict(
-  verdict: Verdict | 'error',
-  title: string,
-  aside: string,
-  screen: Screen,
-): readonly string[] {
-  const word = paint(screen, 'bold', paint(screen, marks[verdict].color, verdict.toUpperCase()))
+export function renderVerdict(status: ShownVerdict, title: string, aside: string, screen: Screen): readonly string[] {
+  const word = verdictWords[status]
+  const painted = paint(screen, 'bold', paint(screen, marks[status].color, word))
   const rest = aside === '' ? '' : paint(screen, 'dim', ` · ${sanitizeLine(aside)}`)
-  return wrapLine(`${word}  ${sanitizeLine(title)}${rest}`, screen.columns, verdict.length + 2)
+  return wrapLine(`${painted}  ${sanitizeLine(title)}${rest}`, screen.columns, word.length + 2)
 }

@@ -1,7 +1,6 @@
 // Presents the results of the rules.
 import type { Journal } from '#schema/journal/journal.ts'
 import { objectiveStatusLabels, type RuleResult, withholdsPass } from '#schema/journal/rules.ts'
-import { truncate } from '../format/format.ts'
 import type { Fact, ReportTable } from './content.ts'
 
 type Results = Pick<Journal, 'rules'>
@@ -35,16 +34,15 @@ export function problemsOf(journal: Results): readonly RuleResult[] {
 }
 
 /** Example: `7.33 s  (at most 2.00 s: missed)`. */
-export function formatResult({ reason, target, status }: RuleResult, maxLength = Infinity): string {
-  const text = truncate(reason, maxLength)
-  return target === undefined ? text : `${text}  (${target}: ${objectiveStatusLabels[status]})`
+export function formatResult({ reason, target, status }: RuleResult): string {
+  return target === undefined ? reason : `${reason}  (${target}: ${objectiveStatusLabels[status]})`
 }
 
 /** The objectives, and the checks that did not pass. */
-export function resultFacts(journal: Results, maxLength = Infinity): readonly Fact[] {
+export function resultFacts(journal: Results): readonly Fact[] {
   return [...objectivesOf(journal), ...checksOf(journal).filter(withholdsPass)].map((result) => ({
     label: result.id,
-    text: formatResult(result, maxLength),
+    text: formatResult(result),
     level: result.status,
   }))
 }

@@ -4,6 +4,7 @@ import { describeTopology } from '#plan/topology/describe-topology.ts'
 import { lostIds } from '../format/format-metrics.ts'
 import { describeOwnership } from '../format/format.ts'
 import { caseJournals, casesTable } from './cases.ts'
+import { scopeSections } from './caveats.ts'
 import { resultSections } from './consistency.ts'
 import type { Fact, ReportTable, Section } from './content.ts'
 import { dataSetsTable } from './data-set-rows.ts'
@@ -66,6 +67,7 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     tableSection('cases', casesTable(journal)),
     { id: 'diagnosis', title: 'Diagnosis', diagnoses: main },
     { id: 'fixes', title: 'What to change', facts: fixFacts(journal) },
+    ...scopeSections(journal),
     tableSection('data-sets', dataSetsTable(journal)),
     { id: 'metrics', title: 'Metrics', facts: metricFacts(journal) },
     {

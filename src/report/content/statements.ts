@@ -1,13 +1,13 @@
 // States the results of one drill or case in plain words, each outage with one duration.
-import { formatLossWindow, formatLostProbes } from '#judge/measure/format.ts'
+import { formatLossWindow } from '#judge/measure/format.ts'
 import { countsTowardsRto } from '#judge/measure/incidents/causes.ts'
 import { noLoss } from '#judge/rules/objectives/loss.ts'
-import { isOfOptionalStores } from '#schema/faults/database-failover.ts'
 import { dataSetJournals, type Journal } from '#schema/journal/journal.ts'
 import { type RuleResult, type RuleStatus, withholdsPass } from '#schema/journal/rules.ts'
-import { formatCount, formatMs } from '#schema/values.ts'
+import { formatCount, formatMs, wasOrWere } from '#schema/values.ts'
 import { formatMetric, notApplicable, storeLosses } from '../format/format-metrics.ts'
 import { conflictCaveat } from './consistency.ts'
+import { toSentence } from './content.ts'
 import { describeRequest } from './incidents.ts'
 import { checksOf, objectivesOf } from './rules.ts'
 
@@ -15,6 +15,7 @@ export interface Statement {
   /** The rule's ID. */
   readonly id: string
   readonly status: RuleStatus
+  /** One or more clauses, without a capital letter or a full stop. */
   readonly text: string
   /** Such as `(limit 8s)`. */
   readonly limit?: string | undefined
@@ -29,35 +30,52 @@ const endlessOutageRules = new Set([
   'stable-at-end',
 ])
 
+const noOutage = 'there was no outage'
+export const noWriteLost = 'no acknowledged write was lost'
+
+/** The reason of an objective is only a value, unless it is one of these. */
+const selfDescribing = new Set(['app-recovery', 'effect'])
+/** Each completes "… was 2.00 s". */
+const measures: Readonly<Record<string, string>> = {
+  rto: 'the recovery time',
+  'rto-first-write': 'the time until the first write succeeded',
+  'longest-gap': 'the longest time without a successful write',
+  'failback-gap': 'the longest time without a successful write during the failback',
+  'failback-failed': 'the number of failed requests during the failback',
+  'lost-writes': 'the number of lost writes',
+  convergence: 'the time until all regions agreed',
+  'delivery-delay': 'the longest delay of a message',
+  'drain-time': 'the time to drain the backlog',
+}
+
 /** An app's recovery counts from the database's return, and replaces the RTO. */
 export function isAppDrill(journal: Journal): boolean {
   const ids = new Set(objectivesOf(journal).map(({ id }) => id))
   return ids.has('app-recovery') && !ids.has('rto')
 }
 
-/** Describes each data set, or all at once if they agree; null if any has no description. */
-function byDataSet(journal: Journal, describe: (own: Journal) => string | null): string | null {
+/** Describes each data set, or all at once if they agree. */
+function byDataSet(journal: Journal, describe: (own: Journal) => string): string {
   const parts = dataSetJournals(journal).map((own) => ({ name: own.dataSet, text: describe(own) }))
-  if (parts.some(({ text }) => text === null)) return null
   if (parts.every(({ text }) => text === parts[0]!.text)) return parts[0]!.text
-  return parts.map(({ name, text }) => `${name}: ${text}`).join('; ')
+  return parts.map(({ name, text }) => `in the data set ${name}, ${text}`).join('; ')
 }
 
 export function describeDowntime(journal: Journal): string {
   const { restoredMs, restoredRange, ongoingOutageMs } = journal.rto
-  if (ongoingOutageMs !== null) return `still down after ${formatMs(ongoingOutageMs)}`
-  if (restoredRange?.highMs === null) return `down for at least ${formatMs(restoredRange.lowMs)}`
-  const format = (ms: number): string => (restoredMs === 0 ? 'no outage' : `down for ${formatMs(ms)}`)
+  if (ongoingOutageMs !== null) return `service did not recover within ${formatMs(ongoingOutageMs)}`
+  if (restoredRange?.highMs === null) return `service was down for at least ${formatMs(restoredRange.lowMs)}`
+  const format = (ms: number): string => (restoredMs === 0 ? noOutage : `service was down for ${formatMs(ms)}`)
   const metric = formatMetric(journal, 'rto.restoredMs', restoredMs, format)
-  if (metric === notApplicable) return 'no outage'
-  return metric.why === null ? metric.text : `${metric.text}: ${metric.why}`
+  if (metric === notApplicable) return noOutage
+  return metric.why === null ? metric.text : `the recovery time is ${metric.text}: ${metric.why}`
 }
 
 function describeOutage(journal: Journal): string {
   const counted = journal.incidents.filter(({ cause }) => countsTowardsRto(cause))
   const worst = counted.find(({ id }) => id === journal.rto.incident)
   const isOneOfSeveral = worst !== undefined && counted.length > 1 && worst.restoredMs !== 0
-  const scope = isOneOfSeveral ? ` (${worst.id}, worst of ${counted.length})` : ''
+  const scope = isOneOfSeveral ? ` in "${worst.id}", the worst of ${counted.length} incidents` : ''
   const held = worst?.heldMs && `of which the ${formatMs(worst.heldMs)} before the heal do not count`
   return [describeDowntime(journal) + scope, held, describeRequest(worst)].filter(Boolean).join(', ')
 }
@@ -65,28 +83,24 @@ function describeOutage(journal: Journal): string {
 function describeLoss(journal: Journal): string {
   const losses = storeLosses(journal)
   const parts = losses.flatMap((loss) => {
-    const store = losses.length > 1 ? `${loss.label}: ` : ''
+    const store = losses.length > 1 ? ` in ${loss.label}` : ''
     const { text, why } = formatMetric(journal, `rpo.${loss.name}.lostCount`, loss.lostCount)
-    if (loss.lostCount === null) return `${store}lost writes ${text}: ${why}`
+    if (loss.lostCount === null) return `the number of lost writes${store} is ${text}: ${why}`
     if (loss.lostCount === 0)
-      return loss.windowRange?.highMs === null ? `${store}writes from before the load were lost` : []
+      return loss.windowRange?.highMs === null ? `writes from before the load were lost${store}` : []
     const window = loss.windowMs === null ? '' : `, spanning ${formatLossWindow(loss)}`
-    return `${store}${formatCount(loss.lostCount, 'acknowledged write')} lost${window}${formatLostProbes(loss)}`
+    const probes = loss.lostProbeCount ? `, including ${loss.lostProbeCount} that firedrill added to the load` : ''
+    return `${formatCount(loss.lostCount, 'acknowledged write')} ${wasOrWere(loss.lostCount)} lost${store}${window}${probes}`
   })
   const isUnverified = losses.some(({ name }) => journal.unverified?.[`rpo.${name}.lostCount`])
   const isAccepted = journal.rules.some(({ id, status }) => id === 'accepted-loss' && status === 'warning')
-  const intact = isAccepted ? 'no write lost except those accepted' : noLoss
+  const intact = isAccepted ? 'no write was lost except those that accept-data-loss allows' : noWriteLost
   return `${parts.join('; ') || intact}${isUnverified ? ' (unverified)' : ''}${conflictCaveat(journal)}`
 }
 
-function limitOf(
-  { objectiveSources, containerExits, faults }: Journal,
-  { id, target, status }: RuleResult,
-): string | undefined {
-  if (target === noLoss) return '(limit: no loss)'
-  if (id === 'app-recovery' && isOfOptionalStores({ faults })) return undefined
-  // A crash fails however short the outage is.
-  if (id === 'app-recovery' && status === 'fail' && containerExits !== undefined) return undefined
+function limitOf({ objectiveSources }: Journal, { id, kind, target, status }: RuleResult): string | undefined {
+  if (kind !== 'objective' || selfDescribing.has(id)) return undefined
+  if (target === noLoss) return status === 'pass' ? undefined : '(limit: no loss)'
   const stated = objectiveSources.find((source) => source.name === id && source.status === 'applied')
   if (stated !== undefined) return `(limit ${stated.limit})`
   // The default limit of a region's return matters only when it is missed.
@@ -94,14 +108,15 @@ function limitOf(
 }
 
 /** The reason of an undecided rule has the range or the excuse that explains why. */
-function describeResult(journal: Journal, { id, status, reason }: RuleResult): string {
-  if (status === 'not-applicable') return `not applicable: ${reason}`
-  if (id === 'region-return' && status === 'pass') return `served again ${reason}`
-  const isDecided = status !== 'unknown'
+function describeResult(journal: Journal, { id, kind, status, reason }: RuleResult): string {
+  if (status === 'not-applicable') return `the objective ${id} does not apply: ${reason}`
   const hasRto = ({ rto }: Journal): boolean => (rto.restoredMs ?? rto.ongoingOutageMs) !== null
-  if (id === 'rto' && isDecided)
-    return byDataSet(journal, (own) => (hasRto(own) ? describeOutage(own) : null)) ?? reason
-  return id === 'rpo' && !journal.stack.isAvailabilityOnly ? byDataSet(journal, describeLoss)! : reason
+  if (id === 'rto' && status !== 'unknown' && dataSetJournals(journal).every(hasRto))
+    return byDataSet(journal, describeOutage)
+  if (id === 'rto' && reason.startsWith('not recovered')) return `service had ${reason}`
+  if (id === 'rpo' && !journal.stack.isAvailabilityOnly) return byDataSet(journal, describeLoss)
+  if (kind !== 'objective' || selfDescribing.has(id) || id === 'region-return') return reason
+  return id in measures ? `${measures[id]} was ${reason}` : `the result of ${id} is: ${reason}`
 }
 
 /** The RTO and the RPO are results even without a limit. */
@@ -111,14 +126,14 @@ function withoutLimit(journal: Journal): readonly Statement[] {
   const statements: Statement[] = []
   if (!ids.has('rto') && !isAppDrill(journal)) {
     const isClear = own.every(({ rto }) => rto.incident === null || typeof rto.restoredRange?.highMs === 'number')
-    const text = byDataSet(journal, describeOutage)!
+    const text = byDataSet(journal, describeOutage)
     statements.push({ id: 'rto', status: isClear ? 'pass' : 'warning', text, limit: '(no limit)' })
   }
   if (!ids.has('rpo') && !journal.stack.isAvailabilityOnly) {
     const counts = own.flatMap((part) => storeLosses(part).map(({ lostCount }) => lostCount))
     const status = counts.every((count) => count === 0) ? 'pass' : 'warning'
     const limit = counts.some(Boolean) && !isAppDrill(journal) ? '(to forbid that, set rpo: 0s)' : undefined
-    statements.push({ id: 'rpo', status, text: byDataSet(journal, describeLoss)!, limit })
+    statements.push({ id: 'rpo', status, text: byDataSet(journal, describeLoss), limit })
   }
   // A drill that broke off has not earned a tick for something that it never judged.
   return statements.filter(({ status }) => status !== 'pass' || journal.interruption === null)
@@ -145,6 +160,9 @@ export function rootProblemsOf(journal: Journal): readonly RuleResult[] {
   const roots = problems.filter((problem) => !isRepeated(problem))
   return [...roots.filter(({ status }) => status === 'fail'), ...roots.filter(({ status }) => status !== 'fail')]
 }
+
+export const sentenceOf = ({ text, limit }: Statement): string =>
+  toSentence(limit === undefined ? text : `${text} ${limit}`)
 
 export function statementsOf(journal: Journal): Record<'problems' | 'others', readonly Statement[]> {
   const state = (result: RuleResult): Statement => ({

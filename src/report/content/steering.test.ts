@@ -35,7 +35,10 @@ void test("a region's traffic includes the requests that failed there", async ()
 })
 
 void test('the terminal summary has a steering line, except in a default drill', () => {
-  assert.match(renderTerminalSummary(measure(steeredRecord()), { report: '' }), /Steering .*detection 1\.50-2\.00 s/)
+  assert.match(
+    renderTerminalSummary(measure(steeredRecord()), { report: '' }),
+    /Steering .*noticed it after 1\.50-2\.00 s/,
+  )
   assert.doesNotMatch(renderTerminalSummary(measure(goodRecord()), { report: '' }), /Steering/)
 })
 

@@ -4,7 +4,7 @@ import type { Journal } from '#schema/journal/journal.ts'
 import type { Prediction, Recovery, SteeringChange, SteeringTime } from '#schema/steering/results.ts'
 import { steeringOf } from '#schema/steering/settings.ts'
 import type { Topology } from '#schema/topology/topology.ts'
-import { formatMs } from '#schema/values.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
 
 function formatRange(lowMs: number, highMs: number): string {
   return `${[...new Set([lowMs, highMs].map((ms) => (ms / 1000).toFixed(highMs < 10_000 ? 2 : 1)))].join('-')} s`
@@ -46,17 +46,25 @@ function formatPrediction({ uniform, matches, reason }: Prediction): string {
 function describeChange({ kind, detection, routeMoved, lastRequest, recovery, ...counts }: SteeringChange): string {
   const isInUse = lastRequest?.status === 'not recovered'
   const times = {
-    detection,
-    'route moved': routeMoved,
-    'last request': isInUse ? null : lastRequest,
-    'last client': kind === 'fault' ? recovery[0]?.all : null,
+    'the health checks noticed it': detection,
+    'the route moved': routeMoved,
+    'the last request reached the region': isInUse ? null : lastRequest,
+    'the last client recovered': kind === 'fault' ? recovery[0]?.all : null,
   }
-  return [
-    ...Object.entries(times).flatMap(([name, time]) => (time ? `${name} ${withReason(time)}` : [])),
-    ...(isInUse ? ['the region still receives requests'] : []),
-    ...(counts.brokenConnections === null ? [] : [`broken connections ${counts.brokenConnections}`]),
-    `failed requests ${counts.failedRequests ?? 'unknown'}`,
-  ].join('; ')
+  const clauses = Object.entries(times).flatMap(([event, time]) => {
+    if (!time) return []
+    if (time.status === 'measured') return `${event} after ${formatSteeringTime(time)}`
+    return time.status === 'unknown'
+      ? `it is unknown when ${event} (${time.reason})`
+      : `the drill ended before ${event}`
+  })
+  if (isInUse) clauses.push('the region still receives requests')
+  const { brokenConnections, failedRequests } = counts
+  if (brokenConnections !== null) clauses.push(`${formatCount(brokenConnections, 'connection')} broke`)
+  clauses.push(
+    `${failedRequests === null ? 'an unknown number of requests' : formatCount(failedRequests, 'request')} failed`,
+  )
+  return clauses.join('; ')
 }
 
 /** One table for each change that has recovery curves. */
@@ -86,5 +94,5 @@ export function summarizeSteering({ steering }: Journal): readonly string[] {
   const change = steering?.changes.find(
     ({ kind, recovery }) => recovery.length > 0 && (kind !== 'fault' || steering.mode !== 'glb'),
   )
-  return change ? [`${change.title}: ${describeChange(change)}`] : []
+  return change ? [`After the ${change.title}, ${describeChange(change)}.`] : []
 }

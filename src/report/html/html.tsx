@@ -4,6 +4,7 @@ import type { ComponentChild } from 'preact'
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import { formatCount } from '#schema/values.ts'
 import { caseAnchor, describeCase } from '../content/cases.ts'
+import { statusOf } from '../content/content.ts'
 import { mainResultsOf } from '../content/lead.ts'
 import { changeFacts } from '../content/measurement-warnings.ts'
 import type { CaseReport, ReportInput } from '../report-input.ts'
@@ -44,7 +45,7 @@ function casePanel({ journal: whole, cases = [] }: ReportInput, result: CaseResu
 
 function bodyView(input: ReportInput): ComponentChild {
   const { journal, cases = [] } = input
-  const overview = { id: 'overview', name: 'Overview', status: journal.verdict }
+  const overview = { id: 'overview', name: 'Overview', status: statusOf(journal) }
   if (journal.cases === undefined) {
     const report = caseReport(input)
     return panelsView(
@@ -68,7 +69,8 @@ function scopeFacts(journal: Journal): readonly string[] {
 
 export function renderHtml(input: ReportInput): string {
   const { journal, integrity } = input
-  const { verdict, title, stack, startedAt } = journal
+  const { title, stack, startedAt } = journal
+  const status = statusOf(journal)
   const sections = sectionsOf(journal, [])
   const only = (...ids: readonly string[]) => sections.filter(({ id }) => ids.includes(id))
   const source = `Drill ${journal.drill}, runbook ${journal.runbook}, seed ${journal.seed}, world ${journal.world}.`
@@ -76,8 +78,8 @@ export function renderHtml(input: ReportInput): string {
     <div id="record">{groupView('Test record', [testRecord(journal, integrity, recordedResults(journal))])}</div>
   )
   return renderDocument(
-    `${verdict}: ${title}`,
-    headerView(verdict, title, [stack.label, ...scopeFacts(journal)], startedAt),
+    `${status}: ${title}`,
+    headerView(status, title, [stack.label, ...scopeFacts(journal)], startedAt),
     sectionCard({ id: 'changed', title: 'Modified files', facts: changeFacts(integrity.changed) }),
     bodyView(input),
     only('data-sets').map(sectionCard),

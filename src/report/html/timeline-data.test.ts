@@ -97,7 +97,7 @@ void test('latency is plotted only if it changed', async () => {
 void test('the first sentence names the fault, and does not present an interrupted drill as measured', () => {
   const { event, results } = leadOf(journal)
   assert.equal(event, 'Region a lost power')
-  assert.match(results.join('; '), /^service was down for .*; no acknowledged write lost$/)
+  assert.match(results.join('; '), /^service was down for .*; no acknowledged write was lost$/)
   assert.deepEqual(leadOf({ ...journal, verdict: 'unknown', interruption: 'SIGINT' }).results, ['no verdict (SIGINT)'])
 })
 

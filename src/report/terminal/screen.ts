@@ -4,9 +4,9 @@ import { sanitizeLine } from '#schema/names.ts'
 import { alignColumns, wrapLine } from '#util/text-table.ts'
 import { displayPath } from '#util/files.ts'
 import { plainScreen, type Screen } from '#world/host/terminal.ts'
-import { type Fact, tableLines } from '../content/content.ts'
+import { type Fact, statusOf, tableLines } from '../content/content.ts'
 import type { DiagnosisSummary } from '../content/diagnosis.ts'
-import { renderRows, renderVerdict, type Row } from '../content/rows.ts'
+import { itemRows, renderRows, renderVerdict, type Row } from '../content/rows.ts'
 import { sectionsOf } from '../content/sections.ts'
 
 const minLabelWidth = 17
@@ -24,7 +24,7 @@ function diagnosisLines({ heading, rows, sentences }: DiagnosisSummary, { column
   ])
   const lines = [...alignColumns(phases), ...sentences.map(({ text, setting }) => text + suffix(setting))]
   const wrapped = lines.flatMap((line) => wrapLine(sanitizeLine(`    ${line}`), columns, 14))
-  return ['', sanitizeLine(`  ${heading}`), ...wrapped]
+  return ['', ...wrapLine(sanitizeLine(`  ${heading}`), columns, 4), ...wrapped]
 }
 
 /** @param changed warnings about files that were modified after the drill */
@@ -34,14 +34,16 @@ export function renderTerminalReport(
   changed: readonly string[] = [],
   screen = plainScreen,
 ): string {
-  const { verdict, title, runbook, seed, world } = journal
-  const lines = ['', ...renderVerdict(verdict, title, `${runbook}, seed ${seed}, world ${world}`, screen)]
-  for (const { facts = [], diagnoses = [], tables = [], isAppendix } of sectionsOf(journal, changed)) {
+  const { title, runbook, seed, world } = journal
+  const lines = ['', ...renderVerdict(statusOf(journal), title, `${runbook}, seed ${seed}, world ${world}`, screen)]
+  for (const section of sectionsOf(journal, changed)) {
+    const { items = [], facts = [], diagnoses = [], tables = [], isAppendix } = section
     if (isAppendix) continue
-    if (facts.length > 0) lines.push('', ...renderRows(facts.flatMap(factRows), screen, minLabelWidth))
+    const rows = [...itemRows(section.title, items), ...facts.flatMap(factRows)]
+    if (rows.length > 0) lines.push('', ...renderRows(rows, screen, minLabelWidth))
     lines.push(...diagnoses.flatMap((diagnosis) => diagnosisLines(diagnosis, screen)))
     lines.push(...tables.flatMap((table) => tableLines(table, screen.columns)).map(sanitizeLine))
   }
-  const report = { label: 'Report', text: `${displayPath(folder)}/report.html` }
+  const report = { label: 'Report', text: `${displayPath(folder)}/report.html`, isCommand: true }
   return [...lines, ...renderRows([report], screen, minLabelWidth), ''].join('\n')
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
 import { stripVTControlCharacters } from 'node:util'
 import { coreRules } from '#judge/rules/table.ts'
@@ -18,8 +19,11 @@ import { measure } from '#test/fixtures/measure.ts'
 import { plainRecord } from '#test/fixtures/plain-histories.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { untestedByFinding } from '../content/caveats.ts'
+import { screenOf } from '#world/host/terminal.ts'
+import { renderMarkdown } from '../ci/markdown.ts'
+import { caveatFindings, combinedFindings, gapFindings, gapsOf } from '../content/caveats.ts'
 import { formatRpo } from '../format/format-metrics.ts'
+import { renderTerminalReport } from './screen.ts'
 import { renderTerminalSummary } from './summary.ts'
 
 const recorded = (name: string): Journal =>
@@ -28,7 +32,8 @@ const recorded = (name: string): Journal =>
 const commands = { report: './firedrill report --open', rerun: './firedrill run --world demo' }
 const summarize = (journal: Journal, columns = Infinity, hasColor = false): string =>
   renderTerminalSummary(journal, { ...commands, screen: { columns, hasColor } })
-const countRows = (journal: Journal): number => summarize(journal, 100).split('\n').length
+const inFull = (journal: Journal): string => renderTerminalReport(journal, '')
+const words = (text: string): string => text.replaceAll(/\s+/g, ' ')
 
 /** Drills a model of an app in each case of the runbook database-failover. A case without a model is skipped. */
 async function withCases(options: typeof withWrites, models: Record<string, AppModel | null>): Promise<Journal> {
@@ -66,22 +71,77 @@ const examples = {
 }
 
 for (const [name, journal] of Object.entries(examples))
-  for (const columns of [80, 120])
+  for (const columns of [80, 100])
     void test(`${name} at ${columns} columns`, (context) => {
       const summary = summarize(journal, columns)
       const file = join(import.meta.dirname, 'snapshots', `${name}-${columns}.txt`)
       context.assert.fileSnapshot(`${summary}\n`, file, { serializers: [String] })
       for (const line of summary.split('\n')) assert.ok(line.length <= columns, line)
+      assert.equal(words(summary), words(summarize(journal)))
+      assert.doesNotMatch(summary, /…/)
       const colored = summarize(journal, columns, true)
       assert.notEqual(colored, summary)
       assert.equal(stripVTControlCharacters(colored), summary)
     })
 
-void test('a PASS has at most 8 rows, and an ordinary one has no warning', () => {
-  const ordinary = ['active-passive', 'active-active', 'cold-standby', 'etcd-permanent-loss']
-  for (const name of [...ordinary, 'sentinel-with-logs', 'multi-writer'])
-    assert.ok(countRows(recorded(name)) <= 8, name)
-  for (const name of ordinary) assert.doesNotMatch(summarize(recorded(name)), /^ {2}!/m)
+void test('an ordinary PASS has no warning', () => {
+  for (const name of ['active-passive', 'active-active', 'cold-standby', 'etcd-permanent-loss'])
+    assert.doesNotMatch(summarize(recorded(name)), /^ {2}!/m)
+})
+
+void test('redirected output has 100 columns, except for commands', () => {
+  const rerun = `firedrill run ${'a/long/path '.repeat(10)}--seed 1`
+  const screen = screenOf(new PassThrough() as unknown as NodeJS.WriteStream)
+  const lines = renderTerminalSummary(examples['cases-fail'], { report: '', rerun, screen }).split('\n')
+  assert.deepEqual(
+    lines.filter((line) => line.length > 100).map((line) => words(line)),
+    [` Retry ${rerun} --case reset`, ` Retry all ${rerun} --failed`],
+  )
+  for (const journal of Object.values(examples))
+    for (const line of renderTerminalReport(journal, '', [], screen).split('\n'))
+      assert.ok(line.length <= 100 || line.includes('firedrill run'), line)
+})
+
+void test('every case that ran has a recovery time, whatever its verdict', async () => {
+  const journal = await withCases(withWrites, {
+    reset: { connections: { spare: 0 } },
+    silent: { connections: { hung: 3 } },
+    'new-address': { respond: recoversAfter(Infinity) },
+    'long-outage': { respond: recoversAfter(-Infinity) },
+  })
+  assert.deepEqual(
+    journal.cases!.map(({ status }) => status),
+    ['unknown', 'fail', 'fail', 'unknown'],
+  )
+  assert.equal(
+    summarize(journal).match(/(Requests recovered|Requests did not recover within|The recovery time is) \d/g)?.length,
+    4,
+  )
+})
+
+void test('the gaps begin with a missing write and an unused service, in every format', () => {
+  const { journal } = examples['cases-pass'].cases![0]!
+  const stack = { ...journal!.stack, hasOwnClient: undefined }
+  const cases: CaseResult[] = [
+    { name: 'reset', status: 'pass', journal: { ...journal!, stack, unexercised: ['mail', 'cache'] } },
+    { name: 'crash', status: 'pass', journal: { ...journal!, stack, unexercised: ['mail'] } },
+    { name: 'silent', status: 'not-selected' },
+  ]
+  const whole = journalOfCases('drill', cases)
+  assert.deepEqual(gapsOf(whole), [
+    'No request writes, so data loss was not tested. Add one that does with `./firedrill record`.',
+    'No request used mail. Add one that does with `./firedrill record`.',
+    'This run left out the case silent. To include it, run without a selection.',
+  ])
+  for (const text of [summarize(whole), inFull(whole), renderMarkdown(whole)])
+    for (const gap of gapsOf(whole)) assert.ok(text.includes(`${gap}\n`), gap)
+})
+
+void test('constant caveats and the origin of limits are only in the full report', () => {
+  for (const pattern of [/failover was emulated/, /app-recovery from the built-in runbook/]) {
+    assert.doesNotMatch(summarize(examples['cases-pass']), pattern)
+    assert.match(inFull(examples['cases-pass']), pattern)
+  }
 })
 
 void test('failed writes that are partial are reported for one case only', () => {
@@ -92,28 +152,12 @@ void test('failed writes that are partial are reported for one case only', () =>
     )
     return { name: `case-${count}`, status: 'pass', journal: { ...journal, rules } }
   })
-  assert.equal(summarize(journalOfCases('drill', cases)).match(/partial-failed-writes/g)?.length, 1)
+  assert.equal(summarize(journalOfCases('drill', cases)).match(/\d writes\./g)?.length, 1)
 })
 
-void test('a PASS states for how long it watched for a relapse', () => {
+void test('the full report of a PASS states for how long it watched for a relapse', () => {
   const journal = { ...recorded('patroni-asynchronous'), finalObservation: { watchedMs: 7600, waitedMs: 7500 } }
-  assert.match(
-    renderTerminalSummary({ ...journal, verdict: 'pass' }, { report: '' }).replaceAll(/\s+/g, ' '),
-    /a relapse after 7 s/,
-  )
-})
-
-void test('a PASS with a loss, a doubt and a long list of untested things still has at most 8 rows', () => {
-  const journal = recorded('sentinel-with-logs')
-  const { objectiveSources } = recorded('stale-primary')
-  const rules = journal.rules.map((rule) =>
-    rule.id in untestedByFinding ? { ...rule, status: 'warning' as const } : rule,
-  )
-  assert.equal(countRows({ ...journal, rules, objectiveSources }), 8)
-})
-
-void test('with five cases, a PASS has at most 8 rows', () => {
-  assert.ok(countRows(examples['cases-pass']) <= 8)
+  assert.match(inFull({ ...journal, verdict: 'pass' }), /A relapse more than 7 s/)
 })
 
 void test('a warning that all cases share appears once, and any other below its case', () => {
@@ -121,27 +165,27 @@ void test('a warning that all cases share appears once, and any other below its 
     const cases = examples['cases-pass'].cases!.map((own) => {
       if (own.journal === undefined || !names.includes(own.name)) return own
       const warning = { status: 'warning', reason: 'Changed.' } as const
-      const rules = own.journal.rules.map((rule) => (rule.id === 'reused-world' ? { ...rule, ...warning } : rule))
+      const rules = own.journal.rules.map((rule) => (rule.id === 'stale-reads' ? { ...rule, ...warning } : rule))
       return { ...own, journal: { ...own.journal, rules } }
     })
     return summarize(journalOfCases('drill', cases))
   }
   assert.deepEqual(withWarningIn(['reset', 'silent', 'new-address', 'long-outage']).match(/.*Changed/g), [
-    '  ! reused-world  Changed',
+    '  ! warning      Changed',
   ])
-  assert.match(withWarningIn(['silent']), /silent .*\n +reused-world: Changed/)
+  assert.match(withWarningIn(['silent']), /silent .*\n.*\n +Changed/)
 })
 
 void test('cases that were not selected count as not tested', () => {
   const cases = [examples['cases-pass'].cases![0]!, { name: 'silent', status: 'not-selected' } as const]
-  assert.match(summarize(journalOfCases('drill', cases)), /Not tested .*silent \(not selected\)/)
+  assert.match(summarize(journalOfCases('drill', cases)), /This run left out the case silent\./)
 })
 
 void test('a PASS shows a loss that no objective forbids, a doubt, and the outage of a returning region', () => {
   const summary = summarize(recorded('sentinel'))
-  assert.match(summary, /! rpo +4 acknowledged writes lost.*set rpo: 0s/)
+  assert.match(summary, /! rpo +4 acknowledged writes were lost.*set rpo: 0s/)
   assert.match(summary, /! two-primaries/)
-  assert.match(summary, /region-return +served again .* after the heal in us-east-1/)
+  assert.match(summary, /region-return +The clients in us-east-1 were served again .* after the heal/)
 })
 
 void test('every cause of a missed objective is shown, with its setting', () => {
@@ -159,9 +203,9 @@ void test('every cause of a missed objective is shown, with its setting', () => 
 
 void test('the promotion of a stale server explains the loss, and blames no election', () => {
   const summary = summarize(recorded('stale-primary'))
-  assert.match(summary, /190 acknowledged writes lost, spanning 10\.59-11\.07 s, including 33 probe writes/)
+  assert.match(summary, /190 acknowledged writes were lost, spanning 10\.59-11\.07 s, including 33 that firedrill/)
   assert.match(summary, /Why +redis3 acknowledged 190 writes that redis1 lacked.*returned with stale data/)
-  assert.match(summary, /Not tested +the RTO with your app's client/)
+  assert.match(summary, /Not tested +Only one standby was tried/)
   assert.doesNotMatch(summary, /election/)
 })
 
@@ -180,20 +224,15 @@ void test('a modified file is shown first', () => {
 
 void test('the findings that count as untested exist', () => {
   const ids = new Set(coreRules.map(({ id }) => id))
-  for (const id of Object.keys(untestedByFinding)) assert.ok(ids.has(id), id)
+  for (const id of [...gapFindings, ...caveatFindings, ...combinedFindings]) assert.ok(ids.has(id), id)
 })
 
 void test('retries are untested only if no case had a commit in doubt', async () => {
-  const withCommits = async (commitsInDoubt: number) =>
-    summarize(await withCases(withWrites, { reset: {}, silent: { commitsInDoubt } }))
-  assert.match(await withCommits(0), /2 passed\n.*Not tested +retries \(no commit in doubt\); duplicates/s)
-  assert.match(await withCommits(2), /2 commits put in doubt\n.*Not tested +duplicates \(no verify.query\)/s)
-})
-
-test('a part of the stack that no drill covers is an item of "Not tested", and no sentence', () => {
-  const covered = recorded('sentinel')
-  const journal = { ...covered, stack: { ...covered.stack, notCovered: ['the failover of cache'] } }
-  assert.match(summarize(journal), /Not tested +the failover of cache\n/)
+  const withCommits = (commitsInDoubt: number) => withCases(withWrites, { reset: {}, silent: { commitsInDoubt } })
+  assert.match(summarize(await withCommits(0)), /retries were not tested/)
+  const tested = await withCommits(2)
+  assert.doesNotMatch(summarize(tested), /retries|commit/)
+  assert.match(inFull(tested), /dropped the reply to 2 commits/)
 })
 
 test('measuring the loss takes a write, and no read', () => {

@@ -1,13 +1,14 @@
 // Locations of firedrill's own files, its state and its caches.
-import { existsSync, lstatSync } from 'node:fs'
+import { existsSync, lstatSync, realpathSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
-import { basename, isAbsolute, join, resolve } from 'node:path'
+import { basename, delimiter, isAbsolute, join, resolve } from 'node:path'
 import { createHash } from 'node:crypto'
 import { runName } from '#schema/load/external-data.ts'
 import { worldName } from '#schema/names.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { makeFolder } from '#util/files.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { shellQuote } from '#util/shell-quote.ts'
 import { findEndpoint } from '../docker/docker-endpoint.ts'
 import { homeFolder } from './home-folder.ts'
 
@@ -15,6 +16,21 @@ import { homeFolder } from './home-folder.ts'
 export const isInstalled = import.meta.filename.endsWith('.cjs')
 /** The root folder: a clone, or an installed package, which may be read-only. */
 export const checkout = resolve(import.meta.dirname, isInstalled ? '../..' : '../../..')
+
+/** The command that runs firedrill in the user's shell, for every hint. */
+export const program = findProgram()
+
+function findProgram(): string {
+  // oxlint-disable-next-line node/no-process-env -- runs at import, before a configuration error could be reported
+  const { PATH = '', npm_command: npmAction } = process.env
+  if (isInstalled) return npmAction === 'exec' ? 'npx firedrill' : 'firedrill'
+  if (resolve('.') === checkout) return './firedrill'
+  const launcher = join(checkout, 'firedrill')
+  const onPath = PATH.split(delimiter)
+    .map((folder) => join(folder, 'firedrill'))
+    .find(existsSync)
+  return onPath !== undefined && realpathSync(onPath) === launcher ? 'firedrill' : shellQuote(launcher)
+}
 
 export const stateFolder = writableFolder('XDG_STATE_HOME', '.local/state')
 export const worldsFolder = join(stateFolder, 'worlds')

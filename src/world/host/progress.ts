@@ -2,7 +2,7 @@
 // terminal has one live line below the text. A log gets the same line whenever it has been silent for a while.
 import { sanitizeLine, toLogEntry } from '#schema/names.ts'
 import { repeat, type Repetition } from '#util/repeat.ts'
-import { formatMessage, paint, screenOf } from './terminal.ts'
+import { formatMessage, messageScreen, paint, screenOf } from './terminal.ts'
 
 export type ProgressCallback = (text: string) => void
 
@@ -51,7 +51,7 @@ export function printProgress(text: string): void {
 
 /** Prints a message, with control characters neutralized. */
 export function printNotice(message: string): void {
-  printProgress(formatMessage(screenOf(process.stderr), 'dim', toLogEntry(message)))
+  printProgress(formatMessage(messageScreen(), 'dim', toLogEntry(message)))
 }
 
 /** Makes every step leave a line, until the result is disposed. */

@@ -3,16 +3,25 @@ import { styleText } from 'node:util'
 import { wrapLine } from '#util/text-table.ts'
 
 export interface Screen {
-  /** Infinite for a file or a pipe, whose lines stay whole for grep. */
   readonly columns: number
   readonly hasColor: boolean
 }
 
+/** For text that another program lays out. */
 export const plainScreen: Screen = { columns: Infinity, hasColor: false }
+
+const redirectedColumns = 100
 
 /** Node's `styleText` applies NO_COLOR, FORCE_COLOR and TERM. */
 export function screenOf(stream: NodeJS.WriteStream): Screen {
-  return { columns: (stream.isTTY && stream.columns) || Infinity, hasColor: styleText('red', '', { stream }) !== '' }
+  const columns = (stream.isTTY && stream.columns) || redirectedColumns
+  return { columns, hasColor: styleText('red', '', { stream }) !== '' }
+}
+
+/** The screen of notices and errors. In a log, each stays on one line for grep. */
+export function messageScreen(): Screen {
+  const screen = screenOf(process.stderr)
+  return process.stderr.isTTY ? screen : { ...screen, columns: Infinity }
 }
 
 export type Style = Parameters<typeof styleText>[0]

@@ -51,7 +51,8 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
   })
   assert.deepEqual(silent!.restarts, [])
   assert.equal(reset!.rpo['database']?.lostCount, 0)
-  for (const own of [reset!, silent!]) assert.match(resultOf(own, 'effect').reason, /^(\d+) of \1 in time.*none lost/)
+  for (const own of [reset!, silent!])
+    assert.match(resultOf(own, 'effect').reason, /^(\d+) of \1 jobs finished.*none was lost/)
   const markers = (own = reset) => Number(/all (\d+) marker/.exec(resultOf(own!, 'earlier-data-survives').reason)![1])
   assert.ok(markers(silent) > 2 * markers(reset), "the second case must look up the first one's writes")
 
@@ -71,6 +72,6 @@ void test('repeated effects and reused IDs fail a drill', async () => {
   assert.equal(exitCode, 1, stderr)
   const journal = journalShape.parse(JSON.parse(stdout))
   const describe = (rule: string): string => `${resultOf(journal, rule).status}: ${resultOf(journal, rule).reason}`
-  assert.match(describe('effect'), /^fail: .*[1-9]\d* repeated/)
-  assert.match(describe('one-id-per-write'), /^fail: \d+ IDs? acknowledged for different writes/)
+  assert.match(describe('effect'), /^fail: .*[1-9]\d* (was|were) repeated/)
+  assert.match(describe('one-id-per-write'), /^fail: clients received \d+ IDs? more than once/)
 })

@@ -24,7 +24,7 @@ const failovers: Record<string, (pair: Pair, watch: Watch) => Promise<unknown>> 
   async 'the name moves before the promotion'(pair, watch) {
     pair.resolveTo(addresses.standby)
     await watch.untilAcked(60)
-    assert.doesNotMatch(watch.output(), /two servers/)
+    assert.doesNotMatch(watch.output(), /two servers/i)
     await pair.run(promote)
   },
   async 'the old primary returns before the name moves'(pair, watch) {
@@ -52,7 +52,7 @@ for (const [title, failOver] of Object.entries(failovers))
     const later = watch.acks().filter(({ intendedNs }) => BigInt(intendedNs) > warnedNs)
     assert.ok(lostKeys.size > 0 && later.every(({ key }) => !lostKeys.has(key)))
     assert.notEqual(rto.restoredMs, null)
-    assert.match(watch.output(), /✗ no-split-brain +two servers accept writes.*Fence the old primary/s)
+    assert.match(watch.output(), /✗ no-split-brain +Two servers accept writes.*Fence the old primary/s)
     assert.doesNotMatch(watch.output(), /Replicate synchronously/)
     assert.deepEqual((await checkFolder(watch.folder)).differences, [])
   })
@@ -81,6 +81,6 @@ void test('a name that rotates among servers with the same data raises no alarm,
   )
   await rotate([standby], [primary], [standby], [primary])
   assert.equal(await finish(watch, context), 2)
-  assert.doesNotMatch(watch.output(), /two servers/)
+  assert.doesNotMatch(watch.output(), /two servers/i)
   assert.equal(new Set(watch.acks().map(({ node }) => node)).size, 1)
 })

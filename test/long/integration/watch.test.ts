@@ -137,5 +137,5 @@ void test('a watch fails if two servers end as primaries with different data', a
   await watch.untilAcked(20)
   watch.child.kill('SIGINT')
   assert.equal(await watch.exitCode, 1, watch.output())
-  assert.match(watch.output(), /✗ no-split-brain +the primaries have diverged/)
+  assert.match(watch.output(), /✗ no-split-brain +The primaries have diverged/)
 })

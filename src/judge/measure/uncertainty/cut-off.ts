@@ -102,7 +102,7 @@ export function findCutOff(context: MeasurementContext, incident: PlainIncident,
     if (endMs === cleanupMs)
       return `service was still down when the rollback or cleanup intervened, after ${formatMs(endMs - t0Ms)}`
     if (relief === undefined) return 'clients had not recovered for certain before the load ended'
-    return `${hasFailedOver ? 'clients had not recovered for certain' : 'no failover was observed'} before fault ${relief.id} ended`
+    return `${hasFailedOver ? 'clients had not recovered for certain' : 'no failover was observed'} before the fault "${relief.id}" ended`
   }
   return { restored: reason(wasDown), firstWrite: reason(wereWritesDown), isByCleanup: wasDown && endMs === cleanupMs }
 }

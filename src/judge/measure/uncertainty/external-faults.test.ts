@@ -147,7 +147,7 @@ void test('an outage caused only by an external fault is reported with its recov
   assert.equal(journal.rto.restoredMs, null)
   const screen = renderTerminalReport(journal, 'x')
   assert.match(screen, /RTO restored +none \(excluding external faults\)/)
-  assert.match(screen, /docker-pause\.1 \(outside: docker-pause of app\.a, extern.* 10\.00 s .*-2\.\d+ s/)
+  assert.match(screen, /docker-pause\.1 +10\.00 s .*-2\.\d+ s.*\n.* outside: docker-pause of app\.a, extern/)
 })
 
 void test('an external fault needs no heal step and is listed separately from injected faults', () => {

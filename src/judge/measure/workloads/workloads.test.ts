@@ -178,7 +178,10 @@ void test('every report shows the counts, a timeline and the tables of the stack
     assert.match(text, /false \(test\)[^]*lost against[^]*put \d+ at db1: ok[^]*Conflict log/)
   for (const text of files) assert.doesNotMatch(text, /<img>/)
   assert.match(html, /href="page.html"[^]*register:\d+ put \d+<.*>db1</)
-  assert.match(renderTerminalSummary(journal, { report: '' }), /linearizable false; lost-updates [1-9]/)
+  assert.match(
+    renderTerminalSummary(journal, { report: '' }),
+    /is not linearizable\. The checker found [1-9]\d* lost-updates/,
+  )
 })
 
 void test('settings that do not fit the stack or the workload are rejected', (context) => {

@@ -8,7 +8,7 @@ import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import type { Impact } from '#schema/journal/rules.ts'
 import { appRecoveryLimitMs } from '#schema/runbook/runbook.ts'
 import { crashesIn, emulatedFailovers, timedFaultIds } from '#schema/runbook/runbook-steps.ts'
-import { formatCount, formatMs } from '#schema/values.ts'
+import { formatCount, formatMs, wasOrWere } from '#schema/values.ts'
 import type { AppRecovery } from '../../measure/app-recoveries.ts'
 import { formatTiming } from '../../measure/format.ts'
 import {
@@ -34,7 +34,7 @@ import { isHopelessOutage } from '../observation-time.ts'
 import { withJobDefects } from './effect.ts'
 import { atMostMs } from './objective.ts'
 
-const backlogHint = 'the app had reconnected, but was overloaded; try a lower --rate'
+const backlogHint = 'the app had reconnected, but was overloaded (try a lower --rate)'
 
 /** Unlike the other objectives, it has a limit for a failover even if the runbook sets none. */
 export const appRecovery = {
@@ -95,12 +95,14 @@ function observedUntilMs({ context: { record } }: Drill, { fault, incident }: Ap
 function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
   const { incident, fault, backMs, dueMs, timing, isLate, relapses } = recovery
   const exemptAccount = fault.demotionDoubts?.exemptAccount
-  if (exemptAccount !== undefined) return unknown(describeExemptAccount(exemptAccount))
+  const time = describeRecovery(drill, recovery)
+  if (exemptAccount !== undefined) return unknown(`${time}, but ${describeExemptAccount(exemptAccount)}`)
   if (fault.crash?.hasReturned === false)
-    return unknown(`${fault.targets[0]!.service} did not accept connections again after it was killed; read its log`)
+    return unknown(
+      `requests could not recover, because ${fault.targets[0]!.service} did not accept connections again after it was killed; read its log`,
+    )
   const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
   const comparison = compareWithLimit(timing, limitMs)
-  const time = describeRecovery(recovery)
   const isHopeless = isHopelessOutage(drill, timing, limitMs, { marginMs: policy.minOutageMs, minMs: 0 })
   const outages: Impact[] = []
   if (isLate) outages.push(timing.ongoingOutageMs === null ? 'slow' : 'down')
@@ -112,7 +114,11 @@ function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
     const hasCrashed = defect.impact === 'crash' && drill.context.load.toMs > backMs + policy.windowMs
     return { ...fail(`${defect.text}; ${time}`, [miss]), impacts, isDecisive: hasCrashed || isHopeless }
   }
-  if (fault.store?.isOptional) return { ...judgeOptionalStore(drill, recovery), impacts: ['degraded'] }
+  if (fault.store?.isOptional) {
+    const outcome = judgeOptionalStore(drill, recovery)
+    const reason = outcome.status === 'pass' ? outcome.reason : `${outcome.reason}; ${time}`
+    return { ...outcome, reason, impacts: ['degraded'] }
+  }
   const details: string[] = []
   const misses = relapses.map(({ cause, restored, untilMs }): Miss => ({
     kind: 'outage',
@@ -120,22 +126,22 @@ function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
     toMs: Math.min(cause.t0Ms + restored.highMs, untilMs),
   }))
   if (relapses.length > 0) {
-    details.unshift('went down again')
+    details.unshift('the app went down again')
     outages.push('down')
   }
   // A late recovery has no such name, so a plan cannot accept it as known.
   let defectNames: readonly string[] | undefined
   if (isLate) {
     const down = findDownRequests(drill, recovery)
-    if (down.areOthersUp) details.push(`${down.names.join(', ')} kept failing`)
+    if (down.areOthersUp) details.push(`only ${down.names.join(', ')} kept failing`)
     if (down.names.length > 0) defectNames = down.names.map((name) => `request ${name} does not recover`)
     if (!fault.crash?.isEmpty && hasBacklog(drill.context.record, fault)) details.push(backlogHint)
     const toMs = backMs + timing.lowMs
     misses.push({ kind: 'delay', fromMs: backMs, toMs, excessMs: toMs - dueMs, isOutage: true })
   }
   // A recovery in time must not hide the reason for the failure.
-  const parts = timing.unknown === null ? [time, ...details] : [...details, `the time is ${time}`]
-  const reason = comparison === 'within' ? `${details.join('; ')}, although requests ${time}` : parts.join('; ')
+  const parts = timing.unknown === null ? [time, ...details] : [...details, time]
+  const reason = comparison === 'within' ? `${details.join('; ')}, although ${time}` : parts.join('; ')
   if (misses.length > 0) {
     const failure = { ...fail(reason, misses), impacts: outages, defects: defectNames, isDecisive: isHopeless }
     // At first the excess over the limit is so small that any wait for a CPU would excuse it.
@@ -153,9 +159,9 @@ function whileDown({ returnsBeforeHeal }: FaultRecord, outcome: Outcome): Outcom
 function judgeEvidence(drill: Drill, recovery: AppRecovery): Outcome {
   const { fault, backMs, dueMs, timing, lateErrors } = recovery
   const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
-  const time = describeRecovery(recovery)
+  const time = describeRecovery(drill, recovery)
   const healMs = observedUntilMs(drill, recovery)
-  if (timing.unknown !== null) return unknown(timing.unknown)
+  if (timing.unknown !== null) return unknown(time)
   if (lateErrors !== undefined) return unknown(`${time}; repeat the case to rule out a broken connection`)
   if (timing.highMs === Infinity) {
     const undecided = unknown(`${time}; ${stepHint(drill.context.record, 'hold for longer, without "until"')}`)
@@ -163,29 +169,32 @@ function judgeEvidence(drill: Drill, recovery: AppRecovery): Outcome {
   }
   const missesSince = (fromMs: number): number => countMisses(drill.context, { fromMs, toMs: healMs })
   if (missesSince(backMs + timing.highMs) > 0) {
-    const doubt = unknown(
-      'reads still missed existing keys after requests succeeded again; the app may hide database errors',
-    )
+    const doubt = unknown(`${time}, but reads still missed existing keys after that; the app may hide database errors`)
     return missesSince(drill.context.load.toMs - policy.windowMs) > 0 ? whileDown(fault, doubt) : doubt
   }
   if (fault.returnsBeforeHeal) {
     const doubt = findUseDoubt(drill, fault) ?? findRecoveryDoubt(drill, fault, healMs)
-    if (doubt !== null) return unknown(doubt)
+    if (doubt !== null) return unknown(`${time}, but ${doubt}`)
   }
   if (compareWithLimit(timing, limitMs) === 'within') return pass(time)
   return timing.highMs > limitMs ? unknown(time) : withJobDefects(drill, unknown(time))
 }
 
-function describeRecovery({ timing, lateErrors, fault }: AppRecovery): string {
+/** Every result of the rule has this clause. An optional store has no limit, because it may cause no outage at all. */
+function describeRecovery({ context: { record } }: Drill, { timing, lateErrors, fault }: AppRecovery): string {
   if (lateErrors !== undefined) {
     const { servedAfterMs, bad, total } = lateErrors
-    return `served again after ${formatMs(servedAfterMs)}, but ${bad} of ${total} later requests failed or were slow`
+    return `requests succeeded again after ${formatMs(servedAfterMs)}, but ${bad} of ${total} later requests failed or were slow`
   }
   const subject = isOfDependency(fault) ? nameOfStore(fault) : fault.backlog?.workers.join(', ')
   const event = subject === undefined ? 'the fault ended' : `${subject} returned`
-  if (timing.ongoingOutageMs !== null) return `still down ${formatMs(timing.lowMs)} after ${event}`
+  const limit = fault.store?.isOptional ? '' : ` (limit ${formatMs(appRecoveryLimitMs(record.runbook.objectives))})`
+  if (timing.ongoingOutageMs !== null)
+    return `requests did not recover within ${formatMs(timing.lowMs)} after ${event}${limit}`
   const isMeasured = timing.unknown === null && timing.unverified === undefined
-  return isMeasured ? `recovered ${formatTiming(timing)} after ${event}` : formatTiming(timing)
+  return isMeasured
+    ? `requests recovered ${formatTiming(timing)} after ${event}${limit}`
+    : `the recovery time is ${formatTiming(timing)}`
 }
 
 /** The names of the requests whose own series is still in an outage, and whether any other one works. */
@@ -208,7 +217,10 @@ function findDefect(drill: Drill, recovery: AppRecovery): Defect | null {
     if (exit !== undefined) return { impact: 'crash', text: `${exit.container} exited` }
     const lost = [...lostByCause].find(([cause]) => cause?.id === incident.cause.id)?.[1]
     if (lost !== undefined)
-      return { impact: 'missing-data', text: `${formatCount(lost.length, 'acknowledged write')} lost` }
+      return {
+        impact: 'missing-data',
+        text: `${formatCount(lost.length, 'acknowledged write')} ${wasOrWere(lost.length)} lost`,
+      }
   }
   const misses = countMisses(drill.context, { fromMs: dueMs, toMs: observedUntilMs(drill, recovery) })
   return misses > 0 ? { impact: 'missing-data', text: `${formatCount(misses, 'read')} missed existing keys` } : null
@@ -232,7 +244,8 @@ function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecove
   if (requests.filter(({ intendedMs }) => intendedMs + patienceMs < backMs).length < needed)
     return unknown(`too few requests could have waited ${formatMs(patienceMs)} for ${store}; raise downtime or --rate`)
   const latenciesMs = requests.map(({ intendedMs, doneMs }) => doneMs - intendedMs)
-  return pass(`kept serving without ${store}, p99 ${formatMs(percentile(latenciesMs, 1 - policy.slowRatio))}`)
+  const p99 = formatMs(percentile(latenciesMs, 1 - policy.slowRatio))
+  return pass(`the app kept serving without ${store}, with a p99 latency of ${p99}`)
 }
 
 /** Requests that fail prove that the fault tested the app. They need not fail if a worker or a fallback takes its place. */

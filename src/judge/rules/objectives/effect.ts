@@ -1,7 +1,7 @@
 // The background work of each write. Its limit is part of the workload, so it applies to every runbook.
 import { findBusyWorkers } from '#judge/measure/services/exercised.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { formatCount, formatMs } from '#schema/values.ts'
+import { formatCount, formatMs, wasOrWere } from '#schema/values.ts'
 import { formatConvergence } from '../../measure/format.ts'
 import type { Drill } from '../../measure/measure.ts'
 import type { EffectResult } from '../../measure/workloads/effect.ts'
@@ -9,35 +9,41 @@ import { policy } from '../../policy.ts'
 import { notRecorded, whyNotCollected } from '../evidence.ts'
 import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule.ts'
 
+const countWas = (count: number, state: string): string => `${count} ${wasOrWere(count)} ${state}`
+
 /** Only the backlog can show that a missing effect is lost. */
 function describeMissing({ outstanding, skipped, lost, backlog, doubt }: EffectResult): string {
   const missing = outstanding + skipped
-  if (doubt !== null) return missing === 0 ? doubt : `${missing} not seen, and ${doubt}`
-  if (lost === missing) return `${lost || 'none'} lost`
+  if (doubt !== null) return missing === 0 ? doubt : `${countWas(missing, 'not seen')}, and ${doubt}`
+  if (lost === missing) return lost === 0 ? 'none was lost' : countWas(lost, 'lost')
   if (backlog !== null) {
-    const counts = `${missing} not done and ${formatCount(backlog, 'job')} still queued`
-    return lost === 0 ? counts : `${counts}, so at least ${lost} lost`
+    const counts = `${countWas(missing, 'not done')}, and the queue still had ${formatCount(backlog, 'job')}`
+    return lost === 0 ? counts : `${counts}, so at least ${countWas(lost, 'lost')}`
   }
-  const parts = outstanding === 0 ? [] : [`the last ${outstanding} still not done`]
+  const parts = outstanding === 0 ? [] : [`the last ${countWas(outstanding, 'still not done')}`]
   if (skipped > 0)
-    parts.push(`${skipped} missing, either lost or awaiting redelivery; add effect.backlog to tell which`)
+    parts.push(`${countWas(skipped, 'either lost or awaiting redelivery')}; add effect.backlog to tell which`)
   return parts.join('; ')
 }
 
-function describe(result: EffectResult): string {
+function describe(result: EffectResult, withinMs: number): string {
   const { expected, late, undecided, postponed, skipped, repeated, drainTime } = result
   const [worst] = late
+  const jobs = formatCount(expected, 'job')
+  const limit = formatMs(withinMs)
   const parts: string[] = []
-  if (worst !== undefined)
-    parts.push(`${late.length} of ${expected} late, the worst by at least ${formatMs(worst.absentMs - worst.dueMs)}`)
-  else
-    parts.push(
-      `${expected - undecided - skipped} of ${expected} in time${postponed > 0 ? ' apart from the outage' : ''}`,
-    )
-  if (undecided > 0) parts.push(`${undecided}${worst ? ' more' : ''} possibly late`)
+  if (worst !== undefined) {
+    const excess = formatMs(worst.absentMs - worst.dueMs)
+    parts.push(`${late.length} of ${jobs} missed the limit of ${limit}, the worst by at least ${excess}`)
+  } else {
+    const scope = postponed > 0 ? ', not counting the outage' : ''
+    parts.push(`${expected - undecided - skipped} of ${jobs} finished within ${limit}${scope}`)
+  }
+  if (undecided > 0) parts.push(`${undecided}${worst ? ' more' : ''} may have been late`)
   parts.push(describeMissing(result))
-  if (repeated?.length) parts.push(`${repeated.length} repeated, such as ${repeated[0]}`)
-  if (drainTime?.reason === null && drainTime.minMs > 0) parts.push(`drained in ${formatConvergence(drainTime)}`)
+  if (repeated?.length) parts.push(`${countWas(repeated.length, 'repeated')}, such as ${repeated[0]}`)
+  if (drainTime?.reason === null && drainTime.minMs > 0)
+    parts.push(`the backlog drained in ${formatConvergence(drainTime)}`)
   return parts.join('; ')
 }
 
@@ -107,7 +113,7 @@ export const effect: Rule = {
     if (effects === undefined) return notRecorded()
     const { expected, late, undecided, skipped, repeated, doubt, backlog } = effects
     if (expected === 0) return unknown('no acknowledged write remained')
-    const reason = describe(effects)
+    const reason = describe(effects, stack.effect.withinMs)
     const defects = defectsOf(effects)
     if (skipped > 0 || repeated?.length) return { ...fail(reason), defects }
     const misses = late.map(({ write, absentMs, dueMs }): Miss => ({
@@ -121,7 +127,7 @@ export const effect: Rule = {
     if (undecided > 0 || doubt !== null) return unknown(reason)
     if (!backlog) return findIdleKill(drill, effects) ?? pass(reason)
     return unknown(
-      `${formatCount(backlog, 'job')} still queued could repeat an effect; shorten the broker's redelivery timeout, or omit unrelated jobs from effect.backlog`,
+      `${formatCount(backlog, 'job')} still in the queue could repeat an effect; shorten the broker's redelivery timeout, or omit unrelated jobs from effect.backlog`,
     )
   },
 }

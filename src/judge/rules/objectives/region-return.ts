@@ -49,8 +49,9 @@ function judgedReturns(drill: Drill): readonly RegionReturn[] {
 
 function judgeReturn({ area, healMs, afterHeal }: RegionReturn, limitMs: number): Outcome {
   const { ms, lowMs } = afterHeal
-  if (afterHeal.unknown !== null) return unknown(formatTiming(afterHeal))
-  const text = `${ms === null ? `not back ${formatMs(lowMs)}` : formatTiming(afterHeal)} after the heal in ${area}`
+  if (afterHeal.unknown !== null) return unknown(`the recovery time in ${area} is ${formatTiming(afterHeal)}`)
+  const state = ms === null ? `not back ${formatMs(lowMs)}` : `served again ${formatTiming(afterHeal)}`
+  const text = `the clients in ${area} were ${state} after the heal`
   const comparison = compareWithLimit(afterHeal, limitMs)
   if (comparison === 'above')
     return fail(text, [

@@ -56,16 +56,22 @@ function proseView(text: string): ComponentChild {
   return text.split('`').map((part, index) => (index % 2 === 0 ? part : <code>{part}</code>))
 }
 
+function listView(items: readonly string[]): ComponentChild {
+  return (
+    <ul class="items">
+      {items.map((item) => (
+        <li>{proseView(item)}</li>
+      ))}
+    </ul>
+  )
+}
+
 function instructionsView({ snippet, server, notes, docs }: Instructions): ComponentChild {
   return (
     <div class="instructions">
       <pre>{snippet}</pre>
       {server !== null && [<p>{serverHeading}</p>, <pre>{server}</pre>]}
-      <ul>
-        {notes.map((note) => (
-          <li>{proseView(note)}</li>
-        ))}
-      </ul>
+      {listView(notes)}
       <a href={docs}>Documentation</a>
     </div>
   )
@@ -76,7 +82,7 @@ export function fixView({ text, instructions }: Fix): ComponentChild {
 }
 
 function factView({ label, text, level, isCommand, file, lines }: Fact): ComponentChild {
-  let value: ComponentChild = isCommand ? <code>{text}</code> : text
+  let value: ComponentChild = isCommand ? <code>{text}</code> : proseView(text)
   if (file !== undefined) value = <a href={file.split('/').filter(Boolean).map(encodeURIComponent).join('/')}>{text}</a>
   return (
     <>
@@ -128,9 +134,16 @@ export function diagnosisView(
 }
 
 /** Empty if the section has no content. */
-export function sectionContent({ title, facts = [], diagnoses = [], tables = [] }: Section): ComponentChild[] {
+export function sectionContent({
+  title,
+  items = [],
+  facts = [],
+  diagnoses = [],
+  tables = [],
+}: Section): ComponentChild[] {
   const content = diagnoses.map(diagnosisView)
   if (facts.length > 0) content.unshift(factsView(facts))
+  if (items.length > 0) content.unshift(listView(items))
   for (const table of tables)
     if (table.rows.length > 0) content.push(table.title !== title && <h3>{table.title}</h3>, tableView(table))
   return content

@@ -3,9 +3,9 @@ import type { ComponentChild } from 'preact'
 import type { Journal } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { caseCommand, caseJournals } from '../../content/cases.ts'
-import { doubtsOf, untestedIn } from '../../content/caveats.ts'
+import { doubtsOf, scopeSections } from '../../content/caveats.ts'
 import { clockOf } from '../../format/clock.ts'
-import type { Fact, Section } from '../../content/content.ts'
+import { type Fact, type Section, toSentence } from '../../content/content.ts'
 import { diagnosesOf, type DiagnosisSummary } from '../../content/diagnosis.ts'
 import { type Fix, fixesOf } from '../../content/fixes.ts'
 import { leadOf, withoutImplicitRegion } from '../../content/lead.ts'
@@ -14,7 +14,7 @@ import { objectiveSourceFacts } from '../../content/objective-sources.ts'
 import type { CaseReport } from '../../report-input.ts'
 import { findingsOf, passedChecksFacts } from '../../content/rules.ts'
 import { sectionsOf } from '../../content/sections.ts'
-import { isAppDrill, statementsOf } from '../../content/statements.ts'
+import { isAppDrill, sentenceOf, statementsOf } from '../../content/statements.ts'
 import { summarizeSteering } from '../../content/steering.ts'
 import { diagnosisView, factsView, fixView, foldView, groupView, sectionContent } from './blocks.tsx'
 import { formatElapsed } from './plot.tsx'
@@ -27,7 +27,18 @@ const maxIncidents = 200
 export const setupSections = ['topology', 'environment', 'drill']
 const consistencySections = ['consistency', 'anomalies']
 const ruleSections = ['incident-results', 'rules']
-const shownElsewhere = ['results', 'cases', 'diagnosis', 'fixes', 'data-sets', 'loss', 'steering', 'reveal']
+const shownElsewhere = [
+  'results',
+  'cases',
+  'diagnosis',
+  'fixes',
+  'data-sets',
+  'loss',
+  'steering',
+  'reveal',
+  'not-tested',
+  'caveats',
+]
 
 export function fixesView(fixes: readonly Fix[]): ComponentChild {
   return fixes.length > 0 && cardView('fix', 'What to change', fixes.map(fixView))
@@ -65,7 +76,7 @@ function explanationsOf(journal: Journal): readonly DiagnosisSummary[] {
 }
 
 function doubtView(journal: Journal): ComponentChild {
-  const reason = journal.interruption ?? statementsOf(journal).problems[0]?.text
+  const reason = toSentence(journal.interruption ?? statementsOf(journal).problems[0]?.text ?? '')
   return journal.verdict === 'unknown' && cardView('doubt', 'Why is there no verdict?', <p class="cause">{reason}</p>)
 }
 
@@ -80,10 +91,10 @@ function notesView({ exercise }: Journal, { marks }: TimelineData): ComponentChi
 
 function resultsView(journal: Journal): ComponentChild {
   const { problems, others } = statementsOf(journal)
-  const facts = [...problems, ...others].map(({ id, status, text, limit = '' }): Fact => ({
-    label: id,
-    level: status,
-    text: `${withoutImplicitRegion(text)} ${limit}`,
+  const facts = [...problems, ...others].map((statement): Fact => ({
+    label: statement.id,
+    level: statement.status,
+    text: withoutImplicitRegion(sentenceOf(statement)),
   }))
   return cardView('results', 'Results', factsView([...facts, ...passedChecksFacts(journal)]))
 }
@@ -101,6 +112,12 @@ export function remarksView(journal: Journal, further: readonly Fact[] = []): Co
 export function sectionCard(section: Section): ComponentChild {
   const content = sectionContent(section)
   return content.length > 0 && cardView(section.id, section.title, content)
+}
+
+/** The gaps and the caveats of the whole drill. */
+export function scopeView(whole: Journal): ComponentChild {
+  const [gaps, caveats] = scopeSections(whole)
+  return [sectionCard(gaps), groupView(caveats.title, [caveats])]
 }
 
 function detailsView({ journal, losses }: CaseReport, sections: readonly Section[]): ComponentChild {
@@ -131,7 +148,6 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
   const sections = sectionsOf(journal, [], maxIncidents).map((section) => withFilesIn(folder, section))
   const diagnoses = explanationsOf(journal)
   const hasRoomBeside = (diagnoses[0]?.rows.length ?? 0) > 2 || journal.verdict === 'pass'
-  const untested = { label: 'Not tested', text: [...new Set(untestedIn(journal, caseJournals(whole)))].join('; ') }
   return (
     <>
       {leadView(leadOf(journal), journal.verdict)}
@@ -151,7 +167,8 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
       </div>
       {!hasRoomBeside && resultsView(journal)}
       {notesView(journal, timeline)}
-      {remarksView(journal, [untested, ...objectiveSourceFacts(journal.objectiveSources)])}
+      {scopeView(whole)}
+      {remarksView(journal, objectiveSourceFacts(journal.objectiveSources))}
       {sections.filter(({ id, isInSummary }) => isInSummary && id !== 'reveal').map(sectionCard)}
       {logs}
       {detailsView(report, sections)}

@@ -1,6 +1,7 @@
 // The frame that all reports share: a verdict, a list of cases at the side, and the panel of the selected one.
 // The URL's fragment selects the panel through CSS, so links and the Back button work without a script.
 import type { ComponentChild } from 'preact'
+import { type ShownVerdict, verdictWords } from '../../content/content.ts'
 import type { Lead } from '../../content/lead.ts'
 import { type Status, statusView } from './blocks.tsx'
 
@@ -15,7 +16,7 @@ export interface Panel {
 }
 
 export function headerView(
-  verdict: Status,
+  verdict: ShownVerdict,
   title: string,
   facts: readonly string[],
   startedAt: string,
@@ -23,7 +24,7 @@ export function headerView(
   const date = `${startedAt.slice(0, 16).replace('T', ' ')} UTC`
   return (
     <header>
-      {statusView(verdict, verdict.toUpperCase())}
+      {statusView(verdict, verdictWords[verdict])}
       <h1>{title}</h1>
       <span class="soft">{[...facts, date].join(' · ')}</span>
     </header>

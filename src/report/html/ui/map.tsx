@@ -13,11 +13,11 @@ import {
   remarkFacts,
   verdictFacts,
 } from '../../content/map-sections.ts'
-import { formatCase, formatCell, formatRecovery, whyUnmeasured } from '../../content/map-text.ts'
+import { countWeaknesses, describeAppErrors, describeRow, formatCase, formatRecovery } from '../../content/map-text.ts'
 import type { CaseReport } from '../../report-input.ts'
 import { resultFacts } from '../../content/rules.ts'
 import { factsView, statusView } from './blocks.tsx'
-import { fixesView, remarksView, sectionCard } from './drill-panel.tsx'
+import { fixesView, remarksView, scopeView, sectionCard } from './drill-panel.tsx'
 import { cardView, leadView, type Panel } from './layout.tsx'
 import { pictureView } from './map-picture.tsx'
 import { evidenceView, matrixView } from './map-table.tsx'
@@ -65,12 +65,6 @@ function previewView({ journal, timeline }: CaseReport): ComponentChild {
   )
 }
 
-function describeCells(row: MapRow): string {
-  const affected = row.cells.filter(({ behavior }) => behavior !== 'ok')
-  const parts = affected.map((cell) => `${cell.request} ${formatCell(cell)}`)
-  return whyUnmeasured(row) ?? (parts.join(', ') || 'every request works')
-}
-
 const describeRecovery = (row: MapRow): string => `recovery after the heal: ${formatRecovery(row)}`
 
 /** The script draws its timeline, because a map can have hundreds. */
@@ -82,7 +76,7 @@ export function mapCasePanel(whole: Journal, own: Journal, logs: ComponentChild)
   const results = resultFacts(own).filter(({ level }) => level !== 'not-applicable')
   const content = (
     <>
-      {leadView({ event: formatCase(row), results: [describeCells(row), describeRecovery(row)] }, status)}
+      {leadView({ event: formatCase(row), results: [describeRow(row), describeRecovery(row)] }, status)}
       <section class="card timeline" />
       <div class="beside">
         {causes.length > 0 && cardView('why', 'Weakness', causes)}
@@ -97,8 +91,8 @@ export function mapCasePanel(whole: Journal, own: Journal, logs: ComponentChild)
 }
 
 /** Explains why a map with weaknesses can pass. */
-export function describeMap(journal: Journal, { rows }: ResilienceMap): string {
-  const count = `${rows.length} of ${formatCount(journal.cases!.length, 'case')}`
+export function describeMap(journal: Journal, map: ResilienceMap): string {
+  const count = `${map.rows.length} of ${formatCount(journal.cases!.length, 'case')} · ${countWeaknesses(map)} found`
   if (journal.verdict !== 'pass') return count
   const isGated = resultOf(journal, 'no-worse-cell').status === 'pass'
   return `${count} · ${isGated ? 'no worse than the saved map' : 'every request recovered; not compared with a saved map'}`
@@ -110,6 +104,7 @@ export function mapView(journal: Journal, map: ResilienceMap, cases: readonly Ca
     ? { event: 'Worst weakness', results: [worst.summary.replace(/\.$/, '')] }
     : { event: 'In the cells that have a result', results: ['no weakness was found'] }
   const shown = cases.find((own) => own.journal.case === (worst?.cases[0] ?? journal.case))
+  const { verdict } = shown?.journal ?? journal
   const problems = verdictFacts(journal)
   const list = shortList(others, (weaknesses) => weaknesses.map((weakness) => weaknessView(journal, weakness)))
   const notPassed = caseJournals(journal).filter(({ verdict }) => verdict !== 'pass')
@@ -120,7 +115,7 @@ export function mapView(journal: Journal, map: ResilienceMap, cases: readonly Ca
           {shortList(problems, factsView)}
         </section>
       )}
-      {leadView(lead, shown?.journal.verdict ?? journal.verdict)}
+      {leadView(lead, worst && verdict === 'pass' ? 'warning' : verdict)}
       {shown && previewView(shown)}
       <div class="beside">
         {worst && (
@@ -134,9 +129,11 @@ export function mapView(journal: Journal, map: ResilienceMap, cases: readonly Ca
         </div>
       </div>
       {matrixView(map, new Map(notPassed.map((own) => [own.case!, statusView(own.verdict)])))}
-      <section id="remarks" class="card">
-        {factsView(remarkFacts(journal))}
-      </section>
+      <div id="remarks" class="stack">
+        {sectionCard({ id: 'errors', title: 'Errors', items: describeAppErrors(map) })}
+        {scopeView(journal)}
+        {sectionCard({ id: 'verdict', title: 'About the verdict', facts: remarkFacts(journal) })}
+      </div>
       {mapSections(journal)
         .filter(({ id }) => id === 'map-round-trips')
         .map(sectionCard)}

@@ -29,14 +29,14 @@ async function drill(topology: string, defect: string, name: string): Promise<Jo
 
 for (const [topology, defect, name, verdict, reason] of [
   ['topology.yaml', 'hang', 'silent', 'fail', /connections hung/],
-  ['topology.yaml', 'one-bad', 'read-only', 'fail', /still down/],
-  ['topology.yaml', 'swallow', 'new-address', 'fail', /acknowledged writes lost/],
+  ['topology.yaml', 'one-bad', 'read-only', 'fail', /did not recover/],
+  ['topology.yaml', 'swallow', 'new-address', 'fail', /acknowledged writes were lost/],
   ['topology.yaml', 'leak', 'read-only', 'fail', /used up the database's connections/],
   ['topology.yaml', 'stale-thread', 'read-only', 'fail', /1 of \d+ concurrent requests then failed/],
   ['topology.yaml', 'idle-thread', 'read-only', 'pass', /no broken connection remained/],
   ['check.yaml', 'static', 'reset', 'unknown', /requests succeeded while the database was down/],
   ['check.yaml', 'bypass', 'silent', 'unknown', /kept 10 broken connections; use requests that go through its pool/],
-  ['check.yaml', 'none', 'new-address', 'pass', /^recovered/],
+  ['check.yaml', 'none', 'new-address', 'pass', /^requests recovered/],
 ] as const)
   void test(`with ${topology}, the defect ${defect} gives ${verdict} in the case ${name}`, async () => {
     const journal = await drill(topology, defect, name)
@@ -46,7 +46,7 @@ for (const [topology, defect, name, verdict, reason] of [
 
 void test('an app that saturates the CPUs after a failover fails, although it waits for them', async () => {
   const journal = await drill('topology.yaml', 'spin', 'reset')
-  assert.match(resultOf(journal, 'app-recovery').reason, /^still down/)
+  assert.match(resultOf(journal, 'app-recovery').reason, /^requests did not recover/)
   assert.equal(journal.verdict, 'fail')
   assert.equal(journal.machineLoad?.cpuWait?.host, 'app.local')
   assert.ok(journal.machineLoad.cpuWait.ms > 10_000)

@@ -74,7 +74,7 @@ test('a command that exceeds its time limit is killed with its children', async 
     '--set',
     method,
   )
-  assert.match(stdout, /timed out after 1.00 s/)
+  assert.match(stdout, /timed\s+out\s+after\s+1.00 s/)
   const sidecar = (await containersOf(docker, name)).find(({ Labels }) => Labels['firedrill.service'] === 'sidecar')
   const processes = JSON.stringify(await docker.getContainer(sidecar?.Id ?? '').top())
   assert.deepEqual(processes.match(/sleep \w+/g), ['sleep infinity'])

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
 import '#cli/stacks.ts'
+import { wasOrWere } from '#schema/values.ts'
 import { journal } from '#schema/journal/journal.ts'
 import { resultOf } from '#schema/journal/rules.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
@@ -30,12 +31,15 @@ async function killWorker(...variables: string[]) {
 test('an early acknowledgment loses exactly the jobs that have no receipt', async () => {
   const { statements, missing, held } = await killWorker()
   assert.equal(held, 0)
-  assert.partialDeepStrictEqual(statements, [`${missing} lost`])
+  assert.partialDeepStrictEqual(statements, [`${missing} ${wasOrWere(missing)} lost`])
 })
 
 test('jobs that await their redelivery are not reported as lost', async () => {
   const { statements, missing, held } = await killWorker('ACKS_LATE=yes', 'VISIBILITY_TIMEOUT=3600')
   // Redis can lose the job that the worker was fetching.
-  const loss = missing > held ? `, so at least ${missing - held} lost` : ''
-  assert.match(statements.join('; '), new RegExp(`; ${missing} not done and ${held} jobs? still queued${loss}$`))
+  const loss = missing > held ? `, so at least ${missing - held} (was|were) lost` : ''
+  assert.match(
+    statements.join('; '),
+    new RegExp(`; ${missing} (was|were) not done, and the queue still had ${held} jobs?${loss}$`),
+  )
 })

@@ -93,7 +93,7 @@ void test('a game day without a fault proves nothing', async (context) => {
   await start(context)
   const { exitCode, stdout } = await command('gameday', 'finish')
   assert.equal(exitCode, 2)
-  assert.match(stdout, /tested nothing/)
+  assert.match(stdout, /tested\s+nothing/)
 })
 
 void test('the watchdog heals the fault of a killed game day', async (context) => {

@@ -37,7 +37,10 @@ void test('Gitea gets requests for its database, its sessions and its cache', as
   const { workload } = app.example
   const issue = { post: 'http://gitea:3000/api/v1/repos/drill/demo/issues', json: { title: '{key}' } }
   app.set('workload', { ...workload, write: issue })
-  assert.match(await app.firedrill(0, 'run', '--case', 'db-reset'), /1 transaction cut.*Tables .*issue/s)
+  await app.firedrill(0, 'run', '--case', 'db-reset')
+  const { faults, keyTables } = app.latestCases()[0]!
+  assert.equal(faults[0]!.transactionsCut, 1)
+  assert.match(keyTables!.verified.join(), /issue/)
   await drillWrites(app, 0, 'db-reset')
 })
 

@@ -82,7 +82,7 @@ test('a killed dockerd makes the verdict unknown, and heal restores the world', 
   const { exitCode, stdout } = await running
   await rig.start('lab-2')
   assert.equal(exitCode, 2)
-  assert.match(stdout, /host lab-2 became unreachable/)
+  assert.match(stdout, /host\s+lab-2\s+became\s+unreachable/i)
   await succeed('fault heal')
   const { faults, containers } = await status()
   assert.deepEqual([faults, containers.filter(({ state }) => state !== 'running')], [[], []])

@@ -28,7 +28,7 @@ void test('a map finds each kind of third party, and lets only that one hang', a
       'other-hosts: ok ok ok ok ok',
     ],
   )
-  assert.match(output, /Not tested .*the normal answers of/)
+  assert.match(output, /A drill cannot reach/)
   const files = globSync('latest/**/*.{json,ndjson,md,html}', { cwd: out })
   assert.ok(files.length > 0)
   for (const text of [output, ...files.map((file) => readFileSync(join(out, file), 'utf8'))])

@@ -44,7 +44,7 @@ void test('with a URL, the final read finds the writes that the app lost', async
   const { file, run } = await init(context)
   replaceIn(file, 'port: 27017', 'url: mongodb://db/shop')
   appendFileSync(file, "workload: { write: { put: 'http://app:8080/notes/{key}' }, verify: { query: notes._id } }\n")
-  assert.match(await run('--case', 'reset', '--set', 'environment.HIDE_ERRORS=yes'), /^exit 1.*writes lost/s)
+  assert.match(await run('--case', 'reset', '--set', 'environment.HIDE_ERRORS=yes'), /^exit 1.*writes\s+were\s+lost/s)
 })
 
 void test('a port that never opens is named before the first fault, and the world is removed', async (context) => {

@@ -24,7 +24,7 @@ const stall = `${advised}/stall-broker.yaml`
 function assertCured(result: Journal, { missesFetchedJob }: Pick<Proof, 'missesFetchedJob'> = {}): void {
   const unmet = result.rules.filter(withholdsPass).filter(({ id }) => id !== 'effect' || !missesFetchedJob)
   assert.deepEqual(unmet, [])
-  assert.doesNotMatch(resultOf(result, 'effect').reason, / late,| repeated/)
+  assert.doesNotMatch(resultOf(result, 'effect').reason, /missed the limit| repeated/)
 }
 
 for (const proof of proofs)

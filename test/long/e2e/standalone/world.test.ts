@@ -200,7 +200,7 @@ describe('a world', () => {
     // Otherwise the watchdog would wait an hour for its Docker socket.
     process.kill(watchdog.holder.pid)
     assert.equal(exitCode, 2, stderr)
-    assert.match(stdout, /UNKNOWN [^]*ended early +.*could not heal/)
+    assert.match(stdout, /UNKNOWN [^]*ended early [^]*could\s+not\s+heal/)
     assert.match(stderr, /container-kill of app\.c, redis\.c is not healed; run \.\/firedrill fault heal --world/)
     const [images = ''] = globSync('drills/*-without-docker/images.json', { cwd: checkout }).toSorted().toReversed()
     assert.match(await readFile(join(checkout, images), 'utf8'), /"unread": ".*docker\.sock/)
