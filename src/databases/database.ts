@@ -144,8 +144,12 @@ export interface RowSearch {
   readonly isWanted: (table: string) => boolean
 }
 
+export const columnSeparator = '\x1F'
+
 export interface FoundRows {
   readonly table: string
+  /** If present, each text consists of these columns, with `columnSeparator` between them. */
+  readonly columns?: readonly string[]
   /** The text of each row that contains one of the prefixes. */
   readonly texts: readonly string[]
   /** The rows have a time to live. */

@@ -30,6 +30,10 @@ export const policy = {
 
   /** Errors at the start of the load are not counted as noise, because clients connect and caches fill. */
   warmUpMs: 5000,
+  /** A request that has never succeeded stops the drill once it has failed this often, and for longer than the warm-up. */
+  minRejections: 3,
+  /** Timeouts get this long instead, because an app may compile its code or fill its pool on the first requests. */
+  maxWarmUpTimeoutsMs: 15_000,
   /** A run of errors that is less probable than this is no coincidence: 2 failures at 99.9 %, 3 at 99 % and 5 at 95 %. */
   coincidenceProbability: 2e-6,
   /** Sporadic errors cluster by chance, so their local ratio may be this many times the allowed ratio. */

@@ -39,6 +39,8 @@ export function drillName(runbookName: string, now: Date): string {
   return `${formatFileTimestamp(now)}-${slugOf(runbookName)}`
 }
 
+const drillFolderName = /^[\d-]+T[\d-]+Z-/
+
 /** The paths of the drills whose runbook may have this name, the latest first. */
 export async function listDrillFolders(drillsFolder: string, runbookName: string): Promise<readonly string[]> {
   const names = existsSync(drillsFolder) ? await readdir(drillsFolder) : []
@@ -135,7 +137,9 @@ export async function createDrillFolder(drillsFolder: string, name: string, need
 /** Keeps the results out of Git, because they quote logs. A folder that also has other files gets no `.gitignore`. */
 export async function createResultsFolder(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true })
-  const hasOnlyResults = (await readdir(folder)).every((name) => /^(latest$|experiments$|[\d-]+T[\d-]+Z-)/.test(name))
+  const hasOnlyResults = (await readdir(folder)).every(
+    (name) => ['latest', 'experiments'].includes(name) || drillFolderName.test(name),
+  )
   if (hasOnlyResults) await writeFile(join(folder, '.gitignore'), '*\n')
 }
 
@@ -144,6 +148,18 @@ export async function linkLatest(drillsFolder: string, drill: string): Promise<v
   const link = join(drillsFolder, 'latest')
   await symlink(drill, `${link}.${drill}`)
   await rename(`${link}.${drill}`, link)
+}
+
+/** Removes the folder of a drill that has no result. `latest` then leads to the one before, if there is any. */
+export async function discardDrillFolder(drillsFolder: string, path: string): Promise<void> {
+  await rm(path, { recursive: true, force: true })
+  const link = join(drillsFolder, 'latest')
+  if (existsSync(link)) return
+  const previous = (await readdir(drillsFolder))
+    .filter((name) => drillFolderName.test(name))
+    .toSorted()
+    .at(-1)
+  await (previous === undefined ? rm(link, { force: true }) : linkLatest(drillsFolder, previous))
 }
 
 async function createUniqueFolder(drillsFolder: string, name: string): Promise<string> {

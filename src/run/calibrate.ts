@@ -4,9 +4,10 @@ import { fitLoad, sufficientCapacity } from '#plan/load/fit-load.ts'
 import type { LoadedRunbook } from '#plan/runbook/validate.ts'
 import { type AppSpeed, describeLoweredRate } from '#schema/runbook/calibration.ts'
 import { extraRequestsCall } from '#schema/load/operation.ts'
+import { longestDefaultTimeoutMs } from '#schema/load/trial.ts'
 import type { DrillOptions } from './run-drill.ts'
 
-const round = { forMs: 700, timeoutMs: 10_000 }
+const round = { forMs: 700, timeoutMs: longestDefaultTimeoutMs }
 const warmUpRounds = { min: 3, max: 8 }
 /** An app is still warming up while each round is this much faster than the best one before. */
 const warmUpGain = 1.2

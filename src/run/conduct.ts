@@ -8,7 +8,7 @@ import type { Operation } from '#schema/load/operation.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { noOverrides } from '#schema/steering/commands.ts'
-import { messageOf } from '#util/errors.ts'
+import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { createLoadPlan } from '#plan/load/load-plan.ts'
 import { Interrupted } from '#util/wait.ts'
 import type { Collector } from '#observe/collector.ts'
@@ -16,6 +16,7 @@ import { type EffectMonitor, monitorEffects } from '#observe/services/effect-mon
 import type { SharedCpuMonitor } from '#observe/machine/shared-cpu-monitor.ts'
 import type { Progress } from '#plugins/progress.ts'
 import type { LiveDrillFile } from './live-drill.ts'
+import { DrillRefused } from './reset/preflight.ts'
 import { StepFailed } from './steps/branch.ts'
 import type { StepRunner } from './steps/steps.ts'
 import type { AbortMonitor } from './abort/abort-monitor.ts'
@@ -83,10 +84,12 @@ export async function executeDrill(
     await beginLoad(run, effects)
     await onLoadStarted?.()
     for (const abortMonitor of abortMonitors) abortMonitor.start()
+    steps.baseline.startMonitor()
     await steps.method(options.stepProvider)
   } catch (error) {
     interruptions.push(describeInterruption(error))
   } finally {
+    steps.baseline.stopMonitor()
     await Promise.all(abortMonitors.map((abortMonitor) => abortMonitor.stop()))
     live.rollingBack()
     evidence.rollbackFailures = await rollBack(run)
@@ -193,7 +196,20 @@ async function rollBack({ options, collector, steps }: ExecutionContext): Promis
 
 export function describeInterruption(error: unknown): string {
   const message = messageOf(error)
-  return error instanceof Interrupted || error instanceof StepFailed
+  return error instanceof Interrupted || error instanceof StepFailed || error instanceof DrillRefused
     ? message
     : `the drill failed unexpectedly: ${message}`
+}
+
+export function toWriteFailure(run: ExecutionContext, folder: string, error: unknown): EnvironmentError {
+  const why = messageOf(error)
+  const advice = /ENOSPC|EDQUOT/.test(why) ? '. Free some disk space (see df -h and docker system df)' : ''
+  const message = `the drill's folder ${folder} could not be written: ${why}. ${describeRemainingFaults(run)}${advice}`
+  return new EnvironmentError(message, { cause: error })
+}
+
+function describeRemainingFaults({ steps, options: { world } }: ExecutionContext): string {
+  const left = steps.faults.filter(({ healedNs }) => healedNs === null)
+  if (left.length === 0) return 'All faults were healed and the load was stopped'
+  return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ./firedrill fault heal --world ${world.name}`
 }

@@ -3,7 +3,7 @@ import { cp, rm } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { faultOfWorld } from '#chaos/library.ts'
 import { journalOfCases } from '#judge/journal/cases.ts'
-import { drillName, openDrillFolder, reserveDrillFolder } from '#record/drill-folder.ts'
+import { discardDrillFolder, drillName, openDrillFolder, reserveDrillFolder } from '#record/drill-folder.ts'
 import { caseFolder } from '#record/drill-manifest.ts'
 import { monitoredServicesOf } from '#plugins/registry.ts'
 import { caseResultRows } from '#report/content/cases.ts'
@@ -24,6 +24,7 @@ import { withoutIdleWorkers } from './idle-workers.ts'
 import { findKernelObstacles } from './kernel-obstacles.ts'
 import { LiveDrillFile } from './live-drill.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
+import { DrillRefused } from './reset/preflight.ts'
 import { isFlawless, readUptimeMs } from './reset/repair-apps.ts'
 import { restartApps, staysBroken } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
@@ -146,6 +147,7 @@ class CaseRunner {
         loaded: { ...loaded, runbook, ...(loaded.locations && { locations: locationsInCase(own, loaded.locations) }) },
         case: {
           restarts,
+          followsCase: this.#previous !== undefined,
           earlierWrites: this.#earlierWrites,
           createPlace: (bytes) =>
             this.#createPlace(name, attempt === 1 ? `${position}` : `${position}-${attempt}`, bytes),
@@ -164,7 +166,11 @@ class CaseRunner {
       await rm(folder, { recursive: true })
       return await this.run(own, position, count, attempt + 1)
     } catch (error) {
-      if (this.#previous === undefined) throw error
+      if (this.#previous === undefined) {
+        const isEmpty = this.#whole !== undefined && error instanceof DrillRefused && !this.#options.finished?.size
+        if (isEmpty) await discardDrillFolder(this.#options.drillsFolder, this.#whole!.folder)
+        throw error
+      }
       this.#stopReason = this.#world.redact(messageOf(error))
       return { name, status: 'unknown', reason: this.#stopReason }
     }

@@ -15,11 +15,18 @@ import { allDataSetRows } from '#report/content/data-set-rows.ts'
 import type { Journal, Stall } from '#schema/journal/journal.ts'
 import { expectedOperations } from '#schema/runbook/runbook-load.ts'
 import { lostRegionsOf } from '#chaos/affected-regions.ts'
-import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { messageOf } from '#util/errors.ts'
 import type { Redact } from '#util/secrets.ts'
 import { userName } from '#world/host/checkout.ts'
 import type { Job, RunningWorld } from '#world/running-world.ts'
-import { createDrillFolder, type DrillFolder, drillName, restoreLineFiles, writeLines } from '#record/drill-folder.ts'
+import {
+  createDrillFolder,
+  discardDrillFolder,
+  type DrillFolder,
+  drillName,
+  restoreLineFiles,
+  writeLines,
+} from '#record/drill-folder.ts'
 import { collectLogs } from '#record/collect-logs.ts'
 import { describeEnvironment } from '#record/environment.ts'
 import { auditOperations } from '#judge/measure/history/collection.ts'
@@ -61,6 +68,7 @@ import {
   type ExecutionResult,
   returnLostRegions,
   type StepProvider,
+  toWriteFailure,
 } from './conduct.ts'
 import { dataSetRecordsOf, type RecordedRun, unread } from './data-set-records.ts'
 import { announceOutages } from './game-day/outage-monitor.ts'
@@ -117,6 +125,7 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
   readonly case?: {
     /** These have prepared the world for it. */
     readonly restarts: readonly AppRestart[]
+    readonly followsCase: boolean
     /** Writes of the earlier cases, which must survive like its own marker keys. */
     readonly earlierWrites: readonly Operation[]
     readonly createPlace: (neededBytes: number) => Promise<DrillPlace>
@@ -156,7 +165,7 @@ interface Run extends RecordedRun {
 }
 
 /**
- * @throws DrillRefused before anything was changed; later failures are in the journal
+ * @throws DrillRefused before any fault; later failures are in the journal
  * @throws EnvironmentError if the drill's folder cannot be written; the message lists any unhealed faults
  */
 export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
@@ -221,6 +230,8 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   using _outages = announceOutages(run, scope)
   const outcome = await performOnHosts(run).catch(async (error: unknown) => {
     await live.close(null, describeInterruption(error))
+    if (error instanceof DrillRefused)
+      await folder.close().then(() => discardDrillFolder(options.drillsFolder, folder.path))
     throw error
   })
   const { atNs: endNs } = await collector.clock.now()
@@ -259,13 +270,8 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const journal = await progress
     .step('Write the report', (note) => writeResults(run, shared, dataSets, before.porcupine, note))
     .catch(async (error: unknown) => {
-      const why = messageOf(error)
-      await live.close(null, why)
-      const advice = /ENOSPC|EDQUOT/.test(why) ? '. Free some disk space (see df -h and docker system df)' : ''
-      throw new EnvironmentError(
-        `the drill's folder ${folder.path} could not be written: ${why}. ${describeRemainingFaults(run)}${advice}`,
-        { cause: error },
-      )
+      await live.close(null, messageOf(error))
+      throw toWriteFailure(run, folder.path, error)
     })
   await live.close(journal.verdict, journal.interruption, allDataSetRows(journal), journal.exercise?.summary)
   const survivors = sampleSurvivors({ ...shared, ...dataSets[0]! })
@@ -294,12 +300,6 @@ async function getReady(options: DrillOptions) {
   // Last, because a health check can take as long as a cached address lasts.
   restarts.push(...(await emptyDnsCaches(options, loaded.runbook)))
   return { porcupine, restarts, ...baseline }
-}
-
-function describeRemainingFaults({ steps, options: { world } }: Run): string {
-  const left = steps.faults.filter(({ healedNs }) => healedNs === null)
-  if (left.length === 0) return 'All faults were healed and the load was stopped'
-  return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ./firedrill fault heal --world ${world.name}`
 }
 
 interface PrepareOptions extends Pick<
@@ -346,6 +346,7 @@ function prepare({
     ...options,
     runbook,
     locations: options.loaded.locations,
+    followsCase: options.case?.followsCase,
     redact,
     secrets: [...(options.secrets ?? []), ...findStepSecrets(runbook)],
     hosts,
@@ -435,6 +436,7 @@ async function performOnHosts(run: Run): Promise<Outcome> {
 
 async function perform(run: Run): Promise<Outcome> {
   const conducted = await conductMonitored(run)
+  run.steps.baseline.refusal.throwIfAborted()
   const context = { ...run.options, signal: run.signal }
   const { runbook } = run.options.loaded
   const observed = { faults: run.steps.faults, events: run.collector.events, evidence: conducted.evidence }

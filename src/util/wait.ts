@@ -122,6 +122,18 @@ export async function pollFor<Value>(
   return last === false ? null : last
 }
 
+/** Does not cancel `work`. @throws Interrupted */
+export async function untilInterrupted<Value>(
+  work: Promise<Value>,
+  signal = new AbortController().signal,
+): Promise<Value> {
+  const interrupted = Promise.withResolvers<never>()
+  const stop = (): void => interrupted.reject(toInterruptedError(signal))
+  if (signal.aborted) stop()
+  else signal.addEventListener('abort', stop, { once: true })
+  return Promise.race([work, interrupted.promise]).finally(() => signal.removeEventListener('abort', stop))
+}
+
 /** Does not cancel `work`. @throws Error that begins with `problem` once `withinMs` has passed */
 export async function withTimeout<Value>(work: Promise<Value>, withinMs: number, problem: string): Promise<Value> {
   const late = Promise.withResolvers<never>()

@@ -67,6 +67,8 @@ export interface PreparedWorld extends PreparedStack {
 
 export interface ReadyOptions {
   readonly isNew: boolean
+  /** On the `performance.now()` clock: when the containers began to start. Default: now. */
+  readonly startedMs?: number
   /** Set only by `fault heal`: the missing containers that it has just recreated. */
   readonly recreated?: readonly RecreatedContainer[]
   readonly signal: AbortSignal

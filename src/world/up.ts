@@ -273,7 +273,7 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
   const waitUntilReady = async (note: ProgressCallback): Promise<void> => {
     const signal = AbortSignal.any([options.signal, lock.lost])
     try {
-      if (running) await waitForWorld(running, { isNew: true, signal, note, say: options.say })
+      if (running) await waitForWorld(running, { isNew: true, startedMs, signal, note, say: options.say })
     } catch (error) {
       await running?.[Symbol.asyncDispose]()
       if (error instanceof EditNeeded) throw error

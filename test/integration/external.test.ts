@@ -8,7 +8,8 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream'
 import { after, test } from 'node:test'
 import type { z } from 'zod'
-import { finalReadReply, verifyReply } from '#schema/load/driver.ts'
+import { finalReadReply } from '#schema/load/driver.ts'
+import { trialReply } from '#schema/load/trial.ts'
 import { localClient } from '#schema/topology/external.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import { cliEntryPoint, firedrillWith } from '#test/rigs/firedrill.ts'
@@ -93,7 +94,7 @@ void test('the final read follows the name, although the old primary still serve
   const post = <Shape extends z.ZodType>(path: string, body: unknown, reply: Shape) =>
     run.world.gateway.control(localClient, { method: 'POST', path, body, reply, timeoutMs: 30_000 })
   await pair.run('pg_ctl -D standby promote')
-  const { written } = await post('/verify', { withSetup: false }, verifyReply)
+  const { written } = await post('/trial', { withSetup: false }, trialReply)
   target = pair.portOf('standby')
   const read = () => post('/final-read', { writes: [written] }, finalReadReply).catch(() => null)
   assert.deepEqual((await eventually('the final read', read)).present, [])

@@ -12,7 +12,7 @@ import { StoreContainer } from '#test/rigs/bus-rig.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { availabilityCheck, type ConfiguredDriver, progressRead } from '#containers/client/drivers/driver.ts'
 import { createDriver } from '#containers/client/create-driver.ts'
-import { createVerifier } from '#containers/client/verify.ts'
+import { Verifier } from '#containers/client/verify.ts'
 
 const timeoutMs = 30_000
 const run = 'external-0000abcd'
@@ -77,7 +77,8 @@ async function open(context: TestContext, url: string, options = {}): Promise<Co
 
 /** Polls, because topics and ACLs take effect asynchronously. */
 function expectVerification(driver: ConfiguredDriver, expected: RegExp): Promise<void> {
-  const verify = createVerifier(driver)
+  const verifier = new Verifier(driver)
+  const verify = () => verifier.run()
   return retryUntilSuccess(async () => assert.match((await verify())?.message ?? 'ok', expected), 60_000)
 }
 

@@ -18,7 +18,7 @@ import {
 } from '#test/rigs/secured-server.ts'
 import { createDriver, readMember } from '#containers/client/create-driver.ts'
 import { resolveSeedList } from '#databases/mongodb/driver.ts'
-import { createVerifier } from '#containers/client/verify.ts'
+import { Verifier } from '#containers/client/verify.ts'
 
 /** The key file enables access control, and is the password of the internal user. */
 const script = `mkdir data; echo internal >key; mongod --keyFile key --dbpath data --port 7000 --bind_ip_all --quiet \
@@ -78,7 +78,7 @@ test('MongoDB', async (context) => {
   await context.test('shared workloads', async () => {
     using run = await startRun(url)
     const declaredWorkloads = ['register', 'counter', 'or-set', 'bank'] as const
-    assert.equal(await createVerifier({ ...run, declaredWorkloads }, { timeLimitMs: timeoutMs })(), null)
+    assert.equal(await new Verifier({ ...run, declaredWorkloads }).run({ timeoutMs }), null)
     const put = async (value: number) =>
       (await run.invoke({ kind: 'write', type: 'put', key: 'r', value }, timeoutMs)).replaced
     assert.deepEqual([await put(1), await put(2)], [[], [1]])

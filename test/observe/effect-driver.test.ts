@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import { test, type TestContext } from 'node:test'
 import { createDriver } from '#containers/client/create-driver.ts'
-import { createVerifier } from '#containers/client/verify.ts'
+import { type Test, Verifier } from '#containers/client/verify.ts'
 import { listen } from '#test/fixtures/drivers.ts'
 
 /** @param effectPath the request that finds an effect; omit it to use the read */
@@ -17,13 +17,14 @@ async function start(context: TestContext, effectPath?: string) {
   const origin = `http://127.0.0.1:${await listen(context, server)}`
   const get = (path: string) => ({ method: 'GET' as const, url: origin + path, headers: {} })
   const source = effectPath === undefined ? undefined : [get(effectPath)]
-  const effect = { withinMs: 5000, source, backlog: [{ ...get('/'), value: '/messages' }] }
+  const effect = { withinMs: 300, source, backlog: [{ ...get('/'), value: '/messages' }] }
   const write = [{ ...get('/{key}'), method: 'POST' as const }]
   const driver = await createDriver({ kind: 'http', write, read: source ?? [get('/')], effect }, 1)
   context.after(() => driver.close())
+  const verifier = new Verifier(driver)
   return {
     effect: driver.effect!,
-    verify: createVerifier(driver, { timeLimitMs: 2000 }),
+    verify: (test: Test = {}) => verifier.run({ visibleWithinMs: 0, ...test }),
     work: () => done.push(...queued.splice(0)),
   }
 }
@@ -34,7 +35,7 @@ test('an effect may appear after the test that wrote it, and a health check does
   work()
   assert.equal(await verify(), null)
   assert.equal(await verify({ withSetup: false }), null)
-  assert.equal(await effect.backlog(), 2)
+  assert.equal(await effect.backlog(), 3)
 })
 
 test('a request that finds any key is refused', async (context) => {

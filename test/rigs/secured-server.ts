@@ -8,7 +8,7 @@ import type { TestContext } from 'node:test'
 import { newRunName } from '#cli/external/external-run.ts'
 import { add } from '#test/fixtures/drivers.ts'
 import { createDriver } from '#containers/client/create-driver.ts'
-import { createVerifier } from '#containers/client/verify.ts'
+import { Verifier } from '#containers/client/verify.ts'
 import { eventually, type ImageName, Rig } from './rig.ts'
 
 export const timeoutMs = 60_000
@@ -53,7 +53,7 @@ export async function startSecuredServer(context: TestContext, image: ImageName,
 export async function startRun(url: string, isReadOnly = false) {
   const name = newRunName()
   const driver = await createDriver({ kind: 'url', url, run: name, isReadOnly }, 1)
-  const problem = await createVerifier(driver, { timeLimitMs: timeoutMs })()
+  const problem = await new Verifier(driver).run({ timeoutMs })
   const tearDown = (forcesDrop = false) => driver.testData!.teardown({ runs: [name], forcesDrop })
   return { ...driver, name, problem, tearDown, [Symbol.dispose]: () => driver.close() }
 }

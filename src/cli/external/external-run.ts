@@ -4,7 +4,8 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { describeConsent } from '#run/consent.ts'
 import type { DrillOptions, DrillResult } from '#run/run-drill.ts'
-import { type VerifyProblem, verifyReply } from '#schema/load/driver.ts'
+import type { DriverProblem } from '#schema/load/driver.ts'
+import { trialCall } from '#schema/load/trial.ts'
 import {
   inspection,
   runPrefix,
@@ -20,6 +21,7 @@ import { redactor } from '#util/secrets.ts'
 import { openHostWorld } from '#world/host-world.ts'
 import { liveFolder } from '#world/host/checkout.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { describeStack } from '#plugins/registry.ts'
 import { takeAgent } from '../agent-process.ts'
 import { drillProgress } from '../output/drill-progress.ts'
 import type { AgentReply, AgentSettings } from '../host-agent.ts'
@@ -51,7 +53,7 @@ export async function confirm(question: string, options: ExternalOptions, refusa
   throw new EnvironmentError(`${refusal}; confirm on a terminal, or pass --yes`)
 }
 
-function describeProblem({ cause, message }: VerifyProblem): string {
+function describeProblem({ cause, message }: DriverProblem): string {
   return cause === 'unavailable'
     ? `${message}. Check that the URL leads to the primary, or use the read-only mode`
     : message
@@ -131,7 +133,7 @@ export class ExternalRun implements AsyncDisposable {
     options.interrupted.throwIfAborted()
     if (run.#hasTestData) run.#lock = await registerRun(run.world.name)
     run.removeDataAtEnd()
-    const call = { method: 'POST', path: '/verify', body: { withSetup: true }, reply: verifyReply } as const
+    const call = trialCall({ withSetup: true }, describeStack(definition.topology).defaults.timeout)
     const { problem } = await run.world.gateway.control(localClient, { ...call, timeoutMs: inspectionTimeoutMs })
     if (problem !== null)
       throw new EnvironmentError(

@@ -3,15 +3,7 @@ import { appendFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { listDatabases } from '#databases/registry.ts'
-import {
-  type ClientSettings,
-  finalReadRequest,
-  trialRequest,
-  verifyRequest,
-  type WorkloadSettings,
-  workloadSettings,
-  type WrittenKey,
-} from '#schema/load/driver.ts'
+import { type ClientSettings, finalReadRequest, type WorkloadSettings, workloadSettings } from '#schema/load/driver.ts'
 import { tablesRequest } from '#schema/load/key-tables.ts'
 import { visitRequest } from '#schema/load/search.ts'
 import { type Area, ports } from '#schema/topology/sites.ts'
@@ -22,17 +14,16 @@ import { expectShape } from '#util/malformed.ts'
 import { messageOf } from '#util/errors.ts'
 import { type Redact, redactor } from '#util/secrets.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
+import { trialRequest } from '#schema/load/trial.ts'
 import { type Driver, finalReadTimeoutMs, type Observer, ServersDiverged } from './drivers/driver.ts'
-import { createDriver, createReplicaReader, readMember } from './create-driver.ts'
+import { createReplicaReader, readMember } from './create-driver.ts'
 import { addFailoverRoutes } from './failover-routes.ts'
 import type { Load } from './load.ts'
-import { summarizeResponse } from './response-summary.ts'
 import { ResponseLog } from './responses/response-log.ts'
 import { addResponseRoutes } from './responses/routes.ts'
 import { createRoleMonitor } from './roles.ts'
 import { addTestDataRoutes } from './external-data-routes.ts'
-import { runTrial } from './trial.ts'
-import { createVerifier } from './verify.ts'
+import { Trial } from './trial.ts'
 
 export interface ClientSetup {
   readonly port: number
@@ -95,23 +86,18 @@ export async function configuredClient(
   const redact = (text: string): string => removeSecrets(text).slice(0, maxMessageLength)
   const quote = (text: string): string => quoteOutput(redact(text))
   const responses = observer.redact && new ResponseLog((text) => observer.redact!(removeSecrets(text)))
-  let driver = await createDriver(settings.driver, clients, { ...observer, responses })
+  let trial = await Trial.open(settings.driver, clients, { ...observer, responses })
+  let { driver } = trial
   const events = new EventLog('client', area, undefined, log)
   const roles = await createRoleMonitor(settings, quote)
-  let testKey: WrittenKey | undefined
-  let isDeferred: true | undefined
-  const newVerifier = () => createVerifier(driver, { onDeferred: () => (isDeferred = true) }, (key) => (testKey = key))
-  let verify = newVerifier()
   /** An unchanged driver keeps its login. */
   async function replaceWorkload(edited: WorkloadSettings) {
     const isChanged = !isDeepStrictEqual(edited.driver, settings.driver)
     if (isChanged) {
       const previous = driver
-      driver = await createDriver(edited.driver, clients, { ...observer, responses })
+      trial = await Trial.open(edited.driver, clients, { ...observer, responses })
+      driver = trial.driver
       previous.close()
-      verify = newVerifier()
-      testKey = undefined
-      isDeferred = undefined
     }
     settings = { ...settings, ...edited, secrets: [...new Set([...settings.secrets, ...edited.secrets])] }
     removeSecrets = redactor(settings.secrets)
@@ -150,12 +136,11 @@ export async function configuredClient(
         addFailoverRoutes(control, store, endpoint, quote, write)
       control.addHook('onClose', async () => [driver, roles, reader].forEach((each) => each.close()))
       control.get('/roles', async () => ({ members: await roles.read() }))
-      control.post('/verify', async ({ body }) => {
-        const problem = await verify(expectShape(verifyRequest, body))
-        if (problem === null) return { problem, written: testKey }
-        const exchange = driver.lastExchange?.()
-        const response = exchange && summarizeResponse(exchange, removeSecrets)
-        return { problem: { ...problem, message: redact(problem.message) }, response, written: testKey }
+      control.post('/trial', async ({ body }) => {
+        const { workload, ...request } = expectShape(trialRequest, body)
+        if (workload === undefined) return trial.run(request, settings.secrets)
+        using other = await Trial.open(workload.driver, clients, observer)
+        return await other.run(request, [...settings.secrets, ...workload.secrets])
       })
       control.put('/workload', async ({ body }) => {
         const reply = await replaceWorkload(expectShape(workloadSettings, body))
@@ -176,10 +161,6 @@ export async function configuredClient(
           .then((tables) => ({ tables, isOnlyRead: driver.finalSource === 'tables' }), unavailable(reply)),
       )
       if (driver.testData !== undefined) addTestDataRoutes(control, driver.testData, removeSecrets)
-      control.post('/trial', ({ body }) => {
-        const request = expectShape(trialRequest, body)
-        return runTrial({ ...request, secrets: [...settings.secrets, ...request.secrets] }, clients, observer)
-      })
       control.post('/deliveries', (_incoming, reply) =>
         driver.deliveries?.(finalReadTimeoutMs).catch(unavailable(reply)),
       )
@@ -215,7 +196,7 @@ export async function configuredClient(
             present: keys.filter((key) => written.has(key)),
             altered: altered.map(([key]) => key),
             listed,
-            isDeferred,
+            isDeferred: trial.verifier.isDeferred,
             isStandby: direct?.isStandby,
           }
         } catch (error) {

@@ -1,11 +1,12 @@
 // Finds the written keys in all tables of an app's dependencies (docs/reference/drivers.md#tables).
-import type { FoundRows, Select } from '#databases/database.ts'
+import { columnSeparator, type FoundRows, type Select } from '#databases/database.ts'
 import { databaseOf } from '#databases/registry.ts'
 import { parseDatabaseUrl, withDatabase } from '#databases/url.ts'
 import type { WrittenKey } from '#schema/load/driver.ts'
 import { ignoreTableHint, type TableRows, type TableSettings, type TablesRequest } from '#schema/load/key-tables.ts'
 import { messageOf } from '#util/errors.ts'
 import { findKeys, keyPattern, prefixesOf, prefixOfKey } from '#util/keys.ts'
+import type { KeyTable } from '#schema/load/trial.ts'
 import { Attempt } from './drivers/attempt.ts'
 import { type DatabaseConnection, queryOn } from './drivers/database.ts'
 import { MissingTable, type Row } from './drivers/driver.ts'
@@ -19,6 +20,9 @@ const pauseRatio = 10
 const variablePart = /(?<=[_:.-])([\da-f]{8}-[\da-f-]{27}|(?=[a-z]*\d)[a-z\d]{16,}|\d+)(?![a-z\d])/gi
 
 type LoadServer = (url: string) => Promise<() => DatabaseConnection>
+
+/** Gives one name to the tables that differ only in a key, an ID or a date. */
+const generalize = (table: string, keys: RegExp): string => table.replaceAll(keys, '*').replaceAll(variablePart, '*')
 
 export class KeyTables {
   readonly #settings: TableSettings
@@ -36,7 +40,7 @@ export class KeyTables {
   /** Omits the tables without a key. @throws if a server or a table cannot be read */
   async read({ prefixes, isPoll }: TablesRequest): Promise<readonly TableRows[]> {
     const pattern = keyPattern(prefixes)
-    const nameOf = (table: string): string => table.replaceAll(pattern, '*').replaceAll(variablePart, '*')
+    const nameOf = (table: string): string => generalize(table, pattern)
     const startMs = performance.now()
     const known = isPoll && startMs < this.#known.untilMs ? this.#known.ids : undefined
     const tables = new Map<string, TableRows>()
@@ -57,6 +61,26 @@ export class KeyTables {
     if (known === undefined)
       this.#known = { ids: new Set(tables.keys()), untilMs: endMs + pauseRatio * (endMs - startMs) }
     return [...tables.values()]
+  }
+
+  async locate(writes: readonly WrittenKey[]): Promise<readonly Omit<KeyTable, 'isLate'>[]> {
+    const prefixes = prefixesIn(writes)
+    const pattern = keyPattern(prefixes)
+    const nameOf = (table: string): string => generalize(table, pattern)
+    const isWanted = (table: string): boolean => !this.#settings.ignored.includes(nameOf(table))
+    const places: Omit<KeyTable, 'isLate'>[] = []
+    for (const [service, url] of Object.entries(this.#settings.urls)) {
+      const found = await this.#searchServer(url, prefixes, isWanted)
+      for (const [table, parts] of Map.groupBy(found, (rows) => nameOf(rows.table))) {
+        const texts = parts.flatMap((rows) => rows.texts)
+        const keys = findKeys(texts.join(), pattern)
+        const hasKey = (index: number): boolean =>
+          texts.some((text) => findKeys(text.split(columnSeparator)[index] ?? '', pattern).size > 0)
+        const columns = parts[0]!.columns?.filter((_name, index) => hasKey(index)) ?? []
+        if (writes.every(({ key }) => keys.has(key))) places.push({ service, table, columns })
+      }
+    }
+    return places
   }
 
   /** Returns a row for each key that any table has. */

@@ -1,47 +1,146 @@
-// Runs the readiness test with a temporary driver, and returns its requests and responses without secrets.
-import type { TrialReply, TrialRequest } from '#schema/load/driver.ts'
-import { findSecrets, redactor } from '#util/secrets.ts'
-import type { Observer } from './drivers/driver.ts'
+// Owns a workload's driver, tests it, and reports its requests and responses without secrets.
+import type { DriverSettings, WrittenKey } from '#schema/load/driver.ts'
+import {
+  isOfLogin,
+  type KeyTable,
+  type SentRequest,
+  type TrialProblem,
+  type TrialReply,
+  type TrialRequest,
+} from '#schema/load/trial.ts'
+import { tryReadFile } from '#util/files.ts'
+import { issuedSecretsFile, redactMarked } from '#util/issued-secrets.ts'
+import { errorText } from '#util/page-text.ts'
+import { type Redact, redactor } from '#util/secrets.ts'
+import { pollUntil } from '#util/wait.ts'
 import { createDriver } from './create-driver.ts'
-import { createVerifier } from './verify.ts'
+import { Attempt } from './drivers/attempt.ts'
+import type { ConfiguredDriver, Exchange, Observer } from './drivers/driver.ts'
+import { Verifier } from './verify.ts'
 
-/** The whole command should take under 10 s, even if the app hangs. */
-const limits = { visibleWithinMs: 2000, timeLimitMs: 5000 }
-/** The further wait for an effect. The harness waits 30 s in all. */
-const maxEffectMs = 20_000
-/** Characters per message. More is searched than shown, because truncating can split a secret. */
-const [searchedLength, shownLength] = [20_000, 3000]
 /** A token that a faulty login fails to capture is known only by its appearance. */
-export const likelyToken = /(?=[\w+=.%-]*[A-Z\d])[\w+=.%-]{20,}/g
+const likelyToken = /(?=[\w+=.%-]*[A-Z\d])[\w+=.%-]{20,}/g
+/** A cookie such as `lang=en` would hide ordinary words. */
+const minSecretLength = 6
+const maxMessageLength = 500
+const tablePollMs = 500
 
-export async function runTrial(request: TrialRequest, clients: number, observer: Observer): Promise<TrialReply> {
-  const secrets = [...request.secrets]
-  const exchanges = new Map<string, string[]>()
-  const driver = await createDriver(request.driver, clients, {
-    onSecret(secret, isOfLogin) {
-      // A cookie such as `lang=en` would hide ordinary words.
-      if (secret.length >= 6) secrets.push(secret)
-      observer.onSecret?.(secret, isOfLogin)
-    },
-    onExchange(name, sent, received) {
-      const messages = [`${name}: ${sent}`, `response: ${received}`].map((text) => text.slice(0, searchedLength).trim())
-      // After a name such as `token`, the method would look like a secret.
-      secrets.push(...findSecrets([messages[0]!.slice(name.length), messages[1]]))
-      if (name.startsWith('login')) secrets.push(...(messages[1]!.match(likelyToken) ?? []))
-      // The test repeats its reads.
-      exchanges.set(messages.join(), messages)
-    },
-  })
-  const timeLimitMs = limits.timeLimitMs + Math.min(driver.effect?.withinMs ?? 0, maxEffectMs)
-  const problem = await createVerifier(driver, { ...limits, timeLimitMs })()
-  driver.close()
-  const redact = redactor(secrets)
-  const show = (text: string): string => {
-    const redacted = redact(text)
-    return redacted.length > shownLength ? `${redacted.slice(0, shownLength)}…` : redacted
+interface Recording {
+  readonly exchanges: Exchange[]
+  failed?: Exchange
+}
+
+/** Keeps the requests of the running trials. */
+class Recorder implements Observer {
+  readonly recordings = new Set<Recording>()
+  readonly secrets = new Set<string>()
+  readonly #observer: Observer
+
+  constructor(observer: Observer) {
+    this.#observer = observer
   }
-  return {
-    exchanges: [...exchanges.values()].map((messages) => messages.map(show)),
-    problem: problem && show(problem.message),
+
+  readonly onSecret = (secret: string, isFromLogin: boolean): void => {
+    if (secret.length >= minSecretLength && (isFromLogin || this.recordings.size > 0)) this.secrets.add(secret)
+    this.#observer.onSecret?.(secret, isFromLogin)
+  }
+
+  readonly onExchange = (exchange: Exchange): void => {
+    for (const { exchanges } of this.recordings) exchanges.push(exchange)
+  }
+
+  readonly onFailure = (exchange: Exchange): void => {
+    for (const recording of this.recordings) recording.failed ??= exchange
   }
 }
+
+function describe(exchange: Exchange, redact: Redact, { withText }: { withText: boolean }): SentRequest {
+  const { name, method, url, latencyMs, response } = exchange
+  const mayHaveToken = isOfLogin(exchange) && response !== undefined && response.status < 400
+  const hide: Redact = (text) => (mayHaveToken ? redact(text).replaceAll(likelyToken, '***') : redact(text))
+  return {
+    name,
+    method,
+    url: redact(url),
+    status: response?.status ?? null,
+    latencyMs: Math.round(latencyMs),
+    redirect: exchange.redirect && hide(exchange.redirect),
+    text: withText && response ? errorText(response.body, hide) : undefined,
+  }
+}
+
+/** The responses that may explain a problem, the likeliest last. An app can reject a form with status 200. */
+function suspectsOf({ kind }: TrialProblem, { exchanges, failed }: Recording): readonly Exchange[] {
+  if (failed !== undefined) return [failed]
+  const lastOf = (sequence: string) => exchanges.findLast(({ name }) => name.startsWith(sequence)) ?? []
+  if (kind === 'not-found') return [lastOf('write'), lastOf('read')].flat()
+  return kind === 'effect' || kind === 'finds-unwritten' ? exchanges.slice(-1) : []
+}
+
+export class Trial {
+  readonly driver: ConfiguredDriver
+  readonly verifier: Verifier
+  readonly #recorder: Recorder
+
+  private constructor(driver: ConfiguredDriver, recorder: Recorder) {
+    this.driver = driver
+    this.verifier = new Verifier(driver)
+    this.#recorder = recorder
+  }
+
+  /** @param clients the number of load clients in the world */
+  static async open(settings: DriverSettings, clients: number, observer: Observer): Promise<Trial> {
+    const recorder = new Recorder(observer)
+    const { onSecret, onExchange, onFailure } = recorder
+    return new Trial(await createDriver(settings, clients, { ...observer, onSecret, onExchange, onFailure }), recorder)
+  }
+
+  [Symbol.dispose](): void {
+    this.driver.close()
+  }
+
+  async run({ withSetup, timeoutMs, tablesWithinMs }: TrialRequest, secrets: readonly string[]): Promise<TrialReply> {
+    const recording: Recording = { exchanges: [] }
+    let tables: Promise<KeyTable[]> | undefined
+    const onWritten = (writes: readonly WrittenKey[]): void => {
+      if (tablesWithinMs !== undefined) tables = this.#watchTables(writes, tablesWithinMs)
+    }
+    this.#recorder.recordings.add(recording)
+    const found = await this.verifier.run({ withSetup, timeoutMs, onWritten })
+    this.#recorder.recordings.delete(recording)
+
+    const redact = this.#redactor(secrets)
+    const suspects = found === null ? [] : suspectsOf(found, recording)
+    const shown = [...Map.groupBy(recording.exchanges, ({ name }) => name).values()].map(
+      // A read is repeated until it finds its key.
+      (same) => suspects.find((own) => same.includes(own)) ?? same.find(isSuccessful) ?? same[0]!,
+    )
+    const requests = shown.map((exchange) => describe(exchange, redact, { withText: suspects.includes(exchange) }))
+    const reply = { requests, problem: null, tables: (await tables) ?? [], written: this.verifier.written }
+    if (found === null) return reply
+    const request = requests.find(({ name }) => name === suspects.at(-1)?.name)
+    const kind = recording.failed && isOfLogin(recording.failed) ? 'login' : found.kind
+    const message = redact(found.message).slice(0, maxMessageLength)
+    return { ...reply, problem: { ...found, kind, message, request } }
+  }
+
+  #redactor(secrets: readonly string[]): Redact {
+    const removeSecrets = redactor([...secrets, ...this.#recorder.secrets])
+    const marks = new Set(tryReadFile(issuedSecretsFile)?.split('\n'))
+    return (text) => redactMarked(removeSecrets(text), marks)
+  }
+
+  /** Never rejects: a table that cannot be read is the verifier's problem if the workload depends on it. */
+  async #watchTables(writes: readonly WrittenKey[], withinMs: number): Promise<KeyTable[]> {
+    const period = new Attempt(withinMs)
+    const searches: (readonly Omit<KeyTable, 'isLate'>[])[] = []
+    const search = async () => searches.push((await this.driver.tables?.locate(writes).catch(() => [])) ?? [])
+    await pollUntil(search, () => period.remainingMs === 0, withinMs, tablePollMs)
+    return searches.at(-1)!.map((place) => ({
+      ...place,
+      isLate: !searches[0]!.some(({ service, table }) => service === place.service && table === place.table),
+    }))
+  }
+}
+
+const isSuccessful = ({ response }: Exchange): boolean => response !== undefined && response.status < 400

@@ -1,10 +1,12 @@
-// Tests a driver before its results are trusted: a written key must be found, and an unwritten key must not.
+// Tests a driver before its results are trusted: two written keys must be found, and an unwritten key must not.
 import { setTimeout } from 'node:timers/promises'
-import type { VerifyProblem, VerifyRequest, WrittenKey } from '#schema/load/driver.ts'
+import type { WrittenKey } from '#schema/load/driver.ts'
 import { effectHint } from '#schema/load/effect.ts'
 import { isNamedRequest } from '#schema/load/http-template.ts'
+import { longestDefaultTimeoutMs, type TrialProblem } from '#schema/load/trial.ts'
+import { formatMs } from '#schema/values.ts'
 import { isSharedWorkload, readTypes, type SharedWorkloadName } from '#schema/load/workload.ts'
-import { pollFor } from '#util/wait.ts'
+import { pollFor, pollUntil } from '#util/wait.ts'
 import { newKey } from '#util/keys.ts'
 import { Attempt } from './drivers/attempt.ts'
 import {
@@ -18,6 +20,7 @@ import {
   namedRequest,
   problemOf,
   progressRead,
+  type Row,
 } from './drivers/driver.ts'
 
 const testValue = 7
@@ -64,11 +67,6 @@ async function verifyQueue(
     throw new DriverError('`progress` must return the number of keys that `delivered` returns', { cause: 'contract' })
 }
 
-function describeTest(invocation: Invocation): string {
-  if (invocation.type === 'request' && invocation.name !== 'check') return `the request "${invocation.name}"`
-  return `a test ${isShared(invocation) ? invocation.type : invocation.kind}`
-}
-
 /** A worker without a health check may start this much later than the app. */
 const workerStartMs = 30_000
 const backgroundHint = `If a worker stores it later, ${effectHint}`
@@ -77,105 +75,203 @@ const readHints = {
   verify: 'check that verify.query returns the key',
   tables: 'no table of a dependency has it. Put {key} in a field that is stored in full, or add "read"',
 }
+const overwritten =
+  'the second test write replaced the key of the first, so a drill would report every earlier write as lost. Use a request that creates a new row or item for each {key}'
 
-/**
- * Returns a function that resolves with a test write whose effect has appeared. That may be the write of an earlier
- * call, because an effect can take longer than one test.
- */
-function createEffectTest(effect: EffectReader) {
-  let awaited: { readonly writes: WrittenKey[]; readonly patience: Attempt } | undefined
-  return async (write: WrittenKey, deadline: Attempt): Promise<WrittenKey> => {
-    awaited ??= { writes: [], patience: new Attempt(effect.withinMs + workerStartMs) }
-    const { writes, patience } = awaited
-    await effect.backlog()
-    writes.push(write)
-    const find = async () => writes[(await effect.count(writes)).findLastIndex((count) => count > 0)] ?? null
-    const found = await pollFor(find, 0.8 * deadline.remainingMs, 250)
-    if (found === null)
-      throw new DriverError(
-        'the effect of a test write has not appeared; check the worker, and that "effect" returns the key',
-        {
-          cause: patience.remainingMs === 0 ? 'contract' : 'unavailable',
-        },
-      )
-    awaited = undefined
-    const [count] = await effect.count([{ key: newKey(), id: found.id }])
-    if (count === 0) return found
-    throw new DriverError('"effect" found a key that was never written; make it compare {key}', { cause: 'contract' })
+class TrialFailed extends DriverError {
+  readonly kind: TrialProblem['kind']
+
+  constructor(kind: TrialProblem['kind'], message: string, details: DriverError['details']) {
+    super(message, details)
+    this.kind = kind
   }
 }
 
-/**
- * @param visibleWithinMs how long a write may take to reach the replica that serves reads
- * @param timeLimitMs for the whole test; the harness waits 15 s
- * @param onDeferred called if the first tests do not find their key at once
- */
-export function createVerifier(
-  driver: ConfiguredDriver,
-  { visibleWithinMs = 5000, timeLimitMs = 12_000, onDeferred = (): unknown => null } = {},
-  onWritten?: (written: WrittenKey) => void,
-): (request?: VerifyRequest) => Promise<VerifyProblem | null> {
-  let hasPassed = false
-  const testEffect = driver.effect && createEffectTest(driver.effect)
+function failureOf(invocation: Invocation, result: Completion, timeoutMs: number): TrialFailed {
+  const kind = invocation.type === 'request' ? 'request' : invocation.kind
+  let subject = `a test ${isShared(invocation) ? invocation.type : invocation.kind}`
+  if (invocation.type === 'request')
+    subject = invocation.name === 'check' ? 'the check' : `the request "${invocation.name}"`
+  return new TrialFailed(kind, `${subject} failed: ${explainTimeout(String(result.reason), timeoutMs)}`, result)
+}
 
-  async function verify(withSetup: boolean): Promise<void> {
-    let deadline = new Attempt(timeLimitMs)
-    const invoke = async (invocation: Invocation): Promise<Completion> => {
-      const result = await driver.invoke(invocation, deadline.remainingMs)
-      if (result.outcome === 'ok') return result
-      throw new DriverError(`${describeTest(invocation)} failed: ${result.reason}`, result)
+function explainTimeout(reason: string, timeoutMs: number): string {
+  if (!/(^|: )timeout$/.test(reason)) return reason
+  return `${reason} after ${formatMs(timeoutMs)} (if it needs longer, raise "timeout")`
+}
+
+export interface Test {
+  /** Default: true. */
+  readonly withSetup?: boolean
+  /** For each operation. */
+  readonly timeoutMs?: number | undefined
+  /** How long a write may take to reach the replica that serves reads. */
+  readonly visibleWithinMs?: number
+  /** Called when the writes have been accepted. */
+  readonly onWritten?: (writes: readonly WrittenKey[]) => void
+}
+
+type Limits = Readonly<{ timeoutMs: number; visibleWithinMs: number }>
+
+/** The first test that passes is thorough. Later ones show only that the system works. */
+export class Verifier {
+  /** The key of the latest successful test. */
+  written: WrittenKey | undefined
+  /** Set if the first tests did not find their keys at once. */
+  isDeferred: true | undefined
+  readonly #driver: ConfiguredDriver
+  #hasPassed = false
+  /** The writes of each test whose effects are missing, because an effect can take longer than one test. */
+  #awaited: { readonly tests: (readonly WrittenKey[])[]; readonly patience: Attempt } | undefined
+
+  constructor(driver: ConfiguredDriver) {
+    this.#driver = driver
+  }
+
+  /** Never rejects. */
+  async run(test: Test = {}): Promise<TrialProblem | null> {
+    const { timeoutMs = longestDefaultTimeoutMs, visibleWithinMs = 5000 } = test
+    try {
+      await this.#verify(test, { timeoutMs, visibleWithinMs })
+      return null
+    } catch (error) {
+      const { cause, message } = problemOf(error)
+      return {
+        kind: error instanceof TrialFailed ? error.kind : 'driver',
+        cause,
+        message: explainTimeout(message, timeoutMs),
+      }
     }
-    if (withSetup) await driver.setup?.(deadline.remainingMs)
-    // The setup of an external system includes an inspection, which has its own time limits.
-    if (driver.testData !== undefined) deadline = new Attempt(timeLimitMs)
-    for (const name of driver.requests?.filter(isNamedRequest) ?? []) await invoke(namedRequest(name, newKey()))
-    if (driver.isAvailabilityOnly && driver.requests === undefined) await invoke(availabilityCheck)
+  }
+
+  async #verify({ withSetup = true, onWritten }: Test, limits: Limits): Promise<void> {
+    const driver = this.#driver
+    if (withSetup) await driver.setup?.(limits.timeoutMs)
+    for (const name of driver.requests?.filter(isNamedRequest) ?? [])
+      await this.#invoke(namedRequest(name, newKey()), limits)
+    if (driver.isAvailabilityOnly && driver.requests === undefined) await this.#invoke(availabilityCheck, limits)
     if (driver.isAvailabilityOnly) return
-    // Once the workload has passed, a missing key indicates replication lag or a failover.
-    const missing = { cause: hasPassed ? 'unavailable' : 'contract' } as const
-    const [fresh, unwritten] = [newKey(), newKey()]
-    const ack = await invoke({ kind: 'write', type: 'add', key: fresh, value: testValue, seq: 0 })
-    const write = { key: fresh, id: ack.id ?? null }
-    if (driver.finalSource && hasPassed && !withSetup) return
+
+    // No key is read before the last write, because a cache would then hide that it was overwritten.
+    const isUserDefined = (driver.requests ?? driver.declaredWorkloads) !== undefined
+    let writes: readonly WrittenKey[] = [await this.#write(limits)]
+    if (isUserDefined && !this.#hasPassed) writes = [...writes, await this.#write(limits)]
+    onWritten?.(writes)
+    if (driver.finalSource && this.#hasPassed && !withSetup) return
     // A health check asks only whether requests succeed. The rule `effect` judges the worker.
-    const awaitsOnset = testEffect !== undefined && (withSetup || !hasPassed)
-    const isRead = driver.effect?.isRead === true
-    const { key: written, id } = isRead && awaitsOnset ? await testEffect(write, deadline) : write
-    const has = async (key: string): Promise<boolean> => {
-      if (!driver.finalSource) return !(await invoke({ kind: 'read', type: 'contains', key, id })).stale
-      return (await driver.finalRead([{ key, id }], deadline.remainingMs)).some(([stored]) => stored === key)
-    }
-    if (isRead && !awaitsOnset) return void (await has(written))
-    const visibility = new Attempt(visibleWithinMs)
-    while (!(await has(written))) {
-      if (!hasPassed) onDeferred()
-      if (visibility.remainingMs === 0)
-        throw new DriverError(
-          `the workload cannot find a key that it wrote; ${readHints[driver.finalSource ?? 'read']}. ${backgroundHint}`,
-          missing,
-        )
-      await setTimeout(100)
-    }
-    onWritten?.({ key: written, id })
-    if (!isRead && awaitsOnset) await testEffect(write, deadline)
-    if (hasPassed) return
-    if (await has(unwritten))
-      throw new DriverError('the workload found a key that it never wrote; make its read report missing keys', missing)
-    const row = (await driver.finalRead([{ key: written, id }], deadline.remainingMs)).find(([key]) => key === written)
-    if (row === undefined) {
-      onDeferred()
-      throw new DriverError(
-        `the final read cannot find a written key; check that verify.query returns the keys. ${backgroundHint}`,
-        missing,
-      )
-    }
-    if (row[1] !== undefined && row[1] !== String(testValue))
-      throw new DriverError('the final read returns a `value` that was not written; correct or omit it', missing)
-    if (driver.declaredWorkloads?.includes('queue')) await verifyQueue(driver, written, invoke, deadline)
-    const shared = driver.declaredWorkloads?.filter(isSharedWorkload) ?? []
-    await Promise.all(shared.map((name) => verifyShared(name, invoke, visibleWithinMs)))
-    hasPassed = true
+    const effect = withSetup || !this.#hasPassed ? driver.effect : undefined
+    if (effect === undefined && driver.effect?.isRead) return void (await this.#find(writes, limits))
+    if (effect?.isRead) writes = await this.#awaitEffects(effect, writes, limits)
+    const rows = await this.#awaitKeys(writes, limits)
+    this.written = writes.at(-1)
+    if (effect && !effect.isRead) await this.#awaitEffects(effect, writes, limits)
+    if (!this.#hasPassed) await this.#verifyContract(writes, rows, limits)
+    this.#hasPassed = true
   }
 
-  return ({ withSetup } = { withSetup: true }) => verify(withSetup).then(() => null, problemOf)
+  async #invoke(invocation: Invocation, { timeoutMs }: Limits): Promise<Completion> {
+    const result = await this.#driver.invoke(invocation, timeoutMs)
+    if (result.outcome === 'ok') return result
+    throw failureOf(invocation, result, timeoutMs)
+  }
+
+  async #write(limits: Limits): Promise<WrittenKey> {
+    const key = newKey()
+    const { id = null } = await this.#invoke({ kind: 'write', type: 'add', key, value: testValue, seq: 0 }, limits)
+    return { key, id }
+  }
+
+  /** Looks the keys up as the load does, or else as the final read does. */
+  async #find(writes: readonly WrittenKey[], limits: Limits): Promise<readonly Row[]> {
+    if (this.#driver.finalSource) return this.#driver.finalRead(writes, limits.timeoutMs)
+    const rows: Row[] = []
+    for (const write of writes)
+      if (!(await this.#invoke({ kind: 'read', type: 'contains', ...write }, limits)).stale) rows.push([write.key])
+    return rows
+  }
+
+  async #awaitKeys(writes: readonly WrittenKey[], limits: Limits): Promise<readonly Row[]> {
+    const { effect, finalSource = 'read' } = this.#driver
+    const isComplete = (rows: readonly Row[]): boolean => {
+      const hasAll = writes.every((write) => has(rows, write))
+      if (!hasAll && !this.#hasPassed) this.isDeferred = true
+      return hasAll
+    }
+    // A key is in no table while a worker holds its job.
+    const withinMs = limits.visibleWithinMs + (effect?.isRead ? effect.withinMs : 0)
+    const rows = await pollUntil(() => this.#find(writes, limits), isComplete, withinMs, 100)
+    this.#requireKeys(writes, rows, `the workload cannot find a key that it wrote; ${readHints[finalSource]}`)
+    return rows
+  }
+
+  #requireKeys(writes: readonly WrittenKey[], rows: readonly Row[], notFound: string): void {
+    const found = writes.filter((write) => has(rows, write))
+    if (found.length === writes.length) return
+    this.isDeferred ??= this.#hasPassed ? undefined : true
+    // Once the workload has passed, a missing key indicates replication lag or a failover.
+    const details = { cause: this.#hasPassed ? 'unavailable' : 'contract' } as const
+    if (found.length === 0) throw new TrialFailed('not-found', `${notFound}. ${backgroundHint}`, details)
+    if (found[0] !== writes[0]) throw new TrialFailed('overwritten', overwritten, details)
+    const message = `the first test write was stored, but not the second. If a field must be unique, put {key} in it. ${backgroundHint}`
+    throw new TrialFailed('not-found', message, details)
+  }
+
+  /** Returns the writes of a test, which may be an earlier one, whose effects have all appeared. */
+  async #awaitEffects(
+    effect: EffectReader,
+    writes: readonly WrittenKey[],
+    { visibleWithinMs }: Limits,
+  ): Promise<readonly WrittenKey[]> {
+    this.#awaited ??= { tests: [], patience: new Attempt(effect.withinMs + workerStartMs) }
+    const { tests, patience } = this.#awaited
+    await effect.backlog()
+    tests.push(writes)
+    const all = tests.flat()
+    let appeared: readonly WrittenKey[] = []
+    const find = async () => {
+      const counts = await effect.count(all)
+      appeared = all.filter((_write, index) => counts[index]! > 0)
+      return tests.findLast((own) => own.every((write) => appeared.includes(write))) ?? null
+    }
+    const found = await pollFor(find, effect.withinMs + visibleWithinMs, 250)
+    if (found === null) {
+      const details = { cause: patience.remainingMs === 0 ? 'contract' : 'unavailable' } as const
+      if (appeared.length === 1 && appeared[0] === writes[1]) throw new TrialFailed('overwritten', overwritten, details)
+      const message = 'the effect of a test write has not appeared; check the worker, and that "effect" returns the key'
+      throw new TrialFailed('effect', message, details)
+    }
+    this.#awaited = undefined
+    const [count] = await effect.count([{ key: newKey(), id: found[0]!.id }])
+    if (count === 0) return found
+    const message = '"effect" found a key that was never written; make it compare {key}'
+    throw new TrialFailed('finds-unwritten', message, { cause: 'contract' })
+  }
+
+  /** @param found the result of `#find` */
+  async #verifyContract(writes: readonly WrittenKey[], found: readonly Row[], limits: Limits): Promise<void> {
+    const driver = this.#driver
+    const contract = { cause: 'contract' } as const
+    const { key, id } = writes.at(-1)!
+    const unwritten = { key: newKey(), id }
+    if (has(await this.#find([unwritten], limits), unwritten)) {
+      const message = 'the workload found a key that it never wrote; make its read report missing keys'
+      throw new TrialFailed('finds-unwritten', message, contract)
+    }
+    const rows = driver.finalSource ? found : await driver.finalRead(writes, limits.timeoutMs)
+    this.#requireKeys(
+      writes,
+      rows,
+      'the final read cannot find a written key; check that verify.query returns the keys',
+    )
+    const [, value = String(testValue)] = rows.find(([stored]) => stored === key)!
+    if (value !== String(testValue))
+      throw new DriverError('the final read returns a `value` that was not written; correct or omit it', contract)
+    const invoke = (invocation: Invocation) => this.#invoke(invocation, limits)
+    if (driver.declaredWorkloads?.includes('queue'))
+      await verifyQueue(driver, key, invoke, new Attempt(limits.timeoutMs))
+    const shared = driver.declaredWorkloads?.filter(isSharedWorkload) ?? []
+    await Promise.all(shared.map((name) => verifyShared(name, invoke, limits.visibleWithinMs)))
+  }
 }
+
+const has = (rows: readonly Row[], { key }: WrittenKey): boolean => rows.some(([stored]) => stored === key)

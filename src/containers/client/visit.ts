@@ -2,7 +2,7 @@
 import type { VisitReply, VisitRequest } from '#schema/load/search.ts'
 import { messageOf } from '#util/errors.ts'
 import { Attempt } from './drivers/attempt.ts'
-import type { Observer } from './drivers/driver.ts'
+import type { Exchange, Observer } from './drivers/driver.ts'
 import { HttpSession } from './drivers/http-session.ts'
 
 const timeoutMs = 5000
@@ -10,7 +10,9 @@ const timeoutMs = 5000
 const repeatForMs = 3000
 
 export async function visit({ url, headers, count }: VisitRequest, observer: Observer): Promise<VisitReply> {
-  const session = new HttpSession({ tls: { rejectUnauthorized: false } }, observer)
+  let last: Exchange | undefined
+  const onExchange = (exchange: Exchange): void => void (last = exchange)
+  const session = new HttpSession({ tls: { rejectUnauthorized: false } }, { ...observer, onExchange })
   const budget = new Attempt(repeatForMs)
   const reply: VisitReply = { succeeded: 0, problem: null }
   try {
@@ -20,8 +22,9 @@ export async function visit({ url, headers, count }: VisitRequest, observer: Obs
     reply.problem = messageOf(error)
   }
   session.close()
-  if (session.lastExchange === undefined) return reply
-  const { request, status, location, body, headers: received } = session.lastExchange
+  if (last?.response === undefined) return reply
+  const { status, body, headers: received } = last.response
+  const location = received.location?.toString()
   const hasRateLimit = Object.keys(received).some((name) => /rate-?limit/.test(name))
-  return { ...reply, response: { request, status, location, body, hasRateLimit } }
+  return { ...reply, response: { request: `GET ${last.url}`, status, location, body, hasRateLimit } }
 }

@@ -1,6 +1,6 @@
 // Searches the tables of a MySQL server for a text.
 import mysql from 'mysql2/promise'
-import type { FoundRows, RowSearch } from '../database.ts'
+import { columnSeparator, type FoundRows, type RowSearch } from '../database.ts'
 
 /** Each row is TABLE/COLUMN. A table has its schema, unless that is the one of the URL. */
 const textColumns = `SELECT CONCAT(IF(table_schema = DATABASE(), '', CONCAT(table_schema, '.')), table_name, '/', column_name)
@@ -14,12 +14,13 @@ export async function findRows({ select, prefixes, isWanted }: RowSearch): Promi
   const found: FoundRows[] = []
   for (const [table, rows] of Map.groupBy(await select(textColumns), (row) => row.split('/')[0]!)) {
     if (!isWanted(table)) continue
+    const columns = rows.map((row) => row.slice(table.length + 1))
     // Columns with different collations cannot be joined. In latin1, every byte is valid, and LIKE ignores the case.
-    const columns = rows.map((row) => `CAST(${mysql.escapeId(row.slice(table.length + 1), true)} AS BINARY)`)
-    const text = `CONVERT(CONCAT_WS(' ', ${columns.join()}) USING latin1)`
+    const list = columns.map((column) => `IFNULL(CAST(${mysql.escapeId(column, true)} AS BINARY), '')`)
+    const text = `CONVERT(CONCAT_WS('${columnSeparator}', ${list.join()}) USING latin1)`
     const condition = prefixes.map((prefix) => `${text} LIKE '%${prefix}%'`).join(' OR ')
     const texts = await select(`SELECT ${text} FROM ${mysql.escapeId(table)} WHERE ${condition}`, table)
-    found.push({ table, texts })
+    found.push({ table, columns, texts })
   }
   return found
 }

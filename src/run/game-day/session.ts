@@ -103,7 +103,7 @@ export class GameDay implements StepProvider {
     const { run, transcript } = this.#drill!
     const { world, progress, loaded } = run.options
     const finishing = AbortSignal.any([signal, this.#finishing.signal])
-    await progress.step('Measure the baseline', (note) => run.steps.waitForBaseline(note))
+    await progress.step('Measure the baseline', (note) => run.steps.baseline.wait(signal, note))
     const { blind } = this.#options
     const { members } = await readRoles(world)
     const executor = new StepExecutor(run, transcript, members, finishing)

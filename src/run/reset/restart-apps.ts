@@ -2,8 +2,8 @@
 import { edgesOf } from '#judge/measure/services/dependencies.ts'
 import { findAffectedServices } from '#judge/measure/services/services.ts'
 import type { ServiceRecord } from '#judge/measure/services/symptom.ts'
-import { appsOf, waitLimitMs, monitoredServicesOf } from '#plugins/registry.ts'
-import { verifyReply } from '#schema/load/driver.ts'
+import { appsOf, describeStack, waitLimitMs, monitoredServicesOf } from '#plugins/registry.ts'
+import { trialCall } from '#schema/load/trial.ts'
 import type { AppRestart } from '#schema/record/evidence.ts'
 import { areasOf } from '#schema/topology/layout.ts'
 import { waitUntil } from '#util/wait.ts'
@@ -13,7 +13,6 @@ import type { Progress } from '#plugins/progress.ts'
 /** An app that ignores SIGTERM, or waits for hung requests, would take Docker's default of 10 s at every restart. */
 const graceSeconds = 2
 const readyWithinMs = 30_000
-const timeoutMs = 15_000
 
 export interface RestartContext {
   readonly world: RunningWorld
@@ -78,7 +77,7 @@ export async function staysBroken({ world, progress, signal }: RestartContext): 
 
 /** Sends the workload's requests once from each client area, and returns a message for each area in which they fail. */
 export async function tryWorkload(world: RunningWorld, body = { withSetup: false }): Promise<readonly string[]> {
-  const call = { method: 'POST', path: '/verify', body, reply: verifyReply, timeoutMs } as const
+  const call = trialCall(body, describeStack(world.topology).defaults.timeout)
   const problems = areasOf(world.topology).map(async (area) => {
     const reply = await world.gateway.control(`client.${area}`, call).catch(() => null)
     return reply?.problem === null ? [] : `requests from ${area} fail`

@@ -6,11 +6,19 @@ import { type Target, targetName } from '#schema/topology/service.ts'
 import { formatMs } from '#schema/values.ts'
 import type { Note } from '#plugins/progress.ts'
 import type { DataSetLoad } from '#observe/requests/data-set-load.ts'
+import type { SingleStep } from '#schema/runbook/runbook.ts'
+import { trafficCommandOf } from '#schema/runbook/runbook-steps.ts'
+import { repeat } from '#util/repeat.ts'
+import { throwIfInterrupted } from '#util/wait.ts'
 import type { LiveJudge } from '../live-judge.ts'
+import { DrillRefused } from '../reset/preflight.ts'
+import { StepFailed } from './branch.ts'
+import { describeFailures, UnsuccessfulRequests } from './first-success.ts'
 import type { StepsContext } from './steps-context.ts'
 
 const steadyWithinMs = 30_000
 const overloadedRatio = 0.9
+const monitorIntervalMs = 500
 
 /** Has one message if nearly all recent requests have timed out. More of them would only add to the backlog. */
 export function describeOverload(load: Pick<DataSetLoad, 'endedSince' | 'runbook'>, nowNs: bigint): readonly string[] {
@@ -32,7 +40,7 @@ export function describeUnreachedStore({ service }: Target): string {
 }
 
 /** @returns why no fault may follow, or null. @throws Interrupted */
-export async function waitForBaseline(
+async function waitForBaseline(
   context: StepsContext,
   judge: LiveJudge,
   signal: AbortSignal,
@@ -54,4 +62,68 @@ export async function waitForBaseline(
       targets: [targetName(store), `region ${store.site}`, 'all regions'],
     })
   return null
+}
+
+export class BaselineWait {
+  readonly #context: StepsContext
+  readonly #judge: LiveJudge
+  readonly #requests: ReadonlyMap<DataSetLoad, UnsuccessfulRequests>
+  readonly #refusing = new AbortController()
+  readonly #monitoring = new AbortController()
+  /** Aborted with a DrillRefused if a request never succeeds. */
+  readonly refusal = this.#refusing.signal
+
+  constructor(context: StepsContext, judge: LiveJudge) {
+    this.#context = context
+    this.#judge = judge
+    this.#requests = new Map(context.collector.loads.map((load) => [load, new UnsuccessfulRequests(load)]))
+  }
+
+  /** Call it when the load has begun, because a runbook may hold for minutes before its first fault. */
+  startMonitor(): void {
+    const { followsCase, finish } = this.#context
+    // A watch injects nothing, and must record an outage however early it begins.
+    if (finish !== undefined) return this.stopMonitor()
+    // After a case, the system may still be recovering.
+    const patienceMs = followsCase ? policy.stableRecoveryMs : policy.warmUpMs
+    repeat({ everyMs: monitorIntervalMs, signal: this.#monitoring.signal }, () => this.#refuseUnsuccessful(patienceMs))
+  }
+
+  stopMonitor(): void {
+    this.#monitoring.abort()
+  }
+
+  /** @throws StepFailed without a steady state; Interrupted */
+  async wait(signal: AbortSignal, note: Note): Promise<void> {
+    const problem = await waitForBaseline(this.#context, this.#judge, signal, note)
+    if (problem !== null) this.#refuseUnsuccessful(0)
+    this.stopMonitor()
+    throwIfInterrupted(this.refusal)
+    if (problem !== null) throw new StepFailed(problem)
+  }
+
+  /** Waits if this step is the first to disturb the system, so that the results reflect it alone. @throws as `wait` */
+  async beforeStep(step: SingleStep, signal: AbortSignal): Promise<void> {
+    const { collector, progress, runbook } = this.#context
+    if ((step.fault ?? step.action ?? step.exec ?? step.http ?? step.start ?? trafficCommandOf(step)) === undefined)
+      return
+    const measure = async (note: Note): Promise<void> => {
+      await this.wait(signal, note)
+      await collector.loads[0].readTableBaseline()
+      note('')
+    }
+    // A game day has shown this step already, and a second one would reveal the time of a hidden fault.
+    await (runbook.hasOpenMethod ? measure(() => {}) : progress.step('Measure the baseline', measure))
+  }
+
+  #refuseUnsuccessful(patienceMs: number): void {
+    if (this.#monitoring.signal.aborted) return
+    for (const [load, requests] of this.#requests) {
+      const failures = requests.find(patienceMs)
+      if (failures === undefined) continue
+      const message = this.#context.redact(describeFailures(failures, load.runbook.load.timeout, this.#context))
+      this.#refusing.abort(new DrillRefused(message))
+      return this.stopMonitor()
+    }
+  }
 }

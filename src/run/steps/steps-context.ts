@@ -24,6 +24,8 @@ export interface StepsContext {
   readonly observations: readonly Observation[]
   readonly hosts: HostMonitor
   readonly unreachedStore?: Target | undefined
+  /** True if an earlier case of this run has used the workload. */
+  readonly followsCase?: boolean | undefined
   readonly seed: number
   readonly targetChoice?: number | undefined
   readonly leadInMs?: number | undefined

@@ -37,7 +37,7 @@ import { redactStep } from '#record/redaction.ts'
 import { startBurst } from '#observe/requests/load.ts'
 import { LiveJudge } from '../live-judge.ts'
 import { AwaitedEvents } from './awaited-events.ts'
-import { waitForBaseline } from './baseline.ts'
+import { BaselineWait } from './baseline.ts'
 import { type Branch, requiresDisturbance, runParallel, settling, StepFailed, whySkipped } from './branch.ts'
 import { type Changes, lastChangeNs } from './changes.ts'
 import { asTakenBy, type CommandProgress, mayHaveMoved, type PendingCommand } from './command-progress.ts'
@@ -65,6 +65,7 @@ export class StepRunner {
   readonly liveFaults: LiveFaults
   readonly judge: LiveJudge
   readonly survivors: SurvivorReader
+  readonly baseline: BaselineWait
   readonly scopeOf: ReturnType<typeof createTargetScopes>
   readonly #context: StepsContext
   readonly #events: AwaitedEvents
@@ -91,7 +92,8 @@ export class StepRunner {
     this.judge = new LiveJudge({ ...context, steps: this, lastChangeNs: () => lastChangeNs(this.changes) })
     this.#events = new AwaitedEvents(world, collector, this.countedAreas, this.judge)
     const before = { epochs: context.epochsBefore, primaries: [], atNs: 0n }
-    const signal = AbortSignal.any([context.signal, this.liveFaults.healFailed])
+    this.baseline = new BaselineWait(context, this.judge)
+    const signal = AbortSignal.any([context.signal, this.liveFaults.healFailed, this.baseline.refusal])
     this.#main = { signal, before, disturbedNs: 0n, isUnsettled: false, rollingBack: false, followsFault: false }
   }
 
@@ -168,12 +170,6 @@ export class StepRunner {
     return this.#events.checkFor(event, this.#main.before, this.#main.disturbedNs)
   }
 
-  /** @throws StepFailed without a steady state; Interrupted */
-  async waitForBaseline(note: Note, signal = this.#main.signal): Promise<void> {
-    const problem = await waitForBaseline(this.#context, this.judge, signal, note)
-    if (problem !== null) throw new StepFailed(problem)
-  }
-
   /**
    * Attempts every rollback step, regardless of earlier failures and of Ctrl-C.
    * @param lost aborted when the world lock is lost
@@ -206,15 +202,17 @@ export class StepRunner {
     const fromNs = (await collector.clock.now()).atNs
     let failed: string | null = null
     let action = skipped === undefined ? (step.action?.kind ?? null) : null
-    listener.began(at)
     const [load] = collector.loads
     const latestSample = () => collector.samples.findLast(belongsTo(load.dataSet.name))
     const leaves = branch.rollingBack ? rollbackLeaves(runbook) : methodLeaves(runbook)
     const number = leaves.findIndex((other) => other.at === at) + 1
     const position = runbook.hasOpenMethod ? 'game day' : `step ${number}/${leaves.length}`
     const readStatus = trackStepStatus(step, position, load, collector.clock, latestSample, this.countedAreas)
-    if (step.notes !== undefined && skipped === undefined) progress.announce?.(`${title}: ${step.notes}`)
+    const isFirst = this.#firstDisturbedNs === null && !branch.rollingBack && skipped === undefined
     try {
+      if (isFirst) await this.baseline.beforeStep(step, branch.signal)
+      listener.began(at)
+      if (step.notes !== undefined && skipped === undefined) progress.announce?.(`${title}: ${step.notes}`)
       await progress.step(
         skipped === undefined ? title : `${title} (skipped)`,
         async (note) => {
@@ -306,7 +304,7 @@ export class StepRunner {
     note: Note,
   ): Promise<void> {
     const { world, collector } = this.#context
-    await this.#beforeDisturbance(branch, branch.isUnsettled, note)
+    await this.#beforeDisturbance(branch, branch.isUnsettled)
     const isNamed = [stated.from, stated.to ?? stated.from].every((name) => isRegion(world.topology, name))
     const roles = isNamed ? { members: [] } : await readRoles(world)
     const command = resolveTraffic({ ...this.scopeOf(at), topology: world.topology, roles }, stated)
@@ -378,15 +376,10 @@ export class StepRunner {
     if (world.topology.external) this.#events.expectOnset(atNs, policy.stableRecoveryMs)
   }
 
-  /** Waits for steady state before the first disturbance, so that results reflect it alone. Records the baseline. */
-  async #beforeDisturbance(branch: Branch, keepsBaseline: boolean, note: Note): Promise<void> {
+  /** Records the state against which the disturbance is measured. */
+  async #beforeDisturbance(branch: Branch, keepsBaseline: boolean): Promise<void> {
     const { collector } = this.#context
-    if (this.#firstDisturbedNs === null && !branch.rollingBack) {
-      await this.waitForBaseline(note, branch.signal)
-      await collector.loads[0].readTableBaseline()
-      note('')
-      this.#firstDisturbedNs ??= (await collector.clock.now()).atNs
-    }
+    if (!branch.rollingBack) this.#firstDisturbedNs ??= (await collector.clock.now()).atNs
     if (!keepsBaseline) branch.before = await this.#events.readBaseline(branch.before)
     branch.disturbedNs = (keepsBaseline ? await collector.clock.now() : branch.before).atNs
     branch.isUnsettled = true
@@ -400,7 +393,7 @@ export class StepRunner {
   ): Promise<void> {
     const { world, collector, redact, hosts } = this.#context
     const host = step.exec?.['loses-host']
-    await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault, note)
+    await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault)
     // On an external system, a script can cause an outage just like a fault. A rollback repairs, so it always runs.
     const isLikeFault = world.topology.external !== undefined && !branch.rollingBack
     if (isLikeFault) await requireNoUnhealedFault(world, branch.signal)
@@ -424,7 +417,7 @@ export class StepRunner {
   }
 
   async #inject({ at, step }: LeafStep, branch: Branch, note: Note): Promise<void> {
-    await this.#beforeDisturbance(branch, branch.followsFault, note)
+    await this.#beforeDisturbance(branch, branch.followsFault)
     const { world, choose } = this.scopeOf(at)
     const roles = hasRole(step.fault!) ? await readRoles(world) : { members: [] }
     const spec = resolveTarget(world.topology, step.fault!, roles, choose)
@@ -452,7 +445,7 @@ export class StepRunner {
 
   async #startCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
     const { collector } = this.#context
-    await this.#beforeDisturbance(branch, false, note)
+    await this.#beforeDisturbance(branch, false)
     const commandSent = Promise.withResolvers<void>()
     const answer = async (): Promise<{ readonly failed: string | null; readonly atNs: bigint }> => {
       const failed = await this.#sendCommand(at, action, branch, note, commandSent.resolve)
@@ -470,7 +463,7 @@ export class StepRunner {
   }
 
   async #runCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
-    await this.#beforeDisturbance(branch, false, note)
+    await this.#beforeDisturbance(branch, false)
     await this.#sendCommand(at, action, branch, note)
     branch.isUnsettled = false
   }

@@ -1,7 +1,7 @@
 // The settings of a load client's driver, and the client's routes that use the driver outside a load plan.
 import { z } from 'zod'
 import { effectSettings } from './effect.ts'
-import { httpAccess, type HttpTemplate, httpTemplate, responseSummary } from './http-template.ts'
+import { httpAccess, type HttpTemplate, httpTemplate } from './http-template.ts'
 import { tableSettings } from './key-tables.ts'
 import { workloadNames } from './workload.ts'
 
@@ -128,31 +128,12 @@ export const rolesReply = z.object({
 export const writtenKey = z.object({ key: z.string(), id: z.string().nullable() })
 export type WrittenKey = z.infer<typeof writtenKey>
 
-/** Health checks omit the setup, because its DDL can abort concurrent writes, for example in Galera. */
-export const verifyRequest = z.object({ withSetup: z.boolean() })
-export type VerifyRequest = z.infer<typeof verifyRequest>
-
 /** `unavailable` may pass with time, `credentials` means that a login was rejected, and `contract` means a faulty workload. */
-export const verifyProblem = z.object({
+export const driverProblem = z.object({
   cause: z.enum(['unavailable', 'credentials', 'contract']),
   message: z.string(),
 })
-export type VerifyProblem = z.infer<typeof verifyProblem>
-
-/** POST /verify sets up the driver, writes a key, reads it back, and checks that an unwritten key is absent. */
-export const verifyReply = z.object({
-  problem: verifyProblem.nullable(),
-  /** With a problem: the response to the last HTTP request, without secrets. */
-  response: responseSummary.optional(),
-  /** The key of the latest successful test, which the other clients must be able to read. */
-  written: writtenKey.optional(),
-})
-
-/** POST /trial runs the test of POST /verify with other settings. Each exchange is a request and its response. */
-export const trialRequest = clientSettings.pick({ driver: true, secrets: true })
-export type TrialRequest = z.infer<typeof trialRequest>
-export const trialReply = z.object({ exchanges: z.array(z.array(z.string())), problem: z.string().nullable() })
-export type TrialReply = z.infer<typeof trialReply>
+export type DriverProblem = z.infer<typeof driverProblem>
 
 /** POST /final-read returns the keys that the primary has, or 503 if the presence of any key cannot be determined. */
 export const finalReadRequest = z.object({
@@ -168,7 +149,7 @@ export const finalReadReply = z.object({
   byServer: z.record(z.string(), z.array(z.string())).optional(),
   /** True if the requested `member` does not accept writes. */
   isStandby: z.boolean().optional(),
-  /** True if a readiness test did not find its key right after the write. */
+  /** True if a trial did not find its key right after the write. */
   isDeferred: z.boolean().optional(),
   /** The keys whose stored value differs from the written one, if the driver reads values. */
   altered: z.array(z.string()).optional(),

@@ -1,6 +1,6 @@
 // The routes with which the load client of an external system inspects a database, and removes its test data.
 import { z } from 'zod'
-import { verifyProblem } from './driver.ts'
+import { driverProblem } from './driver.ts'
 
 /** Each run has a random name, which starts its keys. */
 export const runPrefix = 'external-'
@@ -34,7 +34,7 @@ export type WritePlan = z.infer<typeof writePlan>
 export const inspection = z.object({
   servers: z.array(serverReport),
   plan: writePlan.extend({ server: z.string() }).nullable(),
-  problem: verifyProblem.nullable(),
+  problem: driverProblem.nullable(),
 })
 export type Inspection = z.infer<typeof inspection>
 

@@ -3,21 +3,20 @@ import { proveWanPath, type ReadyOptions } from '#stacks/plugin.ts'
 import {
   finalReadReply,
   requestsOf,
-  verifyReply,
-  type VerifyRequest,
   workloadFile,
   workloadReply,
   type WorkloadSettings,
   type WrittenKey,
 } from '#schema/load/driver.ts'
-import { type ResponseSummary, splitUrl } from '#schema/load/http-template.ts'
+import { splitUrl } from '#schema/load/http-template.ts'
+import { responseOf, trialCall, type TrialReply } from '#schema/load/trial.ts'
 import { areasOf, valueForSite } from '#schema/topology/layout.ts'
 import type { Target } from '#schema/topology/service.ts'
 import type { Area, Region } from '#schema/topology/sites.ts'
 import { topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { EditNeeded, EnvironmentError, messageOf } from '#util/errors.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
-import { retryUntilSuccess, waitUntil } from '#util/wait.ts'
+import { retryUntilSuccess, untilInterrupted, waitUntil } from '#util/wait.ts'
 import { waitForDependencies } from './database/reachable.ts'
 import { type Definition, reloadDefinition } from './definition.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, type HealthProblem } from './health.ts'
@@ -25,16 +24,17 @@ import { findInstances } from './placement.ts'
 import { readListeningPorts } from './ports.ts'
 import { addRequests } from './search/find-requests.ts'
 import type { SetupResult } from './setup/run-setup.ts'
-import { findSetupHint, formatResponse, lacksSchema } from './setup/symptoms.ts'
+import { findSetupHint, lacksSchema } from './setup/symptoms.ts'
+import { gatewayErrors, initializingMs, isHealthy, isWrongPort, remainingMs, visitHomePage } from './start-evidence.ts'
 import { explain, finishSetup, isStarting, startupChange, waitUntilResolved } from './startup.ts'
 import { servingRegions } from './steering.ts'
-import { hasHttpWorkload } from './topology.ts'
+import { recognize } from './recognize.ts'
+import { type ComposeTopology, hasHttpWorkload } from './topology.ts'
+import { explainProblem } from './trial.ts'
 
-const verifyTimeoutMs = 15_000
-/** A server that is initializing may reject a correct request for a few seconds. */
-const minGraceMs = 15_000
-/** A proxy returns these until its backend has started. */
-const gatewayErrors = [502, 503, 504]
+const callTimeoutMs = 15_000
+/** After this time, a response that may yet change is shown, so that the user need not wait for the deadline. */
+const noticeAfterMs = 30_000
 
 const workloadHints = {
   credentials: 'the credentials were rejected',
@@ -44,36 +44,45 @@ const workloadHints = {
 
 interface WorkloadProblem extends HealthProblem {
   readonly isPermanent: boolean
-  readonly response?: ResponseSummary | undefined
+  readonly trial?: TrialReply | undefined
 }
 
-/** Makes every client write a key and read it back. @param keys receives each client's key */
+type Keys = ReadonlyMap<Area, WrittenKey>
+
+const responseIn = ({ trial }: WorkloadProblem) => responseOf(trial?.problem?.request)
+
+/**
+ * Runs the trial of the installed workload in every client.
+ * @param topology supplies the timeout, which may have been edited since the world was created
+ */
 export async function verifyWorkload(
   world: ComposeWorld,
-  body: VerifyRequest,
-  keys?: Map<Area, WrittenKey>,
-): Promise<readonly WorkloadProblem[]> {
-  const call = { method: 'POST', path: '/verify', body, reply: verifyReply, timeoutMs: verifyTimeoutMs } as const
+  { withSetup }: Readonly<{ withSetup: boolean }>,
+  topology: ComposeTopology = world.topology,
+): Promise<{ readonly problems: readonly WorkloadProblem[]; readonly keys: Keys }> {
+  const call = trialCall({ withSetup }, topology.defaults.timeout, { isStrict: withSetup && hasHttpWorkload(topology) })
   const areas = areasOf(world.topology)
+  const keys = new Map<Area, WrittenKey>()
   const problems = areas.map(async (site) => {
-    const { problem, response, written } = await world.gateway
-      .control(`client.${site}`, call)
-      .catch((error: unknown) => verifyReply.parse({ problem: { cause: 'unavailable', message: messageOf(error) } }))
-    if (written) keys?.set(site, written)
+    const trial = await world.gateway.control(`client.${site}`, call).catch((error: unknown): TrialReply => {
+      return { requests: [], tables: [], problem: { kind: 'driver', cause: 'unavailable', message: messageOf(error) } }
+    })
+    const { problem, written } = trial
+    if (written) keys.set(site, written)
     if (problem === null) return []
     const target: Target = { site, service: world.topology.driver === 'command' ? 'driver' : 'client' }
     // The app may as well reject the client's address, or lack its setup.
-    const hint = workloadHints[response && problem.cause === 'contract' ? 'unavailable' : problem.cause]
+    const hint = workloadHints[problem.request && problem.cause === 'contract' ? 'unavailable' : problem.cause]
     const message = `${hint}${areas.length > 1 ? ` (client in ${site})` : ''}: ${quoteOutput(problem.message)}`
-    return [{ target, message, response, isPermanent: problem.cause !== 'unavailable' }]
+    return [{ target, message, trial, isPermanent: problem.cause !== 'unavailable' }]
   })
-  return (await Promise.all(problems)).flat()
+  return { problems: (await Promise.all(problems)).flat(), keys }
 }
 
 /** The final read asks each client for the keys of all clients. Returns a message for each client that lacks one. */
-export async function findUnsharedKeys(world: ComposeWorld, keys: ReadonlyMap<Area, WrittenKey>): Promise<string[]> {
+export async function findUnsharedKeys(world: ComposeWorld, keys: Keys): Promise<string[]> {
   const body = { writes: [...keys.values()] }
-  const call = { method: 'POST', path: '/final-read', body, reply: finalReadReply, timeoutMs: verifyTimeoutMs } as const
+  const call = { method: 'POST', path: '/final-read', body, reply: finalReadReply, timeoutMs: callTimeoutMs } as const
   const problems = [...keys.keys()].map(async (site) => {
     const reply = await world.gateway.control(`client.${site}`, call).catch(messageOf)
     if (typeof reply === 'string') return `the client in ${site} cannot read the other clients' keys (${reply})`
@@ -83,35 +92,74 @@ export async function findUnsharedKeys(world: ComposeWorld, keys: ReadonlyMap<Ar
   return (await Promise.all(problems)).flat()
 }
 
+/** Whether health checks show that the service at this URL, or the apps behind that proxy, have started. */
+async function hasPassedHealthCheck(world: ComposeWorld, { outline }: Definition, url: URL): Promise<boolean> {
+  const { instances, apps = [] } = world.topology
+  const hosts = findInstances(outline, instances, url.hostname)
+  const isProxy = hosts.some(({ source }) => recognize(source, outline.services.get(source)!) === 'balancer')
+  const checked = isProxy ? instances.filter(({ service }) => apps.includes(service)) : hosts
+  return checked.length > 0 && (await Promise.all(checked.map((own) => isHealthy(world, own)))).every(Boolean)
+}
+
 /** Describes a request to a service that listens only on other ports. */
-async function findWrongPort(world: ComposeWorld, { clients, outline }: Definition): Promise<string | undefined> {
-  const { driver } = Object.values(clients)[0]!
+async function findWrongPort(world: ComposeWorld, definition: Definition) {
+  const { driver } = Object.values(definition.clients)[0]!
   if (driver.kind !== 'http' && driver.kind !== 'check') return undefined
   const requests = Object.values(requestsOf(driver)).flat()
   for (const origin of new Set([...(driver.login ?? []), ...requests].map(({ url }) => splitUrl(url)[0]))) {
     const { hostname, port, protocol } = new URL(origin)
-    const [instance] = findInstances(outline, world.topology.instances, hostname)
+    const [instance] = findInstances(definition.outline, world.topology.instances, hostname)
     const listening = instance === undefined ? [] : await readListeningPorts(world, instance)
     const wanted = Number(port || (protocol === 'https:' ? 443 : 80))
-    if (listening.length > 0 && !listening.includes(wanted))
-      return `${hostname} listens on port ${listening.join(', ')}, not on ${wanted}.`
+    if (listening.length === 0 || listening.includes(wanted)) continue
+    return {
+      text: `${hostname} listens on port ${listening.join(', ')}, not on ${wanted}`,
+      isCertain: await isWrongPort(world, definition, instance!, { wanted, listening }),
+    }
   }
   return undefined
 }
 
-/** Returns the problem if, in a healthy stack, it points to a wrong request rather than a slow start. */
-async function asMistake(
+/** A server can return 404 or 500 for every URL until it has deployed its app. */
+const mayPrecedeStart = (status: number): boolean => status === 404 || status >= 500
+
+/** Whether anything shows that the app has started, so that this response is its final answer. */
+async function isFinalResponse(
   world: ComposeWorld,
   definition: Definition,
   problem: WorkloadProblem,
-): Promise<WorkloadProblem | undefined> {
-  if (problem.response !== undefined) {
-    const { status } = problem.response
-    const awaitsWorker = status < 300 && world.topology.effect !== undefined
-    return awaitsWorker || gatewayErrors.includes(status) ? undefined : problem
+): Promise<boolean> {
+  const response = responseIn(problem)!
+  const { requests, problem: failure } = problem.trial!
+  if (!mayPrecedeStart(response.status)) return true
+  if (requests.some(({ status }) => status !== null && status < 400)) return true
+  if ((await findSetupHint(world, response)) !== undefined) return true
+  if (response.status >= 500 && (await suspectThirdParties(world)).length > 0) return true
+  const url = URL.parse(failure!.request!.url)
+  if (url === null) return false
+  if (await hasPassedHealthCheck(world, definition, url)) return true
+  const { response: home } = await visitHomePage(world, url.origin)
+  return home !== undefined && !mayPrecedeStart(home.status)
+}
+
+/** Marks the problem as permanent if, in a healthy stack, it points to a wrong request rather than a slow start. */
+async function assess(
+  world: ComposeWorld,
+  definition: Definition,
+  problem: WorkloadProblem,
+  stage: Stage,
+): Promise<WorkloadProblem> {
+  const kind = problem.trial?.problem?.kind
+  // A worker may start later than the app.
+  if (problem.isPermanent || kind === 'effect' || kind === 'overwritten') return problem
+  const response = responseIn(problem)
+  if (response !== undefined) {
+    if (gatewayErrors.includes(response.status)) return problem
+    return { ...problem, isPermanent: stage === 'edited' || (await isFinalResponse(world, definition, problem)) }
   }
-  const remedy = await findWrongPort(world, definition)
-  return remedy === undefined ? undefined : { ...problem, remedy }
+  const port = await findWrongPort(world, definition)
+  if (port === undefined) return problem
+  return { ...problem, message: `${problem.message}; ${port.text}`, isPermanent: stage === 'edited' || port.isCertain }
 }
 
 /** Finds a service that keeps failing for lack of tables, although no job is creating them. */
@@ -141,20 +189,21 @@ async function suspectThirdParties({ wan }: ComposeWorld): Promise<readonly stri
   ]
 }
 
+const detailsOf = ({ trial }: WorkloadProblem): readonly string[] => (trial === undefined ? [] : explainProblem(trial))
+
 async function refusalOf(world: ComposeWorld, definition: Definition, problem: WorkloadProblem): Promise<Error> {
-  const { response, remedy, isOfContainer } = problem
   const error = await explain(world, definition, problem)
   // The edit of any other workload needs a new world.
   if (!hasHttpWorkload(world.topology)) return error
-  const lines = [error.message]
-  if (response !== undefined) lines.push(formatResponse(response))
-  const hint = remedy ?? (response && (await findSetupHint(world, response)))
+  const response = responseIn(problem)
+  const isServerError = response !== undefined && response.status >= 500
+  const lines = [error.message, ...detailsOf(problem)]
+  const hint = response && (await findSetupHint(world, response))
   if (hint !== undefined) lines.push(hint)
-  else if (response !== undefined && response.status >= 500)
-    lines.push('See ./firedrill logs SERVICE. If the app is still starting, raise "ready-within".')
-  else if (!isOfContainer) lines.push('Edit the workload, and test it with ./firedrill try-workload.')
-  if (hint === undefined && (isOfContainer || (response?.status ?? 0) >= 500))
-    lines.push(...(await suspectThirdParties(world)))
+  else if (isServerError)
+    lines.push('See ./firedrill logs SERVICE. If the app was still starting, give it a health check.')
+  else if (!problem.isOfContainer) lines.push('Edit the workload, and test it with ./firedrill try-workload.')
+  if (hint === undefined && (problem.isOfContainer || isServerError)) lines.push(...(await suspectThirdParties(world)))
   return new EditNeeded(lines.join('\n'))
 }
 
@@ -169,42 +218,60 @@ async function waitUntilUsable(
   world: ComposeWorld,
   definition: Definition,
   options: ReadyOptions,
-  stage: Stage,
-): Promise<ReadonlyMap<Area, WrittenKey>> {
-  const { workload, 'ready-within': withinMs } = definition.settings
-  const keys = new Map<Area, WrittenKey>()
-  const fullGraceMs = Math.max(minGraceMs, withinMs / 12)
-  let graceMs = stage === 'edited' ? 0 : fullGraceMs
+  initialStage: Stage,
+): Promise<Keys> {
+  let stage = initialStage
+  let keys: Keys = new Map()
   let failing: { problem: WorkloadProblem; readonly sinceMs: number } | undefined
   let unanswered: WorkloadProblem | undefined
+  let noticeAtMs: number | undefined
+  const test = async (): Promise<readonly WorkloadProblem[]> => {
+    if (definition.settings.workload === undefined) return []
+    const result = await untilInterrupted(
+      verifyWorkload(world, { withSetup: true }, definition.topology),
+      options.signal,
+    )
+    keys = result.keys
+    return result.problems
+  }
+  const announceWait = (problem: WorkloadProblem): void => {
+    noticeAtMs ??= performance.now() + noticeAfterMs
+    if (performance.now() < noticeAtMs) return
+    noticeAtMs = Infinity
+    const seconds = Math.round(remainingMs(definition, options) / 1000)
+    const waiting = `the app may still be starting, so the wait continues for up to ${seconds} s. So far, ${problem.message}`
+    options.say?.([waiting, ...detailsOf(problem)].join('\n'))
+  }
   const findProblems = async (): Promise<readonly HealthProblem[]> => {
     const problems = await findHealthProblems(world)
-    if (problems.length > 0) graceMs = fullGraceMs
+    if (problems.length > 0 && stage === 'edited') stage = 'starting'
     // Jobs and health checks may still be creating users and tables. A failed role probe may mean a wrong password.
     const isRunning = problems.every(({ isOfContainer }) => isOfContainer !== true)
-    const failed = isRunning && workload !== undefined ? await verifyWorkload(world, { withSetup: true }, keys) : []
-    unanswered = problems.length === 0 && stage !== 'proven' && hasHttpWorkload(world.topology) ? failed[0] : undefined
-    let mistake = failed.find(({ isPermanent }) => isPermanent)
-    if (unanswered !== undefined) mistake ??= await asMistake(world, definition, unanswered)
+    const failed = isRunning ? await test() : []
+    const isUnanswered =
+      failed.length > 0 && problems.length === 0 && stage !== 'proven' && hasHttpWorkload(world.topology)
+    unanswered = isUnanswered ? await assess(world, definition, failed[0]!, stage) : undefined
+    let mistake = [...failed, unanswered].find((problem) => problem?.isPermanent)
     if (!isRunning && stage !== 'proven') mistake = await findUnmigrated(world, problems)
     if (mistake === undefined) {
       // A service in a crash loop also runs from time to time.
       if (!failing?.problem.isOfContainer) failing = undefined
-      return [...problems, ...failed.slice(0, 1)]
+      if (unanswered !== undefined) announceWait(unanswered)
+      return unanswered === undefined ? [...problems, ...failed.slice(0, 1)] : [unanswered]
     }
     if (failing === undefined || failing.problem.isOfContainer !== mistake.isOfContainer)
       failing = { problem: mistake, sinceMs: performance.now() }
     // Our own repetitions of a rejected login may have triggered a rate limit.
-    if (mistake.response?.status !== 429) failing.problem = mistake
-    if (performance.now() - failing.sinceMs >= graceMs) throw await refusalOf(world, definition, failing.problem)
+    if (responseIn(mistake)?.status !== 429) failing.problem = mistake
+    const isLasting = stage === 'edited' || performance.now() - failing.sinceMs >= initializingMs
+    if (isLasting) throw await refusalOf(world, definition, failing.problem)
     return [mistake]
   }
   try {
     await waitUntilResolved(world, definition, options, findProblems)
   } catch (error) {
     if (unanswered === undefined || error instanceof EditNeeded || !(error instanceof EnvironmentError)) throw error
-    const { response } = unanswered
-    throw new EditNeeded(response ? `${error.message}\n${formatResponse(response)}` : error.message)
+    throw new EditNeeded([error.message, ...detailsOf(unanswered)].join('\n'))
   }
   return keys
 }
@@ -224,16 +291,16 @@ async function installWorkload(
   world: ComposeWorld,
   definition: Definition,
   setup: SetupResult,
-  { signal }: ReadyOptions,
+  options: ReadyOptions,
 ): Promise<boolean> {
   const replies = areasOf(world.topology).map(async (site) => {
     const body = workloadOf(definition, site, setup)
-    const call = { method: 'PUT', path: '/workload', body, reply: workloadReply, timeoutMs: verifyTimeoutMs } as const
+    const call = { method: 'PUT', path: '/workload', body, reply: workloadReply, timeoutMs: callTimeoutMs } as const
     // The client may still be starting.
     const reply = await retryUntilSuccess(
       () => world.gateway.control(`client.${site}`, call),
-      definition.settings['ready-within'],
-      { signal },
+      remainingMs(definition, options),
+      options,
     )
     await world.writeFile({ site, service: 'client' }, workloadFile, JSON.stringify(body))
     return reply
@@ -266,17 +333,20 @@ export async function completeWorkload(
   return completed
 }
 
-/** Applies the file's `setup` and workload to the world, and returns the resulting definition. */
-async function applyDefinition(world: ComposeWorld, stated: Definition, options: ReadyOptions): Promise<Definition> {
+/** Applies the file's `setup` and workload to the world. Returns the resulting definition, and whether it had its trial. */
+async function applyDefinition(world: ComposeWorld, stated: Definition, options: ReadyOptions) {
   // `fault heal` must also work while the file is being edited. It needs the file only for a recreated client.
   const isSkipped = options.recreated?.length === 0 || topologyDifferences(stated.topology, world.topology).length > 0
   const settings = isSkipped ? { ...stated.settings, setup: [] } : stated.settings
   const setup = await finishSetup(world, { ...stated, settings }, options)
-  if (await isStarting(world)) await waitForDependencies(world, stated, options)
-  if (!isSkipped && [stated.topology, world.topology].every(hasHttpWorkload))
-    return completeWorkload(world, stated, setup, options)
-  if (await isStarting(world)) await waitUntilUsable(world, stated, options, 'starting')
-  return stated
+  const isFirstStart = await isStarting(world)
+  if (isFirstStart) await waitForDependencies(world, stated, options)
+  if (!isSkipped && [stated.topology, world.topology].every(hasHttpWorkload)) {
+    const definition = await completeWorkload(world, stated, setup, options)
+    return { definition, isTested: definition === stated && options.recreated === undefined }
+  }
+  if (isFirstStart) await waitUntilUsable(world, stated, options, 'starting')
+  return { definition: stated, isTested: isFirstStart }
 }
 
 /** @throws EnvironmentError if the stack or its workload does not work, or if traffic bypasses the WAN */
@@ -285,14 +355,18 @@ export async function waitUntilReady(
   stated: Definition,
   options: ReadyOptions,
 ): Promise<readonly Region[]> {
-  const definition = await applyDefinition(world, stated, options)
+  const { definition, isTested } = await applyDefinition(world, stated, { startedMs: performance.now(), ...options })
   await world.wan.removeLinkChange(startupChange)
   await proveWanPath(world)
-  const keys = await waitUntilUsable(world, definition, options, 'proven')
-  const lagMs = definition.settings['ready-within'] / 3
-  const [unshared] = await waitUntil(() => findUnsharedKeys(world, keys), lagMs, options.signal, options.note)
+  // With one client, the startup had no delays to remove.
+  if (isTested && areasOf(world.topology).length === 1) return servingRegions(world.topology)
+  // The stack has started, and a search for requests must not use up its time.
+  const later = { ...options, startedMs: performance.now() }
+  const keys = await waitUntilUsable(world, definition, later, 'proven')
+  const poll = () => findUnsharedKeys(world, keys)
+  const [unshared] = await waitUntil(poll, remainingMs(definition, later), options.signal, options.note)
   if (unshared !== undefined) {
-    const message = `the driver was refused: after ${Math.round(lagMs / 1000)} s, ${unshared}. A read must find any client's key in the store, without state in the driver's memory. If replication takes longer, raise "ready-within".`
+    const message = `the driver was refused: after ${definition.settings['ready-within'] / 1000} s, ${unshared}. A read must find any client's key in the store, without state in the driver's memory. If replication takes longer, raise "ready-within".`
     throw new EnvironmentError(definition.file.describe({ path: ['workload'], message }))
   }
   return servingRegions(world.topology)

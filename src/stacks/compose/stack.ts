@@ -39,7 +39,7 @@ async function findProblems(world: ComposeWorld): Promise<readonly string[]> {
   // Without a built-in role probe, only a write shows that a member has rejoined.
   const needsWrite = problems.length === 0 && (topology.roleProbe !== 'client' || unchecked.length > 0)
   if (needsWrite && (await isStarting(world))) return ['the stack has not finished starting']
-  const own = needsWrite ? await verifyWorkload(world, { withSetup: false }) : problems
+  const own = needsWrite ? (await verifyWorkload(world, { withSetup: false })).problems : problems
   return own.length > 0 ? own.map(({ message }) => message) : steeringProblems(world, servingRegions(topology))
 }
 

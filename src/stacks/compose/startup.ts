@@ -16,6 +16,7 @@ import { readListeningPorts } from './ports.ts'
 import { runSetup, type SetupResult } from './setup/run-setup.ts'
 import { findHeldServices, startWaitingServices } from './setup/start-order.ts'
 import { lacksSchema, migrationHint } from './setup/symptoms.ts'
+import { moreTimeHint, remainingMs } from './start-evidence.ts'
 import { composeServices, type ComposeTopology, podOf, relaysOf } from './topology.ts'
 
 /** Compose files are tested without latency, and some fail to start with it. This link change removes the delays. */
@@ -88,6 +89,7 @@ export async function startStack(
       const output = lastLines(world.redact(check?.Output ?? ''), 3)
       message = `${targetName(waiting)} has not passed its health check (${output === '' ? 'no output' : quoteOutput(output)})`
     }
+    if (timeout.aborted) message += `. ${moreTimeHint}`
     throw await explain(world, definition, { target: waiting, message })
   }
 }
@@ -175,9 +177,10 @@ export async function refuseExited(world: ComposeWorld, definition: Definition):
 export async function waitUntilResolved(
   world: ComposeWorld,
   definition: Definition,
-  { signal, note, isNew }: ReadyOptions,
+  options: ReadyOptions,
   findProblems: (world: ComposeWorld) => Promise<readonly HealthProblem[]>,
 ): Promise<void> {
+  const { signal, note, isNew } = options
   const withinMs = definition.settings['ready-within']
   let problems: readonly HealthProblem[] = []
   const poll = async (): Promise<readonly string[]> => {
@@ -187,10 +190,10 @@ export async function waitUntilResolved(
     return problems.map(({ message }) => message)
   }
   const isHopeless = isNew ? undefined : monitorRivalPrimaries(world)
-  const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs, isHopeless)
+  const unmet = await waitUntil(poll, remainingMs(definition, options), signal, note, pollIntervalMs, isHopeless)
   if (unmet.length === 0) return
   if (await isHopeless?.()) throw new EnvironmentError(`nothing demotes the second primary: ${unmet.join('; ')}`)
-  const remedy = problems.find((problem) => problem.remedy)?.remedy ?? 'If it needs more time, raise "ready-within".'
+  const remedy = problems.find((problem) => problem.remedy)?.remedy ?? moreTimeHint
   const message = `the stack is not ready after ${withinMs / 1000} s: ${unmet.join('; ')}. ${remedy}`
   throw await explain(world, definition, { target: problems[0]?.target, message })
 }

@@ -169,7 +169,9 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
       .record(z.string(), z.enum(['empty']))
       .default({})
       .describe('Mounted folders that start empty instead of being copied.'),
-    'ready-within': positiveDurationText.prefault('3m').describe('The time limit for each stage of startup.'),
+    'ready-within': positiveDurationText
+      .prefault('5m')
+      .describe('The time limit for the whole startup, including `setup`.'),
     ...runbookDefaultsShape,
     // The harness reads and checks them, because they do not affect the world.
     drills: z.unknown().optional(),

@@ -2,25 +2,25 @@
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import type { CommandContext } from '#stacks/plugin.ts'
-import { trialReply } from '#schema/load/driver.ts'
 import { areasOf, hasImplicitRegion } from '#schema/topology/layout.ts'
 import { toLogEntry } from '#schema/names.ts'
 import { topologyDifferences } from '#schema/topology/topology-difference.ts'
-import { UserError } from '#util/errors.ts'
+import { EditNeeded, UserError } from '#util/errors.ts'
 import { loadDefinition } from './definition.ts'
 import type { ComposeWorld } from './health.ts'
 import { displayPath, reject } from './source-file.ts'
 import { completeWorkload, workloadOf } from './readiness.ts'
 import { finishSetup } from './startup.ts'
 import { hasHttpWorkload } from './topology.ts'
+import { explainProblem, formatTrial, runTrial } from './trial.ts'
 
 async function tryWorkload(world: ComposeWorld, path: string, { print, printNotice }: CommandContext): Promise<void> {
-  const { topology, gateway } = world
+  const { topology } = world
   const stated = await loadDefinition(path, undefined, resolve(path) === topology.file ? topology.overrides : [])
   const { file } = stated
   if (topologyDifferences(stated.topology, topology).some(({ name }) => ['areas', 'instances'].includes(name)))
     reject(file, [], `world ${world.name} has other services or regions. Run firedrill up --recreate.`)
-  const options = { isNew: false, signal: AbortSignal.any([]), say: printNotice }
+  const options = { isNew: false, startedMs: performance.now(), signal: AbortSignal.any([]), say: printNotice }
   const setup = await finishSetup(world, stated, options)
   const isHttp = [topology, stated.topology].every(hasHttpWorkload)
   // After a setup command, the services may still be starting.
@@ -33,11 +33,12 @@ async function tryWorkload(world: ComposeWorld, path: string, { print, printNoti
       reject(file, ['workload'], 'the world has no container for a command. Run firedrill up --recreate.')
     printNotice('The command keeps the arguments, image and environment with which the world was created.')
   }
-  const body = { driver, secrets }
-  const call = { method: 'POST', path: '/trial', body, reply: trialReply, timeoutMs: 30_000 } as const
-  const { exchanges, problem } = await gateway.control(`client.${area}`, call)
-  for (const messages of exchanges) print(`${messages.map(toLogEntry).join('\n')}\n\n`)
-  if (problem !== null) reject(file, ['workload'], problem)
+  const trial = await runTrial(world, { driver, secrets }, { timeoutMs: definition.topology.defaults.timeout })
+  for (const line of formatTrial(trial)) print(toLogEntry(line))
+  if (trial.problem !== null) {
+    const located = file.describe({ path: ['workload'], message: trial.problem.message })
+    throw new EditNeeded([located, ...explainProblem(trial)].join('\n'))
+  }
   print(`The workload of ${displayPath(file.path)} works${hasImplicitRegion(topology) ? '' : ` from ${area}`}.`)
 }
 

@@ -2,7 +2,7 @@
 import { findScheme } from '#databases/registry.ts'
 import { commandFault, type Stack } from '#stacks/plugin.ts'
 import { singleDataSet } from '#schema/topology/data-set.ts'
-import { verifyReply } from '#schema/load/driver.ts'
+import { trialCall } from '#schema/load/trial.ts'
 import { type ExternalSystem, localArea, localClient } from '#schema/topology/external.ts'
 import { ports } from '#schema/topology/sites.ts'
 import type { WorkloadName } from '#schema/load/workload.ts'
@@ -13,7 +13,6 @@ import type { ExternalTopology } from './definition.ts'
 import { loadExternal } from './topology-file.ts'
 
 const client = { service: 'client', site: localArea, kind: 'client', role: 'client', linkClass: 'app' } as const
-const testWrite = { method: 'POST', path: '/verify', body: { withSetup: false }, reply: verifyReply } as const
 
 /** `register` is missing, because its checker runs in a container. */
 function workloadsOf({ driver, isReadOnly }: ExternalSystem): readonly WorkloadName[] {
@@ -49,8 +48,8 @@ export const externalStack: Stack<ExternalTopology, unknown> = {
   }),
   faults: [commandFault],
   dataSets: (topology) => singleDataSet('main', topology),
-  async problems({ gateway }) {
-    const { problem } = await gateway.control(localClient, { ...testWrite, timeoutMs: 30_000 })
+  async problems({ gateway, topology }) {
+    const { problem } = await gateway.control(localClient, trialCall({ withSetup: false }, topology.defaults.timeout))
     return problem === null ? [] : [problem.message]
   },
   async status({ topology }) {

@@ -30,8 +30,11 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
   app.set('workload', workload)
   const trial = await app.firedrill(0, 'try-workload', '--topology', 'firedrill.yaml')
   const [token] = await app.select('SELECT token FROM api_keys')
-  assert.match(trial, /x-auth-token: \*{3}.*response: 201/s)
+  assert.match(trial, /^write: POST \S+ -> 201 \(.+\)$/m)
   assert.ok(!trial.includes(token!))
+  app.set('workload', { ...workload, write: { put: 'http://miniflux:8080/v1/categories/1', json: { title: '{key}' } } })
+  assert.match(await app.firedrill(3, 'try-workload'), /replaced the key of the first/)
+  app.set('workload', workload)
   assert.equal(await app.runningSinceMs(), sinceMs)
 
   assert.match(await app.firedrill(1, 'run', '--case', 'new-address'), /is already running/)

@@ -10,7 +10,7 @@ import type { Completion, Driver, Invocation } from '#containers/client/drivers/
 import { createDriver, createReplicaReader } from '#containers/client/create-driver.ts'
 import { readReplicas } from '#containers/client/final-values.ts'
 import { createRoleMonitor } from '#containers/client/roles.ts'
-import { createVerifier } from '#containers/client/verify.ts'
+import { Verifier } from '#containers/client/verify.ts'
 
 const etcd = (name: string): string =>
   `etcd --name ${name} --data-dir /tmp/data --listen-client-urls http://0.0.0.0:2379 --listen-peer-urls http://0.0.0.0:2380 \
@@ -34,7 +34,7 @@ const total = amounts.reduce((sum, each) => sum + each)
 async function connect(context: TestContext, url: string) {
   const driver = await createDriver({ kind: 'url', url }, 3)
   context.after(() => driver.close())
-  await until(async () => (await createVerifier(driver)()) === null, 60_000)
+  await until(async () => (await new Verifier(driver).run()) === null, 60_000)
   return driver
 }
 

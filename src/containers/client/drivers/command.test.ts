@@ -6,7 +6,7 @@ import { onLines } from '#util/lines.ts'
 import { add, listen, until } from '#test/fixtures/drivers.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { readReplicas } from '../final-values.ts'
-import { createVerifier } from '../verify.ts'
+import { Verifier } from '../verify.ts'
 import { createCommandDriver } from './command.ts'
 
 type Program = (
@@ -40,7 +40,7 @@ void test('a correct command passes verification and serves final reads', async 
       names.map((key) => ({ key, id: null })),
       10_000,
     )
-  assert.equal(await createVerifier(driver)(), null)
+  assert.equal(await new Verifier(driver).run(), null)
   await add(driver, 'one')
   assert.deepEqual(await read('one', 'two'), [['one']])
   await assert.rejects(read('one', 'broken'), /cannot read broken: down/)
@@ -52,9 +52,9 @@ void test("a read receives the server's ID of its write", async (context) => {
     if (op === 'write') print(key === 'anonymous' ? {} : { writeId: rows.push(key) })
     else print({ found: rows[Number(writeId) - 1] === key })
   })
-  assert.equal(await createVerifier(driver)(), null)
-  assert.equal((await add(driver, 'kept')).id, '2')
-  const writes = ['kept', 'lost'].map((key) => ({ key, id: '2' }))
+  assert.equal(await new Verifier(driver).run(), null)
+  assert.equal((await add(driver, 'kept')).id, '3')
+  const writes = ['kept', 'lost'].map((key) => ({ key, id: '3' }))
   assert.deepEqual(await driver.finalRead(writes, 10_000), [['kept']])
   assert.partialDeepStrictEqual(await add(driver, 'anonymous'), { outcome: 'unknown', cause: 'contract' })
 })
@@ -102,7 +102,7 @@ for (const [name, count, expected] of counters) {
       if (op === 'write' || op === 'increment') stored.set(key, value)
       print({ found: stored.has(key), value: op === 'count' ? count(stored.get(key)) : undefined })
     }
-    const problem = await createVerifier(await start(context, program, ['counter']), { visibleWithinMs: 0 })()
+    const problem = await new Verifier(await start(context, program, ['counter'])).run({ visibleWithinMs: 0 })
     assert.match(problem === null ? 'passed' : `${problem.cause}: ${problem.message}`, expected)
   })
 }
@@ -117,7 +117,7 @@ const faults: Record<string, Program> = {
 }
 for (const [message, program] of Object.entries(faults)) {
   void test(`verification reports a faulty command: ${message}`, async (context) => {
-    const problem = await createVerifier(await start(context, program), { visibleWithinMs: 0 })()
+    const problem = await new Verifier(await start(context, program)).run({ visibleWithinMs: 0 })
     assert.equal(problem?.cause, 'contract')
     assert.match(problem.message, new RegExp(message))
   })
@@ -135,7 +135,7 @@ void test('a health check sends no setup, whose DDL can abort the writes of a ru
     ops.push(op)
     print({ found: true })
   })
-  await createVerifier(driver)({ withSetup: false })
+  await new Verifier(driver).run({ withSetup: false })
   assert.equal(ops[0], 'write')
 })
 
@@ -153,8 +153,8 @@ void test('a queue reports its deliveries, and its progress must count them', as
     else print(op === 'delivered' ? { value: { keys, backlog: 3 } } : { found: keys.includes(key) })
   }
   const driver = await start(context, program, ['queue'])
-  assert.equal(await createVerifier(driver)(), null)
-  assert.deepEqual(await driver.deliveries!(10_000), { entries: [...keys.entries()], end: 2, backlog: 3 })
+  assert.equal(await new Verifier(driver).run(), null)
+  assert.deepEqual(await driver.deliveries!(10_000), { entries: [...keys.entries()], end: 4, backlog: 3 })
   isCounting = false
-  assert.equal((await createVerifier(driver)())?.cause, 'contract')
+  assert.equal((await new Verifier(driver).run())?.cause, 'contract')
 })

@@ -77,6 +77,7 @@ class Session {
   async request(attempt: Attempt, request: { op: string; [field: string]: unknown }): Promise<Reply> {
     await this.#connected
     if (this.failure !== null) throw this.failure.error
+    const startMs = performance.now()
     const response = await attempt.send(() => {
       const pending = Promise.withResolvers<Reply>()
       this.#lastId += 1
@@ -84,7 +85,8 @@ class Session {
       this.#socket.write(`${JSON.stringify({ id: this.#lastId, ...request })}\n`)
       return pending.promise
     })
-    this.#observer.onExchange?.('request', JSON.stringify(request), JSON.stringify({ ...response, id: undefined }))
+    const latencyMs = performance.now() - startMs
+    this.#observer.onExchange?.({ name: request.op, method: 'stdin', url: JSON.stringify(request), latencyMs })
     const { outcome, error, found } = response
     if (outcome !== 'ok') throw new DriverError(error ?? outcome, outcome === 'failed' ? { outcome } : {})
     if (request.op === 'read' && typeof found !== 'boolean') throw this.fail('answered a read without `found`')

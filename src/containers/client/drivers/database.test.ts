@@ -11,7 +11,7 @@ import { onLines } from '#util/lines.ts'
 import { add, listen, until } from '#test/fixtures/drivers.ts'
 import { configuredClient, memberAt } from '../client-setup.ts'
 import { createRoleMonitor } from '../roles.ts'
-import { createVerifier } from '../verify.ts'
+import { Verifier } from '../verify.ts'
 import { createDriver } from '../create-driver.ts'
 import { connectTimeoutMs } from './attempt.ts'
 import { requestLimit } from './request-limit.ts'
@@ -95,7 +95,7 @@ void describe('a database driver', { concurrency: true }, () => {
       server.error = `${error} message`
       assert.equal((await add(driver, 'key')).outcome, outcome, error)
     }
-    assert.equal((await createVerifier(driver)())?.cause, 'credentials')
+    assert.equal((await new Verifier(driver).run())?.cause, 'credentials')
   })
 
   void it('identifies the server behind a proxy on every connection', async (context) => {
@@ -198,7 +198,7 @@ void describe('a database driver', { concurrency: true }, () => {
     near.primary = far.primary = old.port
     far.peers = 0
     const driver = await connect(context, `redis+sentinel://${near.address},${far.address}/main`)
-    assert.match((await createVerifier(driver)())?.message ?? '', /not discovered the other Sentinels/)
+    assert.match((await new Verifier(driver).run())?.message ?? '', /not discovered the other Sentinels/)
     Object.assign(far, { hangsOn: /./, primary: next.port, epoch: 1 })
     await until(() => far.hung > 0)
     assert.equal((await add(driver, 'key')).node, old.address)

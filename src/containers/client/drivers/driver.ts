@@ -1,11 +1,11 @@
 // A driver makes one attempt at one operation on the system under test. It never retries.
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Deliveries } from '#schema/journal/delivery.ts'
-import type { VerifyProblem, WrittenKey } from '#schema/load/driver.ts'
+import type { DriverProblem, WrittenKey } from '#schema/load/driver.ts'
 import type { EffectFacts } from '#schema/load/effect.ts'
 import type { TableRows, TablesRequest } from '#schema/load/key-tables.ts'
 import type { Inspection, Leftovers, NewConnection, TeardownRequest } from '#schema/load/external-data.ts'
-import type { ResponseSummary } from '#schema/load/http-template.ts'
+import type { KeyTable } from '#schema/load/trial.ts'
 import type { Operation } from '#schema/load/operation.ts'
 import type { SharedInvocation, WorkloadName } from '#schema/load/workload.ts'
 import type { AttemptOutcome, AttemptRequest } from '#util/attempt.ts'
@@ -52,7 +52,7 @@ export type Result = Pick<Operation, 'outcome'> &
     >
   > & {
     /** Default: `unavailable`. */
-    readonly cause?: VerifyProblem['cause']
+    readonly cause?: DriverProblem['cause']
   }
 
 export type Completion = Result &
@@ -88,9 +88,9 @@ export class ServersDiverged extends Error {
   }
 }
 
-/** A driver that a topology file selects. It also serves POST /verify and POST /final-read. */
+/** A driver that a topology file selects. It also serves POST /trial and POST /final-read. */
 export interface ConfiguredDriver extends Driver {
-  /** The workloads that a user's code claims to implement, which POST /verify tests. */
+  /** The workloads that a user's code claims to implement, which POST /trial tests. */
   readonly declaredWorkloads?: readonly WorkloadName[]
   /** Idempotent, and safe to run in several clients at once. @throws if the system is not ready */
   setup?(timeoutMs: number): Promise<void>
@@ -101,18 +101,29 @@ export interface ConfiguredDriver extends Driver {
   /** For the `queue` workload. */
   deliveries?(timeoutMs: number): Promise<Deliveries>
   readonly effect?: EffectReader | undefined
-  readonly tables?: { read(request: TablesRequest): Promise<readonly TableRows[]> } | undefined
+  readonly tables?: TableReader | undefined
   /** Set for a workload without a read: where its keys are found instead. */
   readonly finalSource?: 'verify' | 'tables' | undefined
-  /** Undefined if the last HTTP request got no response. */
-  lastExchange?(): Exchange | undefined
   close(): void
 }
 
 /** Contains secrets. */
-export interface Exchange extends ResponseSummary {
-  readonly headers: IncomingHttpHeaders
-  readonly isOfLogin: boolean
+export interface Exchange {
+  /** The request's key in the workload, such as `write[1]`. */
+  readonly name: string
+  readonly method: string
+  readonly url: string
+  readonly latencyMs: number
+  /** Absent if no HTTP response arrived. */
+  readonly response?: Readonly<{ status: number; headers: IncomingHttpHeaders; body: string }> | undefined
+  /** The path and query of the Location header. */
+  readonly redirect?: string | undefined
+}
+
+interface TableReader {
+  read(request: TablesRequest): Promise<readonly TableRows[]>
+  /** Returns the tables that have all of these keys. */
+  locate(writes: readonly WrittenKey[]): Promise<readonly Omit<KeyTable, 'isLate'>[]>
 }
 
 /** Its functions reject if the source cannot be read. */
@@ -141,8 +152,10 @@ export interface Observer {
   readonly responses?: ResponseLog | undefined
   /** Receives each token and cookie that the app issues, possibly many times. */
   readonly onSecret?: (secret: string, isOfLogin: boolean) => void
-  /** Receives each request with its response or error. They contain secrets. */
-  readonly onExchange?: (name: string, sent: string, received: string) => void
+  /** Receives each request with its response. */
+  readonly onExchange?: (exchange: Exchange) => void
+  /** Receives the one at which a sequence of requests failed. */
+  readonly onFailure?: (exchange: Exchange) => void
 }
 
 /** An error about which the driver knows more than its message, for example that the write had no effect. */
@@ -163,7 +176,7 @@ export class MissingTable extends DriverError {
 }
 
 /** Reports any error that is not a DriverError as `unavailable`. */
-export function problemOf(error: unknown): VerifyProblem {
+export function problemOf(error: unknown): DriverProblem {
   return { cause: (error instanceof DriverError && error.details.cause) || 'unavailable', message: messageOf(error) }
 }
 

@@ -138,11 +138,3 @@ export function reportsError(json: object): boolean {
   const isSet = (value: unknown): boolean => Boolean(value) && !['[]', '{}'].includes(JSON.stringify(value))
   return isSet(errors) || isSet(error) || ok === false || success === false || status === 'error' || status === 'fail'
 }
-
-/** Formats a request or a response for `try-workload`. */
-export function formatMessage(firstLine: string, { headers, body }: HttpRequest | HttpResponse): string {
-  const lines = Object.entries(headers)
-    .filter(([name]) => !['date', 'server', 'connection', 'keep-alive', 'content-length'].includes(name))
-    .map(([name, value]) => `${name}: ${String(value)}`)
-  return [firstLine, ...lines, String(body ?? '')].join('\n')
-}

@@ -10,7 +10,8 @@ import type { HttpTemplate } from '#schema/load/http-template.ts'
 import { marksOf, redactMarked } from '#util/issued-secrets.ts'
 import { pollFor } from '#util/wait.ts'
 import { add, listen } from '#test/fixtures/drivers.ts'
-import { runTrial } from '../trial.ts'
+import type { DriverSettings } from '#schema/load/driver.ts'
+import { Trial } from '../trial.ts'
 import { createHttpDriver } from './http.ts'
 
 type Reply = readonly [status: number, headers?: Record<string, string>, body?: string]
@@ -166,13 +167,18 @@ test('an issued token is redacted even if it is truncated or follows an escape',
   assert.equal(redactMarked(line, new Set(marks)), 'rejected ***... in grant%***')
 })
 
+async function runTrial(settings: DriverSettings) {
+  using trial = await Trial.open(settings, 1, {})
+  return await trial.run({ withSetup: true }, ['hunter2'])
+}
+
 for (const [pointer, expected] of [
-  ['/grant', /write\[1\]: POST .*response: 303.*"problem":null/],
-  ['/wrong', /login: POST .*response: 200.*has no grant at/],
+  ['/grant', /"write\[1\]","method":"POST".*"status":303.*"problem":null/],
+  ['/wrong', /"status":200.*"kind":"login".*has no grant at/],
 ] as const)
   test(`a trial that captures ${pointer} shows the requests without secrets`, async (context) => {
     const { shop, settings } = await start(context, { pointer })
-    const output = JSON.stringify(await runTrial({ driver: settings, secrets: ['hunter2'] }, 1, {}))
+    const output = JSON.stringify(await runTrial(settings))
     assert.match(output, expected)
     assert.doesNotMatch(output, new RegExp(`hunter2|csrf=\\w|${shop.token}`))
   })
@@ -187,7 +193,7 @@ test('a check trusts a private CA only for the names in the certificate', async 
   const problemWith = async (host: string, ca?: string, rejectUnauthorized = true) => {
     const check = [{ method: 'GET' as const, url: `https://127.0.0.1:${port}`, headers: { host } }]
     const driver = { kind: 'check' as const, requests: { check }, tls: { ca, cert: pem, key: pem, rejectUnauthorized } }
-    return (await runTrial({ driver, secrets: [] }, 1, {})).problem
+    return (await runTrial(driver)).problem?.message ?? null
   }
   assert.equal(await problemWith('shop.example', pem), null)
   assert.equal(await problemWith('other.example', undefined, false), null)

@@ -10,16 +10,7 @@ import { withTimeout } from '#util/wait.ts'
 import { Attempt, connectTimeoutMs, type HttpResponse } from './attempt.ts'
 import { Cookies } from './cookies.ts'
 import { DriverError, type Exchange, type Observer, type Result } from './driver.ts'
-import {
-  extract,
-  fill,
-  formatMessage,
-  locationOf,
-  matches,
-  renderRequest,
-  reportsError,
-  type Scope,
-} from './http-messages.ts'
+import { extract, fill, locationOf, matches, renderRequest, reportsError, type Scope } from './http-messages.ts'
 
 /** A request fails if it races with the server's close. Gunicorn closes after 2 s and Uvicorn after 5 s, unannounced. */
 const idleMs = 1500
@@ -39,6 +30,8 @@ interface Pass {
   readonly responses: HttpResponse[]
   /** The number of the login that it uses, from 1. */
   login?: number
+  /** The latest request that was sent. */
+  exchange?: Exchange
 }
 
 /** The last response of a pass. */
@@ -94,8 +87,6 @@ function redirectsAsExpected({ redirect }: HttpTemplate, response: HttpResponse)
 }
 
 export class HttpSession {
-  /** Undefined if the last request got no response. */
-  lastExchange: Exchange | undefined
   #pool: Agent
   readonly #values: Readonly<Record<string, string>>
   readonly #createPool: () => Agent
@@ -132,8 +123,13 @@ export class HttpSession {
       if (!ending.isAbsent) this.#observer.responses?.accept(requestNameOf(pass), steps, pass.responses, written)
       return ending
     } catch (error) {
-      throw failureOf(pass, error, this.#quote(pass))
+      throw this.#fail(pass, error)
     }
+  }
+
+  /** Logs in unless there is a session, so that the first operation does not have to. */
+  async logIn(timeoutMs: number): Promise<void> {
+    if (this.#loginSteps.length > 0) await (this.#login ??= this.#logIn(new Attempt(timeoutMs)))
   }
 
   /** Lets the requests in flight complete. */
@@ -144,6 +140,11 @@ export class HttpSession {
 
   close(): void {
     void this.#pool.destroy()
+  }
+
+  #fail(pass: Pass, error: unknown): DriverError {
+    if (pass.exchange !== undefined) this.#observer.onFailure?.(pass.exchange)
+    return failureOf(pass, error, this.#quote(pass))
   }
 
   /** An operation has its own copy of the cookies, so that concurrent ones share no CSRF token or flash message. */
@@ -184,7 +185,7 @@ export class HttpSession {
       return (await this.#sendRemaining(pass)).scope
     } catch (error) {
       this.#login = null
-      throw failureOf(pass, error, this.#quote(pass))
+      throw this.#fail(pass, error)
     }
   }
 
@@ -227,23 +228,25 @@ export class HttpSession {
   async #exchange(pass: Pass, step: HttpTemplate): Promise<HttpResponse> {
     const { onExchange, onSecret } = this.#observer
     const request = renderRequest(step, pass.scope)
-    const describe = (): string => formatMessage(`${request.method} ${request.origin}${request.path}`, request)
+    const startMs = monotonicMs()
+    const report = (response?: HttpResponse): void => {
+      const sent = { name: stepName(pass), method: request.method, url: request.origin + request.path }
+      pass.exchange = {
+        ...sent,
+        latencyMs: monotonicMs() - startMs,
+        response,
+        redirect: response && targetOf(response),
+      }
+      onExchange?.(pass.exchange)
+    }
     const response = await pass.attempt.http(this.#pool, request).catch((error: unknown) => {
-      this.lastExchange = undefined
+      report()
       const code = messageOf(error)
-      onExchange?.(stepName(pass), describe(), code)
       if (!/CERT|LEAF_SIGNATURE/.test(code)) throw error
       const remedy = 'set workload.ca, and a Host header if the certificate has another name'
       throw new DriverError(`${code}; ${remedy}`, { cause: 'contract' })
     })
-    const { location } = response.headers
-    this.lastExchange = {
-      ...response,
-      request: `${request.method} ${response.url}`,
-      location: location?.toString(),
-      isOfLogin: pass.name === 'login',
-    }
-    onExchange?.(stepName(pass), describe(), formatMessage(String(response.status), response))
+    report(response)
     for (const value of pass.scope.cookies.receive(response)) onSecret?.(value, pass.name === 'login')
     return response
   }

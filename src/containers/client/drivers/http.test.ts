@@ -53,8 +53,7 @@ async function start(context: TestContext, pointer = '/note/id') {
 }
 
 void test('a write fills the template, and is failed only with a listed status', async (context) => {
-  const { app, driver, post } = await start(context)
-  assert.partialDeepStrictEqual((await post('/verify', { withSetup: true })).json(), { problem: null, written: { id } })
+  const { app, driver } = await start(context)
   assert.partialDeepStrictEqual(await add(driver, 'key'), { outcome: 'ok', id })
   assert.equal(app.note, '{"text":"key=7"}')
   for (const [status, outcome] of Object.entries({ 0: 'unknown', 409: 'unknown', 500: 'unknown', 503: 'failed' })) {
@@ -87,7 +86,7 @@ void test('a steered request keeps its Host header and reports its region, and f
 
 void test('a wrong ID pointer is a contract problem, reported without secrets', async (context) => {
   const { driver, post } = await start(context, '/hunter2')
-  assert.match((await post('/verify', { withSetup: true })).body, /"contract".*no id at \W+\/\*\*\*/)
+  assert.match((await post('/trial', { withSetup: true })).body, /"contract".*no id at \W+\/\*\*\*/)
   assert.match((await add(driver, 'key')).reason ?? '', /no id at \W+\/\*\*\*/)
 })
 

@@ -72,7 +72,7 @@ export function createHttpDriver(settings: DriverSettings & { kind: 'http' }, ob
     session,
     requests: Object.keys(requestsOf(settings)),
     finalSource: hasRead ? undefined : finalSource,
-    lastExchange: () => session.lastExchange,
+    setup: (timeoutMs) => session.logIn(timeoutMs),
     finalRead(writes, timeoutMs) {
       // An external app's name may have moved, while its old server still answers on the open connections.
       if (requestLimit.isSet) session.reconnect()
@@ -86,7 +86,7 @@ export function createCheckDriver(settings: DriverSettings & { kind: 'check' }, 
   const session = new HttpSession(settings, observer)
   return {
     isAvailabilityOnly: true,
-    lastExchange: () => session.lastExchange,
+    setup: (timeoutMs) => session.logIn(timeoutMs),
     requests: Object.keys(settings.requests),
     invoke: invokeWith({ request: senderOf(session, settings) }),
     finalRead: () => Promise.reject(new Error('the workload has no read request')),

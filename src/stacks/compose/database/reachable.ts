@@ -5,6 +5,7 @@ import { EnvironmentError } from '#util/errors.ts'
 import type { Definition } from '../definition.ts'
 import { type ComposeWorld, findHealthProblems, type HealthProblem } from '../health.ts'
 import { readListeningPorts } from '../ports.ts'
+import { initializingMs, isWrongPort } from '../start-evidence.ts'
 import { waitUntilResolved } from '../startup.ts'
 import type { ManagedStore } from '../topology.ts'
 import { probe } from './control.ts'
@@ -15,17 +16,27 @@ interface Problem extends HealthProblem {
   readonly isRunning: boolean
 }
 
-async function findProblem(world: ComposeWorld, target: ManagedStore): Promise<Problem | undefined> {
+async function findProblem(
+  world: ComposeWorld,
+  definition: Definition,
+  target: ManagedStore,
+): Promise<Problem | undefined> {
   const { service, port, product, isPrimary } = target
   const ownPorts: readonly number[] = Object.values(failoverPorts)
   const listening = await readListeningPorts(world, target)
   if (!listening.includes(port)) {
     const others = listening.filter((other) => !ownPorts.includes(other)).toSorted((left, right) => left - right)
-    const isRunning = others.length > 0
-    const message = isRunning
-      ? `${service} listens on port ${others.join(', ')}, but not on ${port}`
-      : `${service} listens neither on port ${port} nor on any other that the app could reach`
-    return { target, message, isRunning, remedy: 'Bind it to 0.0.0.0, or raise "ready-within".' }
+    if (others.length === 0) {
+      const message = `${service} listens neither on port ${port} nor on any other that the app could reach`
+      return { target, message, isRunning: false, remedy: 'Bind it to 0.0.0.0, or raise "ready-within".' }
+    }
+    const instance = world.topology.instances.find((own) => own.service === service)!
+    return {
+      target,
+      message: `${service} listens on port ${others.join(', ')}, but not on ${port}`,
+      isRunning: await isWrongPort(world, definition, instance, { wanted: port, listening: others }),
+      remedy: `Correct dependencies.${service}, or raise "ready-within" if it is still starting.`,
+    }
   }
   // The role probe tests the primary's URL.
   if (product === undefined || isPrimary) return undefined
@@ -33,7 +44,11 @@ async function findProblem(world: ComposeWorld, target: ManagedStore): Promise<P
   const reply = await probe(world, target, 'new').catch(() => undefined)
   if (reply === undefined) return { target, message: `${service} has not been probed`, isRunning: false }
   if (reply.state !== 'closed' && reply.state !== 'silent') return undefined
-  return { target, message: `${service} does not accept this URL (${reply.error ?? 'no reply'})`, isRunning: true }
+  return {
+    target,
+    message: `${service} does not accept this URL (${reply.error ?? 'no reply'})`,
+    isRunning: reply.state === 'closed',
+  }
 }
 
 /** @throws EnvironmentError */
@@ -45,18 +60,18 @@ export async function waitForDependencies(
   const { dependencies, instances } = world.topology
   if (dependencies === undefined) return
   const started = dependencies.filter((store) => !instances.find(({ service }) => service === store.service)!.isDormant)
-  // A server may open its other ports first, as RabbitMQ does.
-  const graceMs = definition.settings['ready-within'] / 4
   const sinceMs = new Map<ManagedStore, number>()
   await waitUntilResolved(world, definition, options, async () => {
-    const problems = (await Promise.all(started.map((store) => findProblem(world, store)))).filter((own) => !!own)
+    const problems = (await Promise.all(started.map((store) => findProblem(world, definition, store)))).filter(
+      (own) => !!own,
+    )
     if (problems.length === 0) return []
     const starting = (await findHealthProblems(world)).filter(({ isOfContainer }) => isOfContainer)
     for (const { target, message, isRunning } of problems) {
       if (!isRunning || starting.some((other) => other.target?.service === target.service)) continue
       sinceMs.set(target, sinceMs.get(target) ?? performance.now())
-      if (performance.now() - sinceMs.get(target)! < graceMs) continue
-      const advice = `${message}. Correct this entry, or raise "ready-within" if it is still starting.`
+      if (performance.now() - sinceMs.get(target)! < initializingMs) continue
+      const advice = `${message}. Correct this entry. If the service was still starting, give it a health check.`
       throw new EnvironmentError(definition.file.describe({ path: ['dependencies', target.service], message: advice }))
     }
     return problems

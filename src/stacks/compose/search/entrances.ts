@@ -19,6 +19,7 @@ export interface Server {
   readonly instance: Instance
   /** Whether the compose file gives it a port, so that it is expected to listen. */
   readonly hasStatedPort: boolean
+  readonly isOnStatedPort: boolean
   readonly entrances: readonly Entrance[]
 }
 
@@ -80,7 +81,8 @@ export async function findServers(world: ComposeWorld, definition: Definition): 
       .slice(0, maxPortsPerService)
       .map((port) => `${port % 1000 === 443 ? 'https' : 'http'}://${host}:${port}`)
     const entrances = origins.map((origin) => ({ origin: origin.replace(/:80$/, ''), healthPaths, publicHosts }))
-    return { instance, hasStatedPort: stated.length > 0, entrances }
+    const isOnStatedPort = stated.some((port) => listening.includes(port))
+    return { instance, hasStatedPort: stated.length > 0, isOnStatedPort, entrances }
   })
   return Promise.all(servers)
 }

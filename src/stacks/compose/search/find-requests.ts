@@ -13,6 +13,7 @@ import type { ComposeWorld } from '../health.ts'
 import { reservedRequestNames } from '../http-workload.ts'
 import { findSetupHint, formatResponse } from '../setup/symptoms.ts'
 import { displayPath } from '../source-file.ts'
+import { findSignsOfStart, patienceMs, retryAfterStart } from '../start-evidence.ts'
 import { refuseExited } from '../startup.ts'
 import { crawl, type Entrance, type Page, type PageRequest } from './crawl.ts'
 import { addToTopology, checkComment, toFlow } from './edit-topology.ts'
@@ -97,7 +98,7 @@ class RequestSearch {
 
   /** @throws EditNeeded if no request reaches a dependency that it must */
   async run(): Promise<readonly Finding[]> {
-    const servers = await this.#waitForServers()
+    const servers = await findServers(this.#world, this.#definition)
     const meter = new TrafficMeter(await counterReaderOf(this.#world), (ms) => pause(ms, this.#options.signal))
     this.#deadlineMs = performance.now() + limits.totalMs
     for (const server of servers)
@@ -123,32 +124,6 @@ class RequestSearch {
       timeoutMs: 30_000,
     } as const
     return this.#world.gateway.control(`client.${this.#world.topology.home}`, call)
-  }
-
-  /** An app without a health check may still be starting. After the time limit, the search uses what is there. */
-  async #waitForServers(): Promise<readonly Server[]> {
-    let servers: readonly Server[] = []
-    const poll = async (): Promise<readonly string[]> => {
-      await refuseExited(this.#world, this.#definition)
-      servers = await findServers(this.#world, this.#definition)
-      const [front] = servers.flatMap(({ entrances }) => entrances)
-      const silent = servers.filter(
-        ({ hasStatedPort, entrances }) => entrances.length === 0 && (hasStatedPort || !front),
-      )
-      if (front === undefined || silent.length > 0)
-        return silent.map(({ instance }) => `${instance.source} is not listening yet`)
-      const { response, problem } = await this.#visit({ url: `${front.origin}/`, headers: {} })
-      const isStarting = problem === 'timeout' || [502, 503, 504].includes(response?.status ?? 0)
-      return isStarting ? [`${front.origin} is not ready (${problem})`] : []
-    }
-    await waitUntil(
-      poll,
-      this.#definition.settings['ready-within'] / 2,
-      this.#options.signal,
-      this.#options.note,
-      startPollMs,
-    )
-    return servers
   }
 
   async #searchPort(meter: TrafficMeter, server: Server, entrance: Entrance): Promise<void> {
@@ -225,7 +200,7 @@ class RequestSearch {
     const answering = pages.find(({ response }) => response !== undefined)
     const details = [suggestWorkload(answering)]
     if (tried.length > 0) details.push('These were tried:', ...tried)
-    else details.push('No app listens for other containers. Bind it to 0.0.0.0, or raise "ready-within".')
+    else details.push('No app listens for other containers. Bind it to 0.0.0.0.')
     if (failed !== undefined) details.push(this.#describe(failed))
     const demand = this.#wanted.length === 0 ? 'succeeds' : `queries ${this.#wanted.join(' or ')}`
     return this.#failure(`found no request that ${demand}. Which URL of your app does? Add it:`, details)
@@ -266,10 +241,23 @@ function formatFindings(findings: readonly Finding[]): readonly string[] {
   )
 }
 
+/** An app without a health check may still be starting, but so may a service that never listens and is not needed. */
+async function searchWhenStarted(world: ComposeWorld, definition: Definition, options: ReadyOptions) {
+  const findSigns = async (): Promise<readonly string[]> => {
+    await refuseExited(world, definition)
+    return findSignsOfStart(world, definition, { maySend: true })
+  }
+  const signs = await waitUntil(findSigns, patienceMs(definition, options), options.signal, options.note, startPollMs)
+  const start = { name: 'the search for requests', findSigns, wasPremature: () => signs.length > 0 }
+  return retryAfterStart(definition, options, start, async () => {
+    const search = new RequestSearch(world, definition, options)
+    return { search, findings: await search.run() }
+  })
+}
+
 /** @throws EditNeeded if the app is not set up, or if no request reaches a dependency that it must */
 export async function addRequests(world: ComposeWorld, definition: Definition, options: ReadyOptions): Promise<void> {
-  const search = new RequestSearch(world, definition, options)
-  const findings = await search.run()
+  const { search, findings } = await searchWhenStarted(world, definition, options)
   const requests = formatFindings(findings)
   const lines = ['', '# firedrill found these requests. Delete "workload" to search again.', checkComment, 'workload:']
   if (findings.some(({ page }) => page.url.startsWith('https:'))) lines.push('  insecure: true')

@@ -1,17 +1,18 @@
 // Runs the topology's `setup` commands, each once in a world.
 import { hash } from 'node:crypto'
-import { addAbortListener } from 'node:events'
 import type { ReadyOptions } from '#stacks/plugin.ts'
 import { placeholder } from '#schema/load/http-template.ts'
 import { type ContainerFacts, wanTarget } from '#schema/topology/service.ts'
 import { EditNeeded, messageOf } from '#util/errors.ts'
 import { redactMarked } from '#util/issued-secrets.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
-import { throwIfInterrupted, toInterruptedError, waitUntil } from '#util/wait.ts'
+import { throwIfInterrupted, untilInterrupted, waitUntil } from '#util/wait.ts'
 import type { Definition } from '../definition.ts'
 import { type ComposeWorld, findContainer, readMembers } from '../health.ts'
+import { internetAccessOf } from '../permissions.ts'
 import { readListeningPorts } from '../ports.ts'
 import { withoutNewEdges } from '../search/counters.ts'
+import { findSignsOfStart, patienceMs, remainingMs, retryAfterStart } from '../start-evidence.ts'
 import type { SetupCommand } from '../topology-schema.ts'
 import { type Instance, membersOf } from '../topology.ts'
 import { startWaitingServices } from './start-order.ts'
@@ -68,7 +69,8 @@ class Setup {
   readonly #world: ComposeWorld
   readonly #definition: Definition
   readonly #options: ReadyOptions
-  readonly #withinMs: number
+  /** Set if the current command began although a service was not ready. */
+  #isPremature = false
   /** A worker never listens, and must not delay every command. */
   readonly #usedInPlace = new Set<Instance>()
   readonly #result: SetupResult = { values: {}, secrets: [], hasRun: false }
@@ -77,7 +79,6 @@ class Setup {
     this.#world = world
     this.#definition = definition
     this.#options = options
-    this.#withinMs = definition.settings['ready-within']
   }
 
   async run(): Promise<SetupResult> {
@@ -94,13 +95,26 @@ class Setup {
       // A command that is listed twice runs twice.
       const id = hash('sha256', texts.filter((earlier) => earlier === text).join())
       if (completed[id] === undefined) {
-        completed[id] = await this.#execute(index, command, argv)
+        completed[id] = await this.#onceStarted(index, () => this.#execute(index, command, argv))
         await this.#world.writeFile(wanTarget, completedFile, JSON.stringify(completed))
       }
       await this.#capture(index, command, completed[id])
     }
     if (this.#result.hasRun) await this.#restartCrashed(this.#world.topology.instances)
     return this.#result
+  }
+
+  #onceStarted(index: number, execute: () => Promise<Output>): Promise<Output> {
+    const { instances, allow } = this.#world.topology
+    const maySend = instances.every(({ source }) => internetAccessOf(allow, source) !== 'startup')
+    const findSigns = () => findSignsOfStart(this.#world, this.#definition, { maySend })
+    this.#isPremature = false
+    return retryAfterStart(
+      this.#definition,
+      this.#options,
+      { name: `setup[${index}]`, findSigns, wasPremature: () => this.#isPremature },
+      execute,
+    )
   }
 
   #instanceOf(name: string): Instance {
@@ -124,7 +138,9 @@ class Setup {
       await startWaitingServices(this.#world, this.#definition, containers)
       return [text]
     }
-    await waitUntil(poll, this.#withinMs / 2, this.#options.signal, this.#options.note, pollIntervalMs)
+    const { signal, note } = this.#options
+    const unmet = await waitUntil(poll, patienceMs(this.#definition, this.#options), signal, note, pollIntervalMs)
+    this.#isPremature ||= unmet.length > 0
   }
 
   /** Waits until the service has started, or has shown that it cannot. */
@@ -158,19 +174,21 @@ class Setup {
   async #runIn(instance: Instance, argv: readonly string[]) {
     const world = this.#world
     const { signal } = this.#options
+    const timeoutMs = Math.ceil(Math.max(1, remainingMs(this.#definition, this.#options)))
     const sinceMs = await world.runningSinceMs(instance)
     if (sinceMs !== null) {
-      const interrupted = Promise.withResolvers<never>()
-      using _listener = addAbortListener(signal, () => interrupted.reject(toInterruptedError(signal)))
-      const execution = world.exec(instance, argv, this.#withinMs)
-      const result = await Promise.race([execution.catch(() => null), interrupted.promise])
+      const execution = world.exec(instance, argv, timeoutMs)
+      const result = await untilInterrupted(
+        execution.catch(() => null),
+        signal,
+      )
       // If the service has crashed, it has taken the command with it.
       if (result?.exitCode !== 0) await world.sleep(exitReportMs)
       const hasSurvived = (await world.runningSinceMs(instance)) === sinceMs
       if (hasSurvived) this.#usedInPlace.add(instance)
       if (result?.exitCode === 0 || hasSurvived) return execution
     }
-    return world.execInCopy(instance, argv, this.#withinMs, signal)
+    return world.execInCopy(instance, argv, timeoutMs, signal)
   }
 
   async #execute(index: number, { in: name }: SetupCommand, argv: readonly string[]): Promise<Output> {
@@ -197,7 +215,7 @@ class Setup {
     if (exitCode === null)
       throw this.#failure(
         index,
-        `the command did not complete in ${name}. Correct it, or raise "ready-within".`,
+        `the command did not complete in ${name} before the time for the startup ran out. Raise "ready-within", or correct the command.`,
         output,
       )
     if (exitCode !== 0)

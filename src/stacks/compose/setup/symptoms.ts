@@ -39,7 +39,7 @@ export async function findSetupHint(world: ComposeWorld, response: ResponseSumma
   return [response.body, ...logs].some(lacksSchema) ? migrationHint(app) : undefined
 }
 
-/** @param response redacted, and with only the start of its body */
+/** @param response redacted, and with only the visible text of its body */
 export function formatResponse({ request, status, location, body }: ResponseSummary): string {
   const lines = [request, `Status: ${status}`]
   if (location !== undefined) lines.push(`Location: ${quoteOutput(location)}`)

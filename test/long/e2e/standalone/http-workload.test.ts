@@ -79,7 +79,7 @@ test('a workload with expiring tokens finds exactly the lost writes, and reveals
   writeFileSync(topology, withLogin('/wrong'))
   await assertPrints(3, /login: POST .*has no grant/s, 'try-workload')
   writeFileSync(topology, withLogin('/grant'))
-  await assertPrints(0, /write\[1\]: POST .*"paid":1.*works/s, 'try-workload')
+  await assertPrints(0, /write\[1\]: POST \S+ -> 20.*works/s, 'try-workload')
 
   await assertPrints(1, /FAIL/, 'run', join(folder, 'hold.yaml'), ...options, '--out', drills)
   await assertPrints(0, /admin used \*{3}.*granted \*{3}/s, 'logs', 'app')

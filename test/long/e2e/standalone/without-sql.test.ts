@@ -51,6 +51,6 @@ void test('a port that never opens is named before the first fault, and the worl
   const { file, run } = await init(context)
   replaceIn(file, 'port: 27017', 'port: 27018')
   const output = await run('--set', 'topology.ready-within=1m')
-  assert.match(output, /^exit 3.*dependencies\.db: db listens on port 27017, but not on\s+27018/s)
+  assert.match(output, /^exit 3.*db listens on port 27017, but not on\s+27018/s)
   assert.doesNotMatch(output, /is kept/)
 })
