@@ -63,6 +63,7 @@ for (const [line, expected] of [
   ['up --print-compose --set disks=1GiB', /cannot create real disks/],
   ['status --metrics --json', /cannot be used with/],
   ['switchover', /required option '--to <region>'/],
+  ['run region-loss --dry-run --rate 1', /too short to measure at --rate 1\/s.*or set --rate >= 2\/s/],
   ['run region-loss --dry-run --rate 60 --set load.rate=70/s', /--rate conflicts with --set load\.rate=70\/s/],
   ['report --compare --out /no/such/folder', /\/no\/such\/folder/],
   ['run region-loss --vary topology=no-one.yaml,standard,no-two.yaml', /no-one\.yaml/],

@@ -133,7 +133,7 @@ export class LiveJudge {
     if (finalWait) this.evidence.finalWait = { ...finalWait, toNs: `${this.#drills[0]!.context.record.load!.toNs}` }
   }
 
-  /** Reads the observers that the last judgment omitted. Call it before the load ends. */
+  /** Reads the observers that the last judgment omitted. Call it before the load ends, and not during a wait. */
   async completeEvidence(): Promise<void> {
     if (!this.#hasReadAll) await this.#read(this.#observations, await this.#catchUp())
   }

@@ -28,7 +28,7 @@ export class CommandFailed extends EnvironmentError {
 
 export function refuseExternal(subject: string): never {
   throw new EnvironmentError(
-    `${subject} needs containers, but the topology is an external system; use ./firedrill run or ./firedrill watch`,
+    `${subject} needs containers, but the topology is an external system; use firedrill run or firedrill watch`,
   )
 }
 

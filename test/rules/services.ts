@@ -110,6 +110,9 @@ const never: Rate = () => 0
 const killing = (service: string, { evidence }: DrillRecord) =>
   withFault(withEvidence(drill([]), evidence), { target: `${service}.us-east-1` })
 const redis = { product: 'redis' }
+const withIdleMail = withFault(application({ 'mail>dns': never }), { target: 'db.us-east-1' })
+const [mailKill] = withFault(withIdleMail, { id: 'mail', target: 'mail.us-east-1' }).faults
+const withIdleVictim = { ...withIdleMail, faults: [...withIdleMail.faults, mailKill!] }
 
 export const serviceExamples: Examples = {
   'service-recovery': [
@@ -301,6 +304,7 @@ export const serviceExamples: Examples = {
       withFault(application({ 'mail>dns': never }), { target: 'mail.us-east-1' }),
       'met traffic',
     ),
+    isUnknown('requests fail only because of another fault', withIdleVictim, 'no request used mail'),
     passes('the target is an idle replica', killing('web-2', application({ 'web-2>db': never })), 'standby'),
     passes(
       'a balancer only checks the target',

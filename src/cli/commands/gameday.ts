@@ -77,7 +77,7 @@ async function start(options: GameDayOptions): Promise<void> {
   const inherited = present === null ? undefined : inheritSettings({}, present)
   const topology = options.topology === undefined ? inherited : await loadTopology(options.topology)
   if (topology?.['external'] !== undefined) refuseExternal('gameday')
-  const settings = { topology, set, durationMs: options.for }
+  const settings = { topology, set, rate: options.rate, durationMs: options.for }
   const loaded = await loadGameDay(settings)
   checkIntendedStack([loaded], options, present)
   await prepareOutput(options)

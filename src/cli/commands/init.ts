@@ -9,7 +9,7 @@ import { makeFolder, tryReadFile } from '#util/files.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
 import { describeThirdParties } from '#stacks/compose/external-hosts.ts'
 import { type Outline, readOutline } from '#stacks/compose/outline.ts'
-import { checkout, isInstalled } from '#world/host/checkout.ts'
+import { checkout, firedrill } from '#world/host/checkout.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import { findUpwards, runbookFolder, topologyName } from '#plan/runbook/project.ts'
 import { findComposeFiles } from '../target/compose-files.ts'
@@ -46,11 +46,6 @@ export function registerInit(program: Command): void {
     .action(init)
 }
 
-/** A user's project has no launcher of its own. */
-function launcher(): string {
-  return isInstalled || resolve('.') === checkout ? './firedrill' : shellQuote(join(checkout, 'firedrill'))
-}
-
 async function init(folder: string | undefined, { from, url }: InitOptions): Promise<void> {
   if (folder?.trim() === '') throw new EnvironmentError('the folder name is empty; specify one such as gamedays')
   const paths = from.length > 0 ? from.map((path) => resolve(path)) : findComposeFiles(folder ?? '.')
@@ -84,13 +79,13 @@ async function initProject(folder: string, paths: readonly string[], url: string
   const option = findUpwards('.', [topologyName]) === resolve(topology) ? '' : ` --topology ${shellQuote(topology)}`
   try {
     await loadDefinition(topology)
-    print(`next: ${launcher()} ${next}${option}`)
+    print(`next: ${firedrill} ${next}${option}`)
   } catch (error) {
     if (!(error instanceof RunbookInvalid)) throw error
-    print(`\n${error.message}\n\nnext: edit ${topology}, then ${launcher()} ${next}${option}`)
+    print(`\n${error.message}\n\nnext: edit ${topology}, then ${firedrill} ${next}${option}`)
   }
   if (draft.drill === 'database-failover')
-    print(`then: ${launcher()} map${option}, to see which requests break when each dependency does`)
+    print(`then: ${firedrill} map${option}, to see which requests break when each dependency does`)
 }
 
 /** An image that contains the topology or the reports changes with every edit and drill, which needs a new world. */
@@ -115,8 +110,8 @@ async function initRunbook(folder: string): Promise<void> {
     [
       'found no compose file of yours, so this runbook is for the reference stack; --from names one',
       `created ${files.map(({ name }) => name).join(', ')} in ${folder}/; next:`,
-      `${launcher()} run ${shellQuote(runbookFile)} --dry-run`,
-      `${launcher()} run ${shellQuote(runbookFile)}`,
+      `${firedrill} run ${shellQuote(runbookFile)} --dry-run`,
+      `${firedrill} run ${shellQuote(runbookFile)}`,
     ].join('\n'),
   )
 }

@@ -56,7 +56,11 @@ export function registerMap(program: Command): void {
 async function map(options: MapOptions, command: Command): Promise<void> {
   using _steps = options.verbose && listSteps()
   requireMappedKinds(options)
-  const settings = { topology: await loadMappableTopology(options.topology), set: settingsOf(options) }
+  const settings = {
+    topology: await loadMappableTopology(options.topology),
+    set: settingsOf(options),
+    rate: options.rate,
+  }
   const provisional = await loadProvisionalMap(settings)
   const savedFile = join(dirname(options.topology!), savedMapName)
   const saved = await readSavedMap(savedFile)

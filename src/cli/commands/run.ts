@@ -220,6 +220,7 @@ async function loadAll(
     topology,
     world,
     set: settingsOf(options),
+    rate: options.rate,
     canApprove,
     allowExec: options.allowExec ?? options.dryRun,
   }

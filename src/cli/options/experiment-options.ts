@@ -97,6 +97,7 @@ export function planWithOptions(
   const changed = { ...definition, runs, vary: { ...definition.vary, ...vary } }
   return planExperiment(changed, {
     set: settingsOf(options),
+    rate: options.rate,
     selection: options,
     canApprove: skipManual ?? dryRun ?? false,
     allowExec,

@@ -59,6 +59,8 @@ export function Menu({ state, canAct, actions, subject, select }: MenuView): Com
   }
   const [name, status] = titleOf(state, subject)
   const links = state.links.filter(({ from, to }) => from === subject || to === subject)
+  const callee = state.links.find(({ id }) => id === subject)?.to ?? subject
+  const isUnused = state.drill?.gameDay?.unused?.includes(callee) === true
   const facts = state.regions.find(({ id }) => id === subject)?.facts ?? []
   return (
     <dialog ref={dialog} aria-labelledby="menu-title" onClose={() => select(null)} onClick={closeOnBackdrop}>
@@ -69,6 +71,12 @@ export function Menu({ state, canAct, actions, subject, select }: MenuView): Com
           </h2>
           <button onClick={close}>Close</button>
         </div>
+        {canAct && isUnused && (
+          <p role="note" class="unused">
+            No request uses this service, so a fault here tests nothing, and the game day cannot pass. Add a request
+            that does with <code>firedrill record</code>.
+          </p>
+        )}
         {canAct && <Offers key={subject} subject={subject} choose={choose} />}
         {!canAct && (
           <p class="soft">

@@ -261,7 +261,7 @@ function manageData(
       if (tables.length === 0) return []
       const reason = forcesDrop
         ? await drop(attempt, tables)
-        : 'a drop can make a running backup fail. To drop them anyway, run ./firedrill cleanup URL --drop-tables'
+        : 'a drop can make a running backup fail. To drop them anyway, run firedrill cleanup URL --drop-tables'
       return reason === null ? [] : [`the tables ${qualify(tables).join(' and ')} remain: ${reason}`]
     },
   }

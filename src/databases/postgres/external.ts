@@ -228,7 +228,7 @@ function manageSchema(run: Run, site: Site, hadStandby: () => boolean): DataMana
   async function drop(attempt: Attempt, tables: readonly string[], options: DropOptions): Promise<string | null> {
     const hasStandby = options.hasReplica || hadStandby() || (await describe(run, attempt)).replicas!.length > 0
     const hazard = options.forcesDrop ? null : await findDropHazard(run, attempt, hasStandby)
-    if (hazard !== null) return `${hazard}. To drop them anyway, run ./firedrill cleanup URL --drop-tables`
+    if (hazard !== null) return `${hazard}. To drop them anyway, run firedrill cleanup URL --drop-tables`
     const isUsed = tables.map((table) => `EXISTS (SELECT FROM ${table})`).join(' OR ')
     const statement = `IF ${isUsed} THEN RAISE 'they contain the rows of another run'; END IF; DROP TABLE IF EXISTS ${tables.join(', ')};`
     return run(attempt, exclusively([lockTimeout, statement])).then(() => null, messageOf)

@@ -125,9 +125,13 @@ function findUntested({ context, affectedServices }: Drill, { fault, ...span }: 
   if (outside || names.length === 0 || !names.every(isUnused)) return null
   // A region that serves nobody stands by for the others.
   if (record.runbook.topology.regions.length > 1 && regionInTarget(target) !== null) return null
-  // A use that is too rare to show in the traffic still shows in what the fault broke.
+  // A use that is too rare to show in the traffic still shows in what this fault, and no other, broke.
+  const others = faultSpans(record).filter((other) => other.fault !== fault)
+  const mayBeOfOther = (atMs: number): boolean =>
+    others.some(({ fromMs, toMs }) => isWithin(atMs, { fromMs, toMs: toMs + serviceRecoveryLimitMs(record.runbook) }))
   const hasFailures = operations.some(
-    ({ outcome, shed, sentMs }) => outcome !== 'ok' && !shed && isWithin(sentMs, span),
+    ({ outcome, shed, sentMs, doneMs }) =>
+      outcome !== 'ok' && !shed && isWithin(sentMs, span) && !mayBeOfOther(sentMs) && !mayBeOfOther(doneMs),
   )
   if (hasFailures || affectedServices.some(({ state }) => state === 'failed')) return null
   return unknown(`the fault "${id}" tested nothing, because no request used ${names.join(', ')}`)

@@ -22,29 +22,36 @@ const needsWrites = 'this needs writes, but load.reads is 1. Lower load.reads.'
 
 type Name = keyof Objectives
 
-/** @param totalLoad the load in the user's file, to which hints refer; `runbook.load` may be one data set's part of it */
-export function measurabilityProblems(runbook: Runbook, totalLoad: Runbook['load']): readonly Problem[] {
+/**
+ * @param totalLoad the load in the user's file, to which hints refer; `runbook.load` may be one data set's part of it
+ * @param rateName the key or option with which the user set the rate
+ */
+export function measurabilityProblems(
+  runbook: Runbook,
+  totalLoad: Runbook['load'],
+  rateName = 'load.rate',
+): readonly Problem[] {
   return [
-    ...lossProblems(runbook),
+    ...lossProblems(runbook, rateName),
     ...abortConditionProblems(runbook),
     ...lengthProblems(runbook),
     ...unreachableLimitProblems(runbook),
-    ...gapProblems(runbook, totalLoad),
+    ...gapProblems(runbook, totalLoad, rateName),
     ...recoveryWindowProblems(runbook),
     ...rareOperationProblems(runbook),
     ...rareRequestProblems(runbook),
-    ...expectationProblems(runbook, totalLoad),
+    ...expectationProblems(runbook, totalLoad, rateName),
   ]
 }
 
 const at = (name: Name): Path => ['objectives', name]
 
 /** An RPO is meaningful only if the drill performs enough writes. */
-function lossProblems({ load, objectives, method, rollback }: Runbook): readonly Problem[] {
+function lossProblems({ load, objectives, method, rollback }: Runbook, rateName: string): readonly Problem[] {
   if (objectives.rpo === undefined || load.reads === 1) return []
   const writes = expectedOperations(load, watchedMs([...method, ...rollback])) * (1 - load.reads)
   if (writes >= policy.minWindowOperations) return []
-  const message = `rpo needs at least ${policy.minWindowOperations} writes, but the hold and wait-for steps cover about ${Number(writes.toPrecision(2))}. Raise load.rate.`
+  const message = `rpo needs at least ${policy.minWindowOperations} writes, but the hold and wait-for steps cover about ${Number(writes.toPrecision(2))}. Raise ${rateName}.`
   return [{ path: at('rpo'), message }]
 }
 
@@ -125,7 +132,7 @@ function minTargetMs(name: Name, gapMs: number, lengthMs: number): number {
   return gapMs * Math.max(minGapsPerTarget, randomGapFactor)
 }
 
-function gapProblems(runbook: Runbook, totalLoad: Runbook['load']): readonly Problem[] {
+function gapProblems(runbook: Runbook, totalLoad: Runbook['load'], rateName: string): readonly Problem[] {
   const { load, objectives } = runbook
   const share = load.from.length / totalLoad.from.length
   const lengthMs = durationOf(runbook).minMs
@@ -146,7 +153,7 @@ function gapProblems(runbook: Runbook, totalLoad: Runbook['load']): readonly Pro
     const isMeasurable = (rate: number): boolean => targetMs >= minTargetAt(rate) - roundingMs
     // The longest gap is taken over the whole load, including the start of a ramp.
     const lowest = Math.min(totalLoad.rate, name === 'longest-gap' && totalLoad.ramp ? totalLoad.ramp.from : Infinity)
-    const key = lowest < totalLoad.rate ? 'load.ramp.from' : 'load.rate'
+    const key = lowest < totalLoad.rate ? 'load.ramp.from' : rateName
     if (isMeasurable(lowest)) return []
     const maxRate = Math.min(maxTotalRate, maxAreaRate * totalLoad.from.length)
     const rate = minSufficientRate(isMeasurable, maxRate)
@@ -220,7 +227,7 @@ function rareRequestProblems({ load, topology: { requests = [] } }: Runbook): re
 const percent = (share: number): number => Number((100 * share).toPrecision(3))
 
 /** An `expect` assertion is meaningful only if its hold step covers enough operations. */
-function expectationProblems(runbook: Runbook, { from: areas }: Runbook['load']): readonly Problem[] {
+function expectationProblems(runbook: Runbook, { from: areas }: Runbook['load'], rateName: string): readonly Problem[] {
   const { load } = runbook
   return allLeaves(runbook).flatMap((leaf, _, leaves) => {
     const { expect, hold = 0 } = leaf.step
@@ -237,7 +244,7 @@ function expectationProblems(runbook: Runbook, { from: areas }: Runbook['load'])
     const neededMs = ceilMs((1000 * policy.minWindowOperations) / perSecond)
     if (leaf.step.hold === undefined || hold >= neededMs) return []
     const subject = expect.acked === undefined ? 'operations' : 'writes'
-    const message = `a hold of ${formatExactMs(hold)} is too short to cover ${policy.minWindowOperations} ${subject} at this load.rate. Hold for at least ${formatExactMs(neededMs)}.`
+    const message = `a hold of ${formatExactMs(hold)} is too short to cover ${policy.minWindowOperations} ${subject} at this ${rateName}. Hold for at least ${formatExactMs(neededMs)}.`
     return [{ path, message }]
   })
 }

@@ -39,20 +39,24 @@ interface Permissions {
   readonly allowExec?: boolean | undefined
 }
 
+interface Options extends Permissions {
+  readonly rate?: number | undefined
+}
+
 /** Assumes that all names in the runbook are valid, and that the stack supports every step that is not skipped. */
-export function semanticProblems(runbook: Runbook, permissions: Permissions): readonly Problem[] {
-  if (runbook.cases === undefined) return methodProblems(runbook, permissions)
+export function semanticProblems(runbook: Runbook, options: Options): readonly Problem[] {
+  if (runbook.cases === undefined) return methodProblems(runbook, options)
   const ofCases = casesOf(runbook)
     .filter(({ skipped }) => skipped === undefined)
     .flatMap((own) =>
-      methodProblems(own.runbook, permissions).map((problem) => ({ ...problem, path: own.pathInWhole(problem.path) })),
+      methodProblems(own.runbook, options).map((problem) => ({ ...problem, path: own.pathInWhole(problem.path) })),
     )
   // An objective is valid if any case exercises it. The cases share the problems of the load and the rollback.
   const problems = [...allSkippedProblems(runbook), ...applicabilityProblems(runbook), ...ofCases]
   return [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()]
 }
 
-function methodProblems(loaded: Runbook, permissions: Permissions): readonly Problem[] {
+function methodProblems(loaded: Runbook, options: Options): readonly Problem[] {
   const unlessSkipped = (step: SingleStep): SingleStep => (step.skipped === undefined ? step : {})
   const runbook = {
     ...loaded,
@@ -61,15 +65,15 @@ function methodProblems(loaded: Runbook, permissions: Permissions): readonly Pro
   }
   const leaves = allLeaves(runbook)
   return [
-    ...leaves.flatMap((leaf) => stepProblems(leaf, runbook.topology, permissions)),
-    ...(permissions.allowExec === true ? [] : requestProblems(runbook)),
+    ...leaves.flatMap((leaf) => stepProblems(leaf, runbook.topology, options)),
+    ...(options.allowExec === true ? [] : requestProblems(runbook)),
     ...allSkippedProblems(loaded),
     ...idProblems(leaves),
     ...restoreProblems(runbook),
     ...misfitProblems(leaves, runbook.topology),
     ...uncausedStepProblems(leaves, runbook),
     ...applicabilityProblems(runbook),
-    ...loadProblems(runbook),
+    ...loadProblems(runbook, options.rate === undefined ? 'load.rate' : '--rate'),
   ]
 }
 
@@ -81,7 +85,7 @@ function allSkippedProblems(runbook: Runbook): readonly Problem[] {
 }
 
 /** Each data set is measured separately, so its own part of the load must suffice. */
-function loadProblems(runbook: Runbook): readonly Problem[] {
+function loadProblems(runbook: Runbook, rateName: string): readonly Problem[] {
   const { topology, load } = runbook
   for (const { name, areas } of dataSetsOf(topology)) {
     const part = loadFromAreas(load, areas)
@@ -89,7 +93,7 @@ function loadProblems(runbook: Runbook): readonly Problem[] {
       const message = `data set ${name} gets no load from ${load.from.join(', ')}. Add ${areas.join(' or ')} to the list.`
       return [{ path: ['load', 'from'], message }]
     }
-    const problems = measurabilityProblems({ ...runbook, load: part }, load)
+    const problems = measurabilityProblems({ ...runbook, load: part }, load, rateName)
     if (problems.length === 0) continue
     if (part.rate === load.rate) return problems
     const note = `data set ${name} gets ${Number(part.rate.toPrecision(3))}/s of the load`

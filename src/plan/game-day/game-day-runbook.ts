@@ -15,6 +15,7 @@ export interface GameDaySettings {
   /** Before `set` is applied. */
   readonly topology: TopologySettings | undefined
   readonly set: readonly string[]
+  readonly rate?: number | undefined
   readonly durationMs: number
 }
 
@@ -62,6 +63,7 @@ export function parseGameDay(running: Runbook, steps: readonly StepSource[], set
   return parseRunbook(gameDayName, renderGameDay(running, steps), {
     topology,
     set,
+    rate: settings.rate,
     canApprove: false,
     hasOpenMethod: true,
   })

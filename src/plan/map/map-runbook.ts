@@ -25,6 +25,7 @@ export interface MapSettings {
   /** Before `set` is applied. */
   readonly topology: Topology
   readonly set: readonly string[]
+  readonly rate?: number | undefined
 }
 
 function load(content: object, totalRate: number, settings: MapSettings): Promise<LoadedRunbook> {

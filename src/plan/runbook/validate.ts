@@ -71,6 +71,8 @@ export interface ValidateOptions {
   readonly topology?: TopologySettings | undefined
   /** `--set parameter=value` or `--set path=value`, in order. */
   readonly set: readonly string[]
+  /** The value of `--rate`, which `set` has too. Messages then name that option instead of `load.rate`. */
+  readonly rate?: number | undefined
   /** False: a `manual` step is refused (no terminal, and neither `--skip-manual` nor `--approve-in-dashboard`). */
   readonly canApprove: boolean
   /** `--allow-exec`: permit commands on the host, and requests that can change an external system. */
@@ -280,6 +282,7 @@ function parseWithLocations(
   const settings = whole === null ? withoutRunbookDefaults(topology) : {}
   if (drill !== undefined) applyDrill(document, drill, origins)
   const changed = applyOptions(document, settings, set, optionPrefix, origins)
+  if (options.rate !== undefined) changed.set('load.rate', `${optionPrefix}--rate ${options.rate}`)
   const placeOf = (problem: Problem, inherited: ReadonlyMap<string, string> = new Map()): string =>
     optionBehind(problem, inherited) ??
     optionBehind(problem, changed) ??
@@ -393,7 +396,7 @@ function applyOptions(
   set: readonly string[],
   prefix: string,
   origins: LimitOrigins,
-): ReadonlyMap<string, string> {
+): Map<string, string> {
   try {
     const changes = [...applyTopology(document, topology), ...applySettings(document, set, origins)]
     return new Map(changes.map(([path, option]) => [path, prefix + option]))

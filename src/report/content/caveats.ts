@@ -6,7 +6,7 @@ import { effectColumn, isOfWorker } from '#schema/journal/map.ts'
 import { resultOf, type RuleResult, wasViolated } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { otherHosts } from '#schema/world/third-parties.ts'
-import { program } from '#world/host/checkout.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { caseJournals } from './cases.ts'
 import { listOf, type Section } from './content.ts'
 import { findingsOf, objectivesOf } from './rules.ts'
@@ -69,7 +69,7 @@ const nameCases = (names: readonly string[]): string => `the case${names.length 
 
 /** Only the requests of an app in a world can be recorded. */
 function howToAdd({ stack, topology }: Journal): string {
-  return stack.hasOwnClient || topology.external ? 'to the workload' : `with \`${program} record\``
+  return stack.hasOwnClient || topology.external ? 'to the workload' : `with \`${firedrill} record\``
 }
 
 function missingWrite(journals: readonly Journal[]): readonly string[] {
@@ -119,7 +119,7 @@ function thirdPartyGaps(journals: readonly Journal[]): readonly string[] {
   if (hosts.length === 0) return []
   if (journals.some(({ faults }) => faults.some(({ thirdParty }) => thirdParty))) return [describeStub(hosts)]
   return [
-    `The stack calls ${nameSome(hosts)}, which a drill cannot reach. To test a call that hangs, run \`${program} map --case silent\`.`,
+    `The stack calls ${nameSome(hosts)}, which a drill cannot reach. To test a call that hangs, run \`${firedrill} map --case silent\`.`,
   ]
 }
 

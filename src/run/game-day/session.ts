@@ -4,7 +4,10 @@ import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { readRoles } from '#plugins/registry.ts'
+import { findUnused } from '#judge/measure/services/exercised.ts'
+import { withoutImplicitRegion } from '#report/content/lead.ts'
+import { targetName } from '#schema/topology/service.ts'
+import { monitoredServicesOf, readRoles } from '#plugins/registry.ts'
 import { disturbs } from '#plan/checks/applicability.ts'
 import { gameDayName, type GameDaySettings, type StepSource } from '#plan/game-day/game-day-runbook.ts'
 import { titleOf } from '#schema/runbook/titles.ts'
@@ -43,6 +46,16 @@ const acceptedKinds: readonly string[] = ['fault', 'heal', 'action', ...trafficK
 /** Leaves room in the runbook for the heals and waits that follow. */
 const maxRequestedSteps = maxSteps - 100
 const publishMs = 250
+
+/** The containers on which a fault would not satisfy the rule `fault-tested`, as far as the baseline shows. */
+async function findUnusedContainers({ steps: { judge }, options }: ExecutionContext): Promise<string[]> {
+  await judge.completeEvidence()
+  const [drill] = await judge.measure()
+  const names = findUnused(drill!.context.record) ?? []
+  return monitoredServicesOf(options.world.topology)
+    .filter(({ service }) => names.includes(service))
+    .map(targetName)
+}
 
 export class GameDay implements StepProvider {
   readonly #options: GameDayOptions
@@ -105,6 +118,9 @@ export class GameDay implements StepProvider {
     const finishing = AbortSignal.any([signal, this.#finishing.signal])
     await progress.step('Measure the baseline', (note) => run.steps.baseline.wait(signal, note))
     const { blind } = this.#options
+    const unused = blind ? [] : await findUnusedContainers(run)
+    if (unused.length > 0)
+      this.#announce(`no request uses ${withoutImplicitRegion(unused.join(', '))}, so a fault there would test nothing`)
     const { members } = await readRoles(world)
     const executor = new StepExecutor(run, transcript, members, finishing)
     await using app = await forwardApp(world)
@@ -112,6 +128,7 @@ export class GameDay implements StepProvider {
     const fixed = { isBlind: blind && true, endsAtMs: wallTimeIn(this.#options.durationMs), appUrl: app?.url ?? null }
     const readState = (): LiveGameDay => ({
       ...fixed,
+      unused,
       isOpen: !finishing.aborted,
       activeFaults: blind ? [] : executor.activeFaults,
     })

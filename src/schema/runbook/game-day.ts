@@ -36,6 +36,8 @@ export const liveGameDay = z.object({
   activeFaults: z.array(
     z.object({ id: z.string(), kind: z.string(), target: z.string(), title: z.string(), sinceMs: z.number() }),
   ),
+  /** The containers that no request used before the first step, such as `mail.local`. A fault on one tests nothing. */
+  unused: z.array(z.string()).optional(),
   /** The app's address on this machine; null if the workload does not use HTTP. */
   appUrl: z.string().nullable(),
 })

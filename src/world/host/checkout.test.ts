@@ -1,12 +1,22 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  mkdtempSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, test } from 'node:test'
 import { loadHostConfig } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { machineFolder } from './checkout.ts'
+import { checkout, machineFolder } from './checkout.ts'
 
 describe('machineFolder', () => {
   let folder = ''
@@ -70,3 +80,14 @@ function writableByAll(path: string): void {
   mkdirSync(path)
   chmodSync(path, 0o777)
 }
+
+test('a hint names the program as the user would type it', () => {
+  using bin = mkdtempDisposableSync(join(tmpdir(), 'firedrill-bin-'))
+  const script = `import(${JSON.stringify(join(import.meta.dirname, 'checkout.ts'))}).then(({ launcher }) => console.log(launcher))`
+  const nameIn = (cwd: string): string =>
+    spawnSync(process.execPath, ['--eval', script], { cwd, env: { PATH: bin.path }, encoding: 'utf8' }).stdout.trim()
+  assert.equal(nameIn(checkout), './firedrill')
+  assert.equal(nameIn(bin.path), join(checkout, 'firedrill'))
+  symlinkSync(join(checkout, 'firedrill'), join(bin.path, 'firedrill'))
+  assert.equal(nameIn(tmpdir()), 'firedrill')
+})

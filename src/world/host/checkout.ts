@@ -17,19 +17,19 @@ export const isInstalled = import.meta.filename.endsWith('.cjs')
 /** The root folder: a clone, or an installed package, which may be read-only. */
 export const checkout = resolve(import.meta.dirname, isInstalled ? '../..' : '../../..')
 
-/** The command that runs firedrill in the user's shell, for every hint. */
-export const program = findProgram()
+/** The program's name as the user would type it in the current folder. */
+export const launcher = findLauncher()
+/** The same, quoted for a shell. Every hint names the program with it. */
+export const firedrill = shellQuote(launcher)
 
-function findProgram(): string {
-  // oxlint-disable-next-line node/no-process-env -- runs at import, before a configuration error could be reported
-  const { PATH = '', npm_command: npmAction } = process.env
-  if (isInstalled) return npmAction === 'exec' ? 'npx firedrill' : 'firedrill'
+function findLauncher(): string {
+  if (isInstalled) return 'firedrill'
   if (resolve('.') === checkout) return './firedrill'
-  const launcher = join(checkout, 'firedrill')
-  const onPath = PATH.split(delimiter)
-    .map((folder) => join(folder, 'firedrill'))
-    .find(existsSync)
-  return onPath !== undefined && realpathSync(onPath) === launcher ? 'firedrill' : shellQuote(launcher)
+  const path = join(checkout, 'firedrill')
+  // oxlint-disable-next-line node/no-process-env -- runs at import, before a configuration error could be reported
+  const folders = (process.env['PATH'] ?? '').split(delimiter)
+  const onPath = folders.map((folder) => join(folder, 'firedrill')).find(existsSync)
+  return onPath !== undefined && realpathSync(onPath) === path ? 'firedrill' : path
 }
 
 export const stateFolder = writableFolder('XDG_STATE_HOME', '.local/state')

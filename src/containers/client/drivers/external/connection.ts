@@ -60,7 +60,7 @@ export class Unsafe extends DriverError {
   }
 }
 
-export const printSetup = 'the statements of ./firedrill watch URL --print-setup'
+export const printSetup = 'the statements of firedrill watch URL --print-setup'
 export const notVisible = 'not visible to this account'
 
 export function isOwned(mark: unknown): boolean {
