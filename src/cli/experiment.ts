@@ -12,7 +12,6 @@ import { sum } from '#util/distribution.ts'
 import { formatCount } from '#schema/values.ts'
 import { slugOf } from '#schema/names.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
-import { ensureCompose } from '#world/docker/compose.ts'
 import { enterScope, printProgress } from '#world/host/progress.ts'
 import { displayPath } from '#util/files.ts'
 import { screenOf } from '#world/host/terminal.ts'
@@ -69,8 +68,7 @@ class StackChanged extends EnvironmentError {}
 /** @returns a hash of the stack's files, variables and images. @throws StackChanged if an earlier run had others */
 async function verifyInputs({ loaded, series }: Trial, { engine, signal }: WorldManager): Promise<string> {
   const config = hostConfig()
-  const compose = await ensureCompose(config, printNotice)
-  const { images, stack } = await prepareInputs(loaded.runbook.topology, { engine, config, compose, signal })
+  const { images, stack } = await prepareInputs(loaded.runbook.topology, { engine, config, signal }, printNotice)
   const inputs = hash('sha256', images.tag + stack.fingerprint).slice(0, 8)
   if (series.runs.every((run) => (run.inputs ?? inputs) === inputs)) return inputs
   throw new StackChanged(

@@ -1,8 +1,12 @@
 // Measures the load that an app can carry. Each client waits for its response, so the measurement cannot overload it.
 import { sum } from '#util/distribution.ts'
-import { fitLoad, sufficientCapacity } from '#plan/load/fit-load.ts'
+import { displayPath } from '#util/files.ts'
+import { monitoredServicesOf } from '#plugins/registry.ts'
+import { keptFile, readKept, writeKept } from '#record/kept.ts'
+import type { Runbook } from '#schema/runbook/runbook.ts'
+import { canCarry, fitLoad, isSameLoad, minCapacity, sufficientCapacity } from '#plan/load/fit-load.ts'
 import type { LoadedRunbook } from '#plan/runbook/validate.ts'
-import { type AppSpeed, describeLoweredRate } from '#schema/runbook/calibration.ts'
+import { appSpeed, type AppSpeed, describeLoweredRate } from '#schema/runbook/calibration.ts'
 import { extraRequestsCall } from '#schema/load/operation.ts'
 import { longestDefaultTimeoutMs } from '#schema/load/trial.ts'
 import type { DrillOptions } from './run-drill.ts'
@@ -16,6 +20,7 @@ const moreClients = [4, 16, 64]
 const saturation = 1.5
 /** The traffic just before the load counts as that of an idle stack. */
 const quietMs = 2000
+const keptName = 'rates'
 
 /** Resolves with null if a request failed, because an error's latency says nothing about the capacity. */
 type Round = (clients: number) => Promise<AppSpeed | null>
@@ -57,13 +62,55 @@ async function runRound({ world, loaded, signal }: DrillOptions, clients: number
   return { latencyMs, capacity: (1000 * clients * from.length) / latencyMs }
 }
 
+/** The app's code and settings are not part of it, so that a broken app and its fix get the same load. */
+function keyOf(runbook: Runbook): unknown {
+  const { topology, load } = runbook
+  const { file, requests, writeHosts, regions } = topology
+  return [file, requests, writeHosts, regions, load.from, load.reads, sufficientCapacity(runbook)]
+}
+
+/** Returns the kept speed if the app can still carry its load, and otherwise a new measurement. Also warms the app up. */
+export async function chooseSpeed(run: Round, runbook: Runbook, kept: AppSpeed | undefined): Promise<AppSpeed | null> {
+  if (kept === undefined) return measureSpeed(run, sufficientCapacity(runbook))
+  const fitted = fitLoad(runbook, kept)
+  const quick = await measureSpeed(run, minCapacity(fitted))
+  if (quick === null || canCarry(fitted, quick)) return kept
+  // The first requests after a start are slow.
+  const full = await measureSpeed(run, sufficientCapacity(runbook))
+  if (full === null || canCarry(fitted, full)) return kept
+  return isSameLoad(fitted, fitLoad(runbook, full)) ? kept : full
+}
+
+/** A write proves that it reaches the database, and no worker's polling has to be told apart from work. */
+function needsIdleTraffic({ topology }: Runbook): boolean {
+  const services = monitoredServicesOf(topology).length
+  return topology.writeHosts === undefined || topology.dependencies?.length !== 1 || services > 2
+}
+
+async function findSpeed(options: DrillOptions): Promise<AppSpeed | null> {
+  const { world, loaded, drillsFolder, progress, signal } = options
+  const { runbook } = loaded
+  const kept = await readKept(drillsFolder, keptName, keyOf(runbook), appSpeed)
+  const title = kept === undefined ? "Measure the app's speed" : 'Check that the app can carry the kept rate'
+  const speed = await progress.step(title, () => chooseSpeed((clients) => runRound(options, clients), runbook, kept))
+  if (needsIdleTraffic(runbook)) await world.sleep(quietMs)
+  if (speed === null || signal.aborted) return speed
+  if (speed !== kept) await writeKept(drillsFolder, keptName, keyOf(runbook), speed)
+  if (kept === undefined) return speed
+  const { rate } = fitLoad(runbook, kept).load
+  progress.announce?.(
+    speed === kept
+      ? `keeping the earlier load of ${rate}/s; to measure it again, delete ${displayPath(keptFile(drillsFolder, keptName))}`
+      : `the app can no longer carry the earlier load of ${rate}/s, so its speed was measured again`,
+  )
+  return speed
+}
+
 /** Keeps a rate that the user has stated. If requests fail, the drill's own checks report that. */
 export async function calibrate(options: DrillOptions): Promise<LoadedRunbook> {
   const { loaded, progress } = options
   if (loaded.runbook.adjustable === undefined) return loaded
-  const measure = () => measureSpeed((clients) => runRound(options, clients), sufficientCapacity(loaded.runbook))
-  const speed = options.speed ?? (await progress.step("Measure the app's speed", measure))
-  if (options.speed === undefined) await options.world.sleep(quietMs)
+  const speed = options.speed ?? (await findSpeed(options))
   if (speed === null) return loaded
   const runbook = fitLoad(loaded.runbook, speed)
   const lowered = describeLoweredRate(runbook)

@@ -25,7 +25,7 @@ import { findKernelObstacles } from './kernel-obstacles.ts'
 import { LiveDrillFile } from './live-drill.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
 import { DrillRefused } from './reset/preflight.ts'
-import { isFlawless, readUptimeMs } from './reset/repair-apps.ts'
+import { hasLostData, isFlawless, readUptimeMs } from './reset/repair-apps.ts'
 import { restartApps, staysBroken } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
 import { describeUnreachedStore } from './steps/baseline.ts'
@@ -36,8 +36,10 @@ const maxAttempts = 3
 export interface CasesOptions extends DrillOptions {
   /** Returns the world in its initial configuration, or a new one. Without it, a case only waits for a healthy system. */
   readonly resetWorld?: () => Promise<RunningWorld>
-  /** Replaces a world that a case has broken for good. @throws if it may have a user's data */
-  readonly recreateWorld?: (why: string) => Promise<RunningWorld>
+  /** Returns the world in the state after its setup, or a new one. @throws if it may have a user's data */
+  readonly discardData?: (why: string) => Promise<RunningWorld>
+  /** Whether `discardData` is allowed, and takes little longer than a restart of the apps. */
+  readonly canRestore?: () => Promise<boolean>
   /** Lets a rule ask for a longer healthy period. The drill's own world is not touched. */
   readonly withFreshWorld?: WithFreshWorld | undefined
   /** The results of an earlier run, by case. They are copied even if they are not selected, and these cases do not run again. */
@@ -180,33 +182,44 @@ class CaseRunner {
   async #restoreWorld(): Promise<Journal['restarts']> {
     const previous = this.#previous
     if (previous === undefined) return []
+    const { loaded, resetWorld, exits } = this.#options
+    const { restarts, replacement } = await this.#repairDamage(previous)
+    const world = (await resetWorld?.()) ?? replacement ?? this.#world
+    if (world !== this.#world) {
+      this.#earlierWrites = []
+      await recordLeftoverState(world, loaded.runbook)
+    }
+    this.#world = world
+    // The previous verdict accounts for the crashes until now.
+    if (!isFlawless(previous)) exits?.take()
+    return restarts
+  }
+
+  /** The previous case has been judged. A world without a snapshot is replaced only if a restart does not help. */
+  async #repairDamage(
+    previous: Journal,
+  ): Promise<{ restarts: Journal['restarts']; replacement?: RunningWorld | undefined }> {
+    const { loaded, discardData, canRestore } = this.#options
+    const { repairsServices, topology } = loaded.runbook
     const reason = `the case ${previous.case} did not pass`
-    const { repairsServices, topology } = this.#options.loaded.runbook
+    if ((this.#needsRestart || hasLostData(previous)) && (await canRestore?.())) {
+      const startMs = performance.now()
+      const replacement = await discardData?.(reason)
+      return {
+        restarts: [{ when: 'before', reason, durationMs: Math.round(performance.now() - startMs) }],
+        replacement,
+      }
+    }
     // Such a case can also break a proxy, or a service that uses no managed store.
     const apps =
       repairsServices &&
       monitoredServicesOf(topology).filter(({ isAppOrProxy, isDormant }) => isAppOrProxy && !isDormant)
     const context = { ...this.#options, world: this.#world }
     const restarts = this.#needsRestart ? await restartApps(context, 'before', reason, apps) : []
-    const world = (await this.#replaceIfBroken(previous)) ?? (await this.#options.resetWorld?.()) ?? this.#world
-    if (world !== this.#world) {
-      this.#earlierWrites = []
-      await recordLeftoverState(world, this.#options.loaded.runbook)
-    }
-    this.#world = world
-    // The previous verdict accounts for the crashes until now.
-    if (!isFlawless(previous)) this.#options.exits?.take()
-    return restarts
-  }
-
-  /** The containers can be healthy although the requests still fail after a restart. */
-  async #replaceIfBroken(previous: Journal): Promise<RunningWorld | undefined> {
-    const { loaded, recreateWorld } = this.#options
-    // A killed server may have lost its tables.
-    const mayBeBroken = loaded.runbook.repairsServices ?? previous.faults.some(({ crash }) => crash)
-    if (!mayBeBroken || isFlawless(previous)) return undefined
-    if (!(await staysBroken({ ...this.#options, world: this.#world }))) return undefined
-    return recreateWorld?.(`requests still fail after the case ${previous.case}`)
+    // A killed server may have lost its tables, although its container is healthy.
+    const mayBeBroken = repairsServices ?? previous.faults.some(({ crash }) => crash)
+    if (!mayBeBroken || isFlawless(previous) || !(await staysBroken(context))) return { restarts }
+    return { restarts, replacement: await discardData?.(`requests still fail after the case ${previous.case}`) }
   }
 
   async #openWhole(neededBytes: number) {

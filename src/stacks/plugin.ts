@@ -11,12 +11,22 @@ export { RunbookInvalid } from '#plan/files/problems.ts'
 export { readSourceFile, type SourceFile } from '#plan/files/source-file.ts'
 
 // Containers.
-export type { DockerAt, PrepareContext, PreparedStack, ReadyOptions, StartContext } from '#world/deployment.ts'
+export type {
+  DockerAt,
+  PrepareContext,
+  PreparedStack,
+  ReadyOptions,
+  ResetSupport,
+  StartContext,
+} from '#world/deployment.ts'
 export { composeCli } from '#world/docker/compose.ts'
 export { podCapabilities } from '#world/docker/kernel.ts'
+export { defaultAllocation } from '#world/docker/testbed.ts'
 export { DecisionNeeded } from '#world/existing.ts'
 export type { Gateway, GatewayCall } from '#world/gateway.ts'
+export { stateFolder } from '#world/host/checkout.ts'
 export { readClockOffset } from '#world/host-clocks.ts'
+export { setupFile, setupProgress } from '#world/reset/data-state.ts'
 export type { ContainerWorld } from '#world/running-world.ts'
 export { readAgents, steeringProblems, waitForSteering } from '#world/steering/agents.ts'
 export { HostUnreachable } from '#world/swarm/host-client.ts'

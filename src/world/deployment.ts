@@ -1,7 +1,7 @@
 // The part of a stack that `src/world/` needs in order to create, inspect and repair its containers.
 import type Dockerode from 'dockerode'
 import type { Topology } from '#schema/topology/topology.ts'
-import type { RecreatedContainer, Service } from '#schema/topology/service.ts'
+import type { RecreatedContainer, Service, Target } from '#schema/topology/service.ts'
 import type { StackComposeFile, WorldAllocation } from '#schema/world/compose-file.ts'
 import type { ProcessResult, RunOptions } from '#util/child-process.ts'
 import type { Region } from '#schema/topology/sites.ts'
@@ -27,7 +27,8 @@ export interface PrepareContext {
     argv: readonly string[],
     options: Pick<RunOptions, 'cwd' | 'environment' | 'onLine'>,
   ): Promise<ProcessResult>
-  hasImage(reference: string): Promise<boolean>
+  /** Null if the hub has no such image. */
+  findImageId(reference: string): Promise<string | null>
   /** Builds those of the images that are firedrill's own, such as `firedrill-postgres`. */
   buildBundledImages(references: readonly string[]): Promise<void>
   /** Displays the progress of long work. */
@@ -50,11 +51,40 @@ export interface StartContext<T extends Topology> {
   readonly note: (text: string) => void
 }
 
+/** What a stack supplies so that its world can return to the state after its setup without being recreated. */
+export interface ResetSupport<T extends Topology = Topology> {
+  /** Identifies the inputs of the WAN, the networks, the pods and the load clients, which a reset keeps. */
+  readonly testbed: string
+  /** Identifies each step of the setup. See `setupProgress`. */
+  readonly steps: readonly string[]
+  /** Set if the images of some containers may change without affecting the data. */
+  readonly code?:
+    | {
+        /** Identifies all other inputs. */
+        readonly dataInputs: string
+        /** Identifies those images, by container. */
+        readonly images: Readonly<Record<string, string>>
+      }
+    | undefined
+  /** The reason why it can have no snapshot. Each reset then repeats the setup. */
+  readonly obstacle: string | undefined
+  /** An older snapshot is not used. */
+  readonly maxAgeMs: number
+  /** Shuts the stack's own services down, so that they save their data. */
+  stop(world: ContainerWorld<T>): Promise<void>
+  /** After `stop`, returns the reason why the files lack a result of the setup; null if they lack none. */
+  findMemoryState(world: ContainerWorld<T>, hasWritten: (target: Target) => Promise<boolean>): Promise<string | null>
+  /** Starts the containers of a restored world, other than its jobs. The pods have just been launched. */
+  start(world: ContainerWorld<T>, signal: AbortSignal, note: (text: string) => void): Promise<void>
+}
+
 export interface PreparedStack<T extends Topology = Topology> {
   /** Pure. Each of its networks is allocated one prefix. */
   composeFile(allocation: WorldAllocation): StackComposeFile
   /** Starts the containers once the WAN is running. Default: `up()`. */
   start?(context: StartContext<T>): Promise<void>
+  /** Without it, a world whose data must be discarded is recreated. */
+  readonly reset?: ResetSupport<T> | undefined
 }
 
 /** A prepared stack, with the facts that `prepareWithDocker` has collected or derived. */

@@ -45,7 +45,10 @@ class FakeDocker {
     listNetworks: async () => [...this.networks.values()].map(({ name }) => ({ Id: name, Name: name })),
     listVolumes: async () => ({ Volumes: [...this.volumes].map((name) => ({ Name: name })) }),
     getContainer: (name: string) => ({ remove: async () => this.#removeContainer(name) }),
-    getVolume: (name: string) => ({ remove: async () => this.volumes.delete(name) }),
+    getVolume: (name: string) => ({
+      remove: async () => this.volumes.delete(name),
+      inspect: () => Promise.reject(Object.assign(new Error(name), { statusCode: 404 })),
+    }),
     getNetwork: (name: string) => ({
       remove: async () => this.#removeNetwork(name),
       inspect: async () => this.#inspectNetwork(name),

@@ -8,6 +8,7 @@ import { worldsFolder } from './host/checkout.ts'
 import { containersOf, ownNetworks, recordedHosts, worldFilter } from './docker/world-containers.ts'
 import { dockerAt, readHost, requireHost } from './swarm/host-client.ts'
 import { hasStatus } from './docker/docker-client.ts'
+import { removeSnapshot } from './reset/snapshot-store.ts'
 import { thawWorld } from './disks/docker-disks.ts'
 
 /** Docker may still be processing requests that compose sent before it was interrupted. */
@@ -148,6 +149,12 @@ async function removeOnce(
   await removeInTurn(bySite.get(null) ?? [])
   bySite.delete(null)
   await Promise.all([...bySite.values()].map(removeInTurn))
+  try {
+    await removeSnapshot(docker, world)
+  } catch (error) {
+    // Its volume must stay, because it leads the next attempt to its images.
+    return [...left, { name: 'its snapshot', why: messageOf(error), isMiscounted: false }]
+  }
   const [networks, volumes] = await Promise.all([ownNetworks(docker, filters), docker.listVolumes({ filters })])
   await Promise.all([
     ...networks

@@ -31,7 +31,7 @@ function dockerWith(count: number, environment: readonly string[], appImage = 'o
     listContainers: async () => containers,
     listVolumes: async () => ({ Volumes: Array.from({ length: 14 }, () => ({})) }),
     getContainer: () => ({
-      inspect: async () => ({ Config: { Env: environment, Labels: { [fingerprintLabel]: appImage } } }),
+      inspect: async () => ({ Image: 'image', Config: { Env: environment, Labels: { [fingerprintLabel]: appImage } } }),
     }),
   } as unknown as Dockerode
 }

@@ -10,6 +10,7 @@ import { readTopology, recreateCommand } from './topology-environment.ts'
 import { missingContainers, readInventory, worldLabel } from './docker/world-containers.ts'
 import { deploymentOf, dormantTargets, jobsOf, listServices, userImagesOf } from './registry.ts'
 import { fingerprintLabel } from './docker/testbed.ts'
+import { readDataState } from './reset/data-state.ts'
 import type { WorldInputs } from './prepare.ts'
 
 const answersWithinMs = 5000
@@ -59,17 +60,28 @@ async function differenceOf(
 ): Promise<string | null> {
   const wan = containers.find(({ service }) => service === 'wan')
   if (wan === undefined) return null
-  // The WAN's image contains the sources of all the others.
-  if (inputs?.images.images.every(({ id }) => id !== wan.image)) return 'its images are older than this checkout'
-  const facts = await docker.getContainer(wan.id).inspect()
-  const actual = readTopology(facts.Config.Env)
-  if (actual === null) return 'its settings are not valid in this version of firedrill'
-  const changed = topologyDifferences(topology, actual)
-  if (changed.length > 0) return changed.map(describeDifference).join(', ')
-  const fingerprint = facts.Config.Labels[fingerprintLabel]
+  const container = docker.getContainer(wan.id)
+  const [facts, state] = await Promise.all([container.inspect(), inputs?.stack.reset && readDataState(container)])
+  const difference = findTestbedDifference(facts, topology, inputs)
+  if (difference !== null) return difference
+  if (state?.isIncomplete) return 'a reset of its data was interrupted'
+  const fingerprint = state?.fingerprint ?? facts.Config.Labels[fingerprintLabel]
   if (inputs === null || fingerprint === undefined || fingerprint === inputs.stack.fingerprint) return null
   const images = userImagesOf(topology).join(' or ')
   return images === '' ? 'a file, variable or image of the stack has changed' : `the image ${images} has changed`
+}
+
+/** Compares the topology and firedrill's own images. Returns null if they match. */
+export function findTestbedDifference(
+  wan: Dockerode.ContainerInspectInfo,
+  topology: Topology,
+  inputs: WorldInputs | null,
+): string | null {
+  // The WAN's image contains the sources of all the others.
+  if (inputs?.images.images.every(({ id }) => id !== wan.Image)) return 'its images are older than this checkout'
+  const actual = readTopology(wan.Config.Env)
+  if (actual === null) return 'its settings are not valid in this version of firedrill'
+  return topologyDifferences(topology, actual).map(describeDifference).join(', ') || null
 }
 
 function describeDifference({ name, actual, wanted }: TopologyDifference): string {

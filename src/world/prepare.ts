@@ -10,7 +10,7 @@ import type { HostConfig } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { redactor } from '#util/secrets.ts'
 import type { PrepareContext, PreparedWorld } from './deployment.ts'
-import { type Compose, composeEnvironment } from './docker/compose.ts'
+import { type Compose, composeEnvironment, ensureCompose } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { defaultAllocation } from './docker/testbed.ts'
 import { machineFolder } from './host/checkout.ts'
@@ -20,9 +20,6 @@ import { imageId } from './images/base.ts'
 import { buildImages, type BuiltImages, imageNames } from './images/build-images.ts'
 import { deploymentOf, imagesOf, userImagesOf } from './registry.ts'
 import { dockerAt } from './swarm/host-client.ts'
-
-/** The number of placeholder prefixes with which a stack's networks are counted. */
-const maxNetworks = 255
 
 export interface DockerTools {
   readonly engine: Engine
@@ -37,6 +34,8 @@ export interface WorldInputs {
   readonly stack: PreparedWorld
 }
 
+export type Prepared = WorldInputs & { readonly compose: Compose }
+
 /** Quick checks that need none of firedrill's images. @throws UserError */
 export async function precheck(topology: Topology, hub: Dockerode): Promise<void> {
   await userImageIds(topology, hub)
@@ -44,9 +43,18 @@ export async function precheck(topology: Topology, hub: Dockerode): Promise<void
 }
 
 /** Builds firedrill's images first, because the stack's own may be based on them. */
-export async function prepareInputs(topology: Topology, tools: DockerTools): Promise<WorldInputs> {
-  const images = await buildImages(tools.engine, tools.config, imagesOf(topology), tools.signal)
-  return { images, stack: await prepareWithDocker(topology, tools) }
+export async function prepareInputs(
+  topology: Topology,
+  tools: Omit<DockerTools, 'compose'>,
+  say: (line: string) => void,
+): Promise<Prepared> {
+  const { engine, config, signal } = tools
+  // Compose 1.29 takes half a second to report its version.
+  const [compose, images] = await Promise.all([
+    ensureCompose(config, say),
+    buildImages(engine, config, imagesOf(topology), signal),
+  ])
+  return { compose, images, stack: await prepareWithDocker(topology, { ...tools, compose }) }
 }
 
 export async function prepareWithDocker(topology: Topology, tools: DockerTools): Promise<PreparedWorld> {
@@ -69,7 +77,7 @@ export async function prepareDeployment(
     ...stack,
     fingerprint: inputs.length === 0 ? '' : hash('sha256', JSON.stringify(inputs)),
     secrets,
-    networkCount: Object.keys(stack.composeFile(defaultAllocation(maxNetworks)).networks).length,
+    networkCount: Object.keys(stack.composeFile(defaultAllocation()).networks).length,
   }
 }
 
@@ -94,7 +102,7 @@ export function createPrepareContext(tools: DockerTools, secrets: string[], inpu
       signal.throwIfAborted()
       return result
     },
-    hasImage: async (reference) => (await imageId(engine.docker, reference)) !== null,
+    findImageId: (reference) => imageId(engine.docker, reference),
     async buildBundledImages(references) {
       const bundled = imageNames.filter((name) => references.includes(`firedrill-${name}`))
       if (bundled.length > 0) await buildImages(engine, config, bundled, signal)

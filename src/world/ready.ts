@@ -6,6 +6,7 @@ import { deploymentOf, listServices } from './registry.ts'
 import type { ContainerWorld } from './running-world.ts'
 import { waitForSteering } from './steering/agents.ts'
 
+export const readyTitle = 'Wait until the world is ready'
 const pollIntervalMs = 2000
 
 /** Waits for the stack, and then for steering. @throws Error on timeout, or as soon as one of firedrill's containers exits */

@@ -23,6 +23,7 @@ import {
   containerHandle,
   creationIdLabel,
   missingContainers,
+  projectLabel,
   readInventory,
   targetsOf,
   worldFilter,
@@ -31,7 +32,6 @@ import { dormantTargets, findService, imagesOf, listServices } from './registry.
 import { fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from './docker/testbed.ts'
 import { prepareWithDocker } from './prepare.ts'
 
-const projectLabel = 'com.docker.compose.project'
 const volumeLabel = 'com.docker.compose.volume'
 const savedFile = z.object({
   services: z.object({ wan: z.object({ environment: z.object({ FIREDRILL_TOPOLOGY: z.string() }) }) }),

@@ -129,6 +129,11 @@ export interface Containers {
   adoptWorkload(source: Topology): Promise<void>
   /** The TCP ports of the image's EXPOSE, and the health check of the compose file or else of the image. */
   declarationsOf(target: Target): Promise<Readonly<{ ports: readonly number[]; healthCheck: string }>>
+  /**
+   * Runs the container's health check now. If it passes, `containers` reports that until Docker's own first check.
+   * @returns true also if the container has none
+   */
+  runHealthCheck(target: Target): Promise<boolean>
   /** Writes a small file into a container, even a stopped one. The parent folder must exist. */
   writeFile(target: Target, path: string, text: string): Promise<void>
   /** The target must own its network namespace, and may be stopped. Denying access also cuts open connections. */

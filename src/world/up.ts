@@ -6,12 +6,10 @@ import type Dockerode from 'dockerode'
 import { remoteHostsOf } from '#schema/topology/hosts.ts'
 import { worldName } from '#schema/names.ts'
 import type { Topology } from '#schema/topology/topology.ts'
-import type { HostConfig } from '#util/config.ts'
 import { EditNeeded, EnvironmentError, messageOf } from '#util/errors.ts'
-import { type Target, targetName } from '#schema/topology/service.ts'
+import { type Target, targetName, wanTarget } from '#schema/topology/service.ts'
 import { type Redact, redactor } from '#util/secrets.ts'
 import { topologyDifferences } from '#schema/topology/topology-difference.ts'
-import { diskKeeper } from '#schema/topology/disks.ts'
 import {
   checkAddressRange,
   freeRangeHint,
@@ -20,11 +18,10 @@ import {
   reservePrefixes,
 } from './docker/address-range.ts'
 import { stateFolder } from './host/checkout.ts'
-import { type Compose, ensureCompose, freeProjectName, saveComposeFile } from './docker/compose.ts'
+import { type Compose, freeProjectName, saveComposeFile } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import { readContainerOutput } from './docker/docker-output.ts'
-import type { WorldLock } from './locks/world-lock.ts'
 import { interruptedSettleMs, removeWorld } from './down.ts'
 import { checkHostResources, missingImages } from './prerequisites.ts'
 import { withIssuedSecrets } from './redact.ts'
@@ -46,39 +43,24 @@ import { prepareHosts } from './swarm/compose-hosts.ts'
 import { allEngines, dockerAt, requireReachable } from './swarm/host-client.ts'
 import { requireHosts } from './swarm/host-status.ts'
 import { placeWorld } from './swarm/placement.ts'
-import type { StartContext } from './deployment.ts'
 import { worldComposeFile } from './docker/testbed.ts'
-import { precheck, prepareInputs, type WorldInputs } from './prepare.ts'
-import { waitForWorld } from './ready.ts'
-
-const readyTitle = 'Wait until the world is ready'
-
-export interface UpOptions {
-  readonly engine: Engine
-  readonly config: HostConfig
-  readonly world: string
-  readonly topology: Topology
-  readonly say: (line: string) => void
-  readonly signal: AbortSignal
-  /** The caller's lock. It also covers the returned world, even if that was recreated. */
-  readonly lock: WorldLock
-  /** Confirms deleting an existing world, given a description of the loss. Null if recreation was not requested. */
-  readonly confirmDelete: ((loss: string) => Promise<boolean>) | null
-  /** Starts an existing world's watchdog. The world may need it to become ready. */
-  readonly startWatchdog?: () => Promise<void>
-  /** Called when a new world's containers run, before the world is ready. */
-  readonly onContainersStarted?: () => void
-}
+import { precheck, type Prepared, prepareInputs, type WorldInputs } from './prepare.ts'
+import { readyTitle, waitForWorld } from './ready.ts'
+import { writeDataState } from './reset/data-state.ts'
+import { WorldReset } from './reset/world-reset.ts'
+import { startStack } from './start-stack.ts'
+import type { UpOptions } from './up-options.ts'
 
 export interface UpResult {
   readonly world: DockerWorld
-  /** True if this call created the world, so that it contains only the caller's data. */
+  /** True if this call created or reset the world, so that it contains only the caller's data. */
   readonly created: boolean
+  readonly prepared: Prepared
 }
 
 /**
  * Returns a ready world. An existing world with the same topology and images is reused and its containers are resumed;
- * its primary may be outside the home region. Any other is replaced only if `confirmDelete` agrees, or if it has
+ * its primary may be outside the home region. Any other is reset or replaced only if `confirmDelete` agrees, or if it has
  * neither data nor faults.
  * @throws EnvironmentError after removing the partly created world, unless another command has locked it
  * @throws EditNeeded, in which case the world is kept
@@ -95,10 +77,9 @@ export async function bringUp(options: UpOptions): Promise<UpResult> {
   const topology = mayReuse && actual.swarm ? { ...options.topology, swarm: actual.swarm } : await placeWorld(options)
   // Check prerequisites before spending minutes on building images.
   if (containers.length === 0) await requirePrerequisites(engine, topology)
-  const compose = await ensureCompose(config, say)
-  const inputs = await prepareInputs(topology, { engine, config, compose, signal })
+  const { compose, ...inputs } = options.prepared ?? (await prepareInputs(topology, { engine, config, signal }, say))
   try {
-    return await createOrResume({ ...options, topology }, inputs, compose)
+    return { ...(await createOrResume({ ...options, topology }, inputs, compose)), prepared: { ...inputs, compose } }
   } catch (error) {
     const message = redactor(inputs.stack.secrets)(messageOf(error))
     // The original error is not attached, because it contains a password.
@@ -107,32 +88,86 @@ export async function bringUp(options: UpOptions): Promise<UpResult> {
   }
 }
 
-async function createOrResume(options: UpOptions, inputs: WorldInputs, compose: Compose): Promise<UpResult> {
+async function createOrResume(
+  options: UpOptions,
+  inputs: WorldInputs,
+  compose: Compose,
+): Promise<Omit<UpResult, 'prepared'>> {
   const { engine, config, world, topology, say, lock, signal } = options
   const existing = await inspectExistingWorld(engine.docker, world, topology, inputs)
   const plan = planStartup(existing, options.confirmDelete !== null)
   if (plan.does === 'refuse') throw new EnvironmentError(`world ${world} was left unchanged: ${plan.why}`)
-  if (plan.does !== 'create') return { world: await resumeWorld(options, inputs, existing), created: false }
+  const withSnapshot = async (ready: DockerWorld): Promise<DockerWorld> => {
+    const reset = options.wantsSnapshot ? await WorldReset.of({ options, inputs, compose, world: ready }) : null
+    return reset === null ? ready : finishReset(options, reset)
+  }
+  if (plan.does !== 'create')
+    return { world: await withSnapshot(await resumeWorld(options, inputs, existing)), created: false }
   for (const docker of allEngines(engine.docker, topology)) await requireFreeSubnets(docker, inputs.stack, world)
   if (plan.instead !== null) {
     if ((await options.confirmDelete?.(describeDeletion(existing))) === false)
-      throw new EnvironmentError(`world ${world} was left unchanged: recreating it was not confirmed`)
+      throw new EnvironmentError(`world ${world} was left unchanged: discarding its data was not confirmed`)
+    const reset = options.mustRecreate ? null : await tryReset(options, inputs, compose, existing)
+    if (reset !== null) return { world: reset, created: true }
     const noRange = await checkAddressRange(engine.docker, config.networkBase, inputs.stack.networkCount, world)
     if (noRange !== null) throw new EnvironmentError(`world ${world} was left unchanged: ${noRange}; ${freeRangeHint}`)
     await requirePrerequisites(engine, topology)
-    say(`recreating world ${world}: ${plan.instead}`)
+    say(`recreating world ${world}: ${options.whyDiscard ?? plan.instead}`)
   }
   signal.throwIfAborted()
   await lock.claim()
   await removeWorld(engine.docker, world)
+  const created = await removingOnFailure(options, inputs, async () =>
+    withSnapshot(await start(options, inputs, compose)),
+  )
+  return { world: created, created: true }
+}
+
+/** Keeps the world only if the user has to edit a file. */
+async function removingOnFailure(
+  options: UpOptions,
+  inputs: WorldInputs,
+  work: () => Promise<DockerWorld>,
+): Promise<DockerWorld> {
+  const { world, signal } = options
   try {
-    return { world: await start(options, inputs, compose), created: true }
+    return await work()
   } catch (error) {
     if (error instanceof EditNeeded && !signal.aborted) throw error
     await removeFailed(options, redactor(inputs.stack.secrets)).catch((cause: unknown) => {
       throw new EnvironmentError(`${messageOf(error)}\n${messageOf(cause)}`, { cause })
     })
-    if (options.signal.aborted) throw new EnvironmentError(`interrupted; world ${world} was removed`, { cause: error })
+    if (signal.aborted) throw new EnvironmentError(`interrupted; world ${world} was removed`, { cause: error })
+    throw error
+  }
+}
+
+/** Discards the data of a world whose testbed can stay. Returns null, without any change, if it must be recreated. */
+async function tryReset(
+  options: UpOptions,
+  inputs: WorldInputs,
+  compose: Compose,
+  existing: ExistingWorld,
+): Promise<DockerWorld | null> {
+  if (inputs.stack.reset === undefined || existing.faults === null || !options.lock.isHeld) return null
+  const world = await openWorldOn(options.engine.docker, options.world)
+  const reset = await WorldReset.of({ options, inputs, compose, world })
+  const plan = await reset?.plan(existing)
+  if (reset === null || plan === undefined || plan.does === 'recreate') {
+    await world[Symbol.asyncDispose]()
+    return null
+  }
+  options.signal.throwIfAborted()
+  return removingOnFailure(options, inputs, () => finishReset(options, reset, () => reset.run(plan)))
+}
+
+async function finishReset(options: UpOptions, reset: WorldReset, work?: () => Promise<void>): Promise<DockerWorld> {
+  try {
+    await work?.()
+    if (options.wantsSnapshot) await reset.ensureSnapshot()
+    return reset.world
+  } catch (error) {
+    await reset.world[Symbol.asyncDispose]()
     throw error
   }
 }
@@ -250,24 +285,11 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
     running = await openWorldOn(engine.docker, world)
     await waitForWan(running, options.signal)
     await lock.attach()
-    const signal = AbortSignal.any([options.signal, lock.lost])
-    const { disks } = running
-    const startDisks = async (): Promise<void> => {
-      try {
-        await composeUp({ onLine: note, services: [diskKeeper.service], signal })
-        await disks.selfTest()
-      } catch (cause) {
-        const fix = 'Drills without "disks" and without disk faults do not need them.'
-        throw new EnvironmentError(`cannot create real disks on this Docker: ${messageOf(cause)}. ${fix}`, { cause })
-      }
+    if (stack.reset !== undefined) {
+      const state = { fingerprint: stack.fingerprint, testbed: stack.reset.testbed }
+      await writeDataState(engine.docker.getContainer(await running.id(wanTarget)), state)
     }
-    let disksStarted: Promise<void> | undefined
-    const up: StartContext<Topology>['up'] = async (request) => {
-      // Not earlier, because the stack first copies the disks' initial files.
-      if (topology.disks !== undefined) await (disksStarted ??= startDisks())
-      await composeUp({ onLine: note, ...request, signal: AbortSignal.any([signal, request?.signal ?? signal]) })
-    }
-    await (stack.start?.({ world: running, up, signal, note }) ?? up())
+    await startStack(running, stack, { composeUp, signal: AbortSignal.any([options.signal, lock.lost]), note })
     options.onContainersStarted?.()
   }
   const waitUntilReady = async (note: ProgressCallback): Promise<void> => {

@@ -112,6 +112,10 @@ export class WanClient {
     return (await this.#call('GET', '/third-parties', thirdPartyLookups)).lookups
   }
 
+  async forgetThirdPartyLookups(): Promise<void> {
+    await this.#call('DELETE', '/third-parties', anything)
+  }
+
   /** Lets only these addresses look up names on the internet. */
   async setOnline(addresses: readonly string[]): Promise<void> {
     await this.#call('PUT', '/third-parties/online', anything, { addresses })

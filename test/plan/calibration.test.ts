@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { describeLoweredRate } from '#schema/runbook/calibration.ts'
-import { measureSpeed } from '#run/calibrate.ts'
+import { chooseSpeed, measureSpeed } from '#run/calibrate.ts'
 import { mayBeDamaged } from '#run/reset/repair-apps.ts'
 import { describeOverload } from '#run/steps/baseline.ts'
 import { hasBacklog } from '#judge/measure/services/backlog.ts'
@@ -32,6 +32,22 @@ for (const [behavior, [latencyAt, rate]] of Object.entries(apps))
     }, 160)
     assert.equal(fitLoad(await builtIn(), speed!).load.rate, rate)
   })
+
+test('an earlier rate is kept, unless the app can no longer carry it', async () => {
+  const runbook = await builtIn()
+  const rateAt = async (latencyAt: (round: number) => number) => {
+    let round = 0
+    const run = async (clients: number) => {
+      const latencyMs = clients * latencyAt(round++)
+      return { latencyMs, capacity: (1000 * clients) / latencyMs }
+    }
+    return fitLoad(runbook, (await chooseSpeed(run, runbook, { latencyMs: 25, capacity: 40 }))!).load.rate
+  }
+  assert.equal(await rateAt(() => 2), 10, 'a faster app')
+  assert.equal(await rateAt(() => 35), 10, 'a slightly slower app')
+  assert.equal(await rateAt((round) => (round < 5 ? 400 : 25)), 10, 'a cold app')
+  assert.equal(await rateAt(() => 100), 3, 'a busy machine')
+})
 
 test('the rate after the heal stays within the capacity of the app', async () => {
   const runbook = await builtIn()

@@ -1,6 +1,6 @@
 // Takes an application of examples/apps from `init` to a drill with writes, as its user would.
 import assert from 'node:assert/strict'
-import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -111,9 +111,13 @@ export class RealApp {
   async assertLost(count: number): Promise<void> {
     const [table, column] = keyColumns[this.#name]!
     for (const { keyTables } of this.latestCases()) assert.ok(keyTables?.verified.includes(table))
-    const paths = globSync('**/ops.ndjson', { cwd: join(this.#folder, 'drills/latest/') })
-    const operations = paths
-      .flatMap((path) => this.read(`drills/latest/${path}`).trim().split('\n'))
+    // A restore has removed the writes of the cases before it.
+    const restored = this.latestCases().findLastIndex(({ restarts }) =>
+      restarts.some(({ when, reason }) => when === 'before' && reason.endsWith('did not pass')),
+    )
+    const operations = this.latestCases()
+      .slice(Math.max(restored, 0))
+      .flatMap((own) => this.read(`drills/latest/cases/${own.case}/ops.ndjson`).trim().split('\n'))
       .map((line) => JSON.parse(line) as Operation)
     const acked = new Set(operations.flatMap(({ key, outcome }) => (outcome === 'ok' ? key : [])))
     const missing = acked.difference(new Set(await this.select(`SELECT ${column} FROM ${table}`)))

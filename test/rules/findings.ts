@@ -155,7 +155,7 @@ export const findingExamples: Examples = {
   ],
   'reused-world': [
     isSilent('the world is fresh'),
-    warns('an earlier drill changed it', { ...good, hadLeftoverState: true }, '--recreate'),
+    warns('an earlier drill changed it', { ...good, hadLeftoverState: true }, '--restore'),
   ],
   'writes-untested': [
     isSilent('the app gets writes', emulated),

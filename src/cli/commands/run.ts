@@ -281,8 +281,8 @@ async function drillIn(
   const result = await (manager?.drill({ ...drill, earlier }) ?? drillExternal(drill, options))
   // The drill has written its summaries without the logs.
   if (options.quoteLogs) await reportDrill(options.out, result.folder, options)
-  if (await manager?.isDueForRecreation())
-    printNotice(`the next drill will recreate world ${options.world} and delete its data`)
+  if (await manager?.isDueForReset())
+    printNotice(`the next drill will reset world ${options.world} and delete its data`)
   return result
 }
 

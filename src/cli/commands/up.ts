@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { keepWorld } from '#run/reset/leftover-state.ts'
+import { keepWorld } from '#world/reset/data-state.ts'
 import { reloadTopology, topologyNotes } from '#plan/topology/topology-file.ts'
 import { describeTopology } from '#plan/topology/describe-topology.ts'
 import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
@@ -32,7 +32,7 @@ interface UpOptions extends TopologyOptions, RecreateOptions {
 }
 
 export function registerUp(program: Command): void {
-  const worldOptions = ['world', 'dryRun', 'recreate']
+  const worldOptions = ['world', 'dryRun', 'recreate', 'restore']
   const command = program
     .command('up')
     .description('create or repair a world and wait until it is ready')
@@ -67,7 +67,7 @@ async function up(options: UpOptions): Promise<void> {
     printNotice(`note: a world does not store ${unstored.join(', ')}; state them for each run, with --topology FILE`)
   if (options.dryRun === true) {
     const engine = await requireEngine(hostConfig())
-    print(await planUp(engine.docker, options.world, topology, options.recreate === true))
+    print(await planUp(engine.docker, options.world, topology, (options.recreate ?? options.restore) === true))
     print(`requested: ${describeTopology(topology, describeStack(topology).summary)}`)
     for (const line of (await reloadTopology(topology))?.describeAccess() ?? []) print(`  ${line}`)
     return

@@ -1,10 +1,11 @@
-// Starts a command's world on demand. The world is recreated only if this command created it, the user agreed, or an
+// Starts a command's world on demand. Its data is discarded only if this command created it, the user agreed, or an
 // earlier drill announced it.
 import type { Command } from 'commander'
-import { isDueForRecreation, leftoverReason } from '#run/reset/leftover-state.ts'
+import { leftoverReason } from '#run/reset/leftover-state.ts'
 import { prepareWorld } from '#run/reset/ready-world.ts'
 import { describeStack } from '#plugins/registry.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
+import { wanTarget } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
@@ -16,7 +17,9 @@ import { recreateCommand } from '#world/topology-environment.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
 import { removeWorld } from '#world/down.ts'
 import { maxWorldNameLength } from '#schema/names.ts'
+import { isDueForReset, readDataState, readMarks } from '#world/reset/data-state.ts'
 import { bringUp } from '#world/up.ts'
+import type { UpOptions } from '#world/up-options.ts'
 import type { LockOwner } from '#schema/world/locks.ts'
 import type { CasesOptions } from '#run/run-cases.ts'
 import { type EarlierDrill, hashInputs, requireSameInputs } from '#run/resume.ts'
@@ -29,16 +32,16 @@ import { formatWorldFlag, hostConfig, printNotice } from '../shared.ts'
 
 export interface RecreateOptions {
   readonly recreate?: true
+  readonly restore?: true
   readonly yes?: true
 }
 
 export function addRecreateOption(command: Command): Command {
   if (command.options.every((each) => each.long !== '--yes'))
-    command.option('--yes', 'confirm --recreate without prompting')
-  return command.option(
-    '--recreate',
-    'delete an existing world and its data, then create it again; needs confirmation or --yes',
-  )
+    command.option('--yes', 'confirm --recreate or --restore without prompting')
+  return command
+    .option('--recreate', 'delete an existing world and its data, then create it again; needs confirmation or --yes')
+    .option('--restore', "discard a world's data, and return to the state after its setup; needs confirmation or --yes")
 }
 
 export interface WorldManagerOptions extends RecreateOptions {
@@ -70,6 +73,8 @@ interface DrillRequest extends Omit<CasesOptions, 'world' | 'progress' | 'signal
   readonly earlier?: EarlierDrill | undefined
 }
 
+type StartOptions = Pick<UpOptions, 'whyDiscard' | 'mustRecreate' | 'wantsSnapshot' | 'prepared'>
+
 export class WorldManager implements AsyncDisposable {
   readonly engine: Engine
   readonly lock: WorldLock
@@ -78,6 +83,8 @@ export class WorldManager implements AsyncDisposable {
   readonly #options: WorldManagerOptions
   #world: DockerWorld | null = null
   #mayDelete = false
+  /** Of the latest start. */
+  #prepared: UpOptions['prepared']
 
   private constructor(options: WorldManagerOptions, engine: Engine, lock: WorldLock) {
     this.engine = engine
@@ -95,7 +102,7 @@ export class WorldManager implements AsyncDisposable {
   }
 
   /** Starts or reuses the world. @throws EnvironmentError, in which case an existing world is left unchanged */
-  async start(topology: Topology): Promise<DockerWorld> {
+  async start(topology: Topology, options: StartOptions = {}): Promise<DockerWorld> {
     if (this.#world !== null && topologyDifferences(topology, this.#world.topology).length === 0) return this.#world
     const { world: name, interrupted: signal } = this.#options
     await this.disconnect()
@@ -114,6 +121,8 @@ export class WorldManager implements AsyncDisposable {
       say: printNotice,
       signal,
       lock: this.lock,
+      ...options,
+      mustRecreate: options.mustRecreate ?? (this.#options.recreate === true && this.#prepared === undefined),
       confirmDelete: this.#removalConfirmation(),
       startWatchdog,
       onContainersStarted,
@@ -125,6 +134,7 @@ export class WorldManager implements AsyncDisposable {
       throw error
     })
     this.#mayDelete ||= up.created
+    this.#prepared = up.prepared
     this.#world = up.world
     await Promise.all([startWatchdog(), earlyDashboard.then(() => announceDashboard(name, wantsDashboard))])
     return up.world
@@ -133,10 +143,23 @@ export class WorldManager implements AsyncDisposable {
   /** Prepares the world for a drill: healthy, no faults, primary in the home region, enough free space for the load. */
   async ready(topology: Topology, runbook?: Runbook): Promise<DockerWorld> {
     // Check first, because a world that the last drill broke would not start.
-    const isDue = runbook !== undefined && (await this.isDueForRecreation())
-    const world = await (isDue ? this.recreate(leftoverReason, topology) : this.start(topology))
+    const isDue = runbook !== undefined && (await this.isDueForReset())
+    const options = { wantsSnapshot: runbook !== undefined }
+    const world = await (isDue
+      ? this.#discardData(topology, { ...options, whyDiscard: leftoverReason })
+      : this.start(topology, options))
     const recreate = (why: string): Promise<DockerWorld> => this.recreate(why, topology)
-    return prepareWorld(world, { recreate, progress: drillProgress, signal: this.signal, ...(runbook && { runbook }) })
+    return prepareWorld(world, { recreate, progress: drillProgress, signal: this.signal })
+  }
+
+  /**
+   * Returns the world in the state after its setup. It is left as it is if nothing has marked its data as changed.
+   * @throws EnvironmentError if the world may contain a user's data
+   */
+  async restore(topology: Topology): Promise<DockerWorld> {
+    const marks = await this.#inWorld(readMarks)
+    if (!marks?.isChanged && !marks?.isKept) return this.start(topology, { wantsSnapshot: true })
+    return this.#discardData(topology, { whyDiscard: 'its data has changed since the setup', wantsSnapshot: true })
   }
 
   /** Prepares the world and runs one drill in it. */
@@ -156,7 +179,10 @@ export class WorldManager implements AsyncDisposable {
       finished: earlier?.finished,
       world,
       resetWorld,
-      recreateWorld: (why) => this.recreate(why, runbook.topology),
+      // All cases must run the same code, although the user may already be fixing it.
+      discardData: (whyDiscard) =>
+        this.#discardData(runbook.topology, { whyDiscard, wantsSnapshot: true, prepared: this.#prepared }),
+      canRestore: () => this.#canRestore(),
       withFreshWorld: (use) => this.#withFreshWorld(runbook.topology, use),
       progress,
       signal: this.signal,
@@ -172,49 +198,68 @@ export class WorldManager implements AsyncDisposable {
     return withTemporaryWorld(temporary, async (manager) => use(await manager.ready(topology)))
   }
 
-  /** The hash of the files, variables and images from which the started world was created. */
+  /** The hash of the files, variables and images from which the started world's containers were created. */
   async #readFingerprint(): Promise<string | undefined> {
-    const wan = (await this.#world!.containers()).find(({ service }) => service === 'wan')!
-    return (await this.engine.docker.getContainer(wan.id).inspect()).Config.Labels[fingerprintLabel]
+    const wan = this.engine.docker.getContainer(await this.#world!.id(wanTarget))
+    return (await readDataState(wan))?.fingerprint ?? (await wan.inspect()).Config.Labels[fingerprintLabel]
   }
 
-  /** False if the world does not exist or is unreachable. */
-  async isDueForRecreation(): Promise<boolean> {
+  /** Whether the started world has a snapshot, and no data that a user may want to keep. */
+  async #canRestore(): Promise<boolean> {
+    const world = this.#world!
+    const state = await readDataState(this.engine.docker.getContainer(await world.id(wanTarget)))
+    return state?.snapshot !== undefined && !(await readMarks(world)).isKept
+  }
+
+  /** Null if the world does not exist or is unreachable. */
+  async #inWorld<Result>(read: (world: DockerWorld) => Promise<Result>): Promise<Result | null> {
     try {
-      await using world = await openWorldOn(this.engine.docker, this.#options.world)
-      return await isDueForRecreation(world)
+      await using opened = this.#world === null ? await openWorldOn(this.engine.docker, this.#options.world) : null
+      return await read(opened ?? this.#world!)
     } catch {
-      return false
+      return null
     }
   }
 
+  /** False if the world does not exist or is unreachable. */
+  async isDueForReset(): Promise<boolean> {
+    return (await this.#inWorld(isDueForReset)) === true
+  }
+
   /** @throws EnvironmentError if the world may contain a user's data */
-  async recreate(why: string, topology: Topology): Promise<DockerWorld> {
-    const { world: name } = this.#options
-    this.#mayDelete ||= await this.isDueForRecreation()
-    if (!this.#mayDelete)
+  recreate(why: string, topology: Topology): Promise<DockerWorld> {
+    return this.#discardData(topology, { whyDiscard: why, mustRecreate: true })
+  }
+
+  /** Restores the snapshot if possible. @throws EnvironmentError if the world may contain a user's data */
+  async #discardData(topology: Topology, options: StartOptions): Promise<DockerWorld> {
+    const { world: name, recreate, restore } = this.#options
+    this.#mayDelete ||= await this.isDueForReset()
+    const mayAsk = this.#prepared === undefined && (recreate ?? restore) === true
+    if (!this.#mayDelete && !mayAsk)
       throw new EnvironmentError(
-        `the existing world ${name} cannot be used (${why}); try ./firedrill fault heal --world ${name}, or recreate it: ${recreateCommand(name, topology)}`,
+        `the existing world ${name} cannot be used (${options.whyDiscard}); try ./firedrill fault heal --world ${name}, or recreate it: ${recreateCommand(name, topology)}`,
       )
-    printNotice(`recreating world ${name}: ${why}`)
     await this.disconnect()
-    return this.start(topology)
+    return this.start(topology, options)
   }
 
   /** Returns a callback that confirms removing the world, or null if removal is not allowed. */
   #removalConfirmation(): ((consequence: string) => Promise<boolean>) | null {
-    const { recreate, yes, world: name, interrupted: signal } = this.#options
+    const { recreate, restore, yes, world: name, interrupted: signal } = this.#options
     if (this.#mayDelete) return () => Promise.resolve(true)
-    if (recreate !== true) return null
+    if ((recreate ?? restore) !== true) return null
+    const action = recreate ? 'recreated' : 'restored'
     if (yes === true) return () => Promise.resolve(true)
     if (!canPrompt())
       return (consequence) =>
         Promise.reject(
           new EnvironmentError(
-            `world ${name} was not recreated, because this ${consequence}; confirm on a terminal or pass --yes`,
+            `world ${name} was not ${action}, because this ${consequence}; confirm on a terminal or pass --yes`,
           ),
         )
-    return (consequence) => promptYesNo(`Recreate world ${name}? This ${consequence}.`, signal)
+    return (consequence) =>
+      promptYesNo(`${recreate ? 'Recreate' : 'Restore'} world ${name}? This ${consequence}.`, signal)
   }
 
   async disconnect(): Promise<void> {

@@ -186,6 +186,10 @@ export class ThirdParties {
 
   addRoutes(server: FastifyInstance): void {
     server.get('/third-parties', () => ({ lookups: this.list() }))
+    server.delete('/third-parties', () => {
+      this.#lookups.clear()
+      return {}
+    })
     server.put('/third-parties/online', ({ body }) => {
       this.online = expectShape(z.object({ addresses: z.array(z.ipv4()) }), body).addresses
       return {}

@@ -189,10 +189,10 @@ const coverageFindings = [
   finding({
     id: 'reused-world',
     summary: 'No earlier drill has changed the world.',
-    remedy: 'Repeat the drill with `--recreate`.',
+    remedy: 'Repeat the drill with `--restore`.',
     find: ({ context }) =>
       context.record.hadLeftoverState === true
-        ? 'An earlier drill changed this world, which may have affected the verdict. Repeat with --recreate.'
+        ? 'An earlier drill changed this world, which may have affected the verdict. Repeat with --restore.'
         : null,
   }),
   finding({

@@ -12,6 +12,8 @@ import type { LimitContext } from '../runbook/objectives.ts'
 const headroom = 4
 /** After a heal, the backlog is only that of the lighter load before it, and such a plan sends no probes. */
 const headroomAfterHeal = 2
+/** A kept load stays while this fraction of its headroom remains, because two measurements never agree. */
+const keptHeadroom = 0.6
 /** Coarse steps give most runs the same rate. */
 const rates = [1, 2, 3, 5, 10, 20, 30, 40]
 /** The latency limit, as a multiple of the mean latency. */
@@ -33,6 +35,22 @@ export function withAdjustableLoad(runbook: Runbook, context: LimitContext): Run
 /** The capacity at which an app gets the rates that the runbook states. */
 export function sufficientCapacity({ load, rateAfterHeal = 0 }: Runbook): number {
   return Math.max(headroom * load.rate, headroomAfterHeal * rateAfterHeal)
+}
+
+/** The capacity that an app needs in order to keep a load that was fitted earlier. */
+export function minCapacity(fitted: Runbook): number {
+  return keptHeadroom * sufficientCapacity(fitted)
+}
+
+export function canCarry(fitted: Runbook, { capacity, latencyMs }: AppSpeed): boolean {
+  const isLimitFitted = fitted.adjustable === 'rate-and-latency'
+  const meetsLimit = !isLimitFitted || keptHeadroom * p99Factor * latencyMs <= fitted['steady-state-hypothesis'].p99
+  return capacity >= minCapacity(fitted) && meetsLimit
+}
+
+export function isSameLoad(left: Runbook, right: Runbook): boolean {
+  const settingsOf = (own: Runbook) => [own.load.rate, own.rateAfterHeal, own['steady-state-hypothesis'].p99].join()
+  return settingsOf(left) === settingsOf(right)
 }
 
 function canMeasureAt(runbook: Runbook, rate: number): boolean {

@@ -5,13 +5,14 @@ import { loadTopology } from '#plan/topology/topology-file.ts'
 import { loadRunbooks } from '#plan/runbook/validate.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { isDueForRecreation, keepWorld, recordLeftoverState } from './leftover-state.ts'
+import { isDueForReset, keepWorld } from '#world/reset/data-state.ts'
+import { recordLeftoverState } from './leftover-state.ts'
 
 function worldWith(files: Set<string>): ContainerWorld {
   return {
     ...createFakeWorld(),
     writeFile: async (_target, path) => void files.add(path),
-    exec: async (_target, [, path = '']) => ({ exitCode: 0, stdout: files.has(path) ? path : '', stderr: '' }),
+    exec: async (_target, argv) => ({ exitCode: 0, stdout: argv.filter((path) => files.has(path)).join(), stderr: '' }),
   }
 }
 
@@ -35,8 +36,8 @@ for (const [stack, name, set, leavesState] of [
     const files = new Set<string>()
     const world = worldWith(files)
     assert.equal(await recordLeftoverState(world, runbook), false)
-    assert.equal(await isDueForRecreation(world), leavesState)
+    assert.equal(await isDueForReset(world), leavesState)
     await keepWorld(world)
-    assert.equal(await isDueForRecreation(world), false, "a user's data is kept")
+    assert.equal(await isDueForReset(world), false, "a user's data is kept")
     assert.equal(await recordLeftoverState(world, runbook), leavesState)
   })

@@ -1,6 +1,5 @@
 // Resets a world between drills, so that each drill starts healthy and in the stack's initial configuration.
 import { readProblems, stackOf, waitLimitMs } from '#plugins/registry.ts'
-import type { Runbook } from '#schema/runbook/runbook.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { messageOf } from '#util/errors.ts'
 import { requireHosts } from '#world/swarm/host-status.ts'
@@ -9,27 +8,22 @@ import { scalesStandbys } from '#world/registry.ts'
 import type { Note, Progress } from '#plugins/progress.ts'
 import { monitorRivalPrimaries } from '../final-state/recovery-wait.ts'
 import { healWorld } from './heal-world.ts'
-import { isDueForRecreation, leftoverReason } from './leftover-state.ts'
 
 const readyWithinMs = 120_000
 
 export interface ReadyOptions<World extends ContainerWorld = ContainerWorld> {
   /** Replaces a world that cannot be repaired. */
   readonly recreate: (why: string) => Promise<World>
-  /** Set if a drill follows whose verdict must not depend on earlier ones. */
-  readonly runbook?: Runbook
   readonly progress: Progress
   readonly signal: AbortSignal
 }
 
-/** Heals leftover faults and fails back. Recreates the world if that fails, or if it is unfit for the next drill. */
+/** Heals leftover faults and fails back. Recreates the world if that fails. */
 export async function prepareWorld<World extends ContainerWorld>(
   world: World,
   options: ReadyOptions<World>,
 ): Promise<World> {
-  const { progress, signal, recreate, runbook } = options
-  if (runbook !== undefined && (await isDueForRecreation(world)))
-    return prepareWorld(await recreate(leftoverReason), options)
+  const { progress, signal, recreate } = options
   const { healed, left } = await healWorld(world)
   await requireHosts(world, signal)
   if (healed.length > 0) progress.announce?.(`cleaned up: ${healed.join('; ')}`)

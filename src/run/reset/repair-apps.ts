@@ -132,13 +132,15 @@ export async function repairApps(
 /** A case can pass in spite of a known defect. */
 export const isFlawless = ({ verdict, rules }: Journal): boolean => verdict === 'pass' && !rules.some(wasViolated)
 
+/** Successful requests can hide this. */
+export const hasLostData = ({ staleReads, rpo }: Journal): boolean =>
+  Boolean(staleReads) || Object.values(rpo).some(({ lostCount }) => lostCount)
+
 /** Whether the apps may still be damaged after this case. A failure such as a duplicate leaves no damage. */
 export function mayBeDamaged(journal: Journal, hasReconnected: boolean): boolean {
-  const { restarts, faults, staleReads, rpo } = journal
+  const { restarts, faults } = journal
   if (isFlawless(journal) || restarts.some(({ when }) => when === 'after')) return false
-  // Successful requests can hide these.
-  const hasLostData = Boolean(staleReads) || Object.values(rpo).some(({ lostCount }) => lostCount)
-  if (hasLostData || !faults.every(isOfSoleDatabase)) return true
+  if (hasLostData(journal) || !faults.every(isOfSoleDatabase)) return true
   if (['effect', 'world-recovered'].some((id) => !['pass', 'not-applicable'].includes(resultOf(journal, id).status)))
     return true
   if (hasReconnected) return false

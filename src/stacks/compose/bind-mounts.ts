@@ -7,7 +7,7 @@ import { RunbookInvalid, type SourceFile } from '#stacks/plugin.ts'
 import { hostOfSite } from '#schema/topology/hosts.ts'
 import { formatBytes } from '#schema/values.ts'
 import { type ComposeProject, isDockerSocket } from './compose-model.ts'
-import { isSystemPath, isWithin, listFiles, measureFiles, realPath } from './host-files.ts'
+import { fileVersion, isSystemPath, isWithin, listFiles, measureFiles, realPath } from './host-files.ts'
 import type { Outline } from './outline.ts'
 import { displayPath, reject } from './source-file.ts'
 import type { TopologySettings } from './topology-schema.ts'
@@ -135,11 +135,15 @@ export function mountOfCopy(root: string | null, volume: string, path: string, t
   } as const
 }
 
-/** The size and modification time of every copied file, so that an edited configuration makes a world out of date. */
+/** The size, mode and modification time of every copied file, so that an edited configuration makes a world out of date. */
 export function mountedFileVersions(mounts: readonly CopiedMount[], emptied: readonly string[]): readonly string[] {
+  // A snapshot would keep running the former version of a library.
+  const isSkipped = (folder: string): boolean =>
+    emptied.includes(folder) || (isToolFolder(folder) && basename(folder) !== 'node_modules')
   return [...new Set(mounts.map(({ path }) => path))]
-    .flatMap((path) => [...listFiles(path, (folder) => isToolFolder(folder) || emptied.includes(folder))])
-    .flatMap(({ path, stats }) => (stats?.isFile() ? `${path} ${stats.size} ${stats.mtimeMs}` : []))
+    .flatMap((path) => [...listFiles(path, isSkipped)])
+    .filter(({ stats }) => stats?.isFile() || stats?.isSymbolicLink())
+    .map(fileVersion)
     .toSorted()
 }
 

@@ -47,6 +47,17 @@ export function* listFiles(path: string, isSkipped: (folder: string) => boolean)
   }
 }
 
+/** Changes whenever the file does. */
+export function fileVersion({ path, stats }: Entry): string {
+  return [path, stats?.size, stats?.mtimeMs, stats?.mode].join(' ')
+}
+
+/** Whether the folder has firedrill's results. An app may have a folder of the same name. */
+export function isResultsFolder(path: string): boolean {
+  const latest = lstatSync(join(path, 'latest'), { throwIfNoEntry: false })
+  return latest?.isSymbolicLink() === true && /^[\d-]+T[\d-]+Z-/.test(readlinkSync(join(path, 'latest')))
+}
+
 /** `isPartial` means that some files are unreadable, and not counted. */
 export function measureFiles(path: string, emptied: readonly string[]): { bytes: number; isPartial: boolean } {
   const size = { bytes: 0, isPartial: false }

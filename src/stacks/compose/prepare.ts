@@ -2,12 +2,14 @@
 import { realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { remoteHostsOf } from '#schema/topology/hosts.ts'
-import type { PrepareContext, PreparedStack } from '#stacks/plugin.ts'
+import { defaultAllocation, type PrepareContext, type PreparedStack } from '#stacks/plugin.ts'
 import { stringsIn } from '#util/json-strings.ts'
 import { copiesOn, foldersOnDisks, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
 import type { Definition } from './definition.ts'
 import { refuseSharing } from './hosts.ts'
 import { obtainImages } from './project.ts'
+import { replaceableCodeOf } from './snapshots/replaceable-code.ts'
+import { resetSupportOf } from './snapshots/support.ts'
 import { startStack } from './startup.ts'
 import { originsOf } from './steering.ts'
 import { type ComposeTopology, hasHttpWorkload } from './topology.ts'
@@ -53,24 +55,29 @@ export async function prepareStack(
     mounts.emptied,
   ).filter((version) => !version.startsWith(`${topologyPath} `))
   const { dependencies, members, primary } = definition.settings
-  context.addInputs([
-    fixedWorkloadOf(definition),
-    Object.values(dependencies).map(({ url }) => url),
-    members,
-    primary,
+  const urls = Object.values(dependencies).map(({ url }) => url)
+  const clientInputs = [fixedWorkloadOf(definition), urls, members, primary, images.driver]
+  const inputs = [
+    clientInputs,
     mounts,
     project,
-    images,
     versions,
     driverVersions(definition),
     Object.values(project.secrets).map(
       ({ environment: name = '' }) => definition.settings.environment[name] ?? definition.external[name],
     ),
-  ])
+  ]
+  context.addInputs([inputs, images])
   const diskFolders = foldersOnDisks(definition.topology, mounts)
+  const composeFile: PreparedStack['composeFile'] = (allocation) =>
+    buildWorldFile({ definition, project, images, copies, diskFolders, secrets }, allocation)
   return {
-    composeFile: (allocation) =>
-      buildWorldFile({ definition, project, images, copies, diskFolders, secrets }, allocation),
+    composeFile,
+    reset: resetSupportOf(definition, {
+      file: composeFile(defaultAllocation()),
+      clientInputs,
+      code: replaceableCodeOf(definition, images.services, inputs),
+    }),
     start: (start) => startStack(start, definition, copies, context),
   }
 }

@@ -4,14 +4,16 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import type Dockerode from 'dockerode'
-import type { PrepareContext } from '#stacks/plugin.ts'
+import { type PrepareContext, stateFolder } from '#stacks/plugin.ts'
 import { lastLines, type ProcessResult } from '#util/child-process.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { makeFolder, tryReadFile } from '#util/files.ts'
 import { redactor } from '#util/secrets.ts'
 import { escapeDollars } from '#util/json-strings.ts'
 import type { ComposeEntry } from '#schema/world/compose-file.ts'
 import { findImageLabelProblem } from '#schema/world/labels.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
+import { hashBuildInputs } from './build-inputs.ts'
 import type { ComposeProject } from './compose-model.ts'
 import type { Definition } from './definition.ts'
 
@@ -23,6 +25,8 @@ export interface Image {
   readonly preload?: string | undefined
   /** A hash of its layers and settings. The image ID may change even if a build is fully cached. */
   readonly contents: string
+  /** A hash of the settings that a container takes from it. */
+  readonly settings: string
 }
 
 export interface Images {
@@ -49,13 +53,15 @@ async function inspectImage(docker: Dockerode, reference: string, locate: (messa
     reference,
     volumes: Object.keys(Config?.Volumes ?? {}),
     preload: Config?.Env?.find((variable) => variable.startsWith('LD_PRELOAD='))?.replace('LD_PRELOAD=', ''),
+    settings: hash('sha256', JSON.stringify({ ...Config, Image: undefined })),
     contents: hash('sha256', JSON.stringify([RootFS, Config])),
   }
 }
 
 /**
  * Like `docker compose up`, uses a named image if it exists, and otherwise builds or pulls it. Builds are tagged
- * `firedrill-build/stack`, so the user's own tags never change.
+ * `firedrill-build/stack`, so the user's own tags never change. A build is skipped if neither its inputs nor its image
+ * have changed.
  * @throws EnvironmentError
  */
 export async function obtainImages(
@@ -71,6 +77,7 @@ export async function obtainImages(
   const docker = context.dockerAt(undefined)
   const redact = redactor(definition.secrets)
   const built = new Set<string>()
+  const idOf = (reference: string) => context.findImageId(reference)
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-'))
 
   const obtain = async (
@@ -84,11 +91,15 @@ export async function obtainImages(
         image !== undefined && each.build !== undefined && [each.image, ...(each.build.tags ?? [])].includes(image),
     )
     const build = service['build'] ?? builder?.build
-    const exists = image !== undefined && (await context.hasImage(image))
+    const exists = image !== undefined && (await idOf(image)) !== null
     const reference =
       exists || build === undefined
         ? String(image)
         : `firedrill-build/stack:${hash('sha256', JSON.stringify(build)).slice(0, 12)}`
+    const inputs = exists || built.has(reference) ? null : await hashBuildInputs(build, resolve(file.path), idOf)
+    const describeBuild = async (): Promise<string> => JSON.stringify([inputs, platform, await idOf(reference)])
+    const stamp = join(stateFolder, 'builds', reference.replace(/.*:/, ''))
+    if (inputs !== null && tryReadFile(stamp) === (await describeBuild())) built.add(reference)
     if (!exists && !built.has(reference)) {
       const [action, path] = [build === undefined ? 'pull' : 'build', join(folder.path, 'compose.json')]
       // These two settings would write to the user's own images, files or registry.
@@ -113,6 +124,10 @@ export async function obtainImages(
       }
       await context.step(`${action} the image of ${name}`, work)
       built.add(reference)
+      if (inputs !== null) {
+        makeFolder(dirname(stamp))
+        await writeFile(stamp, await describeBuild())
+      }
     }
     return inspectImage(docker, reference, (message) => locate(image === undefined ? 'build' : 'image', message))
   }

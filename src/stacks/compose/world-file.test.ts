@@ -13,7 +13,7 @@ async function derive(context: TestContext, more: string, topology = threeRegion
   const folder = writeProject(context, { 'docker-compose.yml': threeDatabases + more, 'topology.yaml': topology })
   const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
   const project = { name: 'shop', ...composeProject.parse(definition.outline.files[0]?.data) }
-  const image = { reference: 'postgres', volumes: ['/declared'], contents: '' }
+  const image = { reference: 'postgres', volumes: ['/declared'], contents: '', settings: '' }
   const copied = copiesOn(undefined, definition.topology, definition.mounts, false)
   const input = {
     definition,

@@ -78,6 +78,8 @@ export const listenTimeoutMs = 15_000
 /** Timeout for `exec`. In a CPU-starved container, even a trivial program can take almost a minute. */
 const execTimeoutMs = 180_000
 const listenPauseMs = 200
+/** Docker's default. */
+const healthCheckTimeoutMs = 30_000
 
 /** A ContainerWorld with the Docker-specific members that only `src/world/` and `src/cli/` need. */
 export class DockerWorld implements ContainerWorld {
@@ -93,6 +95,8 @@ export class DockerWorld implements ContainerWorld {
   private redactKnown: Redact
   private secretsUpdate: Promise<Redact> | null = null
   private ids = new Map<string, string>()
+  /** The containers that passed `runHealthCheck` and have been running since, by ID. */
+  private readonly provenHealthy = new Set<string>()
 
   constructor(options: Pick<DockerWorld, 'name' | 'topology' | 'redact' | 'secrets' | 'gateway' | 'docker'>) {
     this.name = options.name
@@ -109,7 +113,9 @@ export class DockerWorld implements ContainerWorld {
   async containers(): Promise<readonly ContainerFacts[]> {
     const { containers: found } = await readInventory(this.docker, this.name, this.topology)
     this.ids = new Map(found.filter(({ state }) => state !== 'unreachable').map((each) => [targetName(each), each.id]))
-    return found
+    for (const { id, state, health } of found)
+      if (state !== 'running' || health !== 'starting') this.provenHealthy.delete(id)
+    return found.map((facts) => (this.provenHealthy.has(facts.id) ? { ...facts, health: 'healthy' } : facts))
   }
 
   async engine(): Promise<EngineFacts> {
@@ -418,6 +424,16 @@ export class DockerWorld implements ContainerWorld {
     }
   }
 
+  async runHealthCheck(target: Target): Promise<boolean> {
+    const { Id, Config } = await this.on(target, (container) => container.inspect())
+    const { Test: [kind = 'NONE', ...words] = [], Timeout: timeoutNs } = Config.Healthcheck ?? {}
+    if (kind === 'NONE') return true
+    const argv = kind === 'CMD-SHELL' ? ['/bin/sh', '-c', ...words] : words
+    const result = await this.exec(target, argv, timeoutNs ? timeoutNs / 1e6 : healthCheckTimeoutMs).catch(() => null)
+    if (result?.exitCode === 0) this.provenHealthy.add(Id)
+    return result?.exitCode === 0
+  }
+
   /** An app may log the tokens that it has issued. Concurrent calls share one update. */
   private async updateSecrets(): Promise<void> {
     this.secretsUpdate ??= withIssuedSecrets(this.redactStated, this.docker, this.name, this.topology)
@@ -440,6 +456,7 @@ export class DockerWorld implements ContainerWorld {
     act: (container: Dockerode.Container) => Promise<unknown>,
   ): Promise<void> {
     const change = async (container: Dockerode.Container, docker: Dockerode): Promise<void> => {
+      this.provenHealthy.delete(container.id)
       await act(container)
       await waitUntilListed(docker, container)
     }

@@ -115,8 +115,11 @@ function completeEntry(
   return { ...defaults, ...settings, ...entry, environment: { ...environment, ...entry.environment }, labels }
 }
 
+/** Enough placeholder prefixes for any stack. */
+const maxNetworks = 255
+
 /** The allocation for a file that is run with compose directly. Nothing checks the routes then, so it is not private. */
-export function defaultAllocation(networkCount: number): WorldAllocation {
+export function defaultAllocation(networkCount = maxNetworks): WorldAllocation {
   const prefixes = Array.from({ length: networkCount + 1 }, (_, index) => `198.18.${index}`)
   return { world: 'default', creationId: 'by-compose', prefixes, tag: 'latest' }
 }

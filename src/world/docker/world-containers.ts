@@ -16,6 +16,7 @@ import { ignoreStatus } from './docker-client.ts'
 
 export const worldLabel = 'firedrill.world'
 export const creationIdLabel = 'firedrill.made'
+export const projectLabel = 'com.docker.compose.project'
 /** The placement as JSON, on the hub's containers and on the overlay networks. */
 export const swarmLabel = 'firedrill.swarm'
 /** The Swarm node ID of the hub that created an overlay network. */

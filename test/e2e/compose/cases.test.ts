@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, before, test } from 'node:test'
+import { after, test } from 'node:test'
 import { journal as journalShape } from '#schema/journal/journal.ts'
 import { resultOf } from '#schema/journal/rules.ts'
-import { firedrill } from '#test/rigs/firedrill.ts'
+import { runProcess } from '#util/child-process.ts'
+import { firedrill, firedrillWith } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
 const world = testWorldName('cases')
@@ -15,12 +16,30 @@ stack.push('--set', `topology.workload.effect=${effect}`, '--set', 'topology.wor
 stack.push('--set', 'topology.dependencies.db.provider=rds')
 const run = (...options: string[]) => firedrill('run', 'database-failover', ...stack, '--world', world, ...options)
 
-// A world that `up` has started is kept for the second drill.
-before(async () => {
-  const { exitCode, stderr } = await firedrill('up', ...stack, '--world', world, '--no-dashboard')
-  assert.equal(exitCode, 0, stderr)
-})
 after(() => firedrill('down', '--world', world))
+
+async function countNotes(): Promise<number> {
+  const { stdout } = await firedrill(
+    'connect',
+    'db',
+    '--world',
+    world,
+    '--',
+    'psql',
+    '-U',
+    'notes',
+    '-Atc',
+    'SELECT count(*) FROM notes',
+  )
+  return Number.parseInt(stdout)
+}
+
+async function listSnapshot(): Promise<string> {
+  const list = async (kind: string, ...filters: readonly string[]) =>
+    (await runProcess(['docker', kind, 'ls', '--quiet', '--filter', `label=firedrill.world=${world}`, ...filters]))
+      .stdout
+  return (await list('image')) + (await list('volume', '--filter', 'name=snapshot'))
+}
 
 void test('each case has its own verdict, and only a damaged app is restarted', async () => {
   const { stdout, stderr, exitCode } = await run(
@@ -66,12 +85,29 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
   assert.match((await run('--failed', '--dry-run')).stdout, /case db-reset\n.*case db-silent: not documented for RDS/s)
 })
 
-void test('repeated effects and reused IDs fail a drill', async () => {
+void test('the next drill starts from the snapshot, and repeated effects and reused IDs fail it', async () => {
   const options = [...stack, '--world', world, '--no-dashboard', '--json']
   const { stdout, stderr, exitCode } = await firedrill('run', 'test/fixtures/broken-app/repeat.yaml', ...options)
   assert.equal(exitCode, 1, stderr)
+  assert.match(stderr, /restored world \S+ from its snapshot/)
   const journal = journalShape.parse(JSON.parse(stdout))
+  assert.equal(resultOf(journal, 'reused-world').status, 'pass')
   const describe = (rule: string): string => `${resultOf(journal, rule).status}: ${resultOf(journal, rule).reason}`
   assert.match(describe('effect'), /^fail: .*[1-9]\d* (was|were) repeated/)
   assert.match(describe('one-id-per-write'), /^fail: clients received \d+ IDs? more than once/)
+})
+
+void test('an edit makes the snapshot invalid, and `down` removes it', async () => {
+  // The last drill has doubled its own rows. The first one wrote more than 1000.
+  const count = await countNotes()
+  assert.ok(count > 50 && count < 600, `${count} rows`)
+
+  const run = ['run', 'test/fixtures/broken-app/repeat.yaml', ...stack, '--world', world, '--no-dashboard']
+  const before = await listSnapshot()
+  const edited = await firedrillWith({ WORK_MS: '1' }, ...run, '--restore', '--yes', '--set', 'method=[{ hold: 2s }]')
+  assert.match(edited.stderr, /setting up world \S+ again: a file, variable or image of the stack has changed/)
+  assert.ok(![before, ''].includes(await listSnapshot()))
+
+  assert.equal((await firedrill('down', '--world', world)).exitCode, 0)
+  assert.equal(await listSnapshot(), '')
 })

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import type { ReadyOptions } from '#stacks/plugin.ts'
 import { placeholder } from '#schema/load/http-template.ts'
-import { type ContainerFacts, wanTarget } from '#schema/topology/service.ts'
+import type { ContainerFacts } from '#schema/topology/service.ts'
 import { EditNeeded, messageOf } from '#util/errors.ts'
 import { redactMarked } from '#util/issued-secrets.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
@@ -15,10 +15,9 @@ import { withoutNewEdges } from '../search/counters.ts'
 import { findSignsOfStart, patienceMs, remainingMs, retryAfterStart } from '../start-evidence.ts'
 import type { SetupCommand } from '../topology-schema.ts'
 import { type Instance, membersOf } from '../topology.ts'
+import { readSetupRecord, recordingTraffic, type SetupRecord, stepOf, writeSetupRecord } from './setup-record.ts'
 import { startWaitingServices } from './start-order.ts'
 
-/** In the WAN's volume: the output of each completed command, so that an edited `capture` needs no second run. */
-const completedFile = '/var/lib/firedrill/wan/setup.json'
 const maxOutputLength = 20_000
 const pollIntervalMs = 500
 /** A service that listens may pass its health check only after the command. */
@@ -84,8 +83,8 @@ class Setup {
   async run(): Promise<SetupResult> {
     const { setup } = this.#definition.settings
     if (setup.length === 0) return this.#result
-    const { stdout } = await this.#world.exec(wanTarget, ['cat', completedFile])
-    const completed = JSON.parse(stdout || '{}') as Record<string, Output>
+    const record = await readSetupRecord(this.#world)
+    const { outputs, steps } = record
     const texts: string[] = []
     for (const [index, command] of setup.entries()) {
       const locate = (message: string): string => this.#definition.file.describe({ path: ['setup', index], message })
@@ -94,11 +93,15 @@ class Setup {
       texts.push(text)
       // A command that is listed twice runs twice.
       const id = hash('sha256', texts.filter((earlier) => earlier === text).join())
-      if (completed[id] === undefined) {
-        completed[id] = await this.#onceStarted(index, () => this.#execute(index, command, argv))
-        await this.#world.writeFile(wanTarget, completedFile, JSON.stringify(completed))
+      if (!steps.includes(stepOf(command, index))) {
+        steps.push(stepOf(command, index))
+        await writeSetupRecord(this.#world, record)
       }
-      await this.#capture(index, command, completed[id])
+      if (outputs[id] === undefined) {
+        outputs[id] = await this.#onceStarted(index, () => this.#execute(index, command, argv, record))
+        await writeSetupRecord(this.#world, record)
+      }
+      await this.#capture(index, command, outputs[id])
     }
     if (this.#result.hasRun) await this.#restartCrashed(this.#world.topology.instances)
     return this.#result
@@ -191,7 +194,12 @@ class Setup {
     return world.execInCopy(instance, argv, timeoutMs, signal)
   }
 
-  async #execute(index: number, { in: name }: SetupCommand, argv: readonly string[]): Promise<Output> {
+  async #execute(
+    index: number,
+    { in: name }: SetupCommand,
+    argv: readonly string[],
+    record: SetupRecord,
+  ): Promise<Output> {
     const { signal, note, say } = this.#options
     const instance = this.#instanceOf(name)
     const previous = this.#instanceOf(this.#definition.settings.setup[index - 1]?.in ?? name)
@@ -200,7 +208,9 @@ class Setup {
       await this.#waitForService(previous)
     await this.#waitForService(instance)
     note?.(`running setup[${index}] in ${name}`)
-    const execution = withoutNewEdges(this.#world, instance, () => this.#runIn(instance, argv))
+    const execution = withoutNewEdges(this.#world, instance, () =>
+      recordingTraffic(this.#world, record, () => this.#runIn(instance, argv)),
+    )
     const { exitCode, stdout, stderr } = await execution.catch((error: unknown) => {
       throwIfInterrupted(signal)
       return { exitCode: null, stdout: '', stderr: messageOf(error) }

@@ -20,7 +20,8 @@ for (const [defect, cells] of Object.entries({ sticks: 'ok fails', crashes: 'fai
     const { map, readLatest } = copyMappedApp(context)
     const output = await expectExit(1, ...map, ...twoCases, '--set', `environment.DEFECT=${defect}`)
     assert.deepEqual(describeRows(readLatest()), [`reset: fail, ${cells}`, 'slow: pass, ok ok'], output)
-    assert.equal(output.includes('recreating world'), defect === 'corrupts', output)
+    if (defect === 'corrupts') assert.match(output, /restored world \S+ from its snapshot/)
+    assert.doesNotMatch(output, /recreating world/)
   })
 
 void test('a killed map can be resumed in a new world, but only with the same settings', async (context) => {

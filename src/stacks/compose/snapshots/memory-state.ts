@@ -1,0 +1,63 @@
+// Finds the results of a setup that exist only in memory, and that a snapshot would therefore lose.
+import { findScheme } from '#databases/registry.ts'
+import type { Target } from '#schema/topology/service.ts'
+import { stringsIn } from '#util/json-strings.ts'
+import type { ComposeService } from '../compose-model.ts'
+import type { Definition } from '../definition.ts'
+import type { ComposeWorld } from '../health.ts'
+import { findInstances } from '../placement.ts'
+import { nodeOf } from '../search/counters.ts'
+import { readSetupRecord } from '../setup/setup-record.ts'
+import type { Instance } from '../topology.ts'
+
+const scratchFolder = /^\/(tmp|run|dev\/shm|var\/(tmp|run|cache|log))(\/|$)/
+
+/** Returns a tmpfs that may hold data. A scratch folder counts only if the service's settings or the setup name it. */
+export function findTmpfs({ outline, settings }: Definition, service: ComposeService): string | undefined {
+  const mounts = service.volumes.filter(
+    ({ type, source = '' }) => type === 'tmpfs' || outline.project.volumes[source]?.driver_opts['type'] === 'tmpfs',
+  )
+  const stated = stringsIn(service['tmpfs']).map(({ text }) => text.replace(/:.*/, ''))
+  const texts = stringsIn([settings.setup, service['command'], service.environment]).map(({ text }) => text)
+  const isNamed = (path: string): boolean => texts.some((text) => text.includes(path))
+  const paths = [...stated, ...mounts.map(({ target }) => target)]
+  return paths.find((path) => !scratchFolder.test(path) || isNamed(path)) ?? ['/dev/shm'].find(isNamed)
+}
+
+/** A job's traffic is not counted, so it may have reached any service that it names. An app passes such data on. */
+function namedByJobs({ outline, topology: { instances } }: Definition): readonly Instance[] {
+  const jobs = instances.filter(({ role }) => role === 'job').map(({ source }) => outline.services.get(source)!)
+  return stringsIn(jobs.map((job) => [Object.keys(job.depends_on), job.environment, job['command'], job['entrypoint']]))
+    .flatMap(({ text }) => text.split(/[^\w.-]+/))
+    .flatMap((word) => findInstances(outline, instances, word))
+    .filter(({ isAppOrProxy, product }) => product !== undefined || !isAppOrProxy)
+}
+
+/**
+ * Names a service that the setup has used, although it has neither written a file nor called another service. The
+ * services must have been stopped, because Redis, for example, saves its data only then.
+ */
+export async function findMemoryState(
+  world: ComposeWorld,
+  definition: Definition,
+  hasWrittenData: (target: Target) => Promise<boolean>,
+): Promise<string | null> {
+  const { topology, settings } = definition
+  const { callers, callees } = await readSetupRecord(world)
+  const reachedByJobs = namedByJobs(definition)
+  for (const instance of topology.instances) {
+    const { source, service, role, product, isDormant } = instance
+    const node = nodeOf(topology, instance)
+    const isUsed =
+      settings.setup.some((command) => command.in === source) ||
+      callees.includes(node) ||
+      reachedByJobs.includes(instance)
+    // The app must work without an optional store's contents.
+    const isOptional = topology.dependencies?.some((store) => store.service === service && store.isOptional)
+    const isDurable = findScheme(product)?.database.service.purpose === 'database'
+    const passesOn = product === undefined && callers.includes(node)
+    if (role === 'job' || isDormant || !isUsed || isOptional || isDurable || passesOn) continue
+    if (!(await hasWrittenData(instance))) return `the setup uses ${source}, which keeps its data only in memory`
+  }
+  return null
+}

@@ -1,0 +1,72 @@
+// Decides whether a compose stack's world can be reset and have a snapshot, instead of being recreated.
+import { hash } from 'node:crypto'
+import type { ResetSupport } from '#stacks/plugin.ts'
+import { composeKey, type StackComposeFile } from '#schema/world/compose-file.ts'
+import type { ComposeService } from '../compose-model.ts'
+import type { Definition } from '../definition.ts'
+import { internetAccessOf } from '../permissions.ts'
+import { stepOf } from '../setup/setup-record.ts'
+import { composeServices, type ComposeTopology, membersOf } from '../topology.ts'
+import { findMemoryState, findTmpfs } from './memory-state.ts'
+import { startServices, stopServices } from './restart.ts'
+
+/** Captured tokens are often valid for an hour, and one that expired during a drill would look like an outage. */
+const maxAgeWithTokensMs = 30 * 60_000
+const maxAgeMs = 24 * 3_600_000
+
+/** These settings name a container by its ID, which a restore changes. */
+function sharesContainer(service: ComposeService): boolean {
+  const namespaces = [service['pid'], service['ipc']]
+  return service.volumes_from.length > 0 || namespaces.some((mode) => String(mode).startsWith('service:'))
+}
+
+function findObstacle(definition: Definition): string | undefined {
+  const { topology, outline } = definition
+  for (const { source, service, site, role, networkOwner } of topology.instances) {
+    if (role === 'job') continue
+    const settings = outline.services.get(source)!
+    const tmpfs = findTmpfs(definition, settings)
+    if (tmpfs !== undefined) return `${source} keeps ${tmpfs} in memory`
+    if (internetAccessOf(topology.allow, source) === 'startup') return `${source} uses the internet while it starts`
+    if (sharesContainer(settings) || (site === null && networkOwner !== service))
+      return `${source} shares the volumes or a namespace of another service`
+  }
+  return undefined
+}
+
+/** The environment of a load client has the workload, which a running world can take over. */
+function testbedOf(topology: ComposeTopology, { services, networks }: StackComposeFile): unknown {
+  const own = composeServices(topology).filter(({ kind, image }) => kind === 'client' || image !== undefined)
+  const entries = own.map((service) => {
+    const entry = services[composeKey(service)]
+    return service.service === 'client' ? { ...entry, environment: undefined } : entry
+  })
+  return [services['wan'], entries, networks]
+}
+
+interface Inputs extends Pick<ResetSupport, 'code'> {
+  /** The world's compose file, with any addresses. */
+  readonly file: StackComposeFile
+  /** The other inputs of the load clients. */
+  readonly clientInputs: unknown
+}
+
+/** Undefined for a cluster, whose members have leases and terms that a restart would change, and for several hosts. */
+export function resetSupportOf(
+  definition: Definition,
+  { file, clientInputs, code }: Inputs,
+): ResetSupport<ComposeTopology> | undefined {
+  const { topology, settings } = definition
+  if (topology.swarm !== undefined || topology.regions.length > 1 || membersOf(topology).length > 1) return undefined
+  const hasCaptures = settings.setup.some(({ capture }) => Object.keys(capture).length > 0)
+  return {
+    testbed: hash('sha256', JSON.stringify([testbedOf(topology, file), clientInputs])),
+    steps: settings.setup.map(stepOf),
+    code,
+    obstacle: findObstacle(definition),
+    maxAgeMs: hasCaptures ? maxAgeWithTokensMs : maxAgeMs,
+    stop: stopServices,
+    start: (world, signal, note) => startServices(world, definition, signal, note),
+    findMemoryState: (world, hasWrittenData) => findMemoryState(world, definition, hasWrittenData),
+  }
+}

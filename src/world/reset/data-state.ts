@@ -1,0 +1,78 @@
+// What is known about the data in a world. The files are in the WAN's volume, so they last exactly as long as the world.
+import type Dockerode from 'dockerode'
+import { z } from 'zod'
+import { wanTarget } from '#schema/topology/service.ts'
+import { parseJson } from '#util/parse-json.ts'
+import { readContainerFile, writeContainerFile } from '../docker/docker-files.ts'
+import type { ContainerWorld } from '../running-world.ts'
+import { containerSpec } from './container-spec.ts'
+
+const folder = '/var/lib/firedrill/wan'
+/** Exists once the data may differ from that after the setup. */
+export const changedFile = `${folder}/leftover-state`
+/** Created by `up` and `connect`, after which a user may have stored data. */
+export const keepFile = `${folder}/keep`
+/** The stack's record of its setup, which a snapshot includes. See `setupProgress`. */
+export const setupFile = `${folder}/setup.json`
+const stateFile = `${folder}/data.json`
+
+/** `steps` identifies every step of the setup that has begun on this data, in order, even if it failed. */
+export const setupProgress = z.object({ steps: z.array(z.string()).default([]) })
+
+const snapshot = z.object({
+  takenMs: z.number(),
+  /** The steps of the setup that it includes. */
+  steps: z.array(z.string()),
+  /** The text of `setupFile`. */
+  setup: z.string(),
+  /** See `ResetSupport.code`. It has only the images of the containers that have data, and so cannot be replaced. */
+  code: z.object({ dataInputs: z.string(), images: z.record(z.string(), z.string()) }).optional(),
+  /** The containers that are known to keep their data in files. A restored one may not have written since. */
+  writers: z.array(z.string()),
+  volumes: z.array(z.string()),
+  containers: z.array(containerSpec),
+})
+export type Snapshot = z.infer<typeof snapshot>
+
+const dataState = z.object({
+  /** Of the stack's present containers. It takes precedence over the label, which cannot change. */
+  fingerprint: z.string(),
+  testbed: z.string(),
+  /** Set while containers and data are being replaced. If it remains, they must not be used. */
+  isIncomplete: z.boolean().optional(),
+  /** Added only when all of its parts exist. */
+  snapshot: snapshot.optional(),
+  /** The reason why an earlier snapshot of this world was unusable. No other is taken. */
+  snapshotFailure: z.string().optional(),
+})
+export type DataState = z.infer<typeof dataState>
+
+/** Null if the stack has no `PreparedStack.reset`. Works while the WAN is stopped. */
+export async function readDataState(wan: Dockerode.Container): Promise<DataState | null> {
+  return dataState.safeParse(parseJson(await readContainerFile(wan, stateFile))).data ?? null
+}
+
+export function writeDataState(wan: Dockerode.Container, state: DataState): Promise<void> {
+  return writeContainerFile(wan, stateFile, JSON.stringify(state))
+}
+
+export async function readMarks(world: ContainerWorld): Promise<Readonly<{ isChanged: boolean; isKept: boolean }>> {
+  const { stdout } = await world.exec(wanTarget, ['ls', changedFile, keepFile])
+  return { isChanged: stdout.includes(changedFile), isKept: stdout.includes(keepFile) }
+}
+
+/** Call it before the change. The data then enters no snapshot, and is discarded before the next drill. */
+export async function markChanged(world: ContainerWorld): Promise<void> {
+  await world.writeFile(wanTarget, changedFile, '')
+}
+
+/** The data then enters no snapshot, and is discarded only with the user's consent. */
+export async function keepWorld(world: ContainerWorld): Promise<void> {
+  await world.writeFile(wanTarget, keepFile, '')
+}
+
+/** Whether the next drill discards the data: it has changed, and includes nothing that a user may want to keep. */
+export async function isDueForReset(world: ContainerWorld): Promise<boolean> {
+  const { isChanged, isKept } = await readMarks(world)
+  return isChanged && !isKept
+}

@@ -1,0 +1,165 @@
+// Stores the files of stopped containers: each writable layer as an image, and their volumes in one further volume.
+import { randomUUID } from 'node:crypto'
+import type Dockerode from 'dockerode'
+import { roleLabel } from '#schema/world/labels.ts'
+import { settleAllOrThrow } from '#util/all-done.ts'
+import { lastLines } from '#util/child-process.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { volumeName } from '../disks/plan.ts'
+import { ignoreStatus } from '../docker/docker-client.ts'
+import { runToEnd } from '../docker/toolbox.ts'
+import { creationIdLabel, worldLabel } from '../docker/world-containers.ts'
+import { createFromSpec, specOf } from './container-spec.ts'
+import type { Snapshot } from './data-state.ts'
+
+type SnapshotFiles = Pick<Snapshot, 'containers' | 'volumes'>
+
+const copyTimeoutMs = 30 * 60_000
+/** Files that a program writes although it keeps no data. */
+const noisePaths =
+  /^\/(run|var\/run|var\/log|var\/cache)(\/|$)|\/(logs?|__pycache__|\.cache)(\/|$)|\.(log|pid|lock|sock)$|\/docker-init$/
+/** Go's `fs.FileMode` has the type of a file in its high bits. */
+const firstTypeBit = 2 ** 19
+
+const repositoryOf = (world: string): string => `firedrill-snapshot/${world.replaceAll(/[^a-z\d]/g, '-')}-world`
+const storeOf = (world: string): string => volumeName(world, 'snapshot')
+
+/** Also removes an incomplete snapshot. No container may use it. */
+export async function removeSnapshot(docker: Dockerode, world: string): Promise<void> {
+  const store = docker.getVolume(storeOf(world))
+  // The volume is created first and removed last, so most worlds avoid the slow listing of images.
+  if ((await store.inspect().catch(ignoreStatus(404))) === null) return
+  const filters = { reference: [repositoryOf(world)], label: [`${worldLabel}=${world}`] }
+  const tags = (await docker.listImages({ filters })).flatMap(({ RepoTags }) => RepoTags ?? [])
+  for (const tag of tags.filter((own) => own.startsWith(`${repositoryOf(world)}:`)))
+    await docker.getImage(tag).remove({ force: true }).catch(ignoreStatus(404))
+  await store.remove().catch(ignoreStatus(404))
+}
+
+export class SnapshotStore {
+  readonly #docker: Dockerode
+  readonly #world: string
+  readonly #toolImage: string
+  readonly #labels: Record<string, string>
+
+  /** @param wan its image has GNU coreutils, which the stack's own images may lack */
+  constructor(docker: Dockerode, world: string, wan: Dockerode.ContainerInspectInfo) {
+    this.#docker = docker
+    this.#world = world
+    this.#toolImage = wan.Config.Image
+    this.#labels = { [worldLabel]: world, [creationIdLabel]: wan.Config.Labels[creationIdLabel]!, [roleLabel]: 'job' }
+  }
+
+  /** Replaces the volumes of an earlier snapshot. Its images remain, because the containers may be based on them. */
+  async save(containers: readonly Readonly<{ id: string; isStateless: boolean }>[]): Promise<SnapshotFiles> {
+    const docker = this.#docker
+    const originals = await Promise.all(containers.map(({ id }) => docker.getContainer(id).inspect()))
+    const volumes = [...new Set(originals.flatMap((original) => this.#writableVolumesOf(original)))]
+    await docker.createVolume({ Name: storeOf(this.#world), Labels: this.#labels })
+    const commits = originals.map(async (original, index) => {
+      // Its tag follows later builds.
+      if (containers[index]!.isStateless) return specOf(original, original.Config.Image)
+      const [repo, tag] = [repositoryOf(this.#world), randomUUID()]
+      // A container that has the creation ID of its image would count as a user's copy.
+      await docker.getContainer(original.Id).commit({ repo, tag, changes: `LABEL ${creationIdLabel}=snapshot` })
+      return specOf(original, `${repo}:${tag}`)
+    })
+    await settleAllOrThrow([...commits, this.#copy(volumes, '/volumes', '/snapshot')])
+    return { volumes, containers: await Promise.all(commits) }
+  }
+
+  /** Creates the containers without starting them. The originals must have been removed. */
+  async restore({ containers, volumes }: SnapshotFiles): Promise<void> {
+    await settleAllOrThrow(containers.map((spec) => createFromSpec(this.#docker, spec)))
+    // Only now, because Docker fills an empty volume from the image when it creates a container.
+    await this.#copy(volumes, '/snapshot', '/volumes')
+  }
+
+  /** Deletes the copies of the bind mounts. Their volume stays, because the WAN mounts it. */
+  async clearCopies(): Promise<void> {
+    await this.#run('find /copies -mindepth 1 -delete', [], { Binds: [`${volumeName(this.#world, 'copies')}:/copies`] })
+  }
+
+  /** Whether the container has written a file that may hold data, to its own layer or to a mount. */
+  async hasWrittenData(id: string): Promise<boolean> {
+    const container = this.#docker.getContainer(id)
+    const { Created, Mounts } = await container.inspect()
+    const reply: unknown = await container.changes()
+    // Without changes, Docker replies with null, which Dockerode does not parse.
+    const changes = (Array.isArray(reply) ? reply : []) as readonly { readonly Path: string }[]
+    const isMountPoint = (path: string): boolean => Mounts.some(({ Destination }) => Destination === path)
+    for (const { Path: path } of changes.toReversed())
+      if (!noisePaths.test(path) && !isMountPoint(path) && (await isNonEmptyFile(container, path))) return true
+    const mounts = Mounts.filter(({ RW, Type }) => RW && Type !== 'tmpfs').map(({ Destination }) => Destination)
+    if (mounts.length === 0) return false
+    const script = `find "$@" -type f -size +0 -newermt '${Created}' | head -n 1000`
+    const files = await this.#run(script, mounts, { VolumesFrom: [`${id}:ro`] })
+    return files.split('\n').some((path) => path !== '' && !noisePaths.test(path))
+  }
+
+  /** Whether a new container would be equivalent. Docker may have filled a volume with files from the former image. */
+  async isStateless(id: string): Promise<boolean> {
+    const { Config, Mounts } = await this.#docker.getContainer(id).inspect()
+    if (Config.Image.startsWith(repositoryOf(this.#world)) || (await this.hasWrittenData(id))) return false
+    const volumes = Mounts.filter(({ Name }) => Name !== undefined).map(({ Destination }) => Destination)
+    if (volumes.length === 0) return true
+    return (await this.#run('find "$@" ! -type d -print -quit', volumes, { VolumesFrom: [`${id}:ro`] })) === ''
+  }
+
+  /** An older engine mounts the copy of a bind mount by its path in the volume. */
+  #writableVolumesOf({ Mounts }: Dockerode.ContainerInspectInfo): readonly string[] {
+    const copies = volumeName(this.#world, 'copies')
+    return Mounts.filter(({ RW }) => RW).flatMap(
+      ({ Name, Source }) => Name ?? (Source.includes(`/volumes/${copies}/_data`) ? copies : []),
+    )
+  }
+
+  /** `cp -a` keeps owners, modes, links, extended attributes and holes, and shares blocks where the file system can. */
+  async #copy(volumes: readonly string[], from: string, to: string): Promise<void> {
+    if (volumes.length === 0) return
+    const script = `for name; do
+      mkdir -p "${to}/$name"
+      find "${to}/$name" -mindepth 1 -delete
+      cp -aT --reflink=auto "${from}/$name" "${to}/$name"
+    done`
+    const Binds = [`${storeOf(this.#world)}:/snapshot`, ...volumes.map((name) => `${name}:/volumes/${name}`)]
+    // Docker would silently create a volume that is missing.
+    await Promise.all([storeOf(this.#world), ...volumes].map((name) => this.#docker.getVolume(name).inspect()))
+    await this.#run(script, volumes, { Binds })
+  }
+
+  async #run(script: string, words: readonly string[], mounts: Dockerode.HostConfig): Promise<string> {
+    const tool = await this.#docker.createContainer({
+      Image: this.#toolImage,
+      Entrypoint: ['sh', '-ec', script, 'sh', ...words],
+      User: 'root',
+      Labels: this.#labels,
+      NetworkDisabled: true,
+      HostConfig: {
+        ...mounts,
+        NetworkMode: 'none',
+        SecurityOpt: ['label=disable'],
+        LogConfig: { Type: 'json-file', Config: {} },
+      },
+    })
+    try {
+      const { exitCode, stdout, stderr } = await runToEnd(tool, 'the volumes were not copied', copyTimeoutMs)
+      if (exitCode !== 0) throw new EnvironmentError(`cannot copy the volumes: ${lastLines(stderr, 2)}`)
+      return stdout
+    } finally {
+      await tool.remove({ force: true })
+    }
+  }
+}
+
+async function isNonEmptyFile(container: Dockerode.Container, path: string): Promise<boolean> {
+  const response = (await container.infoArchive({ path }).catch(ignoreStatus(404))) as {
+    readonly headers: Readonly<Record<string, string>>
+    resume(): void
+  } | null
+  if (response === null) return false
+  response.resume()
+  const header = Buffer.from(response.headers['x-docker-container-path-stat'] ?? '', 'base64').toString()
+  const { size, mode } = JSON.parse(header) as Readonly<{ size: number; mode: number }>
+  return size > 0 && mode < firstTypeBit
+}

@@ -1,0 +1,306 @@
+// Brings a world back to its state after the setup, and keeps its testbed: the WAN, networks, pods and load clients.
+import { isDeepStrictEqual } from 'node:util'
+import type Dockerode from 'dockerode'
+import { diskKeeper } from '#schema/topology/disks.ts'
+import { includesTarget, type Service, type Target, targetName, wanTarget } from '#schema/topology/service.ts'
+import { composeKey, type WorldAllocation } from '#schema/world/compose-file.ts'
+import { settleAllOrThrow } from '#util/all-done.ts'
+import { EditNeeded, messageOf } from '#util/errors.ts'
+import { parseJson } from '#util/parse-json.ts'
+import type { ResetSupport } from '../deployment.ts'
+import { type Compose, saveComposeFile } from '../docker/compose.ts'
+import { ignoreStatus } from '../docker/docker-client.ts'
+import { readContainerFile } from '../docker/docker-files.ts'
+import { type DockerWorld, openWorldOn } from '../docker/docker-world.ts'
+import { fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from '../docker/testbed.ts'
+import { creationIdLabel, projectLabel, worldFilter } from '../docker/world-containers.ts'
+import type { ExistingWorld } from '../existing.ts'
+import { findTestbedDifference } from '../inspect-existing.ts'
+import { type ProgressCallback, showStep } from '../host/progress.ts'
+import type { WorldInputs } from '../prepare.ts'
+import { readyTitle, waitForWorld } from '../ready.ts'
+import { listServices } from '../registry.ts'
+import { startStack } from '../start-stack.ts'
+import { prepareHosts } from '../swarm/compose-hosts.ts'
+import { markCreationFinished, markCreationStarted } from '../unfinished.ts'
+import type { UpOptions } from '../up-options.ts'
+import {
+  changedFile,
+  type DataState,
+  keepFile,
+  markChanged,
+  readDataState,
+  readMarks,
+  setupFile,
+  setupProgress,
+  type Snapshot,
+  writeDataState,
+} from './data-state.ts'
+import { planReset, type ResetPlan } from './plan-reset.ts'
+import { removeSnapshot, SnapshotStore } from './snapshot-store.ts'
+
+const slowSetupMs = 15_000
+
+/** Runs one of the user's images. Its data is part of a snapshot. */
+const isOfStack = ({ kind, image }: Service): boolean => kind === 'stack' && image === undefined
+/** A reset replaces these, so they may be missing. */
+const isReplaceable = (service: Service): boolean => isOfStack(service) || ['job', 'disks'].includes(service.kind)
+
+interface Parts {
+  readonly options: UpOptions
+  readonly inputs: WorldInputs
+  readonly compose: Compose
+  readonly world: DockerWorld
+  readonly wan: Dockerode.ContainerInspectInfo
+  readonly state: DataState
+}
+
+export class WorldReset {
+  readonly #parts: Parts
+  readonly #support: ResetSupport
+  readonly #store: SnapshotStore
+  readonly #signal: AbortSignal
+  readonly #services: readonly Service[]
+  #world: DockerWorld
+  #state: DataState
+
+  private constructor(parts: Parts) {
+    const { options, inputs, world, wan, state } = parts
+    this.#parts = parts
+    this.#support = inputs.stack.reset!
+    this.#store = new SnapshotStore(world.docker, world.name, wan)
+    this.#signal = AbortSignal.any([options.signal, options.lock.lost])
+    this.#services = listServices(world.topology)
+    this.#world = world
+    this.#state = state
+  }
+
+  /** Null if the world can only be recreated. */
+  static async of(parts: Omit<Parts, 'wan' | 'state'>): Promise<WorldReset | null> {
+    const { world, inputs } = parts
+    if (inputs.stack.reset === undefined) return null
+    const wan = world.docker.getContainer(await world.id(wanTarget))
+    const [facts, state] = await Promise.all([wan.inspect(), readDataState(wan)])
+    return state && new WorldReset({ ...parts, wan: facts, state })
+  }
+
+  /** The caller disposes it. A reset may replace the one that was passed. */
+  get world(): DockerWorld {
+    return this.#world
+  }
+
+  async plan({ faults, absent, paused }: ExistingWorld): Promise<ResetPlan> {
+    const { options, inputs, wan } = this.#parts
+    const replaceable = this.#services.filter(isReplaceable).map(targetName)
+    const isIntact = faults?.length === 0 && paused.length === 0 && absent.every((name) => replaceable.includes(name))
+    if (!isIntact || findTestbedDifference(wan, options.topology, inputs) !== null) return { does: 'recreate' }
+    const { fingerprint } = inputs.stack
+    return planReset({ support: this.#support, fingerprint, state: this.#state, nowMs: await this.#nowMs() })
+  }
+
+  /** Discards the data, and waits until the world is ready. @throws EditNeeded, EnvironmentError */
+  async run(plan: Exclude<ResetPlan, { does: 'recreate' }>): Promise<void> {
+    // If this process is killed, the next drill must repeat the reset.
+    await markChanged(this.#world)
+    await this.#world.exec(wanTarget, ['rm', '-f', keepFile])
+    if (plan.does === 'set-up') return this.#setUp(plan.why)
+    const startedMs = performance.now()
+    try {
+      await this.#restore(plan.snapshot)
+    } catch (error) {
+      this.#signal.throwIfAborted()
+      if (error instanceof EditNeeded) throw error
+      return this.#setUp(`its snapshot could not be restored (${this.#summarize(error)})`)
+    }
+    const seconds = ((performance.now() - startedMs) / 1000).toFixed(1)
+    this.#parts.options.say(`restored world ${this.#world.name} from its snapshot in ${seconds} s`)
+  }
+
+  /**
+   * Takes a snapshot of a ready world, if it lacks one and has only the data of its setup. The stack is stopped for it,
+   * because a store may save its data only then, and would otherwise need a crash recovery after each restore. The
+   * snapshot is restored at once, which proves it and gives the first drill the same world as later ones.
+   */
+  async ensureSnapshot(): Promise<void> {
+    const { steps, obstacle } = this.#support
+    if ((obstacle ?? this.#state.snapshotFailure) !== undefined) return
+    if (isDeepStrictEqual(this.#state.snapshot?.steps, steps)) return
+    const { isChanged, isKept } = await readMarks(this.#world)
+    const setup = (await readContainerFile(this.#wan, setupFile)) ?? ''
+    // A step that has since been edited or removed may have left data.
+    const hasExactSetup = isDeepStrictEqual(setupProgress.parse(parseJson(setup) ?? {}).steps, steps)
+    if (isChanged || isKept || !hasExactSetup) return
+    const failure = await this.#takeSnapshot(setup).catch((error: unknown) => {
+      this.#signal.throwIfAborted()
+      return `restoring it failed (${this.#summarize(error)})`
+    })
+    if (failure === null) return
+    await this.#update({ snapshotFailure: failure })
+    await this.#setUp(`it cannot have a snapshot, because ${failure}`)
+  }
+
+  /** Returns the reason why the snapshot would lose data, or null on success. */
+  async #takeSnapshot(setup: string): Promise<string | null> {
+    const world = this.#world
+    const writers = new Set(this.#state.snapshot?.writers)
+    const hasWrittenData = async (target: Target): Promise<boolean> => {
+      const name = targetName(target)
+      if (!writers.has(name) && (await this.#store.hasWrittenData(await world.id(target)))) writers.add(name)
+      return writers.has(name)
+    }
+    const title = 'Take a snapshot of the data after the setup'
+    const failure = await this.#step(title, async () => {
+      await markChanged(world)
+      await this.#update({ isIncomplete: true, snapshot: undefined })
+      // Their connections could delay the shutdown of a store.
+      await world.kill(this.#services.filter(({ kind }) => kind === 'client'))
+      await this.#support.stop(world)
+      const lost = await this.#support.findMemoryState(world, hasWrittenData)
+      if (lost !== null) return lost
+      await this.#update({ snapshot: { ...(await this.#save()), setup, writers: [...writers] } })
+      return null
+    })
+    if (failure === null) await this.#restore(this.#state.snapshot!)
+    return failure
+  }
+
+  async #save(): Promise<Omit<Snapshot, 'setup' | 'writers'>> {
+    const { steps, code } = this.#support
+    const images = { ...code?.images }
+    const containers = this.#services.filter(isOfStack).map(async (service) => {
+      const id = await this.#world.id(service)
+      const isStateless = targetName(service) in images && (await this.#store.isStateless(id))
+      if (isStateless) delete images[targetName(service)]
+      return { id, isStateless }
+    })
+    const files = await this.#store.save(await Promise.all(containers))
+    return { ...files, takenMs: await this.#nowMs(), steps: [...steps], code: code && { ...code, images } }
+  }
+
+  async #restore(snapshot: Snapshot): Promise<void> {
+    const world = this.#world
+    await this.#step(`Restore the snapshot of world ${world.name}`, async (note) => {
+      await this.#tearDown(this.#services.filter(isOfStack))
+      if (world.topology.disks !== undefined) await world.disks.attach()
+      const pods = this.#services.filter(({ kind }) => kind === 'pod')
+      await settleAllOrThrow([
+        this.#store.restore(snapshot),
+        ...pods.map((pod) => world.launch(pod)),
+        world.writeFile(wanTarget, setupFile, snapshot.setup),
+      ])
+      await world.containers()
+      await this.#support.start(world, this.#signal, note)
+      await this.#markComplete()
+    })
+    await this.#waitUntilReady()
+  }
+
+  async #setUp(why: string): Promise<void> {
+    const { options, inputs, compose, wan } = this.#parts
+    const { name, docker, topology } = this.#world
+    const startedMs = performance.now()
+    const isAfterEdit = this.#state.snapshot !== undefined && this.#state.fingerprint !== inputs.stack.fingerprint
+    options.say(`setting up world ${name} again: ${why}`)
+    await this.#step(`Start world ${name}`, async (note) => {
+      await this.#update({ isIncomplete: true, snapshot: undefined })
+      await this.#tearDown(this.#services.filter(isReplaceable))
+      await removeSnapshot(docker, name)
+      const { Volumes } = await docker.listVolumes({ filters: { ...worldFilter(name), dangling: ['true'] } })
+      await Promise.all((Volumes ?? []).map(({ Name }) => docker.getVolume(Name).remove()))
+      await Promise.all([this.#store.clearCopies(), this.#world.writeFile(wanTarget, setupFile, '')])
+      // Compose would recreate a network or a volume whose labels have changed.
+      const stack = { ...inputs.stack, fingerprint: wan.Config.Labels[fingerprintLabel] ?? '' }
+      await saveComposeFile(name, worldComposeFile(options.topology, stack, this.#allocation, options.config.port))
+      await markCreationStarted(name, this.#allocation.creationId)
+      // It remembers the former containers and disks.
+      await this.#world[Symbol.asyncDispose]()
+      this.#world = await openWorldOn(docker, name)
+      const project = wan.Config.Labels[projectLabel]!
+      const composeUp = await prepareHosts(topology, { ...options, compose, project, onLine: () => {} })
+      await startStack(this.#world, inputs.stack, { composeUp, signal: this.#signal, note })
+      await this.#markComplete()
+    })
+    await this.#waitUntilReady(startedMs)
+    await markCreationFinished(name)
+    const tookMs = performance.now() - startedMs
+    options.say(`started world ${name} in ${Math.round(tookMs / 1000)} s`)
+    if (isAfterEdit && tookMs > slowSetupMs && this.#support.code === undefined && this.#support.steps.length > 0)
+      options.say('to skip the setup after an edit of other code, list the files that it reads in "setup-inputs"')
+  }
+
+  /** Removes these containers, and stops the pods and clients, which have counters, connections and sessions. */
+  async #tearDown(removed: readonly Service[]): Promise<void> {
+    const world = this.#world
+    await this.#update({ isIncomplete: true })
+    const containers = (await world.containers()).filter((facts) => includesTarget(removed, facts))
+    const remove = ({ id }: Readonly<{ id: string }>) =>
+      world.docker.getContainer(id).remove({ force: true, v: true }).catch(ignoreStatus(404))
+    const { keepers = [], others = [] } = Object.groupBy(containers, ({ service }) =>
+      service === diskKeeper.service ? 'keepers' : 'others',
+    )
+    await settleAllOrThrow([...others.map(remove), world.kill(this.#services.filter((own) => !isReplaceable(own)))])
+    await settleAllOrThrow([
+      ...keepers.map(remove),
+      this.#restoreAddresses(),
+      world.wan.closeHungConnections(),
+      world.wan.forgetThirdPartyLookups(),
+      world.storeSecrets(this.#parts.inputs.stack.secrets),
+    ])
+  }
+
+  /** A service keeps its new address after `new-address` is healed. */
+  async #restoreAddresses(): Promise<void> {
+    const { services } = this.#parts.inputs.stack.composeFile({
+      ...this.#allocation,
+      prefixes: this.#allocation.prefixes.slice(0, -1),
+    })
+    const { alternates = {} } = await this.#world.wan.readSharedNetwork()
+    for (const pod of this.#services.filter(({ kind }) => kind === 'pod')) {
+      const networks = services[composeKey(pod)]!['networks'] as Record<string, { readonly ipv4_address: string }>
+      const moves = Object.values(networks).flatMap(({ ipv4_address: original }) => {
+        const alternate = alternates[original]
+        return alternate === undefined ? [] : [[alternate, original] as const]
+      })
+      if (moves.length > 0) await this.#world.replaceAddresses(pod, Object.fromEntries(moves))
+    }
+  }
+
+  async #markComplete(): Promise<void> {
+    await this.#update({ isIncomplete: false, fingerprint: this.#parts.inputs.stack.fingerprint })
+    await this.#world.exec(wanTarget, ['rm', '-f', changedFile])
+  }
+
+  #waitUntilReady(startedMs = performance.now()): Promise<void> {
+    const { say } = this.#parts.options
+    return this.#step(readyTitle, (note) =>
+      waitForWorld(this.#world, { isNew: true, startedMs, signal: this.#signal, note, say }),
+    )
+  }
+
+  #step<Result>(title: string, work: (note: ProgressCallback) => Promise<Result>): Promise<Result> {
+    this.#signal.throwIfAborted()
+    return showStep(title, work, { redact: this.#world.redact })
+  }
+
+  async #nowMs(): Promise<number> {
+    return (await this.#world.wan.readClocks()).wallMs
+  }
+
+  #summarize(error: unknown): string {
+    return this.#world.redact(messageOf(error)).split('\n', 1)[0]!
+  }
+
+  async #update(change: Partial<DataState>): Promise<void> {
+    this.#state = { ...this.#state, ...change }
+    await writeDataState(this.#wan, this.#state)
+  }
+
+  get #wan(): Dockerode.Container {
+    return this.#world.docker.getContainer(this.#parts.wan.Id)
+  }
+
+  get #allocation(): WorldAllocation {
+    const { [creationIdLabel]: creationId, [tagLabel]: tag, [prefixesLabel]: prefixes } = this.#parts.wan.Config.Labels
+    return { world: this.#world.name, creationId: creationId!, tag: tag!, prefixes: prefixes!.split(',') }
+  }
+}
