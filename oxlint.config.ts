@@ -46,7 +46,8 @@ const layers: Readonly<Record<string, Layer>> = {
 
   // Stacks are independent of each other, and reach the core only through the plug-in interface.
   'src/stacks': {
-    imports: ['src/databases', pluginInterface],
+    // The recorder must read a response exactly as a load client will.
+    imports: ['src/databases', pluginInterface, 'src/containers/client/drivers/{attempt,cookies,http-messages}.ts'],
     forbids: ['#stacks/*/**', '../**/compose/**', '!../compose/{definition,http-workload,source-file}.ts'],
   },
   'src/stacks/*.ts': { imports: ['src/run'] },

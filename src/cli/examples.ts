@@ -1,6 +1,6 @@
 /** Example arguments for the help of each command. The key `firedrill` is the top-level help. */
 export const helpExamples: Readonly<Record<string, readonly string[]>> = {
-  firedrill: ['init', 'run', 'map', 'run region-loss', 'help run', 'down'],
+  firedrill: ['init', 'record', 'run', 'map', 'run region-loss', 'help run', 'down'],
   run: [
     'run',
     'run --case silent',
@@ -11,6 +11,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
     'run gamedays/lose-a-region.yaml --dry-run',
     'run --all --junit junit.xml',
   ],
+  record: ['record', 'record --service api:8080 -- ./smoke-test.sh', 'record --har visit.har --marker drill7marker'],
   map: ['map', 'map --service db --case slow', 'map --service worker', 'map --save'],
   gameday: ['gameday', 'gameday --for 30m --rate 20', 'gameday finish --json'],
   watch: [

@@ -12,6 +12,7 @@ type Register = (program: Command) => void
 const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promise<Register>>>>> = {
   'Drills:': {
     init: async () => (await import('./commands/init.ts')).registerInit,
+    record: async () => (await import('./commands/record.ts')).registerRecord,
     run: async () => (await import('./commands/run.ts')).registerRun,
     map: async () => (await import('./commands/map.ts')).registerMap,
     gameday: async () => (await import('./commands/gameday.ts')).registerGameDay,

@@ -56,10 +56,17 @@ export function hostConfig(): HostConfig {
   return readInput('', loadHostConfig)
 }
 
-/** Returns a signal that aborts on the first SIGINT, SIGTERM or SIGHUP. A second one exits immediately. */
-export function createInterruptSignal(cleanupMessage: string): AbortSignal {
+/**
+ * Returns a signal that aborts on the first SIGINT, SIGTERM or SIGHUP. A second one exits immediately.
+ * @param intercept returns true if it has given the signal another meaning
+ */
+export function createInterruptSignal(
+  cleanupMessage: string,
+  intercept?: (name: NodeJS.Signals) => boolean,
+): AbortSignal {
   const controller = new AbortController()
   const onSignal = (name: NodeJS.Signals): void => {
+    if (intercept?.(name)) return
     if (controller.signal.aborted) process.exit(130)
     printNotice(`${name}: ${cleanupMessage}; press Ctrl-C again to exit immediately`)
     controller.abort(new EnvironmentError(`interrupted by ${name}`))

@@ -22,3 +22,8 @@ export function selectValue(
   const attributes = selectElements(selector, html)[0]?.attribs ?? {}
   return attribute === undefined ? (attributes['value'] ?? attributes['content']) : attributes[attribute.toLowerCase()]
 }
+
+export function asksForPassword(html: string): boolean {
+  // Most pages need not be parsed.
+  return /type=["']?password/i.test(html) && selectElements('input[type=password]', html).length > 0
+}

@@ -101,6 +101,8 @@ export interface ReadyOptions {
   readonly startedMs?: number
   /** Set only by `fault heal`: the missing containers that it has just recreated. */
   readonly recreated?: readonly RecreatedContainer[]
+  /** Set while a workload is recorded. The present one is then neither tested nor searched for. */
+  readonly withoutWorkload?: true | undefined
   readonly signal: AbortSignal
   /** Receives the unmet conditions while waiting. */
   readonly note?: (text: string) => void

@@ -23,6 +23,8 @@ export interface UpOptions {
   readonly wantsSnapshot?: boolean
   /** An earlier call's inputs. The stack's images are then not built again. */
   readonly prepared?: Prepared | undefined
+  /** See `ReadyOptions`. */
+  readonly withoutWorkload?: true | undefined
   /** Starts an existing world's watchdog. The world may need it to become ready. */
   readonly startWatchdog?: () => Promise<void>
   /** Called when a new world's containers run, before the world is ready. */

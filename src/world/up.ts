@@ -232,7 +232,12 @@ async function resumeWorld(options: UpOptions, inputs: WorldInputs, found: Exist
     say(repairs.length === 0 ? `world ${name} is already running` : `world ${name} was repaired: ${repairs.join(', ')}`)
     await options.startWatchdog?.()
     await requireHosts(world, signal)
-    const waiting = { isNew: false, signal: AbortSignal.any([signal, lock.lost]), say }
+    const waiting = {
+      isNew: false,
+      signal: AbortSignal.any([signal, lock.lost]),
+      say,
+      withoutWorkload: options.withoutWorkload,
+    }
     await showStep(readyTitle, (note) => waitForWorld(world, { ...waiting, note }), { redact: world.redact })
     await markCreationFinished(name)
     return world
@@ -295,7 +300,15 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
   const waitUntilReady = async (note: ProgressCallback): Promise<void> => {
     const signal = AbortSignal.any([options.signal, lock.lost])
     try {
-      if (running) await waitForWorld(running, { isNew: true, startedMs, signal, note, say: options.say })
+      if (running)
+        await waitForWorld(running, {
+          isNew: true,
+          startedMs,
+          signal,
+          note,
+          say: options.say,
+          withoutWorkload: options.withoutWorkload,
+        })
     } catch (error) {
       await running?.[Symbol.asyncDispose]()
       if (error instanceof EditNeeded) throw error

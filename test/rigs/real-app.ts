@@ -1,15 +1,19 @@
 // Takes an application of examples/apps from `init` to a drill with writes, as its user would.
 import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
+import type { Page } from 'playwright-core'
 import { parse, parseDocument } from 'yaml'
 import { type Journal, journal } from '#schema/journal/journal.ts'
 import { implicitRegion } from '#schema/topology/layout.ts'
 import type { Operation } from '#schema/load/operation.ts'
 import { runProcess } from '#util/child-process.ts'
 import { checkout } from '#world/host/checkout.ts'
+import { openChromium } from './chromium.ts'
 import { cliEntryPoint } from './firedrill.ts'
 import { openWorld } from './open-world.ts'
 import { testWorldName } from './world-name.ts'
@@ -23,6 +27,9 @@ const keyColumns: Readonly<Record<string, readonly [string, string]>> = {
   synapse: ['account_data', 'account_data_type'],
   wordpress: ['wp_terms', 'name'],
 }
+
+/** For each action in the browser. An editor takes long to load on a busy machine. */
+const visitTimeoutMs = 120_000
 
 export class RealApp {
   /** The example's finished topology. */
@@ -79,6 +86,44 @@ export class RealApp {
     return output
   }
 
+  /** Uses the app in Chromium while `firedrill record` runs, and returns the output. @param har saves the visit too */
+  async record(visit: (page: Page, marker: string) => Promise<void>, har?: string): Promise<string> {
+    const words = [this.#program, 'record', '--yes', '--world', this.#world]
+    const child = spawn(process.execPath, words, { cwd: this.#folder, signal: this.#context.signal })
+    const exit = once(child, 'close')
+    let output = ''
+    const instructions = Promise.withResolvers<void>()
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (chunk: Buffer) => {
+        output += String(chunk)
+        if (output.includes('press Enter')) instructions.resolve()
+      })
+    try {
+      await Promise.race([instructions.promise, exit])
+      const [, baseURL = assert.fail(output), marker = ''] = /Open (\S+).*as its title: (\w+)/s.exec(output) ?? []
+      const browser = await openChromium()
+      if ('missing' in browser) assert.fail(browser.missing)
+      await using _browser = browser
+      await using session = await browser.newContext({
+        baseURL,
+        ...(har && { recordHar: { path: join(this.#folder, har) } }),
+      })
+      await session.route(
+        ({ hostname }) => hostname !== '127.0.0.1',
+        (route) => route.abort(),
+      )
+      session.setDefaultTimeout(visitTimeoutMs)
+      await visit(await session.newPage(), marker)
+    } finally {
+      child.stdin.on('error', () => {}).end('\n')
+      await exit
+      this.#context.diagnostic(`$ firedrill record\n${output}`)
+    }
+    assert.equal(child.exitCode, 0, output)
+    assert.doesNotMatch(output, /not-a-real/)
+    return output
+  }
+
   /** The journals of the cases that the latest drill ran. */
   latestCases(): readonly Journal[] {
     const { cases = [] } = journal.parse(JSON.parse(this.read('drills/latest/journal.json')))
@@ -107,9 +152,8 @@ export class RealApp {
     return stdout.trim().split('\n')
   }
 
-  /** Asserts that the example's table was verified, and that the latest drill and the database agree on this loss. */
-  async assertLost(count: number): Promise<void> {
-    const [table, column] = keyColumns[this.#name]!
+  /** Asserts that the table, by default the example's, was verified, and that the latest drill and the database agree on this loss. */
+  async assertLost(count: number, [table, column] = keyColumns[this.#name]!): Promise<void> {
     for (const { keyTables } of this.latestCases()) assert.ok(keyTables?.verified.includes(table))
     // A restore has removed the writes of the cases before it.
     const restored = this.latestCases().findLastIndex(({ restarts }) =>
@@ -119,7 +163,9 @@ export class RealApp {
       .slice(Math.max(restored, 0))
       .flatMap((own) => this.read(`drills/latest/cases/${own.case}/ops.ndjson`).trim().split('\n'))
       .map((line) => JSON.parse(line) as Operation)
-    const acked = new Set(operations.flatMap(({ key, outcome }) => (outcome === 'ok' ? key : [])))
+    const acked = new Set(
+      operations.flatMap(({ kind, key, outcome }) => (kind === 'write' && outcome === 'ok' ? key : [])),
+    )
     const missing = acked.difference(new Set(await this.select(`SELECT ${column} FROM ${table}`)))
     this.#context.diagnostic(`the database lacks ${missing.size} of ${acked.size} acknowledged keys`)
     assert.ok(acked.size >= 10)

@@ -85,7 +85,8 @@ async function initProject(folder: string, paths: readonly string[], url: string
     print(`\n${error.message}\n\nnext: edit ${topology}, then ${firedrill} ${next}${option}`)
   }
   if (draft.drill === 'database-failover')
-    print(`then: ${firedrill} map${option}, to see which requests break when each dependency does`)
+    print(`then: ${firedrill} record${option}, to add a login and a write request from a visit in your browser
+then: ${firedrill} map${option}, to see which requests break when each dependency does`)
 }
 
 /** An image that contains the topology or the reports changes with every edit and drill, which needs a new world. */

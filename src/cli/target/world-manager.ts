@@ -54,6 +54,8 @@ export interface WorldManagerOptions extends RecreateOptions {
   readonly dashboard?: boolean
   /** The caller removes the world, even if its start fails. */
   readonly isTemporary?: true
+  /** See `ReadyOptions`. */
+  readonly withoutWorkload?: true
 }
 
 /** The world may have found its requests since the runbook was loaded. @throws EnvironmentError after another change */
@@ -124,6 +126,7 @@ export class WorldManager implements AsyncDisposable {
       ...options,
       mustRecreate: options.mustRecreate ?? (this.#options.recreate === true && this.#prepared === undefined),
       confirmDelete: this.#removalConfirmation(),
+      withoutWorkload: this.#options.withoutWorkload,
       startWatchdog,
       onContainersStarted,
     }).catch((error: unknown) => {

@@ -73,7 +73,7 @@ function describe(exchange: Exchange, redact: Redact, { withText }: { withText: 
 function suspectsOf({ kind }: TrialProblem, { exchanges, failed }: Recording): readonly Exchange[] {
   if (failed !== undefined) return [failed]
   const lastOf = (sequence: string) => exchanges.findLast(({ name }) => name.startsWith(sequence)) ?? []
-  if (kind === 'not-found') return [lastOf('write'), lastOf('read')].flat()
+  if (kind === 'not-found' || kind === 'not-unique') return [lastOf('write'), lastOf('read')].flat()
   return kind === 'effect' || kind === 'finds-unwritten' ? exchanges.slice(-1) : []
 }
 

@@ -54,7 +54,7 @@ for (const [name, app, kind, effect] of [
   ['overwrites one row', oneRow(), 'overwritten'],
   ['overwrites one row behind a read cache', withCache(oneRow()), 'overwritten'],
   ['lets a worker overwrite one row', oneRow(), 'overwritten', { withinMs: 0 }],
-  ['keeps only its first row', store((index) => index === 0), 'not-found'],
+  ['keeps only its first row', store((index) => index === 0), 'not-unique'],
   ['stores nothing', store(() => false), 'not-found'],
   ['finds any key', { write: () => accepted, has: () => true }, 'finds-unwritten'],
 ] as const)

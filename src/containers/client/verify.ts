@@ -70,6 +70,7 @@ async function verifyQueue(
 /** A worker without a health check may start this much later than the app. */
 const workerStartMs = 30_000
 const backgroundHint = `If a worker stores it later, ${effectHint}`
+const uniqueHint = 'If a field must be unique, put {key} in it'
 const readHints = {
   read: 'check that its read returns the key',
   verify: 'check that verify.query returns the key',
@@ -93,6 +94,12 @@ function failureOf(invocation: Invocation, result: Completion, timeoutMs: number
   if (invocation.type === 'request')
     subject = invocation.name === 'check' ? 'the check' : `the request "${invocation.name}"`
   return new TrialFailed(kind, `${subject} failed: ${explainTimeout(String(result.reason), timeoutMs)}`, result)
+}
+
+function refuseSecondWrite(error: TrialFailed): never {
+  // These concern the session or the rate, and not a field.
+  if ([undefined, 401, 403, 419, 429].includes(error.details.status ?? undefined)) throw error
+  throw new TrialFailed('not-unique', `${error.message}, although the first one worked. ${uniqueHint}`, error.details)
 }
 
 function explainTimeout(reason: string, timeoutMs: number): string {
@@ -155,7 +162,7 @@ export class Verifier {
     // No key is read before the last write, because a cache would then hide that it was overwritten.
     const isUserDefined = (driver.requests ?? driver.declaredWorkloads) !== undefined
     let writes: readonly WrittenKey[] = [await this.#write(limits)]
-    if (isUserDefined && !this.#hasPassed) writes = [...writes, await this.#write(limits)]
+    if (isUserDefined && !this.#hasPassed) writes = [...writes, await this.#write(limits).catch(refuseSecondWrite)]
     onWritten?.(writes)
     if (driver.finalSource && this.#hasPassed && !withSetup) return
     // A health check asks only whether requests succeed. The rule `effect` judges the worker.
@@ -212,8 +219,8 @@ export class Verifier {
     const details = { cause: this.#hasPassed ? 'unavailable' : 'contract' } as const
     if (found.length === 0) throw new TrialFailed('not-found', `${notFound}. ${backgroundHint}`, details)
     if (found[0] !== writes[0]) throw new TrialFailed('overwritten', overwritten, details)
-    const message = `the first test write was stored, but not the second. If a field must be unique, put {key} in it. ${backgroundHint}`
-    throw new TrialFailed('not-found', message, details)
+    const message = `the first test write was stored, but not the second. ${uniqueHint}. ${backgroundHint}`
+    throw new TrialFailed('not-unique', message, details)
   }
 
   /** Returns the writes of a test, which may be an earlier one, whose effects have all appeared. */

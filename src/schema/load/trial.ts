@@ -39,7 +39,7 @@ export type SentRequest = z.infer<typeof sentRequest>
 const trialProblem = driverProblem.extend({
   /**
    * The first four mean that such a request failed. After `not-found` and `overwritten`, both writes were accepted, but
-   * the second or the first key is missing.
+   * the second or the first key is missing. `not-unique` means that only the first write worked.
    */
   kind: z.enum([
     'login',
@@ -48,6 +48,7 @@ const trialProblem = driverProblem.extend({
     'read',
     'not-found',
     'overwritten',
+    'not-unique',
     'finds-unwritten',
     'effect',
     'driver',

@@ -97,3 +97,13 @@ export function statedPorts(service: ComposeService): readonly number[] {
     typeof port === 'object' ? port.target : Number.parseInt(String(port).split(':').at(-1)!),
   )
 }
+
+/** The port of this machine under which Compose would publish a port of the container, if it is a fixed one. */
+export function publishedPortOf(service: ComposeService, port: number): number | undefined {
+  const stated = (service['ports'] ?? []) as (string | number | { target: number; published?: string | number })[]
+  const pairs = stated.map((own) =>
+    typeof own === 'object' ? [own.target, own.published] : String(own).split(':').toReversed(),
+  )
+  const [, published] = pairs.find(([target]) => Number.parseInt(String(target)) === port) ?? []
+  return Number.parseInt(String(published)) || undefined
+}

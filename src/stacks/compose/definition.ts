@@ -50,6 +50,8 @@ export interface Definition {
   readonly clients: Readonly<Record<Area, Omit<ClientSettings, 'secrets'>>>
   /** The variables from `.env` and the shell that the stack or the topology refers to. */
   readonly external: Variables
+  /** All that the workload may refer to. */
+  readonly variables: Variables
   readonly secrets: readonly string[]
 }
 
@@ -59,7 +61,16 @@ export async function loadDefinition(
   environment: Variables = loadHostConfig().environment,
   overrides: readonly string[] = [],
 ): Promise<Definition> {
-  const file = await readSourceFile(displayPath(resolve(path)), overrides)
+  return definitionOf(await readSourceFile(displayPath(resolve(path)), overrides), environment)
+}
+
+/** The definition that the file would have with another workload, and further variables. @throws RunbookInvalid */
+export function withWorkload({ file }: Definition, workload: unknown, variables: Variables): Promise<Definition> {
+  const data = { ...(file.data as object), workload }
+  return definitionOf({ ...file, data }, { ...loadHostConfig().environment, ...variables })
+}
+
+async function definitionOf(file: SourceFile, environment: Variables): Promise<Definition> {
   refuseOpenValues(file)
   refuseFormerKeys(file)
   const stated = parseSettings(file, topologySchema((file.data as { readonly workload?: unknown } | null)?.workload))
@@ -147,12 +158,12 @@ export async function loadDefinition(
     ...(settings.ignore && { ignore: settings.ignore }),
     ...(settings.disks && { disks: settings.disks }),
     ...hostSettings.parse(settings),
-    ...(overrides.length > 0 && { overrides: file.effectiveOverrides }),
+    ...(file.overrides.length > 0 && { overrides: file.effectiveOverrides }),
   }
   const problems = steeringObstacles(topology)
   if (problems.length > 0) throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
   const stackNames = [...complete.services].flatMap(([name, service]) => [name, ...otherNames(service)])
-  return { topology, file, settings, outline, stackNames, mounts, clients, external, secrets }
+  return { topology, file, settings, outline, stackNames, mounts, clients, external, variables, secrets }
 }
 
 /** Reads the topology's file again. @throws RunbookInvalid */

@@ -22,7 +22,7 @@ import { type Definition, reloadDefinition } from './definition.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, type HealthProblem } from './health.ts'
 import { findInstances } from './placement.ts'
 import { readListeningPorts } from './ports.ts'
-import { addRequests } from './search/find-requests.ts'
+import { addRequests, waitForApps } from './search/find-requests.ts'
 import type { SetupResult } from './setup/run-setup.ts'
 import { findSetupHint, lacksSchema } from './setup/symptoms.ts'
 import { gatewayErrors, initializingMs, isHealthy, isWrongPort, remainingMs, visitHomePage } from './start-evidence.ts'
@@ -287,7 +287,7 @@ export function workloadOf(definition: Definition, area: Area, { values, secrets
 }
 
 /** Returns whether a client had another workload. */
-async function installWorkload(
+export async function installWorkload(
   world: ComposeWorld,
   definition: Definition,
   setup: SetupResult,
@@ -327,6 +327,10 @@ export async function completeWorkload(
   if (options.recreated === undefined || isMissing)
     await waitUntilUsable(world, definition, options, isSettled ? 'edited' : 'starting')
   if (!isMissing) return definition
+  if (options.withoutWorkload) {
+    await waitForApps(world, definition, options)
+    return definition
+  }
   await addRequests(world, definition, options)
   const completed = await reloadDefinition(definition.topology)
   await installWorkload(world, completed, setup, options)

@@ -9,7 +9,7 @@ import { containerCrash } from './crash.ts'
 import { observeConnections } from './database/connection-observer.ts'
 import { databaseFailover } from './database/failover.ts'
 import { observeSubscriptions } from './database/subscription-observer.ts'
-import { type Definition, loadDefinition, reloadDefinition } from './definition.ts'
+import { type Definition, loadDefinition, reloadDefinition, withWorkload } from './definition.ts'
 import { describeInternetAccess } from './external-hosts.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, readMembers } from './health.ts'
 import { checkHosts } from './hosts.ts'
@@ -83,7 +83,10 @@ export const composeStack: Stack<ComposeTopology> = {
     return prepareStack(await definitionOf(topology), await connect())
   },
   precheck: async (topology, dockerAt) => topology.swarm && checkHosts(await definitionOf(topology), dockerAt),
-  waitUntilReady: async (world, options) => waitUntilReady(world, await reloadDefinition(world.topology), options),
+  async waitUntilReady(world, options) {
+    const stated = await reloadDefinition(world.topology)
+    return waitUntilReady(world, options.withoutWorkload ? await withWorkload(stated, undefined, {}) : stated, options)
+  },
   // A world that has never been ready has only the data of its setup.
   countRecords: async (world) => ((await isStarting(world)) ? 0 : null),
   commandOptions: ({ file, overrides = [] }) => [

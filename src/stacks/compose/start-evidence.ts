@@ -7,6 +7,7 @@ import { statedPorts } from './compose-model.ts'
 import type { Definition } from './definition.ts'
 import { type ComposeWorld, findContainer } from './health.ts'
 import { readListeningPorts } from './ports.ts'
+import type { PageRequest } from './search/crawl.ts'
 import { findServers } from './search/entrances.ts'
 import type { Instance } from './topology.ts'
 
@@ -50,11 +51,14 @@ export async function isWrongPort(
   return !declared.includes(wanted) && listening.some((port) => declared.includes(port))
 }
 
-export function visitHomePage(world: ComposeWorld, origin: string): Promise<VisitReply> {
-  const body = { url: `${origin}/`, headers: {}, count: 1 }
+/** Sends a GET request from a load client, up to `count` times in a row. */
+export function visit(world: ComposeWorld, { url, headers }: PageRequest, count = 1): Promise<VisitReply> {
+  const body = { url, headers, count }
   const call = { method: 'POST', path: '/visit', body, reply: visitReply, timeoutMs: 30_000 } as const
   return world.gateway.control(`client.${world.topology.home}`, call)
 }
+
+export const visitHomePage = (world: ComposeWorld, origin: string) => visit(world, { url: `${origin}/`, headers: {} })
 
 /**
  * Returns a message for each running service that does not serve yet.

@@ -7,6 +7,7 @@ for (const [target, next, failure] of [
   ['/admin/pages/12/edit/', '/admin/pages/130/edit/', '/admin/pages/add/'],
   ['/v1/notes/k3f9a1c700000042.html', '/v1/notes/k0000000a1000007.html', '/v1/notes/k0?error=1'],
   ['/?_task=mail&_token=***', '/?_task=mail&_token=aB3-x', '/?_task=login&_token=aB3-x'],
+  ['/list?saved=1', '/list?saved=12', '/list?error=1'],
   ['/list?saved=yes', '/list?saved=yes', '/list?saved=no'],
 ] as const)
   test(`the suggested pattern for ${target} accepts the next redirect, and no other page`, () => {

@@ -19,7 +19,7 @@ interface TrialOptions {
   /** The topology's `timeout`. Default: that of the world. */
   readonly timeoutMs?: number
   /** Requests `tables`, and sets how long after the writes they are searched. */
-  readonly tablesWithinMs?: number
+  readonly tablesWithinMs?: number | undefined
 }
 
 /** Uses a new login, and leaves the installed workload as it is. A faulty workload is a result, and no error. */
@@ -49,7 +49,7 @@ export function explainProblem({ requests, problem }: TrialReply): readonly stri
 }
 
 /** An ID, a key or a redacted token. */
-const variablePart = /^\d+$|\*{3}|^(?=.*\d).{8}/
+const variablePart = /\d|\*{3}/
 
 /** A regular expression for this path and query, and for those of other keys and sessions. */
 export function redirectPattern(target: string): string {
@@ -62,9 +62,11 @@ export function redirectPattern(target: string): string {
   const pattern = path.split('/').map(generalize).join('/')
   if (query === undefined) return pattern
   const parameters = query.split('&')
-  const fixedCount = parameters.findIndex((parameter) => variablePart.test(parameter.split('=').at(-1)!))
+  const isNumber = (parameter: string): boolean => /=\d+$/.test(parameter)
+  const fixedCount = parameters.findIndex((own) => !isNumber(own) && variablePart.test(own.split('=').at(-1)!))
+  const patterns = parameters.map((own) => escape(own).replace(/=\d+$/, String.raw`=\d+`))
   // A pattern that follows the name of a token would be taken for its value, and redacted.
-  const kept = fixedCount === -1 ? parameters.map(escape) : [...parameters.slice(0, fixedCount).map(escape), '.*']
+  const kept = fixedCount === -1 ? patterns : [...patterns.slice(0, fixedCount), '.*']
   return `${pattern}\\?${kept.join('&')}`
 }
 
@@ -73,7 +75,7 @@ const isRedirected = (request: SentRequest | undefined): request is SentRequest 
 
 function suggestRedirect({ kind, cause, request }: TrialProblem): readonly string[] {
   // A redirect to the login page has the cause `credentials`.
-  if (!isRedirected(request) || cause !== 'contract' || kind === 'not-found') return []
+  if (!isRedirected(request) || cause !== 'contract' || kind === 'not-found' || kind === 'not-unique') return []
   const isAfterForm = [302, 303].includes(request.status!) && (request.method !== 'GET' || isOfLogin(request))
   if (!isAfterForm)
     return [`Redirects are not followed. Send ${request.name} to the URL to which the app redirects it.`]

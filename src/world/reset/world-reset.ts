@@ -271,9 +271,9 @@ export class WorldReset {
   }
 
   #waitUntilReady(startedMs = performance.now()): Promise<void> {
-    const { say } = this.#parts.options
+    const { say, withoutWorkload } = this.#parts.options
     return this.#step(readyTitle, (note) =>
-      waitForWorld(this.#world, { isNew: true, startedMs, signal: this.#signal, note, say }),
+      waitForWorld(this.#world, { isNew: true, startedMs, signal: this.#signal, note, say, withoutWorkload }),
     )
   }
 

@@ -1,7 +1,8 @@
-// Unmodified Miniflux, from `init` to a drill with writes, in one world. It exits until its migrations have run.
+// Unmodified Miniflux, from `init` to a drill with a recorded write, in one world. It exits until its migrations have run.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RealApp } from '#test/rigs/real-app.ts'
+import { saveMinifluxCategory } from '#test/rigs/visits.ts'
 
 /** Deletes one acknowledged write of each case. */
 const loseWrite = `CREATE FUNCTION lose() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN DELETE FROM categories WHERE id = NEW.id; RETURN NULL; END';
@@ -26,7 +27,7 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
   assert.match(await app.firedrill(3, 'run'), /POST http:..miniflux.*Status: 401.*Body: .*unauthorized/is)
 
   // A second API key of the same name would be refused.
-  app.set('setup', [{ in: 'db', command: ['psql', '-U', 'miniflux', '-c', loseWrite] }, ...setup])
+  app.set('setup', setup.toSpliced(1, 0, { in: 'db', command: ['psql', '-U', 'miniflux', '-c', loseWrite] }))
   app.set('workload', workload)
   const trial = await app.firedrill(0, 'try-workload', '--topology', 'firedrill.yaml')
   const [token] = await app.select('SELECT token FROM api_keys')
@@ -34,10 +35,13 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
   assert.ok(!trial.includes(token!))
   app.set('workload', { ...workload, write: { put: 'http://miniflux:8080/v1/categories/1', json: { title: '{key}' } } })
   assert.match(await app.firedrill(3, 'try-workload'), /replaced the key of the first/)
-  app.set('workload', workload)
   assert.equal(await app.runningSinceMs(), sinceMs)
 
-  assert.match(await app.firedrill(1, 'run', '--case', 'new-address'), /is already running/)
+  assert.match(await app.record(saveMinifluxCategory), /stores its key in categories/)
+  const topology = app.read('firedrill.yaml')
+  assert.match(topology, /# The services that the app uses.*password: '\$\{ADMIN_PASSWORD\}'.*category\/save/s)
+  assert.doesNotMatch(topology, /not-a-real|[\w-]{40}/)
+  await app.firedrill(1, 'run', '--case', 'new-address')
   assert.equal(app.latestCases()[0]?.advice?.[0]?.library, 'lib/pq')
   await app.assertLost(1)
 })

@@ -4,7 +4,7 @@ import { type HttpAccess, type HttpTemplate, mayWrite, splitUrl } from '#schema/
 import { createConnectionPool } from '#util/attempt.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { messageOf } from '#util/errors.ts'
-import { selectElements } from '#util/html.ts'
+import { asksForPassword } from '#util/html.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { withTimeout } from '#util/wait.ts'
 import { Attempt, connectTimeoutMs, type HttpResponse } from './attempt.ts'
@@ -75,10 +75,6 @@ function statusError(status: number): DriverError {
 /** The path and query to which a response redirects, if any. */
 const targetOf = (response: HttpResponse) =>
   response.status >= 300 && response.status < 400 ? locationOf(response) : undefined
-
-function asksForPassword({ body }: HttpResponse): boolean {
-  return /type=["']?password/i.test(body) && selectElements('input[type=password]', body).length > 0
-}
 
 function redirectsAsExpected({ redirect }: HttpTemplate, response: HttpResponse): boolean {
   // Other redirects ask the client to repeat the request elsewhere.
@@ -219,7 +215,7 @@ export class HttpSession {
       if (step.absent?.some((pattern) => matches(pattern, response, scope))) return { response, scope, isAbsent: true }
       this.#requireSuccess(pass, step, response)
       this.#capture(pass, step, response)
-      if (pass.login !== undefined && !this.#loggedInSteps.has(step) && !asksForPassword(response))
+      if (pass.login !== undefined && !this.#loggedInSteps.has(step) && !asksForPassword(response.body))
         this.#loggedInSteps.add(step)
       if (isLast) return { response, scope, isAbsent: false, login: pass.login }
     }
@@ -253,7 +249,7 @@ export class HttpSession {
 
   #demandsLogin({ name }: Pass, step: HttpTemplate, response: HttpResponse): boolean {
     const path = targetOf(response)?.split('?')[0]
-    const isLoginPage = response.status === 200 && this.#loggedInSteps.has(step) && asksForPassword(response)
+    const isLoginPage = response.status === 200 && this.#loggedInSteps.has(step) && asksForPassword(response.body)
     if (path === undefined) return response.status === 401 || isLoginPage
     // A broad `redirect` pattern must not acknowledge the login page.
     if (redirectsAsExpected(step, response)) return name !== 'login' && loginPath.test(path)

@@ -15,6 +15,8 @@ export interface Entrance {
   readonly healthPaths: readonly string[]
   /** The hosts, with their ports, under which the app may expect to be reached. */
   readonly publicHosts: readonly string[]
+  /** The headers to try first. By default, `Host` is the name of the service. */
+  readonly headers?: PageRequest['headers']
 }
 
 export interface PageRequest {
@@ -51,11 +53,11 @@ const action =
   /(log|sign).?(out|off)|delete|destroy|remove|unsubscribe|shutdown|(?<![a-z])(del|drop|purge|clear|flush|reset|revoke|cancel|disable|toggle|trash|wipe|truncate|restart|reload|stop|kill|quit|exit|crash|cron|seed|migrate|upgrade|(un)?install|setup|pprof)(?![a-z])/
 const staticFile =
   /\.(css|m?js|map|png|jpe?g|gif|svg|ico|webp|avif|woff2?|ttf|mp[34]|pdf|zip|gz|bundle|txt|webmanifest)(\?|$)/
-const loopback = /^(localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1?\])$/
+export const loopback = /^(localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1?\])$/
 
 const pathOf = ({ pathname, search }: URL): string => pathname + search
 
-function isHarmless(path: string): boolean {
+export function isHarmless(path: string): boolean {
   const words = unescape(path)
     .replaceAll(/(?<=[a-z])(?=[A-Z])/g, '-')
     .toLowerCase()
@@ -64,7 +66,7 @@ function isHarmless(path: string): boolean {
 }
 
 /** Pages that differ only in numbers or in the values of their parameters run the same code. */
-const shapeOf = (path: string): string => path.replaceAll(/=[^&]*|(?<=\/)\d+/g, '')
+export const shapeOf = (path: string): string => path.replaceAll(/=[^&]*|(?<=\/)\d+/g, '')
 
 function resolve(references: readonly string[], { url }: Page): readonly URL[] {
   return references.flatMap((text) => URL.parse(text, url) ?? []).filter(({ protocol }) => protocol.startsWith('http'))
@@ -121,11 +123,12 @@ class Crawl {
   readonly #ownHosts: Set<string>
   readonly #links: string[] = []
   readonly #operations: string[] = []
-  #headers: PageRequest['headers'] = {}
+  #headers: PageRequest['headers']
 
   constructor(entrance: Entrance, crawler: Crawler) {
     this.#entrance = entrance
     this.#crawler = crawler
+    this.#headers = entrance.headers ?? {}
     this.#ownHosts = new Set([new URL(entrance.origin).host, ...entrance.publicHosts])
   }
 
@@ -164,7 +167,7 @@ class Crawl {
       const isRejected = [undefined, 400, 403, 421].includes(page.response?.status)
       if (!isRejected && (page.response?.status !== status || page.response.location !== location)) return page
     }
-    this.#headers = {}
+    this.#headers = plain.headers
     return plain
   }
 

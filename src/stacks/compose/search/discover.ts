@@ -51,7 +51,7 @@ export class RequestSender {
   }
 }
 
-function entryOf({ outline, topology }: Definition, { url }: HttpTemplate): string {
+export function entryOf({ outline, topology }: Definition, { url }: HttpTemplate): string {
   const host = splitUrl(url)[0].replaceAll(/^.*[/@]|:\d*$/g, '')
   return nodeOf(topology, findInstances(outline, topology.instances, host)[0]!)
 }

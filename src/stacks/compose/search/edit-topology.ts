@@ -6,8 +6,9 @@ import type { SourceFile } from '#stacks/plugin.ts'
 import { EditNeeded, messageOf } from '#util/errors.ts'
 import { displayPath } from '../source-file.ts'
 
+export const foundComment = '# firedrill found these requests. Delete "workload" to search again.'
 export const checkComment = `# This measures availability only. To find lost writes and read-only connections too,
-# add a "write" request: see docs/how-to/your-app.md.`
+# add a "write" request with "firedrill record".`
 
 export const toFlow = (value: unknown): string =>
   stringify(value, { collectionStyle: 'flow', singleQuote: true, lineWidth: 0 }).trim()
@@ -45,11 +46,11 @@ export function withAddition(text: string, { parent, yaml }: Addition): string {
   throw new Error('its layout is not supported')
 }
 
-async function editAtomically(path: string, addition: Addition): Promise<void> {
+async function editAtomically(path: string, edit: (text: string) => string): Promise<void> {
   await access(path, constants.W_OK)
   const temporary = `${path}.${process.pid}.tmp`
   try {
-    await writeFile(temporary, withAddition(await readFile(path, 'utf8'), addition), { mode: 0o600, flush: true })
+    await writeFile(temporary, edit(await readFile(path, 'utf8')), { mode: 0o600, flush: true })
     await chmod(temporary, (await stat(path)).mode)
     await rename(temporary, path)
   } finally {
@@ -57,11 +58,18 @@ async function editAtomically(path: string, addition: Addition): Promise<void> {
   }
 }
 
-/** @throws EditNeeded with the text to add, if the file cannot be changed */
-export async function addToTopology(file: SourceFile, addition: Addition): Promise<void> {
+/**
+ * @param prepare changes the file's text first
+ * @throws EditNeeded with the text to add, if the file cannot be changed
+ */
+export async function addToTopology(
+  file: SourceFile,
+  addition: Addition,
+  prepare = (text: string) => text,
+): Promise<void> {
   try {
     if (file.overrides.some(({ path }) => path[0] === 'workload')) throw new Error('--set changes its workload')
-    await editAtomically(await realpath(file.path), addition)
+    await editAtomically(await realpath(file.path), (text) => withAddition(prepare(text), addition))
   } catch (error) {
     const [reason] = messageOf(error).split('\n')
     throw new EditNeeded(

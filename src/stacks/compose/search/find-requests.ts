@@ -1,7 +1,6 @@
 // Gives a topology without a workload a few GET requests that differ in their dependencies, and reach each store.
 import type { ReadyOptions } from '#stacks/plugin.ts'
 import type { Use } from '#schema/journal/map.ts'
-import { type VisitReply, visitReply } from '#schema/load/search.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { redactMarked } from '#util/issued-secrets.ts'
 import { errorText } from '#util/page-text.ts'
@@ -13,10 +12,10 @@ import type { ComposeWorld } from '../health.ts'
 import { reservedRequestNames } from '../http-workload.ts'
 import { findSetupHint, formatResponse } from '../setup/symptoms.ts'
 import { displayPath } from '../source-file.ts'
-import { findSignsOfStart, patienceMs, retryAfterStart } from '../start-evidence.ts'
+import { findSignsOfStart, patienceMs, retryAfterStart, visit } from '../start-evidence.ts'
 import { refuseExited } from '../startup.ts'
-import { crawl, type Entrance, type Page, type PageRequest } from './crawl.ts'
-import { addToTopology, checkComment, toFlow } from './edit-topology.ts'
+import { crawl, type Crawler, type Entrance, type Page, type PageRequest } from './crawl.ts'
+import { addToTopology, checkComment, foundComment, toFlow } from './edit-topology.ts'
 import { findServers, type Server } from './entrances.ts'
 import { counterReaderOf, nodeOf } from './counters.ts'
 import { calleesOf, TrafficMeter } from './request-traffic.ts'
@@ -40,6 +39,16 @@ function isLastResort({ url, response }: Page, { healthPaths }: Entrance): boole
   const { pathname } = new URL(url)
   if (response?.hasRateLimit) return true
   return pathname !== '/' && (healthPaths.includes(pathname) || healthPath.test(pathname))
+}
+
+export function crawlerOf(world: ComposeWorld, { signal }: ReadyOptions): Crawler {
+  return {
+    visit(request) {
+      throwIfInterrupted(signal)
+      return visit(world, request)
+    },
+    isSecret: (text) => redactMarked(world.redact(text), new Set()) !== text,
+  }
 }
 
 class RequestSearch {
@@ -114,23 +123,8 @@ class RequestSearch {
     throw this.#askForUrl(failed)
   }
 
-  #visit({ url, headers }: PageRequest, count = 1): Promise<VisitReply> {
-    throwIfInterrupted(this.#options.signal)
-    const call = {
-      method: 'POST',
-      path: '/visit',
-      body: { url, headers, count },
-      reply: visitReply,
-      timeoutMs: 30_000,
-    } as const
-    return this.#world.gateway.control(`client.${this.#world.topology.home}`, call)
-  }
-
   async #searchPort(meter: TrafficMeter, server: Server, entrance: Entrance): Promise<void> {
-    const crawler = {
-      visit: (request: PageRequest) => this.#visit(request),
-      isSecret: (text: string) => this.#redact(text) !== text,
-    }
+    const crawler = crawlerOf(this.#world, this.#options)
     const postponed: Page[] = []
     for await (const page of crawl(entrance, crawler)) {
       this.#options.note?.(`searching for requests: ${page.url}`)
@@ -151,7 +145,8 @@ class RequestSearch {
   async #measure(meter: TrafficMeter, { instance }: Server, page: Page): Promise<void> {
     this.#tried.set(page, `does not query ${this.#wanted.join(' or ')} every time`)
     const send = async (count: number): Promise<number> => {
-      const { succeeded, problem, response } = await this.#visit(page, count)
+      throwIfInterrupted(this.#options.signal)
+      const { succeeded, problem, response } = await visit(this.#world, page, count)
       if (problem === null) return succeeded
       this.#tried.set(page, `${response ? `status ${response.status}` : problem} when repeated`)
       return 0
@@ -242,24 +237,24 @@ function formatFindings(findings: readonly Finding[]): readonly string[] {
 }
 
 /** An app without a health check may still be starting, but so may a service that never listens and is not needed. */
-async function searchWhenStarted(world: ComposeWorld, definition: Definition, options: ReadyOptions) {
+export async function waitForApps(world: ComposeWorld, definition: Definition, options: ReadyOptions) {
   const findSigns = async (): Promise<readonly string[]> => {
     await refuseExited(world, definition)
     return findSignsOfStart(world, definition, { maySend: true })
   }
   const signs = await waitUntil(findSigns, patienceMs(definition, options), options.signal, options.note, startPollMs)
-  const start = { name: 'the search for requests', findSigns, wasPremature: () => signs.length > 0 }
-  return retryAfterStart(definition, options, start, async () => {
-    const search = new RequestSearch(world, definition, options)
-    return { search, findings: await search.run() }
-  })
+  return { findSigns, wasPremature: () => signs.length > 0 }
 }
 
 /** @throws EditNeeded if the app is not set up, or if no request reaches a dependency that it must */
 export async function addRequests(world: ComposeWorld, definition: Definition, options: ReadyOptions): Promise<void> {
-  const { search, findings } = await searchWhenStarted(world, definition, options)
+  const start = { name: 'the search for requests', ...(await waitForApps(world, definition, options)) }
+  const { search, findings } = await retryAfterStart(definition, options, start, async () => {
+    const own = new RequestSearch(world, definition, options)
+    return { search: own, findings: await own.run() }
+  })
   const requests = formatFindings(findings)
-  const lines = ['', '# firedrill found these requests. Delete "workload" to search again.', checkComment, 'workload:']
+  const lines = ['', foundComment, checkComment, 'workload:']
   if (findings.some(({ page }) => page.url.startsWith('https:'))) lines.push('  insecure: true')
   lines.push('  requests:', ...requests.map((request) => `    ${request}`))
   await addToTopology(definition.file, { parent: [], yaml: lines.join('\n') })

@@ -23,7 +23,7 @@ export interface MeasuredRequest {
   /** The repetitions in each of three rounds, the second of which is the longest. */
   readonly rounds: readonly [number, number, number]
   /** Ends the measurement without a result, if it returns false for the uses that the rounds so far suggest. */
-  readonly isPromising?: (uses: readonly Use[]) => boolean
+  readonly isPromising?: ((uses: readonly Use[]) => boolean) | undefined
 }
 
 /** Long enough to observe a service that polls every 1 s or 2 s. */

@@ -1,0 +1,250 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createInterface } from 'node:readline'
+import { type Command, Option } from 'commander'
+import { healFault } from '#chaos/inject.ts'
+import { injectManualFault, parseFaultArguments } from '#plan/runbook/manual-fault.ts'
+import { topologyName } from '#plan/runbook/project.ts'
+import { isWholeTopology, loadTopology } from '#plan/topology/topology-file.ts'
+import { type Definition, reloadDefinition } from '#stacks/compose/definition.ts'
+import type { ComposeWorld } from '#stacks/compose/health.ts'
+import { describeExchange, type Exchange, isReading, type Recording, sends } from '#stacks/compose/record/exchange.ts'
+import { explainMissingMarker, requireMarker } from '#stacks/compose/record/failures.ts'
+import { findFrontends, type Frontend } from '#stacks/compose/record/frontend.ts'
+import { readArchive, recordingOf } from '#stacks/compose/record/har.ts'
+import { RecordingProxy } from '#stacks/compose/record/proxy.ts'
+import { recordWorkload } from '#stacks/compose/record/record.ts'
+import { type ComposeTopology, hasHttpWorkload } from '#stacks/compose/topology.ts'
+import { EnvironmentError, reasonOf } from '#util/errors.ts'
+import { displayPath } from '#util/files.ts'
+import { newKey } from '#util/keys.ts'
+import { showStep } from '#world/host/progress.ts'
+import { markChanged } from '#world/reset/data-state.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
+import { addTopologyFile } from '../options/topology-options.ts'
+import { canPrompt, promptYesNo } from '../output/prompt.ts'
+import {
+  createInterruptSignal,
+  formatWorldFlag,
+  hostConfig,
+  integerParser,
+  print,
+  printNotice,
+  stillRunningHint,
+  worldOption,
+} from '../shared.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../target/world-manager.ts'
+
+interface RecordOptions extends RecreateOptions {
+  readonly world: string
+  readonly topology?: string
+  readonly service?: string
+  readonly port?: number
+  readonly marker?: string
+  readonly har?: string
+}
+
+/** A shorter text, or one that an encoding changes, could match other parts of a request. */
+function parseMarker(text: string): string {
+  if (/^[\w-]{6,}$/.test(text)) return text
+  throw new EnvironmentError('--marker must be one word of at least 6 letters or digits that appears nowhere else')
+}
+
+export function registerRecord(program: Command): void {
+  const command = program
+    .command('record')
+    .description('record a login and a write in the browser, and save them as the workload')
+    .argument(
+      '[command...]',
+      'after --, a program that uses the app instead; it gets FIREDRILL_URL and FIREDRILL_MARKER',
+    )
+    .option(
+      '--service <name>',
+      'the app to open, as SERVICE or SERVICE:PORT (default: the proxy or app that users reach)',
+    )
+    .option('--port <number>', 'the local port (default: a free one)', integerParser('--port', 1, 65_535))
+    .option('--marker <word>', 'the word that you save in the app (default: generated and printed)', parseMarker)
+    .addOption(new Option('--har <file>', "read the visit from a browser's HAR file; needs --marker").conflicts('port'))
+    .option('--yes', 'replace an existing workload, and confirm --recreate or --restore, without prompting')
+    .addOption(worldOption())
+  addRecreateOption(addTopologyFile(command)).action(record)
+}
+
+async function record(command: readonly string[], options: RecordOptions): Promise<void> {
+  if (options.har !== undefined && (options.marker === undefined || command.length > 0))
+    throw new EnvironmentError(
+      '--har takes no command, and needs --marker with the word that you saved during the visit',
+    )
+  const marker = options.marker ?? newKey()
+  const definition = await loadRecordable(options.topology)
+  const archive = options.har === undefined ? undefined : await readArchive(options.har, marker)
+  const visit = new Visit(command, marker, options.port ?? 0)
+  const interrupted = createInterruptSignal(
+    'stopping without saving a workload',
+    (name) => name === 'SIGINT' && visit.finish(),
+  )
+  await confirmReplacement(definition, options, interrupted)
+
+  await using manager = await WorldManager.open({
+    ...options,
+    interrupted,
+    doing: 'record',
+    purpose: 'drill',
+    withoutWorkload: true,
+  })
+  const ready = { isNew: false, signal: manager.signal, say: printNotice }
+  const restore = async (): Promise<ComposeWorld> => {
+    const restored: ContainerWorld = await manager.restore(definition.topology)
+    await markChanged(restored)
+    return restored as ComposeWorld
+  }
+  let world = await restore()
+  try {
+    const frontends = await findFrontends(world, definition, options.service, ready)
+    if (archive?.droppedHosts.length) printNotice(`the requests to ${archive.droppedHosts.join(', ')} are dropped`)
+    const recording = await (archive
+      ? recordingOf(archive, options.service === undefined ? frontends : [frontends[0]])
+      : visit.record(world, frontends, manager.signal))
+    requireMarker(recording)
+    // The workload must not depend on anything that the user created by hand.
+    if (archive === undefined) world = await restore()
+    const whileFrozen = <Result>(services: readonly string[], work: () => Promise<Result>) =>
+      freeze(world, services, work)
+    print(
+      await showStep('Replay the recording', (note) =>
+        recordWorkload(world, recording, { ...ready, note, whileFrozen }),
+      ),
+    )
+    print(`\nNext, run the drill: ./firedrill run${formatWorldFlag(options.world)}`)
+  } finally {
+    printNotice(stillRunningHint(options.world))
+  }
+}
+
+/** @throws EnvironmentError, RunbookInvalid */
+async function loadRecordable(file: string | undefined): Promise<Definition> {
+  if (file === undefined)
+    throw new EnvironmentError(
+      `found no ${topologyName} in this folder or above; run ./firedrill init beside your compose file, or use --topology`,
+    )
+  const topology = await loadTopology(file)
+  if (!isWholeTopology(topology) || topology.stack !== 'compose' || !hasHttpWorkload(topology as ComposeTopology))
+    throw new EnvironmentError(
+      `only the HTTP requests of a compose stack can be recorded, and ${file} describes another system or workload; run ./firedrill init beside your app's compose file`,
+    )
+  if (topology.regions.length > 1)
+    throw new EnvironmentError(
+      `${file} has several regions, whose clients need different hosts. Record with a topology without "regions", and copy its workload`,
+    )
+  return reloadDefinition(topology as ComposeTopology)
+}
+
+/** Asks before the visit, so that a refusal wastes none. @throws EnvironmentError */
+async function confirmReplacement(
+  { file, settings }: Definition,
+  { yes }: RecordOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  if (settings.workload === undefined || yes) return
+  const path = displayPath(file.path)
+  if (!canPrompt())
+    throw new EnvironmentError(`${path} already has a workload; to replace it, confirm on a terminal or pass --yes`)
+  if (!(await promptYesNo(`${path} already has a workload. Replace it once the new one works?`, signal)))
+    throw new EnvironmentError(`nothing was recorded, and ${path} is unchanged`)
+}
+
+async function freeze<Result>(
+  world: ComposeWorld,
+  sources: readonly string[],
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const services = world.topology.instances.filter(({ source }) => sources.includes(source))
+  await using heals = new AsyncDisposableStack()
+  for (const { service } of services) {
+    const spec = parseFaultArguments(world.topology, { kind: 'container-pause', target: service, for: '2m', set: [] })
+    const { entry, proven } = await injectManualFault(world, spec)
+    heals.defer(async () => void (await healFault(world, entry)))
+    await proven
+  }
+  return await work()
+}
+
+/** The time in which a person or a program uses the app through the proxy. */
+class Visit {
+  readonly #command: readonly string[]
+  readonly #marker: string
+  readonly #port: number
+  /** Set while a person is visiting. */
+  #end: (() => void) | undefined
+
+  constructor(command: readonly string[], marker: string, port: number) {
+    this.#command = command
+    this.#marker = marker
+    this.#port = port
+  }
+
+  /** Ends a person's visit. Returns false if there is none. */
+  finish(): boolean {
+    const end = this.#end
+    this.#end = undefined
+    end?.()
+    return end !== undefined
+  }
+
+  async record({ gateway }: ComposeWorld, frontends: readonly Frontend[], signal: AbortSignal): Promise<Recording> {
+    const announced = new Set<string>()
+    const onExchange = (exchange: Exchange): void => {
+      const request = describeExchange(exchange)
+      if (isReading(exchange) || !sends(exchange, this.#marker) || announced.has(request)) return
+      announced.add(request)
+      printNotice(`${request} sent the marker (status ${exchange.response.status})`)
+    }
+    await using proxy = await RecordingProxy.start({
+      frontends,
+      port: this.#port,
+      marker: this.#marker,
+      connect: (host, port) => gateway.connect(host, port),
+      onExchange,
+      warn: printNotice,
+    })
+    await (this.#command.length > 0 ? this.#runCommand(proxy.url, signal) : this.#awaitPerson(proxy, signal))
+    signal.throwIfAborted()
+    return proxy.recording
+  }
+
+  async #runCommand(url: string, signal: AbortSignal): Promise<void> {
+    const [program = '', ...words] = this.#command
+    printNotice(`recording ${program} with FIREDRILL_URL=${url} and FIREDRILL_MARKER=${this.#marker}`)
+    const env = { ...hostConfig().environment, FIREDRILL_URL: url, FIREDRILL_MARKER: this.#marker }
+    const [code] = await once(spawn(program, words, { env, signal, stdio: 'inherit' }), 'exit').catch(
+      (error: unknown) => {
+        signal.throwIfAborted()
+        throw new EnvironmentError(`cannot run ${program} (${reasonOf(error)}); to select an app, use --service`)
+      },
+    )
+    if (code !== 0) printNotice(`${program} failed; the requests that it has sent are used`)
+  }
+
+  async #awaitPerson(proxy: RecordingProxy, signal: AbortSignal): Promise<void> {
+    print(`Open ${proxy.url} in a browser, or send requests to it with any HTTP client.
+
+  1. Log in.
+  2. Create one item, such as a post, with this marker as its title: ${this.#marker}
+     Put the marker in every other field that must be unique too.
+  3. Open that item, and look at the other pages that matter to your users.
+
+Then press Enter here.`)
+    const { promise: ended, resolve } = Promise.withResolvers<void>()
+    this.#end = resolve
+    signal.addEventListener('abort', () => resolve(), { once: true })
+    const lines = createInterface({ input: process.stdin, terminal: false })
+    lines.on('line', () => {
+      const problem = canPrompt() ? explainMissingMarker(proxy.recording) : undefined
+      if (problem === undefined) this.finish()
+      else print(`${problem}\nThen press Enter again, or Ctrl-C to give up.`)
+    })
+    await ended
+    lines.close()
+    process.stdin.unref?.()
+  }
+}

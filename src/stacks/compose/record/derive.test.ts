@@ -1,0 +1,165 @@
+import '#cli/stacks.ts'
+import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
+import { test, type TestContext } from 'node:test'
+import { selectValue } from '#util/html.ts'
+import {
+  type App,
+  type Browser,
+  createBrowser,
+  derive,
+  formApp,
+  jsonApp,
+  marker,
+  password,
+  startApp,
+} from '#test/fixtures/recorded-apps.ts'
+import { skipPauses } from '#test/fixtures/skip-pauses.ts'
+
+/** Records a visit, and derives its workload from an app that has lost all data. */
+async function record(context: TestContext, app: App, visit: (browser: Browser) => Promise<unknown>) {
+  const { proxy, frontend, reset } = await startApp(context, app)
+  await visit(createBrowser(proxy.url))
+  reset()
+  const { workload, variables } = await derive(context, proxy.recording)
+  const text = JSON.stringify(workload).replaceAll(frontend.origin, '')
+  assert.doesNotMatch(text, /t0k3n|w0rd|eyJ|[\da-f]{8}-/)
+  return { workload: JSON.parse(text) as Record<string, unknown>, variables }
+}
+
+async function submit(browser: Browser, page: string, action: string, fields: Record<string, string | File>) {
+  const csrf = selectValue({ selector: '[name=csrf]' }, (await browser(page)).text)!
+  const entries = Object.entries<string | File>({ csrf, ...fields })
+  const body = entries.some(([, value]) => value instanceof File) ? new FormData() : new URLSearchParams()
+  for (const [name, value] of entries) body.append(name, value as string)
+  return browser(action, { method: 'POST', body })
+}
+
+const saveNote = (fields: Record<string, string | File>) => async (browser: Browser) => {
+  await submit(browser, '/login', '/login', { 'user[password]': 'mistyped' })
+  await submit(browser, '/login', '/login', { 'user[password]': password })
+  await submit(browser, '/new', '/preview', { title: marker })
+  const { headers } = await submit(browser, '/new', '/notes', fields)
+  await browser(headers.get('location')!)
+}
+
+test('a visit to forms gives the login, the write and the read, without what the app does not need', async (context) => {
+  const { workload, variables } = await record(context, formApp(), saveNote({ title: `${marker} costs $5`, tags: '' }))
+  const csrf = { selector: 'input[name=csrf]' }
+  assert.deepEqual(variables, { APP_PASSWORD: password })
+  assert.partialDeepStrictEqual(workload, {
+    login: [
+      { get: '/login', capture: { csrf } },
+      { post: '/login', form: { csrf: '{csrf}', 'user[password]': '${APP_PASSWORD}' }, redirect: '/' },
+      { get: '/new', capture: { csrf2: csrf } },
+    ],
+    headers: { Host: 'localhost:8000', Origin: 'http://localhost:8000' },
+    read: { get: '/notes/{id}?saved=1' },
+  })
+  assert.deepEqual(workload['write'], {
+    post: '/notes',
+    form: { csrf: '{csrf2}', title: '{key} costs $$5' },
+    redirect: String.raw`/notes/\d+\?saved=\d+`,
+    id: { header: 'Location', regex: String.raw`notes/(\d+)` },
+  })
+})
+
+test('each write fetches a token that is valid only once', async (context) => {
+  const { workload } = await record(context, formApp({ isSingleUse: true }), saveNote({ title: marker }))
+  assert.partialDeepStrictEqual(workload['write'], [{ get: '/new' }, { post: '/notes' }])
+})
+
+test('the form of a wiki page has the key in its URL', async (context) => {
+  const { workload } = await record(context, formApp(), async (browser) => {
+    await submit(browser, '/login', '/login', { 'user[password]': password })
+    await submit(browser, `/new?title=K${marker.slice(1)}`, '/notes', { title: marker })
+    await browser('/notes/1')
+  })
+  assert.partialDeepStrictEqual(workload['write'], [{ get: '/new?title={key}' }, { post: '/notes' }])
+})
+
+test('an upload keeps its bytes, and has the key in its name', async (context) => {
+  const photo = new File([new Uint8Array([0xff, 0xd8, 0, 0x80])], `${marker}.jpg`, { type: 'image/jpeg' })
+  const { workload } = await record(context, formApp(), saveNote({ photo }))
+  const upload = { filename: '{key}.jpg', type: 'image/jpeg', file: './upload' }
+  assert.partialDeepStrictEqual(workload['write'], { multipart: { photo: upload } })
+})
+
+test('a write that changes one item is refused', async (context) => {
+  skipPauses(context)
+  await assert.rejects(record(context, formApp({ overwrites: true }), saveNote({ title: marker })), /create a new item/)
+})
+
+test('a recording without the marker says what to do', async (context) => {
+  await assert.rejects(
+    record(context, formApp(), (browser) => browser('/login')),
+    /No request contains the marker k7marker2x9qz4ab. Create an item/,
+  )
+})
+
+type Api = (method: string, path: string, json?: object) => Promise<{ id: string }>
+
+const useApi = (visit: (api: Api) => Promise<unknown>) => async (browser: Browser) => {
+  const headers: Record<string, string> = { 'content-type': 'application/json', 'x-request-id': randomUUID() }
+  const api: Api = async (method, path, json) =>
+    JSON.parse((await browser(`/api${path}`, { method, headers, body: json ? JSON.stringify(json) : null })).text) as {
+      id: string
+    }
+  const { data } = (await api('POST', '/auth', { email: 'a@example.test', password })) as unknown as {
+    data: { access: string }
+  }
+  headers['authorization'] = `Bearer ${data.access}`
+  await visit(api)
+}
+
+test("a single-page app's token, the ID of a parent and the client's own IDs are obtained anew", async (context) => {
+  const visit = useApi(async (api) => {
+    const [workspace] = (await api('GET', '/workspaces')) as unknown as [{ id: string }]
+    const { id } = await api('POST', `/${workspace.id}/tasks`, { id: randomUUID(), title: marker, due: null })
+    await api('GET', `/tasks/${id}`)
+  })
+  const { workload, variables } = await record(context, jsonApp, visit)
+  assert.deepEqual(Object.keys(variables), ['APP_PASSWORD'])
+  assert.partialDeepStrictEqual(workload, {
+    headers: { Authorization: 'Bearer {token}' },
+    read: { get: '/api/tasks/{id}' },
+  })
+  assert.match(JSON.stringify(workload['write']), /"json":\{"id":"\{uuid\d?\}","title":"\{key\}"\}/)
+})
+
+test('an editor that first creates an empty item does so in each write', async (context) => {
+  const visit = useApi(async (api) => {
+    const { id } = await api('POST', '/notes', {})
+    await api('PATCH', `/notes/${id}`, { id, title: marker, folder_id: 1 })
+    await api('GET', `/notes/${id}`)
+  })
+  assert.partialDeepStrictEqual((await record(context, jsonApp, visit)).workload['write'], [
+    { post: '/api/notes', capture: { note: '/id' } },
+    { patch: '/api/notes/{note}', body: '{"id":{note},"title":"{key}","folder_id":1}' },
+  ])
+})
+
+test('a write that is stored only by a later step includes that step', async (context) => {
+  skipPauses(context)
+  const visit = useApi(async (api) => {
+    const { id } = await api('POST', '/carts', { title: marker })
+    await api('POST', `/carts/${id}/order`, {})
+    await api('GET', `/orders/${marker}`)
+  })
+  assert.partialDeepStrictEqual((await record(context, jsonApp, visit)).workload['write'], [
+    { post: '/api/carts', capture: { cart: '/id' } },
+    { post: '/api/carts/{cart}/order' },
+  ])
+})
+
+test('a parent that was created by hand belongs in the setup', async (context) => {
+  const visit = useApi(async (api) => {
+    const project = await api('POST', '/projects', {})
+    const { id } = await api('POST', `/projects/${project.id}/tasks`, { title: marker })
+    await api('GET', `/tasks/${id}`)
+  })
+  await assert.rejects(
+    record(context, jsonApp, visit),
+    /No such item.*you sent POST \/api\/projects\. .*belongs in "setup"/s,
+  )
+})

@@ -1,0 +1,216 @@
+// Derives a workload from a recording. It keeps a guess only if its replay works in a world that has just been set up.
+import { isDeepStrictEqual } from 'node:util'
+import { isOfWorker, type Use } from '#schema/journal/map.ts'
+import type { TrialReply } from '#schema/load/trial.ts'
+import { EditNeeded } from '#util/errors.ts'
+import { nameRequests } from '../search/find-requests.ts'
+import { calleesOf } from '../search/request-traffic.ts'
+import { type Choices, type Draft, draftWorkload, type Omission, omissions, type Project } from './draft.ts'
+import { type Exchange, pathOnly, type Recording } from './exchange.ts'
+import { explainFailure, type Failure, requireMarker } from './failures.ts'
+import type { Measure, Replayer } from './replay.ts'
+import { actionOf, findCompletions, findPages, findReads, findWrites } from './roles.ts'
+
+type Table = TrialReply['tables'][number]
+
+export interface DeriveOptions {
+  readonly recording: Recording
+  readonly project: Project
+  readonly replayer: Replayer
+  /** By service, the URL of each SQL database, as the topology states it. */
+  readonly databaseUrls: Readonly<Record<string, string>>
+  /** Freezes the services while `work` runs. */
+  readonly whileFrozen: <Result>(services: readonly string[], work: () => Promise<Result>) => Promise<Result>
+  readonly note: (text: string) => void
+}
+
+export interface Derived {
+  readonly draft: Draft
+  /** The tables that received the key at once, and those that received it later. */
+  readonly tables: { readonly direct: readonly Table[]; readonly late: readonly Table[] }
+  /** By named request, the services that the write and the read do not reach. */
+  readonly reached: Readonly<Record<string, readonly string[]>>
+}
+
+/** Every trial logs in, and some apps limit their logins. */
+const limits = { writes: 4, reads: 4, pages: 40, pagesMs: 60_000 }
+/** How long the tables are watched after a write. */
+const lateMs = { withWorker: 10_000, withoutWorker: 2000 }
+const effectWithin = '30s'
+
+class Derivation {
+  readonly #options: DeriveOptions
+  /** By workload. Different choices often give the same one. */
+  readonly #replies = new Map<string, TrialReply>()
+
+  constructor(options: DeriveOptions) {
+    this.#options = options
+  }
+
+  async run(): Promise<Derived> {
+    const proven = await this.#addRead(await this.#findWrite())
+    const { choices, reached, workers } = await this.#addPages(proven)
+    const tables = await this.#findTables(choices, workers)
+    const complete = await this.#addEffect(choices, tables.late)
+    this.#options.note('removing what the app does not need')
+    return { draft: this.#draft(await this.#omit(complete, omissions)), tables, reached }
+  }
+
+  #draft(choices: Choices): Draft {
+    return draftWorkload(this.#options.recording, this.#options.project, choices)
+  }
+
+  async #try(choices: Choices): Promise<TrialReply> {
+    const draft = this.#draft(choices)
+    const id = JSON.stringify(draft.workload)
+    if (!this.#replies.has(id)) this.#replies.set(id, await this.#options.replayer.trial(draft))
+    return this.#replies.get(id)!
+  }
+
+  async #works(choices: Choices): Promise<boolean> {
+    return (await this.#try(choices)).problem === null
+  }
+
+  #listWrites(): readonly Choices[] {
+    const { recording, replayer } = this.#options
+    return findWrites(recording)
+      .slice(0, limits.writes)
+      .flatMap((write) => {
+        const reads = replayer.hasTables ? [undefined] : findReads(recording, write).slice(0, limits.reads)
+        return [false, true].flatMap((isFresh) => reads.map((read) => ({ write, isFresh, read })))
+      })
+  }
+
+  async #findWrite(): Promise<Choices> {
+    const { recording, note } = this.#options
+    const failures: Failure[] = []
+    for (const choices of this.#listWrites()) {
+      note(`trying ${choices.write.method} ${pathOnly(choices.write)}`)
+      const draft = this.#draft(choices)
+      const hasSameLogin = (other: Failure): boolean =>
+        isDeepStrictEqual(other.draft.workload['login'], draft.workload['login'])
+      // Repeating a rejected login could lock the account.
+      if (failures.some((other) => other.reply.problem!.kind === 'login' && hasSameLogin(other))) continue
+      const reply = await this.#try(choices)
+      if (reply.problem === null) return choices
+      failures.push({ choices, draft, reply })
+    }
+    const accepted = failures.findLast(({ reply }) => reply.problem!.kind === 'not-found')?.choices
+    for (const choices of accepted === undefined ? [] : continuationsOf(recording, accepted))
+      if (await this.#works(choices)) return choices
+    throw new EditNeeded(explainFailure(recording, failures[0]))
+  }
+
+  async #addRead(choices: Choices): Promise<Choices> {
+    if (choices.read !== undefined) return choices
+    for (const read of findReads(this.#options.recording, choices.write).slice(0, limits.reads)) {
+      this.#options.note(`trying ${read.exchange.method} ${pathOnly(read.exchange)}`)
+      const { problem, requests } = await this.#try({ ...choices, read })
+      // A constant that was taken for the ID leads to a list, which shows new items only while it is short.
+      const isConstant =
+        read.exchange.method === 'GET' &&
+        requests.some(({ name, url }) => name === 'read' && url.endsWith(read.exchange.path))
+      if (problem === null && !isConstant) return { ...choices, read }
+    }
+    return choices
+  }
+
+  async #addPages(proven: Choices) {
+    const { recording, replayer, note } = this.#options
+    const { login } = this.#draft(proven).workload
+    const lengthOf = (requests: unknown): number => [requests ?? []].flat().length
+    // A further request in the login could fail, and take all others with it.
+    const needsNoMore = (page: Exchange): boolean =>
+      lengthOf(this.#draft({ ...proven, pages: { page } }).workload['login']) === lengthOf(login)
+    const candidates = findPages(recording, proven.write).slice(0, limits.pages).filter(needsNoMore)
+    const pages = Object.fromEntries(candidates.map((page, index) => [`page-${index}`, page]))
+    note('measuring the services that each request reaches')
+    const measure = await replayer.install(this.#draft({ ...proven, pages }))
+    const uses = (await measure('write')) ?? []
+    const covered = new Set(calleesOf([...uses, ...((proven.read && (await measure('read'))) ?? [])]))
+    const kept = await selectPages(pages, covered, measure)
+    const names = nameRequests(
+      kept.map(({ page }) => page.origin + `${pathOnly(page)}/${actionOf(page)}`.replaceAll(' ', '/')),
+    )
+    const choices = { ...proven, pages: Object.fromEntries(kept.map(({ page }, index) => [names[index]!, page])) }
+    const workers = [...new Set(uses.filter(isOfWorker).map(({ caller }) => caller))]
+    if (!(await this.#works(choices))) return { choices: proven, reached: {}, workers }
+    return { choices, reached: Object.fromEntries(kept.map(({ added }, index) => [names[index]!, added])), workers }
+  }
+
+  async #findTables(
+    { write, completion = [], isFresh, effect }: Choices,
+    workers: readonly string[],
+  ): Promise<Derived['tables']> {
+    const { replayer, whileFrozen, note } = this.#options
+    if (!replayer.hasTables) return { direct: [], late: [] }
+    note('searching the tables for the key')
+    const waitMs = workers.length > 0 ? lateMs.withWorker : lateMs.withoutWorker
+    const { tables } = await replayer.trial(this.#draft({ write, completion, isFresh, effect }), waitMs)
+    // A quick worker finishes before the first search.
+    const withoutWorkers = () => replayer.trial(this.#draft({ write, completion, isFresh }), 0)
+    const early = workers.length === 0 ? tables : (await whileFrozen(workers, withoutWorkers)).tables
+    const isDirect = ({ service, table, isLate }: Table): boolean =>
+      !isLate && early.some((other) => other.service === service && other.table === table)
+    return { direct: tables.filter(isDirect), late: tables.filter((table) => !isDirect(table)) }
+  }
+
+  async #addEffect(choices: Choices, late: readonly Table[]): Promise<Choices> {
+    if (late.length === 0) return choices
+    this.#options.note('trying an effect')
+    const queries = late.flatMap(({ service, table, columns: [column] }) => {
+      const url = this.#options.databaseUrls[service]
+      const needsNoQuotes = /^[a-z_][\da-z_.]* [a-z_][\da-z_]*$/.test(`${table} ${column}`)
+      return url === undefined || !needsNoQuotes
+        ? []
+        : [{ within: effectWithin, url, query: `SELECT ${column} FROM ${table}` }]
+    })
+    const withQuery = queries.slice(0, 1).map((effect) => ({ ...choices, effect }))
+    // Without a read, the effect is searched in the tables, even inside longer texts.
+    for (const candidate of [...withQuery, { ...choices, read: undefined, effect: { within: effectWithin } }])
+      if (await this.#works(candidate)) return candidate
+    return choices
+  }
+
+  /** Omits as many parts as possible. It tries all at once, and then each half. */
+  async #omit(choices: Choices, parts: readonly Omission[]): Promise<Choices> {
+    const shorter = { ...choices, omitted: [...(choices.omitted ?? []), ...parts] }
+    if (await this.#works(shorter)) return shorter
+    const without = (part: Omission): Draft => this.#draft({ ...choices, omitted: [...(choices.omitted ?? []), part] })
+    const present = parts.filter((part) => !isDeepStrictEqual(without(part).workload, this.#draft(choices).workload))
+    if (present.length <= 1) return choices
+    const half = Math.ceil(present.length / 2)
+    return this.#omit(await this.#omit(choices, present.slice(0, half)), present.slice(half))
+  }
+}
+
+/** An accepted write may be stored only after a further request, or by a slow worker. */
+function continuationsOf(recording: Recording, accepted: Choices): readonly Choices[] {
+  const completed = findCompletions(recording, accepted.write).map((completion) => ({
+    ...accepted,
+    completion,
+    isFresh: true,
+  }))
+  return [...completed, { ...accepted, effect: { within: effectWithin } }]
+}
+
+/** Keeps the first page that reaches each further service. */
+async function selectPages(pages: Readonly<Record<string, Exchange>>, covered: Set<string>, measure: Measure) {
+  const kept: { readonly page: Exchange; readonly added: readonly string[] }[] = []
+  const isPromising = (uses: readonly Use[]): boolean =>
+    uses.some(({ callee, isBackground }) => !isBackground && !covered.has(callee))
+  const deadlineMs = performance.now() + limits.pagesMs
+  for (const [name, page] of Object.entries(pages)) {
+    if (performance.now() > deadlineMs) break
+    const added = calleesOf((await measure(name, isPromising)) ?? []).filter((callee) => !covered.has(callee))
+    if (added.length > 0) kept.push({ page, added })
+    for (const callee of added) covered.add(callee)
+  }
+  return kept
+}
+
+/** @throws EditNeeded with what to do, if no write works */
+export function deriveWorkload(options: DeriveOptions): Promise<Derived> {
+  requireMarker(options.recording)
+  return new Derivation(options).run()
+}

@@ -1,0 +1,161 @@
+// A recorded request with its response. It has passwords, cookies and tokens, and so is never saved or printed.
+import { unescape } from 'node:querystring'
+import { locationOf } from '#containers/client/drivers/http-messages.ts'
+import type { HttpResponse } from '#containers/client/drivers/attempt.ts'
+import { stringsIn } from '#util/json-strings.ts'
+import { parseJson } from '#util/parse-json.ts'
+
+export interface RecordedFile {
+  readonly filename: string
+  readonly type: string
+  readonly content: Buffer
+}
+
+export type Field = readonly [name: string, value: string | RecordedFile]
+
+export interface Exchange {
+  readonly method: string
+  /** The service's address in the world, such as `http://app:8080`. */
+  readonly origin: string
+  /** With the query. */
+  readonly path: string
+  /** As the app received them. The names are in lower case. */
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: Buffer
+  /** Set if the body is a form. */
+  readonly fields?: readonly Field[] | undefined
+  readonly response: HttpResponse
+}
+
+export interface Recording {
+  /** In the order in which they were sent. */
+  readonly exchanges: readonly Exchange[]
+  /** The text that the user saved. It becomes `{key}`. */
+  readonly marker: string
+  /** The app's JavaScript files. A value that they contain is a public constant. */
+  readonly scripts: readonly string[]
+  readonly hasWebSocket: boolean
+}
+
+/** Stylesheets, images, fonts and streams carry no value that a later request needs. */
+export const isDocument = (mediaType: string): boolean =>
+  !/^(image|font|audio|video)\/|css|script|wasm|font|event-stream/.test(mediaType)
+export const isScript = (mediaType: string): boolean => mediaType.includes('script')
+
+/** Undefined unless the body is a valid form. */
+export async function parseFields(body: Buffer, type = ''): Promise<readonly Field[] | undefined> {
+  // curl sends JSON with the media type of a form, unless it is told otherwise.
+  if (!type.includes('form') || /^\s*[[{]/.test(body.toString('latin1', 0, 20))) return undefined
+  const message = new Response(new Uint8Array(body), { headers: { 'content-type': type } })
+  const form = await message.formData().catch(() => undefined)
+  if (form === undefined) return undefined
+  return Array.fromAsync(form, async ([name, value]): Promise<Field> => {
+    if (typeof value === 'string') return [name, value]
+    return [name, { filename: value.name, type: value.type, content: Buffer.from(await value.arrayBuffer()) }]
+  })
+}
+
+export const pathOnly = ({ path }: Exchange): string => path.split('?')[0]!
+
+/** Omits the query, which may contain a token. */
+export const describeExchange = (exchange: Exchange): string => `${exchange.method} ${pathOnly(exchange)}`
+
+export interface NamedValue {
+  /** The name of a field or a parameter. A segment of a path has that of the preceding segment. */
+  readonly name: string
+  readonly value: string
+}
+
+export const decodeParameter = (text: string): string => unescape(text.replaceAll('+', ' '))
+
+/** Applies `change` to each segment of the path and to each value in the query. Undefined removes a parameter. */
+export function mapUrlParts(
+  path: string,
+  change: (part: NamedValue, encoded: string, isSegment: boolean) => string | undefined,
+): string {
+  const [pathname = '', ...rest] = path.split('?')
+  const mapSegments = (text: string): string =>
+    text
+      .split('/')
+      .map((encoded, index, all) => change({ name: all[index - 1] ?? '', value: unescape(encoded) }, encoded, true))
+      .map((changed, index) => changed ?? text.split('/')[index])
+      .join('/')
+  const parameters = (rest.length === 0 ? [] : rest.join('?').split('&')).flatMap((parameter) => {
+    const [, name, encoded] = /^([^=]*)=(.*)$/.exec(parameter) ?? []
+    if (name === undefined || encoded === undefined) return [parameter]
+    const value = decodeParameter(encoded)
+    // Without rewrite rules, a front controller receives the route in a parameter.
+    if (/^\/[\w/.-]*$/.test(value)) return [`${name}=${mapSegments(value)}`]
+    const changed = change({ name: decodeParameter(name), value }, encoded, false)
+    return changed === undefined ? [] : [`${name}=${changed}`]
+  })
+  return mapSegments(pathname) + (parameters.length === 0 ? '' : `?${parameters.join('&')}`)
+}
+
+export function urlPartsOf(path: string): readonly (NamedValue & { readonly isSegment: boolean })[] {
+  const parts: (NamedValue & { isSegment: boolean })[] = []
+  mapUrlParts(path, (part, encoded, isSegment) => {
+    parts.push({ ...part, isSegment })
+    return encoded
+  })
+  return parts
+}
+
+/** Numbers are returned as their source text. */
+export function jsonValuesOf(text: string): readonly (NamedValue & { readonly pointer: string })[] {
+  const json = parseJson(text, (_key, item, context) => (typeof item === 'number' ? context?.source : item))
+  return stringsIn(json).map(({ text: value, path }) => ({
+    name: path.findLast((key) => typeof key === 'string') ?? '',
+    value,
+    pointer: path.map((key) => `/${String(key).replaceAll('~', '~0').replaceAll('/', '~1')}`).join(''),
+  }))
+}
+
+export function bodyValuesOf({ fields, body }: Exchange): readonly NamedValue[] {
+  if (fields === undefined) return jsonValuesOf(body.toString())
+  return fields.map(([name, value]) => ({ name, value: typeof value === 'string' ? value : value.filename }))
+}
+
+/** Whether the request has the text in its URL, its body or a header that the page has chosen. Case is ignored. */
+export function sends(exchange: Exchange, text: string): boolean {
+  const { referer: _, cookie: __, ...headers } = exchange.headers
+  const decoded = [...urlPartsOf(exchange.path), ...bodyValuesOf(exchange)].map(({ value }) => value)
+  const texts = [exchange.path, exchange.body.toString(), ...Object.values(headers), ...decoded]
+  return texts.some((sent) => sent.toLowerCase().includes(text.toLowerCase()))
+}
+
+const readingProcedure = /[.:](list|info|get|search)$|\/(get|list|fetch|load)[A-Z_]\w*$|\/(search|query)$/
+
+/** GraphQL and remote procedure calls send their queries by POST. */
+export function isReading(exchange: Exchange): boolean {
+  const { method, body } = exchange
+  if (method !== 'POST') return method === 'GET'
+  if (readingProcedure.test(pathOnly(exchange))) return true
+  const query = jsonValuesOf(body.toString()).find(({ pointer }) => pointer === '/query')
+  return query !== undefined && /^\s*(query\b|\{)/.test(query.value)
+}
+
+/** The path and query to which the response redirects. */
+export function redirectOf({ response }: Exchange): string | undefined {
+  return response.status >= 300 && response.status < 400 ? locationOf(response) : undefined
+}
+
+/** Whether a template can send the request, and accept its response. */
+export function isReplayable({ method, response: { status } }: Exchange): boolean {
+  const isAccepted = (status >= 200 && status < 300) || status === 302 || status === 303
+  return isAccepted && ['GET', 'POST', 'PUT', 'PATCH'].includes(method)
+}
+
+export const isPage = ({ method, response }: Exchange): boolean =>
+  method === 'GET' && response.status === 200 && String(response.headers['content-type']).includes('html')
+
+function parseCookie(pair: string): NamedValue {
+  const [, name = '', value = ''] = /^\s*([^=]*)=([^;]*)/.exec(pair) ?? []
+  return { name, value: unescape(value) }
+}
+
+export const cookiesSentBy = ({ headers }: Exchange): readonly NamedValue[] =>
+  headers['cookie']?.split(';').map(parseCookie) ?? []
+
+export const cookiesSetBy = ({ response }: Exchange): readonly NamedValue[] =>
+  [response.headers['set-cookie'] ?? []].flat().map(parseCookie)

@@ -1,0 +1,98 @@
+// The ports through which a user reaches an app, and the addresses that the app believes it has.
+import type { ReadyOptions } from '#stacks/plugin.ts'
+import { targetName } from '#schema/topology/service.ts'
+import { EditNeeded, EnvironmentError } from '#util/errors.ts'
+import { publishedPortOf } from '../compose-model.ts'
+import type { Definition } from '../definition.ts'
+import type { ComposeWorld } from '../health.ts'
+import { crawl, type Crawler, type Entrance } from '../search/crawl.ts'
+import { findServers, type Server } from '../search/entrances.ts'
+import { crawlerOf } from '../search/find-requests.ts'
+import { escapePattern } from './values.ts'
+
+export interface Frontend {
+  /** Its address for a load client, such as `http://app:8080`. */
+  readonly origin: string
+  /** Its name and port for the gateway. */
+  readonly target: { readonly host: string; readonly port: number }
+  /** The `host`, and any other header, with which the app accepts a request. */
+  readonly headers: Readonly<Record<string, string>>
+  /** The address that those headers describe, such as `http://localhost:8000`. */
+  readonly publicOrigin: string
+  /** The hosts, with their ports, by which the app's links may refer to it. */
+  readonly aliases: readonly string[]
+  readonly publishedPort: number | undefined
+}
+
+async function frontendOf(
+  crawler: Crawler,
+  { outline }: Definition,
+  { instance }: Server,
+  entrance: Entrance,
+): Promise<Frontend> {
+  const url = new URL(entrance.origin)
+  const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
+  const publishedPort = publishedPortOf(outline.services.get(instance.source)!, port)
+  const local = ['localhost', '127.0.0.1'].map(
+    (name) => new URL(`${url.protocol}//${name}:${publishedPort ?? port}`).host,
+  )
+  // The app's settings for CSRF and cookies are known to work under the address that its developers use.
+  const usual = publishedPort === undefined ? {} : { Host: local[0]! }
+  const { value: home } = await crawl({ ...entrance, headers: usual }, crawler).next()
+  const { Host: host = url.host, 'X-Forwarded-Proto': protocol } = (home as { headers: Record<string, string> }).headers
+  return {
+    origin: entrance.origin,
+    target: { host: targetName({ site: instance.site, service: instance.networkOwner }), port },
+    headers: protocol === undefined ? { host } : { host, 'x-forwarded-proto': protocol },
+    publicOrigin: `${protocol ?? url.protocol.slice(0, -1)}://${host}`,
+    aliases: [...new Set([host, url.host, ...local, ...entrance.publicHosts])],
+    publishedPort,
+  }
+}
+
+/**
+ * The first is the one to open. The others have a published port too, as the API of a single-page app has.
+ * @param selected `SERVICE` or `SERVICE:PORT`
+ * @throws EnvironmentError if it does not serve HTTP
+ */
+export async function findFrontends(
+  world: ComposeWorld,
+  definition: Definition,
+  selected: string | undefined,
+  options: ReadyOptions,
+): Promise<readonly [Frontend, ...Frontend[]]> {
+  const servers = await findServers(world, definition)
+  const all = servers.flatMap((server) => server.entrances.map((entrance) => ({ server, entrance })))
+  const nameOf = ({ entrance }: (typeof all)[number]): string => {
+    const { hostname, port, protocol } = new URL(entrance.origin)
+    return `${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`
+  }
+  if (all.length === 0) throw new EditNeeded('no app listens for other containers. Bind it to 0.0.0.0.')
+  const first = all.find((own) => selected === undefined || `${nameOf(own)}:`.startsWith(`${selected}:`))
+  if (first === undefined)
+    throw new EnvironmentError(`${selected} is not an app that listens; choose one of ${all.map(nameOf).join(', ')}`)
+  const isPublished = (own: (typeof all)[number]): boolean =>
+    publishedPortOf(definition.outline.services.get(own.server.instance.source)!, Number(nameOf(own).split(':')[1])) !==
+    undefined
+  const others = all.filter((own) => own !== first && isPublished(own))
+  const describe = ({ server, entrance }: (typeof all)[number]) =>
+    frontendOf(crawlerOf(world, options), definition, server, entrance)
+  return [await describe(first), ...(await Array.fromAsync(others, describe))]
+}
+
+/** The separators of a URL in HTML, in JSON from PHP, and in a parameter. */
+const spellings = ['://', String.raw`:\/\/`, '%3A%2F%2F'] as const
+
+/** @param origins by the host to replace, with its port, the new origin such as `http://127.0.0.1:4000` */
+export function replaceOrigins(text: string, origins: ReadonlyMap<string, string>): string {
+  const hosts = [...origins.keys()].map((host) => escapePattern(host).replace(':', '(?::|%3A)'))
+  const separators = spellings.map(escapePattern).join('|')
+  const pattern = new RegExp(
+    String.raw`(?:https?(${separators})|(?<=["'(])//)(${hosts.join('|')})(?![\w-]|[.:]\w|%3A)`,
+    'g',
+  )
+  return text.replaceAll(pattern, (_match, separator: string | undefined, host: string) => {
+    const origin = origins.get(host.replace('%3A', ':'))!
+    return separator === spellings[2] ? encodeURIComponent(origin) : origin.replace('://', separator ?? '://')
+  })
+}

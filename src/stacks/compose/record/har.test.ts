@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { writeProject } from '#test/fixtures/compose-project.ts'
+import { explainMissingMarker } from './failures.ts'
+import type { Frontend } from './frontend.ts'
+import { readArchive, recordingOf } from './har.ts'
+
+const frontend: Frontend = {
+  origin: 'http://app:8000',
+  target: { host: 'app.local', port: 8000 },
+  headers: { host: 'app:8000' },
+  publicOrigin: 'http://app:8000',
+  aliases: [],
+  publishedPort: undefined,
+}
+
+function entry(method: string, url: string, text = '', mimeType = 'application/x-www-form-urlencoded') {
+  const request = { method, url, headers: [{ name: 'Host', value: new URL(url).host }], postData: { mimeType, text } }
+  return { request, response: { status: 200, headers: [], content: { mimeType: 'text/html', text: '' } } }
+}
+
+function read(context: TestContext, text: string) {
+  return readArchive(join(writeProject(context, { 'visit.har': text }), 'visit.har'), 'marker7')
+}
+
+test('no request names the recorded host, and those to other hosts are dropped', async (context) => {
+  const entries = [
+    entry('GET', 'https://shop.example/'),
+    entry('POST', 'https://metrics.invalid/collect', 'title=marker7'),
+    entry('POST', 'https://shop.example/notes', 'title=marker7&back=https%3A%2F%2Fshop.example%2Fnotes'),
+  ]
+  const archive = await read(context, JSON.stringify({ log: { entries } }))
+  const { exchanges } = await recordingOf(archive, [frontend])
+  assert.deepEqual(archive.droppedHosts, ['metrics.invalid'])
+  assert.deepEqual(
+    exchanges.map(({ origin, path }) => origin + path),
+    ['http://app:8000/', 'http://app:8000/notes'],
+  )
+  assert.deepEqual(exchanges[1]!.fields, [
+    ['title', 'marker7'],
+    ['back', 'http://app:8000/notes'],
+  ])
+  assert.doesNotMatch(JSON.stringify(exchanges), /shop\.example/)
+})
+
+test('an upload whose body the browser has omitted is explained', async (context) => {
+  const entries = [entry('POST', 'http://localhost/upload', '', 'multipart/form-data; boundary=x')]
+  const recording = await recordingOf(await read(context, JSON.stringify({ log: { entries } })), [frontend])
+  assert.match(explainMissingMarker(recording)!, /POST \/upload out of the HAR file. Record it without --har/)
+})
+
+test('another file is refused without quoting it', async (context) => {
+  for (const text of ['password=hunter2', '{"log":{"entries":[{"request":"hunter2"}]}}', '{"log":{"entries":[]}}'])
+    await assert.rejects(read(context, text), /^(?!.*hunter2).*(is not a HAR file|has no requests)/)
+})

@@ -1,0 +1,135 @@
+// Reads a recording from an HTTP Archive (HAR 1.2), as browsers, Playwright and proxies export it.
+import { readFile } from 'node:fs/promises'
+import type { IncomingHttpHeaders } from 'node:http'
+import { z } from 'zod'
+import { EnvironmentError, firstIssue, reasonOf } from '#util/errors.ts'
+import { parseJson } from '#util/parse-json.ts'
+import { type Exchange, type Field, isDocument, isScript, parseFields, type Recording, sends } from './exchange.ts'
+import { type Frontend, replaceOrigins } from './frontend.ts'
+
+const headers = z.array(z.object({ name: z.string(), value: z.string() }))
+const parameter = z.object({
+  name: z.string(),
+  value: z.string().default(''),
+  fileName: z.string().optional(),
+  contentType: z.string().default(''),
+})
+const entry = z.object({
+  startedDateTime: z.string().default(''),
+  request: z.object({
+    method: z.string(),
+    url: z.string().refine((url) => URL.canParse(url), 'expected a URL'),
+    headers,
+    postData: z
+      .object({
+        mimeType: z.string().default(''),
+        text: z.string().default(''),
+        params: z.array(parameter).default([]),
+      })
+      .optional(),
+  }),
+  response: z.object({
+    status: z.number(),
+    headers,
+    content: z.object({
+      mimeType: z.string().default(''),
+      text: z.string().default(''),
+      encoding: z.string().optional(),
+    }),
+  }),
+})
+type Entry = z.infer<typeof entry>
+const archive = z.object({ log: z.object({ entries: z.array(entry) }) })
+
+export interface Archive {
+  readonly marker: string
+  /** Only those of the app's host. */
+  readonly entries: readonly Entry[]
+  /** The address under which the app was recorded. */
+  readonly origin: URL
+  /** The other hosts, whose requests were dropped. */
+  readonly droppedHosts: readonly string[]
+}
+
+const textOf = ({ response: { content } }: Entry): string =>
+  content.encoding === 'base64' ? Buffer.from(content.text, 'base64').toString() : content.text
+
+function responseHeadersOf({ response }: Entry): IncomingHttpHeaders {
+  const all = response.headers.map(({ name, value }) => [name.toLowerCase(), value] as const)
+  // Firefox and Playwright join several cookies with line breaks.
+  const cookies = all.flatMap(([name, value]) => (name === 'set-cookie' ? value.split('\n') : []))
+  return { 'content-type': response.content.mimeType, ...Object.fromEntries(all), 'set-cookie': cookies }
+}
+
+function fieldOf({ name, value, fileName, contentType }: z.infer<typeof parameter>): Field {
+  return [name, fileName === undefined ? value : { filename: fileName, type: contentType, content: Buffer.from(value) }]
+}
+
+/** @param translate replaces the recorded address in a text */
+async function exchangeOf(own: Entry, origin: string, translate = (text: string) => text): Promise<Exchange> {
+  const { method, url, headers: sent, postData } = own.request
+  const { pathname, search } = new URL(url)
+  const path = translate(pathname + search)
+  const all = Object.fromEntries(sent.map(({ name, value }) => [name.toLowerCase(), translate(value)]))
+  if (postData?.mimeType) all['content-type'] ??= postData.mimeType
+  const body = Buffer.from(translate(postData?.text ?? ''))
+  const listed = postData?.params.length ? postData.params.map(fieldOf) : undefined
+  const fields = body.length === 0 ? listed : await parseFields(body, all['content-type'])
+  const response = {
+    url: origin + path,
+    status: own.response.status,
+    headers: responseHeadersOf(own),
+    body: textOf(own),
+  }
+  return { method, origin, path, headers: all, body, fields, response }
+}
+
+/** Needs no world, so that a faulty file is refused at once. @throws EnvironmentError */
+export async function readArchive(file: string, marker: string): Promise<Archive> {
+  const text = await readFile(file, 'utf8').catch((error: unknown) => {
+    throw new EnvironmentError(`cannot read ${file} (${reasonOf(error)}); check the path in --har`)
+  })
+  const parsed = archive.safeParse(parseJson(text.replace(/^\uFEFF/, '')))
+  if (!parsed.success)
+    throw new EnvironmentError(
+      `${file} is not a HAR file (${firstIssue(parsed.error)}); export it again from the browser's network panel`,
+    )
+  const entries = parsed.data.log.entries
+    .filter(({ request }) => /^(http|ws)s?:/.test(request.url))
+    .toSorted((left, right) => Date.parse(left.startedDateTime) - Date.parse(right.startedDateTime))
+  const urlOf = ({ request }: Entry): URL => new URL(request.url)
+  const senders: URL[] = []
+  for (const own of entries)
+    if (own.request.method !== 'GET' && sends(await exchangeOf(own, urlOf(own).origin), marker))
+      senders.push(urlOf(own))
+  // An analytics service may have received the marker too.
+  const page = entries.find(({ response }) => response.content.mimeType.includes('html')) ?? entries[0]
+  const first = page && urlOf(page)
+  const isNear = ({ hostname }: URL): boolean => hostname.endsWith(first!.hostname.replace(/^(www|app)\./, ''))
+  const origin = senders.find(({ host }) => host === first!.host) ?? senders.find(isNear) ?? senders[0] ?? first
+  if (origin === undefined) throw new EnvironmentError(`${file} has no requests; record the visit again`)
+  const { kept = [], dropped = [] } = Object.groupBy(entries, (own) =>
+    urlOf(own).host === origin.host ? 'kept' : 'dropped',
+  )
+  return { marker, entries: kept, origin, droppedHosts: [...new Set(dropped.map((own) => urlOf(own).host))] }
+}
+
+/** Addresses the requests to the world, wherever they were recorded. */
+export async function recordingOf(
+  { entries, marker, origin }: Archive,
+  frontends: readonly Frontend[],
+): Promise<Recording> {
+  const frontend = frontends.find(({ publishedPort }) => String(publishedPort) === origin.port) ?? frontends[0]!
+  const translate = (text: string): string => replaceOrigins(text, new Map([[origin.host, frontend.publicOrigin]]))
+  const documents = entries.filter(({ response }) => isDocument(response.content.mimeType) && response.status >= 200)
+  const exchanges = await Array.fromAsync(documents, async (own) => {
+    const exchange = await exchangeOf(own, frontend.origin, translate)
+    return { ...exchange, headers: { ...exchange.headers, ...frontend.headers } }
+  })
+  return {
+    exchanges,
+    marker,
+    scripts: entries.filter(({ response }) => isScript(response.content.mimeType)).map(textOf),
+    hasWebSocket: entries.some(({ response }) => response.status === 101),
+  }
+}

@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type IncomingMessage, request, type RequestOptions } from 'node:http'
+import { test } from 'node:test'
+import { type AppRequest, createBrowser, startApp } from '#test/fixtures/recorded-apps.ts'
+import { explainMissingMarker } from './failures.ts'
+
+async function statusOf(url: string, options: RequestOptions): Promise<number | undefined> {
+  const [response] = (await once(request(url, options).end(), 'response')) as [IncomingMessage]
+  return response.resume().statusCode
+}
+
+test("the app sees its own address, and the browser only the proxy's", async (context) => {
+  const received: AppRequest[] = []
+  const page = String.raw`"http://localhost:8000/a" "http:\/\/localhost:8000\/b" to=http%3A%2F%2Flocalhost%3A8000%2F "//localhost:8000" http://localhost:80001`
+  const { proxy } = await startApp(context, () => (sent) => {
+    received.push(sent)
+    return [
+      302,
+      page,
+      { location: 'https://shop.example/next', 'set-cookie': 'sid=1; Domain=shop.example; Secure; HttpOnly' },
+    ]
+  })
+  const { url } = proxy
+  const { headers, text } = await createBrowser(url)('/', {
+    method: 'POST',
+    body: new URLSearchParams({ back: `${url}/a` }),
+  })
+  assert.partialDeepStrictEqual(received[0]!.headers, { host: 'localhost:8000', origin: 'http://localhost:8000' })
+  assert.equal(received[0]!.form.get('back'), 'http://localhost:8000/a')
+  assert.equal(
+    text,
+    `"${url}/a" "${url.replaceAll('/', '\\/')}\\/b" to=${encodeURIComponent(url)}%2F "${url}" http://localhost:80001`,
+  )
+  assert.deepEqual([headers.get('location'), headers.get('set-cookie')], [`${url}/next`, 'sid=1; HttpOnly'])
+})
+
+test('it is no forward proxy, and answers no page whose name leads to this machine', async (context) => {
+  const { proxy } = await startApp(context, () => () => [200])
+  assert.equal(await statusOf(proxy.url, { path: 'http://other.invalid/' }), 421)
+  assert.equal(await statusOf(proxy.url, { headers: { host: 'other.invalid' } }), 421)
+  assert.deepEqual(proxy.recording.exchanges, [])
+})
+
+test('single sign-on and WebSockets are named as unsupported', async (context) => {
+  const { proxy, warnings } = await startApp(context, () => () => [
+    302,
+    '',
+    { location: 'https://id.invalid/auth?client_id=shop' },
+  ])
+  await statusOf(proxy.url, {})
+  assert.equal(await statusOf(proxy.url, { headers: { connection: 'upgrade', upgrade: 'websocket' } }), 501)
+  assert.match(warnings.join(), /single sign-on, which is not supported.*WebSocket, which is not supported/)
+  assert.match(explainMissingMarker(proxy.recording)!, /WebSocket.*single sign-on/s)
+})

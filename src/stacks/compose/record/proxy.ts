@@ -1,0 +1,188 @@
+// A reverse proxy on the loopback interface, which records the user's requests. It can reach nothing but the world.
+import { once } from 'node:events'
+import {
+  createServer,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  request as sendRequest,
+  type Server,
+  type ServerResponse,
+} from 'node:http'
+import type { AddressInfo } from 'node:net'
+import type { Duplex } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { pipeline } from 'node:stream/promises'
+import { connect as connectTls } from 'node:tls'
+import type { Gateway } from '#stacks/plugin.ts'
+import { EnvironmentError, messageOf, reasonOf } from '#util/errors.ts'
+import { mapStrings } from '#util/json-strings.ts'
+import { loopback } from '../search/crawl.ts'
+import { type Exchange, isDocument, isScript, parseFields, type Recording } from './exchange.ts'
+import { singleSignOn, singleSignOnMessage, webSocketMessage } from './failures.ts'
+import { type Frontend, replaceOrigins } from './frontend.ts'
+
+export interface ProxyOptions {
+  readonly frontends: readonly Frontend[]
+  /** For the first frontend. 0 selects a free one. */
+  readonly port: number
+  readonly marker: string
+  readonly connect: Gateway['connect']
+  readonly onExchange: (exchange: Exchange) => void
+  /** Receives each warning once. */
+  readonly warn: (message: string) => void
+}
+
+/** Without these, every response is complete and uncompressed. */
+const droppedRequestHeader =
+  /^(accept-encoding|if-none-match|if-modified-since|connection|keep-alive|transfer-encoding|expect)$/
+const droppedResponseHeader = /^(connection|keep-alive|transfer-encoding|strict-transport-security)$/
+/** A test suite may send far more than a person. */
+const maxRecordedBytes = 512 * 2 ** 20
+
+const without = (headers: IncomingHttpHeaders, dropped: RegExp): IncomingHttpHeaders =>
+  Object.fromEntries(Object.entries(headers).filter(([name]) => !dropped.test(name)))
+
+/** Latin-1 keeps every byte of a binary body. */
+const mapBytes = (bytes: Buffer, change: (text: string) => string): Buffer =>
+  Buffer.from(change(bytes.toString('latin1')), 'latin1')
+
+/** Browsers drop the cookies of another domain, and some drop `Secure` ones over HTTP, unless they must have that flag. */
+function localizeCookie(cookie: string): string {
+  const needsSecure = /^__(Host|Secure)-|samesite=none/i.test(cookie)
+  return cookie.replaceAll(needsSecure ? /;\s*domain=[^;]*/gi : /;\s*(domain=[^;]*|secure\b)/gi, '')
+}
+
+export class RecordingProxy implements AsyncDisposable {
+  readonly #options: ProxyOptions
+  readonly #servers: Server[] = []
+  /** By each of the app's hosts, the proxy's origin. */
+  readonly #toLocal = new Map<string, string>()
+  /** By each of the proxy's hosts, the app's origin. */
+  readonly #toPublic = new Map<string, string>()
+  /** A request has its place from the start, and is null until it has ended. */
+  readonly #exchanges: (Exchange | null)[] = []
+  readonly #scripts = new Set<string>()
+  readonly #warnings = new Set<string>()
+  #recordedBytes = 0
+  #hasWebSocket = false
+
+  private constructor(options: ProxyOptions) {
+    this.#options = options
+  }
+
+  /** @throws EnvironmentError if the port is taken */
+  static async start(options: ProxyOptions): Promise<RecordingProxy> {
+    const proxy = new RecordingProxy(options)
+    for (const [index, frontend] of options.frontends.entries())
+      await proxy.#listen(frontend, index === 0 ? options.port : 0)
+    return proxy
+  }
+
+  get url(): string {
+    return `http://127.0.0.1:${(this.#servers[0]!.address() as AddressInfo).port}`
+  }
+
+  get recording(): Recording {
+    const exchanges = this.#exchanges.filter((exchange) => exchange !== null)
+    return { exchanges, marker: this.#options.marker, scripts: [...this.#scripts], hasWebSocket: this.#hasWebSocket }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const server of this.#servers) server.close().closeAllConnections()
+  }
+
+  async #listen(frontend: Frontend, wanted: number): Promise<void> {
+    const server = createServer((request, response) => {
+      this.#forward(frontend, request, response).catch((error: unknown) => {
+        if (response.headersSent) response.destroy()
+        else response.writeHead(502).end(`firedrill cannot reach ${frontend.origin}: ${messageOf(error)}\n`)
+      })
+    })
+    server.on('upgrade', (_request, socket) => {
+      this.#hasWebSocket = true
+      this.#warn(webSocketMessage)
+      socket.on('error', () => {}).end('HTTP/1.1 501 Not Implemented\r\nConnection: close\r\n\r\n')
+    })
+    await once(server.listen(wanted, '127.0.0.1'), 'listening').catch((error: unknown) => {
+      throw new EnvironmentError(`cannot listen on port ${wanted} (${reasonOf(error)}); choose another with --port`)
+    })
+    this.#servers.push(server)
+    const { port } = server.address() as AddressInfo
+    for (const alias of frontend.aliases)
+      if (!this.#toLocal.has(alias)) this.#toLocal.set(alias, `http://127.0.0.1:${port}`)
+    for (const name of ['127.0.0.1', 'localhost']) this.#toPublic.set(`${name}:${port}`, frontend.publicOrigin)
+  }
+
+  #warn(message: string): void {
+    if (!this.#warnings.has(message)) this.#options.warn(message)
+    this.#warnings.add(message)
+  }
+
+  async #connect({ origin, target, headers }: Frontend): Promise<Duplex> {
+    const socket = await this.#options.connect(target.host, target.port)
+    if (origin.startsWith('http:')) return socket
+    // The tunnel ends in the world, whose certificate is usually self-signed.
+    return connectTls({ socket, servername: headers['host']!.split(':')[0], rejectUnauthorized: false })
+  }
+
+  async #forward(frontend: Frontend, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    // Another host means that a web page has rebound its name to this machine, or that a client wants a forward proxy.
+    const { host = '' } = request.headers
+    if (!request.url!.startsWith('/') || !loopback.test(host.replace(/:\d+$/, '')))
+      return void response.writeHead(421).end(`Send the request to ${this.url} itself.\n`)
+    const place = this.#exchanges.push(null) - 1
+    const publish = (text: string): string => replaceOrigins(text, this.#toPublic)
+    const body = mapBytes(await buffer(request), publish)
+    const headers = {
+      ...mapStrings(without(request.headers, droppedRequestHeader), publish),
+      ...frontend.headers,
+    } as Record<string, string>
+    if (body.length > 0) headers['content-length'] = String(body.length)
+    const sent = { method: request.method!, path: publish(request.url!), headers }
+    const socket = await this.#connect(frontend)
+    response.once('close', () => socket.destroy())
+    const [answer] = (await once(sendRequest({ ...sent, createConnection: () => socket }).end(body), 'response')) as [
+      IncomingMessage,
+    ]
+    const status = answer.statusCode!
+    const type = answer.headers['content-type'] ?? ''
+    const localHeaders = this.#localizeHeaders(answer.headers)
+    if (!/text|json|xml|script|^$/.test(type) || type.includes('event-stream') || request.method === 'HEAD') {
+      response.writeHead(status, localHeaders).flushHeaders()
+      return pipeline(answer, response)
+    }
+    const content = await buffer(answer)
+    if (isScript(type)) this.#scripts.add(content.toString())
+    if (isDocument(type) && this.#hasRoomFor(body.length + content.length)) {
+      const received = { url: frontend.origin + sent.path, status, headers: answer.headers, body: content.toString() }
+      const fields = await parseFields(body, headers['content-type'])
+      this.#exchanges[place] = { ...sent, origin: frontend.origin, body, fields, response: received }
+      this.#options.onExchange(this.#exchanges[place])
+    }
+    const localized = mapBytes(content, (text) => replaceOrigins(text, this.#toLocal))
+    response.writeHead(status, { ...localHeaders, 'content-length': localized.length }).end(localized)
+  }
+
+  #hasRoomFor(bytes: number): boolean {
+    this.#recordedBytes += bytes
+    if (this.#recordedBytes <= maxRecordedBytes) return true
+    this.#warn('The recording is full, so further requests are only forwarded.')
+    return false
+  }
+
+  /** The app's base URL may be in a file or in its database. The browser must not follow it to the real site. */
+  #adoptHost({ host, hostname, search }: URL): void {
+    if (singleSignOn.test(search)) return this.#warn(singleSignOnMessage)
+    this.#toLocal.set(host, this.url)
+    if (!loopback.test(hostname))
+      this.#warn(`The app redirected to ${host}, which is taken for its own address. Single sign-on is not supported.`)
+  }
+
+  #localizeHeaders(received: IncomingHttpHeaders): IncomingHttpHeaders {
+    const target = URL.parse(received.location ?? '')
+    if (target !== null && !this.#toLocal.has(target.host)) this.#adoptHost(target)
+    const headers = mapStrings(without(received, droppedResponseHeader), (text) => replaceOrigins(text, this.#toLocal))
+    if (headers['set-cookie'] !== undefined) headers['set-cookie'] = headers['set-cookie'].map(localizeCookie)
+    return headers
+  }
+}

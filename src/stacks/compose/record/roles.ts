@@ -1,0 +1,138 @@
+// Selects the requests of a recording that may be its login, its write, a read, or a page that is worth measuring.
+import type { ValueSource } from '#schema/load/http-template.ts'
+import { findSecretSpans } from '#util/secret-patterns.ts'
+import { isHarmless, shapeOf } from '../search/crawl.ts'
+import {
+  bodyValuesOf,
+  type Exchange,
+  isPage,
+  isReading,
+  isReplayable,
+  jsonValuesOf,
+  type NamedValue,
+  pathOnly,
+  type Recording,
+  sends,
+  urlPartsOf,
+} from './exchange.ts'
+import { findSources, isIdName, isPasswordName, looksRandom } from './values.ts'
+
+const maxCompletionSteps = 3
+const loginWord = /(log|sign)[-_]?(in|on)|auth|session|token/i
+/** An editor sends its text to such endpoints before the user saves it. */
+const draftWord = /autosave|preview|validat|search|suggest|check|heartbeat|markup|render|lock/i
+
+/** The passwords in a text such as a GraphQL document. */
+export function inlinePasswordsOf(text: string): readonly string[] {
+  return findSecretSpans(text)
+    .filter(([start]) => /pass\w*\W{1,6}$/i.test(text.slice(0, start)))
+    .map((span) => text.slice(...span))
+}
+
+function sendsPassword(exchange: Exchange): boolean {
+  const isPassword = ({ name, value }: NamedValue): boolean =>
+    value !== '' && (isPasswordName(name) || name === 'client_secret' || inlinePasswordsOf(value).length > 0)
+  return exchange.method !== 'GET' && bodyValuesOf(exchange).some(isPassword)
+}
+
+/** The last attempt before a request, because earlier ones may have been mistyped. Sign-up forms have passwords too. */
+export function findLogin({ exchanges, marker }: Recording, before: Exchange): Exchange | undefined {
+  const attempts = exchanges
+    .slice(0, exchanges.indexOf(before))
+    .filter((exchange) => isReplayable(exchange) && sendsPassword(exchange) && !sends(exchange, marker))
+  return attempts.findLast(({ path }) => loginWord.test(path)) ?? attempts.at(-1)
+}
+
+/** Keeps the first of the requests that run the same code. */
+function distinct(exchanges: readonly Exchange[], detailOf: (exchange: Exchange) => string): readonly Exchange[] {
+  const groups = Map.groupBy(
+    exchanges,
+    (exchange) => `${exchange.method} ${shapeOf(exchange.path)} ${detailOf(exchange)}`,
+  )
+  return [...groups.values()].map(([first]) => first!)
+}
+
+/** Many apps select their code by a parameter, such as `action=list`. */
+export function actionOf(exchange: Exchange): string {
+  return [...urlPartsOf(exchange.path), ...bodyValuesOf(exchange)]
+    .filter(
+      ({ name, value }) => /(action|task|page|view|route|method|operationName|do)$/.test(name) && !/\d/.test(value),
+    )
+    .map(({ value }) => value)
+    .join(' ')
+}
+
+/** The requests that may have stored the marker, the most likely first. Later ones often update the same item. */
+export function findWrites({ exchanges, marker }: Recording): readonly Exchange[] {
+  const senders = exchanges.filter((exchange) => isReplayable(exchange) && sends(exchange, marker))
+  const changing = senders.filter((exchange) => !isReading(exchange))
+  const isDraft = (exchange: Exchange): number =>
+    Number(draftWord.test(exchange.path.replaceAll(/checkout|block/gi, '') + actionOf(exchange)))
+  // Some apps act on a GET request.
+  const candidates = changing.length > 0 ? changing : senders
+  return distinct(candidates, actionOf).toSorted((left, right) => isDraft(left) - isDraft(right))
+}
+
+/** The changes that directly follow a write without repeating its text, as a confirmation or the last step of a wizard does. */
+export function findCompletions({ exchanges, marker }: Recording, write: Exchange): readonly (readonly Exchange[])[] {
+  const following = exchanges
+    .slice(exchanges.indexOf(write) + 1)
+    .filter((exchange) => isReplayable(exchange) && !isReading(exchange) && !draftWord.test(pathOnly(exchange)))
+    .slice(0, maxCompletionSteps)
+  return following.flatMap((exchange, index) => (sends(exchange, marker) ? [] : [following.slice(0, index + 1)]))
+}
+
+export interface Read {
+  readonly exchange: Exchange
+  /** The ID by which it asks for the item, and its place in the response to the write. Otherwise it asks by key. */
+  readonly id?: { readonly value: string; readonly source: ValueSource }
+}
+
+/** A page number or the ID of a parent would find the item only as long as a list is short. */
+function idsIn(exchange: Exchange): readonly string[] {
+  const parts = urlPartsOf(exchange.path).filter(
+    ({ name, isSegment }) => isSegment || isIdName(name) || /^p(ost)?$/.test(name),
+  )
+  const values = [...parts, ...jsonValuesOf(exchange.body.toString()).filter(({ name }) => isIdName(name))]
+  return values.map(({ value }) => value).filter((value) => /^[\w-]*\d$/.test(value) || looksRandom(value))
+}
+
+/** Prefers the members that are named like an ID. A pattern may match the same number by chance. */
+function idSources(write: Exchange, value: string): readonly ValueSource[] {
+  const sources = findSources(write, value)
+  const named = sources.filter(({ name }) => isIdName(name) || looksRandom(value))
+  const isOwn = ({ name }: { name: string }): number => Number(/^_?(id|uuid|pk|number)$/i.test(name))
+  const patterns = sources.filter(({ name }) => name === '')
+  return [...named.toSorted((left, right) => isOwn(right) - isOwn(left)).slice(0, 2), ...patterns.slice(0, 2)].map(
+    ({ source }) => source,
+  )
+}
+
+/** The later requests that asked for the saved item and received it, the lightest first. */
+export function findReads({ exchanges, marker }: Recording, write: Exchange): readonly Read[] {
+  const showing = exchanges
+    .slice(exchanges.indexOf(write) + 1)
+    .filter((exchange) => isReading(exchange) && exchange.response.status === 200)
+    .filter(({ response }) => response.body.toLowerCase().includes(marker.toLowerCase()))
+  const reads = distinct(showing, actionOf).flatMap((exchange): Read[] => {
+    if (sends(exchange, marker)) return [{ exchange }]
+    const value = idsIn(exchange).findLast((id) => idSources(write, id).length > 0)
+    return value === undefined ? [] : idSources(write, value).map((source) => ({ exchange, id: { value, source } }))
+  })
+  return reads.toSorted((left, right) => left.exchange.response.body.length - right.exchange.response.body.length)
+}
+
+/** The pages and queries that a logged-in user can repeat in a new world, which lacks the saved item. */
+export function findPages(recording: Recording, write: Exchange): readonly Exchange[] {
+  const { exchanges, marker } = recording
+  const login = findLogin(recording, write)
+  const needsItem = (exchange: Exchange): boolean =>
+    sends(exchange, marker) ||
+    (exchanges.indexOf(exchange) > exchanges.indexOf(write) &&
+      idsIn(exchange).some((id) => exchange.response.body.includes(marker) || idSources(write, id).length > 0))
+  const pages = exchanges
+    .slice(login === undefined ? 0 : exchanges.indexOf(login) + 1)
+    .filter((exchange) => isReading(exchange) && exchange.response.status === 200 && !needsItem(exchange))
+    .filter((exchange) => isHarmless(exchange.path) && !loginWord.test(pathOnly(exchange)))
+  return distinct(pages, actionOf).toSorted((left, right) => Number(isPage(right)) - Number(isPage(left)))
+}

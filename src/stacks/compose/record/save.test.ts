@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { readSourceFile } from '#stacks/plugin.ts'
+import { writeProject } from '#test/fixtures/compose-project.ts'
+import type { Definition } from '../definition.ts'
+import { checkComment, foundComment } from '../search/edit-topology.ts'
+import { requireNoSecrets, saveWorkload } from './save.ts'
+
+const draft = {
+  workload: { write: { post: 'http://app/notes', form: { title: '{key}', pin: '${APP_PASSWORD}' } } },
+  variables: { APP_PASSWORD: 'hunter 2$' },
+  secrets: ['hunter 2$'],
+  unexplained: [],
+}
+
+async function save(context: TestContext, files: Record<string, string>, ...gitCommands: string[][]) {
+  const folder = writeProject(context, { 'firedrill.yaml': 'compose: compose.yaml\n', ...files })
+  for (const words of gitCommands) execFileSync('git', ['-C', folder, ...words])
+  const file = await readSourceFile(join(folder, 'firedrill.yaml'))
+  const definition = { file, settings: { compose: [join(folder, 'compose.yaml')] } } as unknown as Definition
+  const { notes } = await saveWorkload(definition, { draft, reached: {}, tables: { direct: [], late: [] } }, new Map())
+  return { folder, notes: notes.join('\n'), read: (name: string) => readFileSync(join(folder, name), 'utf8') }
+}
+
+test('a workload that firedrill found is replaced, and the other comments stay', async (context) => {
+  const found = `${foundComment}\n${checkComment}\nworkload:\n  requests:\n    home: { get: http://app/ } # reaches db\n`
+  const { read } = await save(context, {
+    'firedrill.yaml': `# Ours.\ncompose: compose.yaml # main\n\n${found}\n# Nightly.\ndrills: {}\n`,
+  })
+  assert.equal(
+    read('firedrill.yaml').replace(/^# "firedrill record".*\n/m, ''),
+    `# Ours.
+compose: compose.yaml # main
+
+workload:
+  write:
+    post: http://app/notes
+    form: { title: '{key}', pin: '\${APP_PASSWORD}' }
+
+# Nightly.
+drills: {}
+`,
+  )
+})
+
+test("the user's comments in the old workload survive", async (context) => {
+  const old = 'workload:\n  # Slow.\n  check: { get: http://app/ } # See the wiki.\n'
+  const { read } = await save(context, { 'firedrill.yaml': `compose: compose.yaml\n${old}` })
+  assert.match(read('firedrill.yaml'), /# Slow\.\n#.*# See the wiki\./)
+})
+
+test('a password goes into a private .env file, which Git then ignores', async (context) => {
+  const { folder, read } = await save(context, {}, ['init', '-q'])
+  assert.deepEqual([read('.env'), read('.gitignore')], ["APP_PASSWORD='hunter 2$'\n", '/.env\n'])
+  assert.equal(statSync(join(folder, '.env')).mode & 0o077, 0)
+})
+
+test('a password is not added to a .env file that Git tracks', async (context) => {
+  const { notes, read } = await save(context, { '.env': 'TAG=1' }, ['init', '-q'], ['add', '.env'])
+  assert.equal(read('.env'), 'TAG=1')
+  assert.match(notes, /Export APP_PASSWORD/)
+})
+
+test('a secret in an unexpected place prevents saving', () => {
+  const recording = { exchanges: [], marker: '', scripts: [], hasWebSocket: false }
+  const workload = { write: { post: 'http://app/?next=hunter%202%24' } }
+  assert.throws(() => requireNoSecrets({ ...draft, workload }, recording), /nothing was saved/)
+})

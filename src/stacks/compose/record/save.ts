@@ -1,0 +1,155 @@
+// Writes a derived workload into the user's project: the requests into the topology, and the passwords into `.env`.
+import { createHash } from 'node:crypto'
+import { appendFile, writeFile } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+import { parseEnv } from 'node:util'
+import { Document, isMap, isNode, isScalar, parseDocument, visit } from 'yaml'
+import { runProcess } from '#util/child-process.ts'
+import { EditNeeded } from '#util/errors.ts'
+import { displayPath, tryReadFile } from '#util/files.ts'
+import { mapStrings, stringsIn } from '#util/json-strings.ts'
+import { isDistinctive } from '#util/secrets.ts'
+import type { Definition } from '../definition.ts'
+import { addToTopology, checkComment, foundComment } from '../search/edit-topology.ts'
+import type { Derived } from './derive.ts'
+import { cookiesSentBy, cookiesSetBy, type Recording } from './exchange.ts'
+import { looksRandom } from './values.ts'
+
+const maxFlowLength = 80
+const recordedComment =
+  '# "firedrill record" wrote this workload. After an edit, test it with "firedrill try-workload".'
+/** The comments that firedrill writes above a workload, and inside it. */
+const ownHeadings = new Set([recordedComment, foundComment, ...checkComment.split('\n')])
+const ownRemark = /^ (This request )?reaches /
+
+/** The name depends on the contents, so that it replaces no other file. */
+export function uploadNameOf(content: Buffer, extension: string): string {
+  const hash = createHash('sha256').update(content).digest('hex').slice(0, 6)
+  return `firedrill-upload-${hash}${/^\.\w{1,8}$/.test(extension) ? extension : ''}`
+}
+
+/** Puts each short mapping or list on one line, and notes what each named request is for. */
+export function formatWorkload(workload: unknown, reached: Derived['reached']): string {
+  const document = new Document({ workload }, { aliasDuplicateObjects: false })
+  visit(document, {
+    Collection(_key, node, ancestors) {
+      // The requests themselves are at most three collections deep, each with its pair.
+      const isInsideRequest = ancestors.some(
+        (parent) => isMap(parent) && ['get', 'post', 'put', 'patch'].some((method) => parent.has(method)),
+      )
+      if (isInsideRequest && JSON.stringify(node).length <= maxFlowLength) node.flow = true
+    },
+  })
+  const requests = document.getIn(['workload', 'requests'])
+  for (const { key } of isMap(requests) ? requests.items : [])
+    if (isScalar(key)) key.commentBefore = ` This request reaches ${reached[String(key.value)]!.join(', ')}.`
+  return document.toString({ singleQuote: true, lineWidth: 0 }).trimEnd()
+}
+
+/** Removes the workload from a topology. If the user has put comments in it, it becomes a comment instead. */
+export function withoutWorkload(text: string): string {
+  const { contents } = parseDocument(text)
+  const pair =
+    isMap(contents) && !contents.flow
+      ? contents.items.find(({ key }) => isScalar(key) && key.value === 'workload')
+      : undefined
+  if (pair === undefined) return text
+  const lineAt = (offset: number): number => text.slice(0, offset).trimEnd().split('\n').length - 1
+  const first = lineAt(pair.key.range[1])
+  const end = lineAt((pair.value ?? pair.key).range[1]) + 1
+  const lines = text.split('\n')
+  const old = lines.slice(first, end)
+  const remarks: string[] = []
+  const parsed = parseDocument(old.join('\n'))
+  visit(parsed, (_key, node) => {
+    if (isNode(node)) remarks.push(...[node.comment ?? [], node.commentBefore ?? []].flat())
+  })
+  const hasComments = remarks.flatMap((remark) => remark.split('\n')).some((remark) => !ownRemark.test(remark))
+  const before = lines.slice(0, first).filter((line) => !ownHeadings.has(line.trimEnd()))
+  if (!hasComments && before.at(-1)?.trim() === '') before.pop()
+  return [...before, ...(hasComments ? old.map((line) => `# ${line}`) : []), ...lines.slice(end)].join('\n')
+}
+
+/** A last defense, because an app may put a token in an unexpected place. @throws EditNeeded */
+export function requireNoSecrets({ workload, secrets }: Derived['draft'], { exchanges }: Recording): void {
+  const cookies = exchanges.flatMap((exchange) => [...cookiesSentBy(exchange), ...cookiesSetBy(exchange)])
+  const known = [...secrets.filter(isDistinctive), ...cookies.map(({ value }) => value).filter(looksRandom)]
+  const leak = stringsIn(workload).find(({ text, path }) =>
+    known.some((secret) =>
+      [text, ...path].some(
+        (part) => String(part).includes(secret) || String(part).includes(encodeURIComponent(secret)),
+      ),
+    ),
+  )
+  if (leak !== undefined)
+    throw new EditNeeded(
+      `the ${leak.path[0]} works, but has a password or a token that cannot be replaced, so nothing was saved. Write it by hand; see docs/reference/drivers.md.`,
+    )
+}
+
+/** Compose reads the file too, and expands variables unless a value has single quotes. */
+function formatVariable(name: string, value: string): string | undefined {
+  const line = /^[\w.@+-]+$/.test(value) ? `${name}=${value}` : `${name}='${value}'`
+  return parseEnv(line)[name] === value && !/['\n]|\\$/.test(value) ? line : undefined
+}
+
+/** Returns false if Git tracks the file. If Git would add it, it is listed in `.gitignore`. */
+async function keepOutOfGit(file: string, say: (text: string) => void): Promise<boolean> {
+  const git = async (...words: string[]): Promise<number> =>
+    (await runProcess(['git', ...words, '--', basename(file)], { cwd: dirname(file) })).exitCode
+  if ((await git('ls-files', '--error-unmatch')) === 0) return false
+  const notIgnored = 1
+  if ((await git('check-ignore', '--quiet')) !== notIgnored) return true
+  const ignoreFile = join(dirname(file), '.gitignore')
+  await appendLines(ignoreFile, [`/${basename(file)}`], 0o666)
+  say(`${displayPath(ignoreFile)} now lists ${basename(file)}.`)
+  return true
+}
+
+async function appendLines(file: string, lines: readonly string[], mode: number): Promise<void> {
+  const separator = /(^|\n)$/.test(tryReadFile(file) ?? '') ? '' : '\n'
+  await appendFile(file, `${separator}${lines.join('\n')}\n`, { mode })
+}
+
+async function saveVariables(
+  folder: string,
+  variables: Derived['draft']['variables'],
+  say: (text: string) => void,
+): Promise<void> {
+  const names = Object.keys(variables).join(' and ')
+  if (names === '') return
+  const file = join(folder, '.env')
+  const lines = Object.entries(variables).map(([name, value]) => formatVariable(name, value))
+  if (!lines.every((line) => line !== undefined))
+    return say(`Export ${names} with what you typed, because ${displayPath(file)} cannot quote it.`)
+  if (!(await keepOutOfGit(file, say)))
+    return say(`Export ${names} with what you typed. It was not saved, because Git tracks ${displayPath(file)}.`)
+  await appendLines(file, lines, 0o600)
+  say(`${displayPath(file)} now has ${names}. Do not commit that file; in CI, set the variable instead.`)
+}
+
+/**
+ * Replaces any existing workload.
+ * @param uploads by the temporary path that the draft uses, the contents of each file
+ * @returns the YAML, and a sentence about each other file that was changed
+ * @throws EditNeeded if the topology cannot be edited
+ */
+export async function saveWorkload(
+  { file, settings }: Definition,
+  { draft, reached }: Derived,
+  uploads: ReadonlyMap<string, Buffer>,
+): Promise<{ readonly yaml: string; readonly notes: readonly string[] }> {
+  const notes: string[] = []
+  const used = new Set(stringsIn(draft.workload).map(({ text }) => text))
+  for (const [path, content] of uploads) {
+    if (!used.has(path)) continue
+    const copy = join(dirname(file.path), basename(path))
+    await writeFile(copy, content)
+    notes.push(`${displayPath(copy)} is the file that you uploaded. Commit it with the topology.`)
+  }
+  await saveVariables(dirname(settings.compose[0]!), draft.variables, (text) => notes.push(text))
+  const workload = mapStrings(draft.workload, (text) => (uploads.has(text) ? `./${basename(text)}` : text))
+  const yaml = formatWorkload(workload, reached)
+  await addToTopology(file, { parent: [], yaml: `\n${recordedComment}\n${yaml}` }, withoutWorkload)
+  return { yaml, notes }
+}

@@ -1,0 +1,69 @@
+// Unmodified applications get their workload from one visit, with no edit. Miniflux is in test/e2e/compose/.
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { parse } from 'yaml'
+import { RealApp } from '#test/rigs/real-app.ts'
+import {
+  saveGiteaIssue,
+  saveRoundcubeContact,
+  saveWagtailPage,
+  saveWordPressPost,
+  uploadWordPressImage,
+} from '#test/rigs/visits.ts'
+
+async function setUp(context: TestContext, name: string): Promise<RealApp> {
+  const app = new RealApp(context, name)
+  await app.firedrill(0, 'init')
+  app.set('setup', app.example.setup ?? [])
+  return app
+}
+
+async function drill(app: RealApp, keyColumn: readonly [table: string, column: string]): Promise<void> {
+  await app.firedrill(0, 'run', '--case', 'db-reset')
+  await app.assertLost(0, keyColumn)
+}
+
+void test("Wagtail's write creates a page, and does not update the one that autosave has created", async (context) => {
+  const app = await setUp(context, 'wagtail')
+  assert.match(await app.record(saveWagtailPage), /post: \S+\/pages\/add\/.*get: \S+\/pages\/\{id\}\/edit/s)
+  await drill(app, ['wagtailcore_page', 'title'])
+})
+
+void test("Roundcube's error pages acknowledge no write, and its map shows that the inbox needs the mail server", async (context) => {
+  const app = await setUp(context, 'roundcube')
+  assert.match(await app.record(saveRoundcubeContact), /# This request reaches mail/)
+  await drill(app, ['contacts', 'firstname'])
+  const map = await app.firedrill(0, 'map', '--service', 'mailserver', '--case', 'refused')
+  assert.match(map.replaceAll(/\s+/g, ' '), /Connection to storage server failed/)
+})
+
+void test('a visit to Gitea gives the same write through the proxy and from its HAR file', async (context) => {
+  const app = await setUp(context, 'gitea')
+  const readWrite = (): unknown =>
+    (parse(app.read('firedrill.yaml')) as { workload: { write: unknown } }).workload.write
+  const [, marker = ''] = /as its title: (\w+)/.exec(await app.record(saveGiteaIssue, 'visit.har'))!
+  const recorded = readWrite()
+  const options = ['--har', 'visit.har', '--marker', marker]
+  assert.match(await app.firedrill(3, 'record', ...options), /already has a workload/)
+  await app.firedrill(0, 'record', ...options, '--yes')
+  assert.deepEqual(readWrite(), recorded)
+  await drill(app, ['issue', 'name'])
+})
+
+void test('WordPress reserves an ID for each post, and accepts an upload', async (context) => {
+  const app = await setUp(context, 'wordpress')
+  assert.match(await app.record(saveWordPressPost), /post-new\.php.*input\[name=post_ID\]/s)
+  await drill(app, ['wp_posts', 'post_title'])
+  assert.match(await app.record(uploadWordPressImage), /filename: '\{key\}\.png'/)
+  await drill(app, ['wp_posts', 'post_title'])
+})
+
+void test("a script's order gives the Celery example its effect, which a killed worker then loses", async (context) => {
+  const app = await setUp(context, 'celery')
+  const script = `await fetch(process.env.FIREDRILL_URL + '/orders/' + process.env.FIREDRILL_MARKER, { method: 'PUT' })`
+  assert.match(
+    await app.firedrill(0, 'record', '--', process.execPath, '-e', script),
+    /query: SELECT key FROM receipts/,
+  )
+  assert.match(await app.firedrill(1, 'run', '--case', 'worker-crash'), /task_acks_late/)
+})
