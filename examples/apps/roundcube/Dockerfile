@@ -9,5 +9,6 @@ RUN unpack-packages --without '.*perl.*|ucf|systemd.*|mariadb.*|default-mysql.*|
  && ln -s php8.4 /usr/bin/php
 COPY httpd.conf /etc/
 COPY config.inc.php /etc/roundcube/
+COPY create-tables.php /
 EXPOSE 80
 CMD ["apache2", "-f", "/etc/httpd.conf", "-DFOREGROUND"]

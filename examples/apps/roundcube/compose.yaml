@@ -10,8 +10,6 @@ services:
 
   mailserver:
     build: dovecot
-    environment:
-      MAIL_PASSWORD: ${ADMIN_PASSWORD}
 
   db:
     build: ../mariadb # stands in for "image: mariadb:11"
