@@ -70,7 +70,7 @@ export class LiveJudge {
   /** This observation only begins with the load. */
   observeEffects(effects: EffectMonitor): void {
     this.#observations.push(effects)
-    this.countEffects = () => effects.countFound()
+    this.countEffects = () => this.#source.collector.catchUp().then(() => effects.countFound())
   }
 
   /** Evaluates a condition at the present. It is not met while requests hang, because the record ends before them. */

@@ -17,11 +17,10 @@ import {
 const lostInCrash: Period = ['lost', 9, 10]
 const detail = { container: 'app', exitCode: 1, lastLines: [] }
 const exit = { source: 'harness', site: 'host', kind: 'container-died', reason: 'app exited', atNs: at(31), detail }
-const killedWorker = withFault(drill([], { plan: faultPlan({ 'wait-out': true, backlog: true }) }), {
-  backlog: { workers: ['worker'], resumedNs: at(9.9) },
-})
-const stepped = (wasBeforeEffect: boolean) =>
-  withFault(killedWorker, { backlog: { workers: ['worker'], resumedNs: at(9.9), wasBeforeEffect } })
+const killed = drill([], { plan: faultPlan({ 'wait-out': true, backlog: true }) })
+const besideWorker = withFault(killed, { backlog: { workers: ['worker'], resumedNs: at(9.9) } })
+const killedWorker = (wasBeforeEffect: boolean | undefined, resumedS = 9.9) =>
+  withFault(killed, { backlog: { workers: ['db1'], resumedNs: at(resumedS), wasBeforeEffect } })
 
 /** Adds a failover that ends at 5 s. */
 function afterFailover(record: DrillRecord): DrillRecord {
@@ -60,14 +59,27 @@ export const crashExamples: Examples = {
     passes('the crash lost all earlier writes', afterFailover(acceptingLoss(crash([['lost', 0, 10]]))), ''),
   ],
   effect: [
-    passes('a killed worker resumes its jobs', withEffects(killedWorker, delaying(9, 30, 31)), 'none was lost'),
-    isUnknown('it had finished them all', withEffects(killedWorker, delaying(10, 30, 31)), 'no unfinished job'),
+    passes('a worker resumes its jobs after a kill', withEffects(besideWorker, delaying(9, 30, 31)), 'none was lost'),
+    isUnknown('it had finished them all', withEffects(besideWorker, delaying(10, 30, 31)), 'no unfinished job'),
     isUnknown(
       'the kill may have come between two jobs',
-      withEffects(stepped(false), delaying(9, 30, 31)),
+      withEffects(killedWorker(false), delaying(9, 30, 31)),
       'may have been between two jobs',
     ),
-    passes('it was about to produce an effect', withEffects(stepped(true), delaying(10, 30, 31)), 'none was lost'),
+    isUnknown('no message was sought', withEffects(killedWorker(undefined), delaying(9, 30, 31)), 'between two jobs'),
+    isUnknown(
+      'its stepping explains the late jobs',
+      withEffects(killedWorker(true, 2), delaying(9, 30, 38)),
+      'slowed the worker down for 8.00 s',
+    ),
+    fails(
+      'they are later than that',
+      withEffects(killedWorker(true), delaying(9, 30, 38)),
+      'the worst by',
+      'outside-fault',
+      'cpu',
+    ),
+    passes('it was about to produce an effect', withEffects(killedWorker(true), delaying(10, 30, 31)), 'none was lost'),
     fails('a killed broker loses jobs', withEffects(crash([]), delaying(9, 10)), '10 were either lost'),
     passes('their loss is accepted', acceptingLoss(withEffects(crash([]), delaying(9, 10))), 'none was lost'),
   ],

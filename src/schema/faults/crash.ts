@@ -34,7 +34,7 @@ export const crashEvidence = z.object({
     .object({
       workers: z.array(z.string()),
       resumedNs: z.string(),
-      /** Whether the kill met a message that would have produced an effect. Absent if none was sought. */
+      /** Whether the kill met a message that would have produced an effect. Set if the workers were the targets. */
       wasBeforeEffect: z.boolean().optional(),
     })
     .optional(),

@@ -40,10 +40,10 @@ const fetchWithinMs = 10_000
 const fetchMs = 200
 /** Enough to fetch jobs and begin them, even if the database is the queue. */
 const messagesBeforeStall = 7
-/** A step takes 0.6 to 1.4 s, so this suffices for a job with at least 30 different messages. */
+/** A trial takes 1 to 2 s, so this suffices for a job with at least 30 different messages. */
 const stepWithinMs = 60_000
-/** With the step's own wait, this covers an effect that follows its message by a second. */
-const settleMs = 600
+/** As long as a trial's message can take to pass and to show its effect. */
+const settleMs = 1200
 const returnWithinMs = 120_000
 const pollMs = 100
 const memcachedPort = 11_211
@@ -110,23 +110,11 @@ async function surveyWorkers(world: ComposeWorld, target: string): Promise<z.inf
   return Object.fromEntries(paused.map(({ service, brokers }) => [service, [...brokers]]))
 }
 
-/** Whether a broker has sent a paused worker something that it has not read. The first column of `ss` is that size. */
-async function hasUnreadJob(world: ComposeWorld, worker: Service, brokers: readonly string[]): Promise<boolean> {
-  if (brokers.length === 0) return false
-  const sockets = await runInEach(world, podsOf([worker]), `ss -HOtn state established dst ${brokers.join(' or dst ')}`)
-  return sockets.some((line) => Number.parseInt(line) > 0)
-}
-
-/**
- * A quick worker would finish its backlog before Docker has killed anything, so its later messages are held back.
- * A victim that is about to begin a job stalls at once, because any later message could follow the job's effect.
- */
+/** A quick worker would finish its backlog before Docker has killed anything, so its later messages are held back. */
 async function stall(world: ComposeWorld, entry: LedgerEntry, worker: Service): Promise<void> {
   const brokers = detail.parse(entry.detail).workers[worker.service]!
-  const stallsAtOnce = killsWorkers(world.topology, entry) && (await hasUnreadJob(world, worker, brokers))
   const exception = brokers.length === 0 ? '' : `ip daddr != { ${brokers.join()} }`
-  const limit = stallsAtOnce ? '' : `limit rate over 1/day burst ${messagesBeforeStall} packets`
-  const rule = `${exception} ${outgoingMessage} ${limit} drop`
+  const rule = `${exception} ${outgoingMessage} limit rate over 1/day burst ${messagesBeforeStall} packets drop`
   await runInEach(world, podsOf([worker]), `nft 'add rule ${tableOf(entry)} output ${rule}'`)
 }
 
@@ -150,16 +138,36 @@ async function buildBacklog(
   return resumedNs
 }
 
-/** Returns whether a worker now waits to send the message that would produce an effect. */
-async function stopBeforeEffect(world: ComposeWorld, gate: MessageGate, step: FaultStep): Promise<boolean> {
+/** Returns whether the workers are now paused while one waits to send the message that would produce an effect. */
+async function stopBeforeEffect(
+  world: ComposeWorld,
+  workers: readonly Service[],
+  gate: MessageGate,
+  step: FaultStep,
+): Promise<boolean> {
   const deadlineMs = performance.now() + stepWithinMs
-  const messages = await advanceToEffect({
-    step: (held, shapes) => gate.step(held, shapes),
+  const isOver = (): boolean => step.signal.aborted || performance.now() > deadlineMs
+  const shape = await advanceToEffect({
+    run: () => gate.run(),
+    runUntil: (tried) => gate.runUntil(tried),
+    release: (tried) => gate.release(tried),
+    countMessages: () => gate.countMessages(),
     countEffects: step.countEffects!,
     settle: () => world.sleep(settleMs),
-    isOver: () => step.signal.aborted || performance.now() > deadlineMs,
+    isOver,
   })
-  return messages.length > 0 && gate.holdOnly(messages)
+  if (shape === undefined) return false
+  await gate.trap(shape)
+  do {
+    if (await gate.hasTrapped()) {
+      await world.pause(workers)
+      // A timeout may have made the worker return its job to the queue.
+      if (await gate.hasTrapped()) return true
+      await world.unpause(workers)
+    }
+    await world.sleep(pollMs)
+  } while (!isOver())
+  return false
 }
 
 /**
@@ -174,12 +182,6 @@ async function discardUnsent(world: ComposeWorld, workers: readonly Service[]): 
 
 function killsWorkers(topology: ComposeTopology, entry: LedgerEntry): boolean {
   return pausedBy(topology, entry).some((worker) => includesTarget(servicesOf(topology, entry.target), worker))
-}
-
-/** A worker that can still reach its broker stalls within a job. Any other could stall between two jobs. */
-function needsStepping(topology: ComposeTopology, entry: LedgerEntry): boolean {
-  const brokersByWorker = Object.values(detail.parse(entry.detail).workers)
-  return killsWorkers(topology, entry) && brokersByWorker.some((brokers) => brokers.length === 0)
 }
 
 /** Returns false if the server has exited again, or is still not ready at the deadline. */
@@ -232,10 +234,10 @@ export const containerCrash: Fault<ComposeTopology> = {
       return kill.inject(world, entry)
     }
     const firstNs = await world.wan.clockNs()
-    const isStepped = step?.countEffects !== undefined && needsStepping(world.topology, entry)
+    const isStepped = step?.countEffects !== undefined && killsWorkers(world.topology, entry)
     const gate = isStepped ? new MessageGate(world, entry, workers) : undefined
     const resumedNs = await buildBacklog(world, entry, workers, gate)
-    const wasBeforeEffect = gate && (await stopBeforeEffect(world, gate, step!))
+    const wasBeforeEffect = gate && (await stopBeforeEffect(world, workers, gate, step!))
     const survivors = killsWorkers(world.topology, entry) ? await discardUnsent(world, workers) : 0
     const { lastNs } = await kill.inject(world, entry)
     await removeTable(world, entry, podsOf(workers))

@@ -1,43 +1,54 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { advanceToEffect, type HeldMessage } from './effect-message.ts'
+import { advanceToEffect, type Shape } from './effect-message.ts'
 
 interface Worker {
-  /** The shapes that each connection sends in a loop. */
+  /** The messages that each connection sends in a loop. A message's shape is its first word. */
   readonly loops: readonly (readonly string[])[]
-  /** The number of steps and pauses after which the shape `effect` shows. */
+  /** The number of actions after which the effect of a message that ends with `effect` shows. */
   readonly delay?: number
-  /** Another service produces an effect in every step. */
+  /** Another service produces an effect during every action. */
   readonly hasRival?: boolean
 }
 
-async function shapesAtKill({ loops, delay = 0, hasRival = false }: Worker): Promise<readonly string[]> {
-  const positions = loops.map(() => 0)
+/** Returns the messages that are held at the kill. */
+async function messagesAtKill({ loops, delay = 0, hasRival = false }: Worker): Promise<readonly string[]> {
+  const connections = loops.map((loop) => ({ loop, sent: 0 }))
+  type Connection = (typeof connections)[number]
+  const counts = new Map<Shape, number>()
   const effectTimes: number[] = []
   let now = 0
-  const next = (port: number): HeldMessage => ({ pod: 'worker', port, shape: loops[port]![positions[port]!]! })
-  function send(port: number): void {
-    if (next(port).shape === 'effect') effectTimes.push(now + delay)
-    positions[port] = (positions[port]! + 1) % loops[port]!.length
+  const nextOf = ({ loop, sent }: Connection): string => loop[sent % loop.length]!
+  const shapeOf = (connection: Connection): Shape => nextOf(connection).split(' ')[0]!
+  const holding = (shape: Shape | undefined) => connections.filter((connection) => shapeOf(connection) === shape)
+  function send(connection: Connection): void {
+    if (nextOf(connection).endsWith('effect')) effectTimes.push(now + delay)
+    counts.set(shapeOf(connection), (counts.get(shapeOf(connection)) ?? 0) + 1)
+    connection.sent += 1
   }
-  const messages = await advanceToEffect({
-    async step(passed, shapes = []) {
-      now += 1
-      if (hasRival) effectTimes.push(now)
-      for (const { port } of passed) {
-        send(port)
-        for (let sent = 0; sent < 100 && shapes.includes(next(port).shape); sent += 1) send(port)
-      }
-      return { passed, held: loops.map((_loop, port) => next(port)) }
+  function act(): void {
+    now += 1
+    if (hasRival) effectTimes.push(now)
+  }
+  async function run(until?: Shape): Promise<void> {
+    act()
+    for (const connection of connections)
+      for (let sent = 0; sent < 500 && shapeOf(connection) !== until; sent += 1) send(connection)
+  }
+  const proven = await advanceToEffect({
+    run,
+    runUntil: (shape) => run(shape).then(() => true),
+    async release(shape) {
+      act()
+      for (const connection of holding(shape)) send(connection)
+      return true
     },
+    countMessages: async () => counts,
     countEffects: async () => effectTimes.filter((time) => time <= now).length,
-    async settle() {
-      now += 1
-      if (hasRival) effectTimes.push(now)
-    },
-    isOver: () => now > 50,
+    settle: async () => act(),
+    isOver: () => now > 80,
   })
-  return messages.map(({ shape }) => shape)
+  return holding(proven).map(nextOf)
 }
 
 const job = ['claim', 'effect', 'acknowledge']
@@ -50,12 +61,13 @@ const found: readonly (readonly [string, Worker])[] = [
 ]
 for (const [title, worker] of found)
   void test(`stops before the effect: ${title}`, async () =>
-    assert.deepEqual(new Set(await shapesAtKill(worker)), new Set(['effect'])))
+    assert.deepEqual(new Set(await messagesAtKill(worker)), new Set(['effect'])))
 
 const unproven: readonly (readonly [string, Worker])[] = [
   ['no message has an effect', { loops: [['poll']] }],
   ['the effect appears only with the next message', { loops: [job], delay: 1 }],
-  ['another service produces the effects', { loops: [['poll']], hasRival: true }],
+  ['another service produces the effects', { loops: [['poll'], job], hasRival: true }],
+  ['a later message of the job has the same shape', { loops: [['claim', 'write effect', 'write log']] }],
 ]
 for (const [title, worker] of unproven)
-  void test(`proves nothing: ${title}`, async () => assert.deepEqual(await shapesAtKill(worker), []))
+  void test(`proves nothing: ${title}`, async () => assert.deepEqual(await messagesAtKill(worker), []))

@@ -1,23 +1,19 @@
-// Finds the message with which a worker produces its effect, by letting its messages pass one at a time
+// Finds the message with which a worker produces its effect, by trying one kind of message at a time
 // (contributing/fault-injection.md#crashes).
 
-/** The next message of one connection. */
-export interface HeldMessage {
-  readonly pod: string
-  readonly port: number
-  /** Its destination, its length and, if it is short, that of the previous message, which tells one COMMIT from another. */
-  readonly shape: string
-}
+/** A message's destination, its length and, if it is short, that of the previous one, which tells one COMMIT from another. */
+export type Shape = string
 
+/** All messages are held at first. Each action holds them again, and resolves once their effects have had time to appear. */
 export interface Stepper {
-  /**
-   * Lets these messages pass, and holds all again until the effects have had time to appear.
-   * @param shapes if present, messages with these shapes pass too, and so do the handshakes of new connections
-   */
-  step(
-    messages: readonly HeldMessage[],
-    shapes?: readonly string[],
-  ): Promise<{ readonly passed: readonly HeldMessage[]; readonly held: readonly HeldMessage[] }>
+  /** Lets all messages pass for a moment. */
+  run(): Promise<void>
+  /** Lets messages pass until one has this shape. Returns false if none came. */
+  runUntil(shape: Shape): Promise<boolean>
+  /** Lets only the messages pass that ended `runUntil`. Returns false if they have grown, or the worker has given up. */
+  release(shape: Shape): Promise<boolean>
+  /** The number of messages that have passed. */
+  countMessages(): Promise<ReadonlyMap<Shape, number>>
   /** The number of effects so far; null if they cannot be read. */
   countEffects(): Promise<number | null>
   /** Waits for any late effects of earlier messages. */
@@ -25,38 +21,64 @@ export interface Stepper {
   isOver(): boolean
 }
 
+interface Candidate {
+  readonly shape: Shape
+  readonly count: number
+  /** The largest difference so far between its count and that of the effects. */
+  readonly deviation: number
+  /** Trials with an effect since the last one without. */
+  hits: number
+  misses: number
+  trials: number
+}
+
+const minHits = 2
+/** A shape that is more frequent than the effect also belongs to messages that do not produce it. */
+const maxMessagesPerEffect = 1.5
+/** A slow commit can spoil a trial, so it is repeated before the rare shapes, whose relative deviation is almost 1. */
+const penaltyPerTrial = 0.4
+
+function chooseCandidate(candidates: Iterable<Candidate>, effects: number): Candidate | undefined {
+  const rankOf = ({ deviation, hits, trials }: Candidate): number =>
+    deviation / effects + trials * penaltyPerTrial - hits
+  const possible = [...candidates].filter(({ count }) => count <= effects * maxMessagesPerEffect)
+  return possible.toSorted((left, right) => rankOf(left) - rankOf(right))[0]
+}
+
 /**
- * A shape is suspected if an effect appears in a step that passes it, and proven if that happens again when it passes
- * alone. Returns held messages with a proven shape, or none if there is no proof.
+ * A shape is proven if an effect appears repeatedly when it passes alone, and none while it is held.
+ * Returns that shape while such a message is held, or undefined if there is no proof.
  */
-export async function advanceToEffect(stepper: Stepper): Promise<readonly HeldMessage[]> {
-  const verdicts = new Map<string, 'harmless' | 'suspected' | 'proven'>()
-  const shapesThatAre = (verdict: string) => [...verdicts.keys()].filter((shape) => verdicts.get(shape) === verdict)
-  let held: readonly HeldMessage[] = []
-  let suspect: HeldMessage | undefined
-  let count = await stepper.countEffects()
+export async function advanceToEffect(stepper: Stepper): Promise<Shape | undefined> {
+  const candidates = new Map<Shape, Candidate>()
+  const first = await stepper.countEffects()
+  if (first === null) return undefined
+  let candidate: Candidate | undefined
   while (!stepper.isOver()) {
-    // Two trials in a row could hold the other connections beyond their timeouts.
-    suspect = suspect === undefined ? held.find(({ shape }) => verdicts.get(shape) === 'suspected') : undefined
-    const result = await (suspect === undefined
-      ? stepper.step(held, shapesThatAre('harmless'))
-      : stepper.step([suspect]))
-    const before = count
-    count = await stepper.countEffects()
-    if (before === null || count === null) return []
-    const open = result.passed.filter(({ shape }) => verdicts.get(shape) !== 'harmless')
-    if (count === before) for (const { shape } of open) verdicts.set(shape, 'harmless')
-    else if (open.length === 0) for (const shape of shapesThatAre('harmless')) verdicts.delete(shape)
-    else for (const { shape } of open) verdicts.set(shape, suspect === undefined ? 'suspected' : 'proven')
-    held = result.held
-    const effects = held.filter(({ shape }) => verdicts.get(shape) === 'proven')
-    if (effects.length === 0) continue
-    await stepper.settle()
-    const settled = await stepper.countEffects()
-    if (settled === count) return effects
-    // An effect appeared although every message was held, so the steps prove nothing.
-    verdicts.clear()
-    count = settled
+    let before: number | null = null
+    if (candidate === undefined) await stepper.run()
+    else if (await stepper.runUntil(candidate.shape)) {
+      before = await stepper.countEffects()
+      if (before !== null && candidate.hits >= minHits + candidate.misses) {
+        await stepper.settle()
+        // An effect that appears although every message is held could also explain the hits.
+        return (await stepper.countEffects()) === before ? candidate.shape : undefined
+      }
+      if (!(await stepper.release(candidate.shape))) before = null
+    }
+    const [messages, after] = await Promise.all([stepper.countMessages(), stepper.countEffects()])
+    if (after === null) return undefined
+    if (candidate !== undefined) {
+      candidate.trials += 1
+      if (before === after) Object.assign(candidate, { hits: 0, misses: candidate.misses + 1 })
+      else if (before !== null) candidate.hits += 1
+    }
+    for (const [shape, count] of messages) {
+      const known = candidates.get(shape) ?? { shape, deviation: 0, hits: 0, misses: 0, trials: 0 }
+      const deviation = Math.max(known.deviation, Math.abs(count - (after - first)))
+      candidates.set(shape, { ...known, count, deviation })
+    }
+    candidate = chooseCandidate(candidates.values(), after - first)
   }
-  return []
+  return undefined
 }

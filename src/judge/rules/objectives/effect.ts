@@ -1,5 +1,6 @@
 // The background work of each write. Its limit is part of the workload, so it applies to every runbook.
 import { findBusyWorkers } from '#judge/measure/services/exercised.ts'
+import { hasTarget } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs, wasOrWere } from '#schema/values.ts'
 import { formatConvergence } from '../../measure/format.ts'
@@ -60,22 +61,38 @@ export function findKilledWorkers({ context: { record, stack } }: Drill): readon
   return [...new Set(victims.filter((names) => names.every((name) => workers.includes(name))).flat())]
 }
 
-/** A worker was killed in the middle of its work if a job that it could have begun stayed undone while it was down. */
+/** A kill must meet an unfinished job. If a worker is the target, it must also have taken that job from the queue. */
 function findIdleKill({ context: { record } }: Drill, { waits }: EffectResult): Outcome | null {
   const at = (ns: string): number => sinceMs(record.originNs, ns)
-  for (const { backlog, crash, lastNs } of record.faults) {
+  for (const fault of record.faults) {
+    const { backlog, crash, lastNs } = fault
     if (backlog === undefined || crash !== undefined || backlog.wasBeforeEffect === true) continue
-    const queued = waits.filter(({ write }) => write.doneMs < at(backlog.resumedNs))
+    const isOfWorker = backlog.workers.some((worker) => hasTarget(fault, worker))
+    // A stepped worker can work off the backlog of its pause.
+    const queued = waits.filter(({ write }) => write.doneMs < at(isOfWorker ? lastNs : backlog.resumedNs))
     if (queued.every(({ absentMs }) => absentMs < at(lastNs) + policy.heldUpJobMs))
       return unknown(
         `the kill tested nothing, because ${backlog.workers.join(', ')} had no unfinished job that produces the effect; raise --rate, or state an effect of its jobs`,
       )
-    if (backlog.wasBeforeEffect === false)
+    if (isOfWorker)
       return unknown(
         `no job was lost, but ${backlog.workers.join(', ')} may have been between two jobs when it was killed, because no message that produces the effect could be held back; repeat the case, or state an effect that the worker writes itself`,
       )
   }
   return null
+}
+
+/** Jobs queue up while a worker is stepped, which can delay later ones by up to that time. */
+function blameStepping({ context: { record } }: Drill, { late, outstanding }: EffectResult, reason: string) {
+  const steppedMs = record.faults
+    .map(({ backlog, lastNs }) =>
+      backlog?.wasBeforeEffect === undefined ? 0 : sinceMs(BigInt(backlog.resumedNs), lastNs),
+    )
+    .reduce((total, ms) => total + ms, 0)
+  if (outstanding > 0 || late.some(({ absentMs, dueMs }) => absentMs - dueMs > steppedMs)) return null
+  return unknown(
+    `${reason}, but firedrill had slowed the worker down for ${formatMs(steppedMs)} before the kill; lower --rate, or raise effect.within`,
+  )
 }
 
 /** The names under which a plan can list the failures of jobs as known. A repeated effect has none. */
@@ -122,7 +139,7 @@ export const effect: Rule = {
       toMs: absentMs,
       excessMs: absentMs - dueMs,
     }))
-    if (misses.length > 0) return { ...fail(reason, misses), defects }
+    if (misses.length > 0) return blameStepping(drill, effects, reason) ?? { ...fail(reason, misses), defects }
     if (missing !== null) return unknown(`${reason}, but ${missing}`)
     if (undecided > 0 || doubt !== null) return unknown(reason)
     if (!backlog) return findIdleKill(drill, effects) ?? pass(reason)
