@@ -7,11 +7,20 @@ import { type HostConfig, loadHostConfig } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { hypothesis } from '#schema/runbook/runbook-conditions.ts'
 import { eraseLiveLine, printNotice } from '#world/host/progress.ts'
+import { screenOf } from '#world/host/terminal.ts'
+import { wrapLine } from '#util/text-table.ts'
 
 export { printNotice }
 
 export function print(text: string): void {
   printRendered(toPrintable(text))
+}
+
+/** Prints a result for a person to read. */
+export function printWrapped(text: string): void {
+  const { columns } = screenOf(process.stdout)
+  const lines = toPrintable(text).split('\n')
+  printRendered(lines.flatMap((line) => wrapLine(line, columns, Math.max(0, line.search(/\S/)) + 2)).join('\n'))
 }
 
 /** Prints text that is already sanitized, and may have colors. */

@@ -58,7 +58,7 @@ void test('the first screen has the worst weakness, its chart, its fix and the p
   await assertOnScreen(page, '.lead', '.chart', '.fix p', '.service-graph')
   assert.match(await page.innerText('#overview'), /^Worst weakness: [^\n]*cache is silent.*What to change.*timeout/s)
   assert.match(await page.innerText('#map'), /product makes 1 round trip: an estimated \d+ ms/)
-  assert.match(await page.innerText('#remarks'), /worker.*reached by no request/)
+  assert.match(await page.innerText('#remarks'), /No request used [^.]*worker/)
   const services = await page.locator('.node').allTextContents()
   assert.deepEqual(services.map((name) => name.trim()).toSorted(), [
     'app',

@@ -20,6 +20,7 @@ import {
   parseSeed,
   print,
   printNotice,
+  printWrapped,
   rateParser,
   worldOption,
 } from '../shared.ts'
@@ -88,7 +89,7 @@ async function fuzz(settings: GeneratorSettings, options: FuzzOptions): Promise<
   const lines = ['', renderCoverage(coverageOf(kinds, finished))]
   if (settings.topology.disks === undefined) lines.push('To include disk faults, add --set topology.disks=1GiB.')
   lines.push('', ...formatLongestOutages(longestOutages(result.journal)))
-  if (options.json !== true) print(lines.join('\n').trimEnd())
+  if (options.json !== true) printWrapped(lines.join('\n').trimEnd())
   await printResult(result, options, result.journal.command ?? undefined)
 }
 
@@ -99,7 +100,7 @@ async function soak(forMs: number, settings: GeneratorSettings, options: FuzzOpt
   const result = await execute(plan, extent, settings, options)
   if (result === undefined) return
   const metrics = await saveSoak(result.folder, plan, slo)
-  if (options.json !== true) print(`\n${renderSoak(metrics)}`)
+  if (options.json !== true) printWrapped(`\n${renderSoak(metrics)}`)
   await printResult(result, options, result.journal.command ?? undefined)
 }
 

@@ -15,7 +15,7 @@ import { displayPath } from '#util/files.ts'
 import { resultOfDrills } from '#experiments/stored-drills.ts'
 import type { SummaryOptions } from '#report/terminal/summary-options.ts'
 import { outOption, type OutOptions } from '../options/out-option.ts'
-import { parseSlo, print, printNotice, quoteLogsOption } from '../shared.ts'
+import { parseSlo, print, printNotice, printWrapped, quoteLogsOption } from '../shared.ts'
 import { openInBrowser } from '../output/open-file.ts'
 import { printDrill } from '../output/print-drill.ts'
 import { printExperiment } from '../output/print-experiment.ts'
@@ -109,8 +109,11 @@ async function groupDrills(names: readonly string[], drillsFolder: string): Prom
 async function showSoak(drill: string | undefined, options: ReportOptions): Promise<void> {
   const { soak, changed } = await recomputeSoak(await findDrill(options.out, drill), options.slo)
   const past = await reportDrill(options.out, drill, options)
-  print(options.json === true ? soakText(soak) : `${renderSoak(soak)}\n`)
-  if (options.json !== true) printDrill(past, options)
+  if (options.json === true) print(soakText(soak))
+  else {
+    printWrapped(`${renderSoak(soak)}\n`)
+    printDrill(past, options)
+  }
   process.exitCode = past.journal.exitCode
   reportProblems(changed)
 }

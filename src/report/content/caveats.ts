@@ -75,7 +75,7 @@ function howToAdd({ stack, topology }: Journal): string {
 function missingWrite(journals: readonly Journal[]): readonly string[] {
   const journal = journals.find(({ stack }) => stack.isAvailabilityOnly)
   if (journal === undefined) return []
-  return [`No request writes, so data loss was not tested. Add one that does ${howToAdd(journal)}.`]
+  return [`The workload has no write, so data loss was not tested. Add one ${howToAdd(journal)}.`]
 }
 
 function unusedServices(journal: Journal, names: readonly string[]): readonly string[] {

@@ -119,7 +119,10 @@ export function mainResultsOf(journal: Journal): readonly string[] {
   const hasLoss = storeLosses(journal).some(({ lostCount }) => lostCount)
   const ids = [isAppDrill(journal) ? 'app-recovery' : 'rto']
   if (hasLoss || problems.length === 0) ids.push('rpo')
-  const always = [...problems, ...others].filter(({ id, status }) => ids.includes(id) && status !== 'not-applicable')
+  // The long reason of a further doubt would bury the first.
+  const isWorthAdding = (status: Statement['status'], id: string): boolean =>
+    status !== 'not-applicable' && (status !== 'unknown' || (id === 'rpo' && hasLoss))
+  const always = [...problems, ...others].filter(({ id, status }) => ids.includes(id) && isWorthAdding(status, id))
   return [...new Set([...problems.slice(0, 1), ...always])].map((statement) => {
     const { status, limit } = statement
     const short = withoutImplicitRegion(clauseOf(journal, statement)).replace(/\.$/, '')

@@ -33,9 +33,10 @@ function faultMarks(journal: Journal, fault: FaultRecord): Bar[] {
 function mapRecoveryMarks(journal: Journal, row: MapRow): Bar[] {
   const recovery = recoveryOf(row)
   const [fault] = journal.faults
-  const healNs = fault?.momentary ? fault.lastNs : fault && faultEndNs(fault)
-  if (typeof recovery === 'string' || recovery === 0 || healNs == null) return []
-  return [markAt(clockOf(journal).secondsOf(healNs, recovery), 'recovery', 'recovered')]
+  if (typeof recovery === 'string' || recovery === 0 || fault === undefined) return []
+  let backNs = fault.momentary ? fault.lastNs : faultEndNs(fault)
+  if (fault.returnsBeforeHeal) backNs = fault.availableNs
+  return backNs === null ? [] : [markAt(clockOf(journal).secondsOf(backNs, recovery), 'recovery', 'recovered')]
 }
 
 /** An app's recovery counts from the return of its dependency, so the outage would get a second duration. */

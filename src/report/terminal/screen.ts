@@ -22,8 +22,11 @@ function diagnosisLines({ heading, rows, sentences }: DiagnosisSummary, { column
     phase,
     evidence + suffix(setting),
   ])
-  const lines = [...alignColumns(phases), ...sentences.map(({ text, setting }) => text + suffix(setting))]
-  const wrapped = lines.flatMap((line) => wrapLine(sanitizeLine(`    ${line}`), columns, 14))
+  const wrap = (line: string, indent: number) => wrapLine(sanitizeLine(`    ${line}`), columns, indent)
+  const wrapped = [
+    ...alignColumns(phases).flatMap((line) => wrap(line, 14)),
+    ...sentences.flatMap(({ text, setting }) => wrap(text + suffix(setting), 6)),
+  ]
   return ['', ...wrapLine(sanitizeLine(`  ${heading}`), columns, 4), ...wrapped]
 }
 

@@ -129,7 +129,7 @@ void test('the gaps begin with a missing write and an unused service, in every f
   ]
   const whole = journalOfCases('drill', cases)
   assert.deepEqual(gapsOf(whole), [
-    'No request writes, so data loss was not tested. Add one that does with `./firedrill record`.',
+    'The workload has no write, so data loss was not tested. Add one with `./firedrill record`.',
     'No request used mail. Add one that does with `./firedrill record`.',
     'This run left out the case silent. To include it, run without a selection.',
   ])

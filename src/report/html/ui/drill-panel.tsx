@@ -5,7 +5,7 @@ import { sinceMs } from '#schema/nanoseconds.ts'
 import { caseCommand, caseJournals } from '../../content/cases.ts'
 import { doubtsOf, scopeSections } from '../../content/caveats.ts'
 import { clockOf } from '../../format/clock.ts'
-import { type Fact, type Section, toSentence } from '../../content/content.ts'
+import type { Fact, Section } from '../../content/content.ts'
 import { diagnosesOf, type DiagnosisSummary } from '../../content/diagnosis.ts'
 import { type Fix, fixesOf } from '../../content/fixes.ts'
 import { leadOf, withoutImplicitRegion } from '../../content/lead.ts'
@@ -73,11 +73,6 @@ function explanationsOf(journal: Journal): readonly DiagnosisSummary[] {
       ? { ...summary, heading: 'Why?', rows: [] }
       : { ...summary, heading: headingOf(journal, summary) }
   })
-}
-
-function doubtView(journal: Journal): ComponentChild {
-  const reason = toSentence(journal.interruption ?? statementsOf(journal).problems[0]?.text ?? '')
-  return journal.verdict === 'unknown' && cardView('doubt', 'Why is there no verdict?', <p class="cause">{reason}</p>)
 }
 
 /** The chart has no room for long notes. Omits those that the reveal of a blind game day lists. */
@@ -157,7 +152,6 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
           <div class="beside">
             {diagnoses.length > 0 && <section class="card why">{diagnoses.map(diagnosisView)}</section>}
             <div class="stack">
-              {doubtView(journal)}
               {fixesView(adviceOf(whole, journal))}
               {hasRoomBeside && resultsView(journal)}
             </div>
