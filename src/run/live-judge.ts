@@ -133,9 +133,17 @@ export class LiveJudge {
     if (finalWait) this.evidence.finalWait = { ...finalWait, toNs: `${this.#drills[0]!.context.record.load!.toNs}` }
   }
 
-  /** Reads the observers that the last judgment omitted. Call it before the load ends, and not during a wait. */
+  /** Reads the observers that the last judgment omitted. Call it before the load ends. */
   async completeEvidence(): Promise<void> {
     if (!this.#hasReadAll) await this.#read(this.#observations, await this.#catchUp())
+  }
+
+  /** The record so far, with fresh readings of the costly observers. No judgment uses them, because they would age. */
+  async previewRecord(): Promise<DrillRecord> {
+    const record = growingRecords(this.#source, this.evidence, await this.#catchUp())[0]!
+    const costly = this.#observations.filter(({ isCostly }) => isCostly)
+    const readings = await Promise.all(costly.map((own) => own.read(record).catch((): Evidence => ({}))))
+    return { ...record, evidence: readings.reduce((all, reading) => ({ ...all, ...reading }), record.evidence) }
   }
 
   /** Reads the evidence that the heal of this fault would erase. */

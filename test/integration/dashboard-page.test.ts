@@ -61,6 +61,18 @@ void test('a double click opens a menu, which returns the focus, and a refusal i
   assert.equal(await page.locator(':focus').getAttribute('aria-label'), 'Region a down')
 })
 
+void test('the menu of a service that no request used says that a fault would test nothing', async () => {
+  const drill = regionLost.drill!
+  const mail = { id: 'mail.b', label: 'mail', region: 'b', isClient: false, state: 'running', role: null }
+  const gameDay = { ...drill.gameDay!, unused: [mail.id] }
+  live.publish({ ...regionLost, services: [...regionLost.services, mail], drill: { ...drill, gameDay } })
+  await button(page, /^mail/).click()
+  await page.getByRole('note').getByText('would test nothing').waitFor()
+  await auditDashboard(page)
+  await button(page, 'Close').click()
+  live.publish(regionLost)
+})
+
 void test('a note that was not recorded stays in its field', async () => {
   await assertPosts(() => enter(page.getByLabel('Write a note'), 'Paged'), { step: { note: 'Paged' } })
   await page.getByRole('alert').waitFor()

@@ -49,9 +49,7 @@ const publishMs = 250
 
 /** The containers on which a fault would not satisfy the rule `fault-tested`, as far as the baseline shows. */
 async function findUnusedContainers({ steps: { judge }, options }: ExecutionContext): Promise<string[]> {
-  await judge.completeEvidence()
-  const [drill] = await judge.measure()
-  const names = findUnused(drill!.context.record) ?? []
+  const names = findUnused(await judge.previewRecord()) ?? []
   return monitoredServicesOf(options.world.topology)
     .filter(({ service }) => names.includes(service))
     .map(targetName)
@@ -120,7 +118,7 @@ export class GameDay implements StepProvider {
     const { blind } = this.#options
     const unused = blind ? [] : await findUnusedContainers(run)
     if (unused.length > 0)
-      this.#announce(`no request uses ${withoutImplicitRegion(unused.join(', '))}, so a fault there would test nothing`)
+      this.#announce(`no request has used ${withoutImplicitRegion(unused.join(', '))}, so a fault there would test nothing`)
     const { members } = await readRoles(world)
     const executor = new StepExecutor(run, transcript, members, finishing)
     await using app = await forwardApp(world)
