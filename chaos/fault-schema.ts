@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { anyServices, commonFaultFields, type FaultSpec } from '#schema/faults/faults.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { memoize } from '#util/memoize.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import type { Fault } from './fault.ts'
 import { allFaults, supportedFaults } from './library.ts'
 
@@ -16,7 +17,7 @@ function describeUnknownFaultKind(found: unknown): string {
   const reason =
     typeof found === 'string' && Object.hasOwn(unsupportedFaults, found) ? unsupportedFaults[found] : undefined
   return reason === undefined
-    ? 'expected a fault kind listed by "./firedrill list faults"'
+    ? `expected a fault kind listed by "${firedrill} list faults"`
     : `expected a supported fault kind (${String(found)} is not supported: ${reason})`
 }
 

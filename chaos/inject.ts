@@ -11,6 +11,7 @@ import { messageOf } from '#util/errors.ts'
 import { faultDurationMs, leaseMs, renewIntervalMs } from '#schema/faults/fault-lease.ts'
 import { readStackClaims } from '#world/registry.ts'
 import { kernelCapabilities } from '#world/docker/kernel.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { missingCapabilities } from './proof/pod-sockets.ts'
 import { type FaultOnset, FaultImpossible, type FaultStep, InjectionFailed, NothingToBreak } from './fault.ts'
 import { FaultMayBeActive } from './faults/command-ledger.ts'
@@ -71,7 +72,7 @@ async function forget(world: RunningWorld, id: string): Promise<void> {
     await retryUntilSuccess(() => world.wan.deleteLedgerEntry(id), eraseWithinMs)
   } catch (error) {
     throw new Error(
-      `${messageOf(error)}. Fault ${id} was not injected but may still be in the ledger. Remove it with ./firedrill fault heal ${id} --world ${world.name}`,
+      `${messageOf(error)}. Fault ${id} was not injected but may still be in the ledger. Remove it with ${firedrill} fault heal ${id} --world ${world.name}`,
       { cause: error },
     )
   }
@@ -134,7 +135,7 @@ export async function injectFault(
     const lastNs = await world.wan.clockNs().catch(() => nowNs)
     const help = world.topology.external
       ? left
-      : `the rollback also failed (${left}). Run ./firedrill fault heal --world ${world.name}`
+      : `the rollback also failed (${left}). Run ${firedrill} fault heal --world ${world.name}`
     const message = left === null ? messageOf(error) : `${messageOf(error)}; ${help}`
     const isUndone = left === null
     throw new InjectionFailed(message, { onset: { firstNs: nowNs, lastNs }, isUndone, entry }, error)

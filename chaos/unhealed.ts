@@ -3,6 +3,7 @@ import type { LedgerEntry } from '#schema/world/wan.ts'
 import { messageOf } from '#util/errors.ts'
 import { waitUntil } from '#util/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { FaultImpossible, isMomentary } from './fault.ts'
 import { requireHealedCommands } from './faults/command-ledger.ts'
 import { faultOf } from './library.ts'
@@ -31,7 +32,7 @@ function awaitsHeal(world: RunningWorld, entry: LedgerEntry, nowNs: bigint): boo
 export async function requireNoUnhealedFault(world: RunningWorld, signal = AbortSignal.any([])): Promise<void> {
   if (world.topology.external) return requireHealedCommands(world.topology.external.hosts, world.name, signal)
   const refusal = ({ id, healFailure = `fault ${id} should have ended` }: LedgerEntry): string =>
-    `nothing is injected on top of an unhealed fault: ${healFailure}. Run ./firedrill fault heal ${id} --world ${world.name}`
+    `nothing is injected on top of an unhealed fault: ${healFailure}. Run ${firedrill} fault heal ${id} --world ${world.name}`
   const listUnhealed = async (): Promise<readonly string[]> => {
     const entries = await world.wan.readLedger()
     if (entries.length === 0) return []

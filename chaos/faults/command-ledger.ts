@@ -14,7 +14,7 @@ import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { readJsonFile } from '#util/files.ts'
 import type { Redact } from '#util/secrets.ts'
 import { pause } from '#util/wait.ts'
-import { faultsFolder } from '#world/host/checkout.ts'
+import { faultsFolder, firedrill } from '#world/host/checkout.ts'
 import { killProcessGroup } from '#world/host/detached.ts'
 import { type FileLockOwner, inspectFileLock, waitForLock } from '#world/host/process-lock.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
@@ -55,7 +55,7 @@ export const eraseCommandEntry = (id: string): void => rmSync(fileOf(id), { forc
 export class FaultMayBeActive extends EnvironmentError {
   constructor({ id, heal, failure = 'was never run' }: CommandEntry) {
     super(
-      `THE FAULT MAY STILL BE ACTIVE: the heal command of ${id} (${heal.trim()}) ${failure}. Nothing is injected until it is healed. Check the system, then run ./firedrill fault heal ${id}; if it is already healed, add --mark-healed`,
+      `THE FAULT MAY STILL BE ACTIVE: the heal command of ${id} (${heal.trim()}) ${failure}. Nothing is injected until it is healed. Check the system, then run ${firedrill} fault heal ${id}; if it is already healed, add --mark-healed`,
     )
   }
 }

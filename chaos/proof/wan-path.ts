@@ -8,6 +8,7 @@ import { listServices } from '#world/registry.ts'
 import { type Service, targetName } from '#schema/topology/service.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { discardPort, effectiveLinkSetting } from '#schema/world/wan.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { runningContainerNames } from './network-probes.ts'
 import { linkName, namespaceOwner } from './targets.ts'
 import { isUsable, linkCounterValue } from './traffic.ts'
@@ -76,6 +77,6 @@ export async function proveWanPath(world: ContainerWorld): Promise<string> {
 
 function bypassError({ name }: ContainerWorld, pods: readonly Service[], reason: string): UserError {
   return new UserError(
-    `traffic of ${pods.map(targetName).join(', ')} may bypass the WAN: ${reason}. Remove the world with ./firedrill down --world ${name} and start it again`,
+    `traffic of ${pods.map(targetName).join(', ')} may bypass the WAN: ${reason}. Remove the world with ${firedrill} down --world ${name} and start it again`,
   )
 }

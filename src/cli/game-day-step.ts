@@ -4,6 +4,7 @@ import { Option } from 'commander'
 import { findGameDay, sendToGameDay } from '#run/game-day/client.ts'
 import type { StepSource } from '#plan/game-day/game-day-runbook.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { formatWorldFlag, print, printEntry } from './shared.ts'
 
 export interface StepOptions {
@@ -22,7 +23,7 @@ export async function sendStep({ world, json }: StepOptions, step: StepSource): 
   if (reply.outcome !== 'done') throw new EnvironmentError(reply.message)
   if (json) return
   printEntry(reply.message)
-  if (reply.fault !== undefined) print(`to heal it: ./firedrill fault heal ${reply.fault}${formatWorldFlag(world)}`)
+  if (reply.fault !== undefined) print(`to heal it: ${firedrill} fault heal ${reply.fault}${formatWorldFlag(world)}`)
 }
 
 /** A script that passes `--json` expects a game day, so its step must fail without one. */

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { Command, Help } from 'commander'
 import { EnvironmentError } from '#util/errors.ts'
 import { registeredStacks } from '#plugins/registry.ts'
-import { checkout } from '#world/host/checkout.ts'
+import { checkout, firedrill } from '#world/host/checkout.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import { helpExamples } from './examples.ts'
 
@@ -68,7 +68,7 @@ export async function createProgram(requested = ''): Promise<Command> {
           .trim()
           .replace(/\.$/, '')
         const isKnown = requested !== 'help' && program.commands.some((command) => command.name() === requested)
-        throw new EnvironmentError(`${message}; see: ./firedrill ${isKnown ? `${requested} ` : ''}--help`)
+        throw new EnvironmentError(`${message}; see: ${firedrill} ${isKnown ? `${requested} ` : ''}--help`)
       },
     })
   for (const [heading, group] of Object.entries(commandGroups)) {
@@ -77,7 +77,7 @@ export async function createProgram(requested = ''): Promise<Command> {
   }
   if (loadsAll) await addStackCommands(program)
   for (const command of [program, ...program.commands]) {
-    const lines = helpExamples[command.name()]?.map((example) => `  ./firedrill ${example}`)
+    const lines = helpExamples[command.name()]?.map((example) => `  ${firedrill} ${example}`)
     if (lines !== undefined) command.addHelpText('after', `\nExamples:\n${lines.join('\n')}`)
   }
   program.addHelpText('after', `\nDocumentation (see README.md and how-to/common-tasks.md):\n${join(checkout, 'docs')}`)

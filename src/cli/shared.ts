@@ -9,6 +9,7 @@ import { hypothesis } from '#schema/runbook/runbook-conditions.ts'
 import { eraseLiveLine, printNotice } from '#world/host/progress.ts'
 import { screenOf } from '#world/host/terminal.ts'
 import { wrapLine } from '#util/text-table.ts'
+import { firedrill } from '#world/host/checkout.ts'
 
 export { printNotice }
 
@@ -40,7 +41,7 @@ export function formatWorldFlag(world: string): string {
 }
 
 export function stillRunningHint(world: string): string {
-  return `world ${world} is still running; to remove it, run ./firedrill down${formatWorldFlag(world)}`
+  return `world ${world} is still running; to remove it, run ${firedrill} down${formatWorldFlag(world)}`
 }
 
 export function worldOption(): Option {

@@ -9,7 +9,7 @@ import { readLiveDrill } from '#run/live-drill.ts'
 import { bundle } from '#report/html/bundle.ts'
 import { gameDayRequest } from '#schema/runbook/game-day.ts'
 import { expectShape, MalformedRequest } from '#util/malformed.ts'
-import { checkout } from '#world/host/checkout.ts'
+import { checkout, firedrill } from '#world/host/checkout.ts'
 import { checkAccess, type AccessPolicy, reportPath } from './access.ts'
 import { approvalRequest, approve, listOffers, sendStep } from './actions.ts'
 import type { StateBroadcaster } from './live.ts'
@@ -85,7 +85,7 @@ function addAccessCheck(server: FastifyInstance, policy: () => AccessPolicy): vo
     reply.raw.setHeader('cache-control', 'no-store')
     const access = checkAccess({ method: incoming.method, url: incoming.url, headers: incoming.headers }, policy())
     if (access.allowed) return
-    const hint = 'paste the URL that ./firedrill status --dashboard prints into the address bar'
+    const hint = `paste the URL that ${firedrill} status --dashboard prints into the address bar`
     await reply.code(403).type('text/plain; charset=utf-8').send(`403: ${access.reason}; ${hint}\n`)
   })
 }

@@ -12,9 +12,7 @@ export const nativeModule = 'fs-native-extensions'
 
 async function bundle(options: BuildOptions): Promise<{ readonly text: string; readonly inputs: readonly string[] }> {
   const { outputFiles, metafile } = await build({ ...options, absWorkingDir: checkout, metafile: true, write: false })
-  // Hints name the installed command instead of a clone's launcher.
-  const text = outputFiles[0]!.text.replaceAll(/(?<!\.)\.\/firedrill(?![\w-]|\.\w)/g, 'firedrill')
-  return { text, inputs: Object.keys(Object.values(metafile.outputs)[0]!.inputs) }
+  return { text: outputFiles[0]!.text, inputs: Object.keys(Object.values(metafile.outputs)[0]!.inputs) }
 }
 
 function write(file: string, text: string): void {

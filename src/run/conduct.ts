@@ -15,6 +15,7 @@ import type { Collector } from '#observe/collector.ts'
 import { type EffectMonitor, monitorEffects } from '#observe/services/effect-monitor.ts'
 import type { SharedCpuMonitor } from '#observe/machine/shared-cpu-monitor.ts'
 import type { Progress } from '#plugins/progress.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import type { LiveDrillFile } from './live-drill.ts'
 import { DrillRefused } from './reset/preflight.ts'
 import { StepFailed } from './steps/branch.ts'
@@ -211,5 +212,5 @@ export function toWriteFailure(run: ExecutionContext, folder: string, error: unk
 function describeRemainingFaults({ steps, options: { world } }: ExecutionContext): string {
   const left = steps.faults.filter(({ healedNs }) => healedNs === null)
   if (left.length === 0) return 'All faults were healed and the load was stopped'
-  return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ./firedrill fault heal --world ${world.name}`
+  return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ${firedrill} fault heal --world ${world.name}`
 }

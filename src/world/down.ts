@@ -4,7 +4,7 @@ import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { removeChild } from '#util/files.ts'
 import { pause } from '#util/wait.ts'
 import { siteLabel } from '#schema/world/labels.ts'
-import { worldsFolder } from './host/checkout.ts'
+import { firedrill, worldsFolder } from './host/checkout.ts'
 import { containersOf, ownNetworks, recordedHosts, worldFilter } from './docker/world-containers.ts'
 import { dockerAt, readHost, requireHost } from './swarm/host-client.ts'
 import { hasStatus } from './docker/docker-client.ts'
@@ -72,7 +72,7 @@ export async function removeWorld(hub: Dockerode, world: string, settleMs = 0): 
   await removePart({ docker: hub, world, keepsOverlays: problems.length > 0 }, hubSettleMs, removed)
   if (problems.length > 0)
     throw new EnvironmentError(
-      `world ${world} was only partly removed. The containers and volumes of ${problems.join('; those of ')}. Then run: ./firedrill down --world ${world}`,
+      `world ${world} was only partly removed. The containers and volumes of ${problems.join('; those of ')}. Then run: ${firedrill} down --world ${world}`,
     )
   await removeChild(worldsFolder, world)
   return removed

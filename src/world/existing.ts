@@ -1,5 +1,6 @@
 // Decides what `up` and `run` do with an existing world. Pure. Data and active faults are discarded only with the
 // user's consent. Stopped and paused containers are resumed.
+import { firedrill } from './host/checkout.ts'
 
 export interface ExistingWorld {
   readonly name: string
@@ -40,13 +41,13 @@ export function planStartup(world: ExistingWorld, mayDelete: boolean): StartupPl
   if (beyond !== null) {
     if (world.records === 0 && world.faults?.length === 0)
       return { does: 'create', instead: `${beyond}, and it contains no data` }
-    const heal = world.absent.length > 0 ? `repair it: ./firedrill fault heal --world ${world.name}; or ` : ''
+    const heal = world.absent.length > 0 ? `repair it: ${firedrill} fault heal --world ${world.name}; or ` : ''
     return { does: 'refuse', why: `${beyond}; ${heal}${recreateHint(world)}` }
   }
   if (world.faults !== null && world.faults.length > 0)
     return {
       does: 'refuse',
-      why: `it has ${world.faults.join(', ')}; heal it: ./firedrill fault heal --world ${world.name}; or ${recreateHint(world)}`,
+      why: `it has ${world.faults.join(', ')}; heal it: ${firedrill} fault heal --world ${world.name}; or ${recreateHint(world)}`,
     }
   if (world.ended.length + world.paused.length > 0) return { does: 'repair', start: world.ended, thaw: world.paused }
   return { does: 'use' }
@@ -54,7 +55,7 @@ export function planStartup(world: ExistingWorld, mayDelete: boolean): StartupPl
 
 /** Error message for an existing world that did not become ready. */
 export function describeNotReady(world: ExistingWorld, reason: string): string {
-  return `${reason}; try ./firedrill fault heal --world ${world.name}; or ${recreateHint(world)}`
+  return `${reason}; try ${firedrill} fault heal --world ${world.name}; or ${recreateHint(world)}`
 }
 
 /** Describes what removing the world would discard, e.g. "deletes 3 records". */

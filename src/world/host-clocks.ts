@@ -5,6 +5,7 @@ import { EnvironmentError } from '#util/errors.ts'
 import { targetName } from '#schema/topology/service.ts'
 import { hostOfTarget, listServices } from './registry.ts'
 import type { RunningWorld } from './running-world.ts'
+import { firedrill } from './host/checkout.ts'
 
 type World = Pick<RunningWorld, 'gateway' | 'wan' | 'topology'>
 
@@ -23,7 +24,7 @@ export function remoteHostOf({ topology }: World, container: string): string | u
 function requireRecent(host: string, estimate: HostEstimate | undefined): HostEstimate {
   if (estimate !== undefined && estimate.silentMs <= maxSilentMs) return estimate
   throw new EnvironmentError(
-    `the clock offset of host ${host} is unknown, because its uplink does not answer the WAN. Check the host, then run ./firedrill fault heal`,
+    `the clock offset of host ${host} is unknown, because its uplink does not answer the WAN. Check the host, then run ${firedrill} fault heal`,
   )
 }
 

@@ -17,6 +17,7 @@ import { listWorlds } from './docker/world-containers.ts'
 import { topologyOptions } from './topology-environment.ts'
 import { imagesOf, listServices } from './registry.ts'
 import { listLoopDevices } from './disks/loop-devices.ts'
+import { firedrill } from './host/checkout.ts'
 
 /** The keys are part of the output of `doctor --json`. */
 export interface Finding {
@@ -63,7 +64,7 @@ export async function checkPrerequisites(config: HostConfig, topology: Topology)
       finding(
         canFixAutomatically ? 'warning' : 'problem',
         engineState.reason,
-        canFixAutomatically ? './firedrill up fixes this automatically when run as root' : engineState.fix,
+        canFixAutomatically ? `${firedrill} up fixes this automatically when run as root` : engineState.fix,
       ),
     )
     if (canFixAutomatically) findings.push(...checkHostResources(futureEngine(), topology, false))
@@ -178,7 +179,7 @@ export async function kernelFindings(config: HostConfig): Promise<readonly Findi
   const probe = await probeEngine(config)
   if (probe.state !== 'ready') return []
   const missing = await probeKernel(probe.engine.docker).catch(() => null)
-  if (missing === null) return [finding('warning', 'the kernel was not probed yet', './firedrill doctor --smoke')]
+  if (missing === null) return [finding('warning', 'the kernel was not probed yet', `${firedrill} doctor --smoke`)]
   return kernelCapabilityNames.map((name) => {
     const { ability, obstacle, fix } = kernelCapabilities[name]
     if (!missing.includes(name)) return finding('ok', `the kernel can ${ability}`)
@@ -207,7 +208,7 @@ function imageFinding(topology: Topology, missing: readonly string[]): Finding {
   return finding(
     'warning',
     `images not built yet: ${missing.join(', ')}`,
-    `./firedrill up --build-only${topologyOptions(topology)}`,
+    `${firedrill} up --build-only${topologyOptions(topology)}`,
   )
 }
 

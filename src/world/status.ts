@@ -11,6 +11,7 @@ import { requireInventory } from './docker/world-containers.ts'
 import { type AgentReading, readAgents } from './steering/traffic.ts'
 import { type HostStatus, hostStatuses } from './swarm/host-status.ts'
 import { readLocks } from './locks/lock-state.ts'
+import { firedrill } from './host/checkout.ts'
 
 const timeoutMs = 2500
 
@@ -47,7 +48,7 @@ export async function readWorldStatus<Details>(
   const { containers, topology } = await requireInventory(docker, name)
   const wan = containers.find(({ service }) => service === 'wan')
   const wanState = wan === undefined ? 'the WAN container is missing' : `the WAN is ${wan.state}`
-  const wanReason = `${wanState}; start it: ./firedrill fault heal --world ${name}`
+  const wanReason = `${wanState}; start it: ${firedrill} fault heal --world ${name}`
   await using world = wan?.state === 'running' ? await openWorldOn(docker, name) : null
   const [details, ledger, steering, estimates] = await Promise.all([
     readDetails(world, containers),
@@ -70,7 +71,7 @@ async function queryWan(world: DockerWorld): Promise<WanStatus> {
     return {
       faults: null,
       nowNs: null,
-      wanReason: `the WAN did not respond (${(error as Error).message}); see: ./firedrill logs wan --world ${world.name}`,
+      wanReason: `the WAN did not respond (${(error as Error).message}); see: ${firedrill} logs wan --world ${world.name}`,
     }
   }
 }

@@ -3,6 +3,7 @@ import { storedTopology, type Topology } from '#schema/topology/topology.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import { deploymentOf } from './registry.ts'
+import { firedrill } from './host/checkout.ts'
 
 /** @param variables a container's environment, `NAME=value` each */
 export function parseVariables(variables: readonly string[]): Readonly<Partial<Record<string, string>>> {
@@ -18,7 +19,7 @@ export function readTopology(variables: readonly string[]): Topology | null {
 
 /** Returns the command line that recreates a world. @param topology null for the default topology */
 export function recreateCommand(world: string, topology: Topology | null): string {
-  return `./firedrill up --recreate --world ${world}${topology === null ? '' : topologyOptions(topology)}`
+  return `${firedrill} up --recreate --world ${world}${topology === null ? '' : topologyOptions(topology)}`
 }
 
 /** Formats the options that select a topology for a shell, each with a leading space. */

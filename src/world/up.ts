@@ -17,7 +17,7 @@ import {
   requireFreeSubnets,
   reservePrefixes,
 } from './docker/address-range.ts'
-import { stateFolder } from './host/checkout.ts'
+import { firedrill, stateFolder } from './host/checkout.ts'
 import { type Compose, freeProjectName, saveComposeFile } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
@@ -272,7 +272,7 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
   for (const { name } of remoteHostsOf(topology))
     if ((await dockerAt(engine.docker, name).listVolumes({ filters: worldFilter(world) })).Volumes?.length > 0)
       throw new EnvironmentError(
-        `host ${name} already has a world named ${world}; choose another name with --world, or remove it: DOCKER_CONTEXT=${name} ./firedrill down --world ${world}`,
+        `host ${name} already has a world named ${world}; choose another name with --world, or remove it: DOCKER_CONTEXT=${name} ${firedrill} down --world ${world}`,
       )
   await removeStaleReservations()
   const { prefixes, hold } = await reservePrefixes(allEngines(engine.docker, topology), config.networkBase, stack)

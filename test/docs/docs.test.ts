@@ -161,11 +161,13 @@ void test('every command that a message or a comment suggests exists', async () 
   }
   const exclude = ['node_modules', 'drills', 'dist', '**/*.test.ts']
   const hints = globSync('**/{*.ts,*.tsx,*.yaml,*.yml,Dockerfile}', { cwd: checkout, exclude }).flatMap((file) =>
-    [...read(file).matchAll(/\.\/firedrill ([a-z][\w-]+)(?: ([\w-]+))?/g)].map(([, name = '', next]) => ({
-      file,
-      name,
-      next,
-    })),
+    [...read(file).matchAll(/(?:\.\/firedrill|\$\{firedrill\}) ([a-z][\w-]+)(?: ([\w-]+))?/g)].map(
+      ([, name = '', next]) => ({
+        file,
+        name,
+        next,
+      }),
+    ),
   )
   assert.ok(hints.length > 50)
   assert.deepEqual(

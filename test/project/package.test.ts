@@ -126,6 +126,14 @@ void test('the package has neither tests nor the sources of the host, and has th
     assert.match(licenses, new RegExp(`^=+ ${name} .*\n\n[^=]*Permission is hereby granted`, 'm'))
 })
 
+void test("no hint names a clone's launcher, which works only in the clone's folder", () => {
+  const files = globSync('{src,chaos,shipped-stacks}/**/*.{ts,tsx}', { cwd: checkout, exclude: ['**/*.test.ts'] })
+  assert.deepEqual(
+    files.filter((file) => /(?<!\.)\.\/firedrill[ ']/.test(read(checkout, file))),
+    ['src/world/host/checkout.ts'],
+  )
+})
+
 // Somebody else may own the name on npm.
 void test('nothing tells users to install firedrill by name from npm', () => {
   const byName = /\b(npx|bunx|(npm|pnpm|yarn|bun)( global)? (i|install|add|exec|x|dlx))( +-\S+)* +firedrill(?![\w./-])/

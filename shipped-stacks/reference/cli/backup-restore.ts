@@ -7,6 +7,7 @@ import { renderTable } from '#util/text-table.ts'
 import { formatCount } from '#schema/values.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import type { CommandContext } from '#stacks/plugin.ts'
+import { firedrill } from '#stacks/plugin.ts'
 import { type DataSetView, dataSetViews } from '../control/data-set-view.ts'
 import { needsFullRestore, restoreDataSet, restoreRows } from '../control/restore.ts'
 import { describePoint } from '../control/recovery-windows.ts'
@@ -38,7 +39,7 @@ export function defineRestore(
       'after',
       '\nIf all disks are lost, the whole database is restored and --before defaults to latest.' +
         '\nExit codes: 0 restored, 1 restored except for the listed rows, columns or tables, 3 the restore failed.' +
-        '\n\nExample:\n  ./firedrill backup restore --before 2026-12-25T14:03:10Z',
+        `\n\nExample:\n  ${firedrill} backup restore --before 2026-12-25T14:03:10Z`,
     )
     .action((options: Options) =>
       inLockedWorld(options, async (view) => {

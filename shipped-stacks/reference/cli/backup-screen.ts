@@ -4,6 +4,7 @@ import { exitCodes } from '#schema/journal/journal.ts'
 import type { BackupsReply } from '#services/shared/reference/backups.ts'
 import type { RecoveryWindow } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#schema/topology/sites.ts'
+import { firedrill } from '#stacks/plugin.ts'
 import { type DamageSummary, describeDamage, type StoreDamage, summarizeDamage } from '../control/object-stores.ts'
 import { describeGap, describePoint, describeWindow } from '../control/recovery-windows.ts'
 
@@ -52,7 +53,7 @@ export function judgeVerification(
       window?.ranges.length === 0 ||
       backups.some(({ error }) => error !== null))
   if (stores.some(isDamaged)) {
-    const advice = `only the listed ranges can be restored; to take a new backup, run ./firedrill backup take --full --world ${world}`
+    const advice = `only the listed ranges can be restored; to take a new backup, run ${firedrill} backup take --full --world ${world}`
     return { exitCode: exitCodes.fail, advice }
   }
   if (damageIn(stores).some(({ isInEveryStore, isAcknowledged }) => isInEveryStore && !isAcknowledged)) {

@@ -7,6 +7,7 @@ import { EnvironmentError } from '#util/errors.ts'
 import { pollFor } from '#util/wait.ts'
 import type { GatewayCall } from '#stacks/plugin.ts'
 import { refusalReason } from '#services/shared/reference/refusal.ts'
+import { firedrill } from '#stacks/plugin.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { currentPrimary } from './conditions.ts'
 import { queryObjectStore } from './object-stores.ts'
@@ -40,7 +41,7 @@ export async function primaryOf(view: DataSetView): Promise<Region> {
   const primary = await pollFor(async () => currentPrimary(await readControllersView(view)), recordedWithinMs)
   if (primary !== null) return primary
   throw new EnvironmentError(
-    `data set ${view.dataSet.name} has no primary; see: ./firedrill status --world ${view.world.name}`,
+    `data set ${view.dataSet.name} has no primary; see: ${firedrill} status --world ${view.world.name}`,
   )
 }
 
@@ -51,7 +52,7 @@ export async function callAgent<Shape extends z.ZodType>(
   call: Omit<GatewayCall<Shape>, 'timeoutMs'>,
 ): Promise<z.infer<Shape>> {
   return view.control(`postgres.${region}`, { ...call, timeoutMs: copyWithinMs }).catch((error: unknown) => {
-    throw new EnvironmentError(`${refusalReason(error)}; see: ./firedrill backup list --world ${view.world.name}`, {
+    throw new EnvironmentError(`${refusalReason(error)}; see: ${firedrill} backup list --world ${view.world.name}`, {
       cause: error,
     })
   })

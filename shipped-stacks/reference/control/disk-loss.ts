@@ -5,6 +5,7 @@ import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import type { RecoveryPoint, RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { firedrill } from '#stacks/plugin.ts'
 import { assessDisks, type DiskAssessment } from '../deployment/lost-disks.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { queryController } from './view-world.ts'
@@ -40,7 +41,7 @@ export async function requiredRestore(view: DataSetView): Promise<RecoveryTarget
   const silent = regions.find((each) => !windows.some(({ region }) => region === each))
   if (silent === undefined || disks.surviving.length > 0) return undefined
   throw new EnvironmentError(
-    `objects.${silent} is not responding and may have the only backups of data set ${view.dataSet.name}; start it and retry: ./firedrill fault heal --world ${view.world.name}`,
+    `objects.${silent} is not responding and may have the only backups of data set ${view.dataSet.name}; start it and retry: ${firedrill} fault heal --world ${view.world.name}`,
   )
 }
 
@@ -57,7 +58,7 @@ export async function describeDiskLoss(view: DataSetView, known?: DiskAssessment
   const first = disks.unreachable.map((region) => ` Start postgres.${region} first.`).join('')
   const command =
     end === undefined
-      ? 'To accept the data loss: ./firedrill failover --accept-data-loss'
-      : 'To restore them and accept the loss of later writes: ./firedrill backup restore'
+      ? `To accept the data loss: ${firedrill} failover --accept-data-loss`
+      : `To restore them and accept the loss of later writes: ${firedrill} backup restore`
   return `${problem}${backups}${first} ${command} --world ${world.name}`
 }

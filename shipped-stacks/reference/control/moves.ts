@@ -5,6 +5,7 @@ import { type MoveReply, moveReply, restoreTimeoutMs } from '#services/shared/re
 import { otherElectors } from '#schema/topology/layout.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import { CallRefused, CommandFailed, EnvironmentError, GatewayFailed, messageOf } from '#util/errors.ts'
+import { firedrill } from '#stacks/plugin.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { describeDiskLoss, requiredRestore } from './disk-loss.ts'
 import { queryController, readWorldView } from './view-world.ts'
@@ -23,7 +24,7 @@ type OnSend = () => Promise<void>
 class MoveFailed extends CommandFailed {
   constructor({ world }: DataSetView, move: string, outcome: MoveReply['outcome'], reason: string) {
     const result = outcome === 'failed' ? outcome : `was ${outcome}`
-    super(`the ${move} ${result}: ${reason}; see: ./firedrill status --world ${world.name}`, outcome)
+    super(`the ${move} ${result}: ${reason}; see: ${firedrill} status --world ${world.name}`, outcome)
   }
 }
 
@@ -205,7 +206,7 @@ async function sendCommand(
   if (move === 'switchover' && region !== candidates[0])
     throw new MoveFailed(view, move, 'refused', `the controller of ${candidates[0]} is not responding`)
   await onSend()
-  const statusCommand = `./firedrill status --world ${view.world.name}`
+  const statusCommand = `${firedrill} status --world ${view.world.name}`
   try {
     const reply = await view.control(`controller.${region}`, {
       method: 'POST',
@@ -239,6 +240,6 @@ async function firstResponsive(view: DataSetView, candidates: readonly Region[])
     }
   }
   throw new EnvironmentError(
-    `no controller of world ${view.world.name} is responding; see: ./firedrill status --world ${view.world.name}`,
+    `no controller of world ${view.world.name} is responding; see: ${firedrill} status --world ${view.world.name}`,
   )
 }

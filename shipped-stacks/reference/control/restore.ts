@@ -15,6 +15,7 @@ import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import { comparePositions } from '#services/shared/reference/epoch.ts'
 import type { RecoveryPlan, RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { refusalReason } from '#services/shared/reference/refusal.ts'
+import { firedrill } from '#stacks/plugin.ts'
 import { callAgent, primaryOf, runSql } from './backups.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { readDisks, survives, windowEnds } from './disk-loss.ts'
@@ -64,7 +65,7 @@ export async function needsFullRestore(view: DataSetView): Promise<boolean> {
 async function planRestore(view: DataSetView, target: RecoveryTarget): Promise<RecoveryPlan> {
   const [end] = windowEnds(await readRecoveryWindows(view))
   if (end === undefined)
-    throw new Error(`no responding store has a usable backup; see: ./firedrill backup list --world ${view.world.name}`)
+    throw new Error(`no responding store has a usable backup; see: ${firedrill} backup list --world ${view.world.name}`)
   return requestPlan(view, end.region, target)
 }
 
@@ -82,7 +83,7 @@ export async function restoreDataSet(view: DataSetView, target: RecoveryTarget):
   const disks = await readDisks(view)
   for (const region of disks.unreachable)
     refuse(
-      `postgres.${region} may have newer data but is not responding; run ./firedrill fault heal --world ${view.world.name}`,
+      `postgres.${region} may have newer data but is not responding; run ${firedrill} fault heal --world ${view.world.name}`,
     )
   if (target.kind !== 'latest' && (survives(disks, point) || isCold(view.topology.pattern)))
     refuse(

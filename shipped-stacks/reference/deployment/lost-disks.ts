@@ -6,7 +6,7 @@ import { electorateOf, type Layout, majorityOf } from '#schema/topology/layout.t
 import type { Region } from '#schema/topology/sites.ts'
 import { type ReferenceTopology, writeQuorumSize } from '#services/shared/reference/topology.ts'
 import type { Topology } from '#schema/topology/topology.ts'
-import { recreateCommand } from '#stacks/plugin.ts'
+import { firedrill, recreateCommand } from '#stacks/plugin.ts'
 import type { RecreatedContainer } from '#schema/topology/service.ts'
 import { latestAgents } from './roles.ts'
 
@@ -67,7 +67,7 @@ export function describePermanentLosses(
   return [
     ...(members - emptied('etcd') < majorityOf(topology)
       ? [
-          `${emptied('etcd')} of ${members} etcd members have lost their disks and the epoch records, so no node can be promoted. Export any data that you need (./firedrill connect postgres.${regions[0]} --world ${world}), then ${recreate}`,
+          `${emptied('etcd')} of ${members} etcd members have lost their disks and the epoch records, so no node can be promoted. Export any data that you need (${firedrill} connect postgres.${regions[0]} --world ${world}), then ${recreate}`,
         ]
       : []),
     ...(emptied('kafka') === regions.length

@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { type Definition, loadDefinition, locate } from '#experiments/definition.ts'
 import { isStoredResult } from '#experiments/result.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { addExperimentOptions, type ExperimentOptions, planWithOptions } from '../options/experiment-options.ts'
 import { runExperiment } from '../experiment.ts'
 import { outOption } from '../options/out-option.ts'
@@ -39,7 +40,7 @@ export function registerCompare(program: Command): void {
 async function compare(experiment: string, options: Options): Promise<void> {
   if (isStoredResult(experiment))
     throw new EnvironmentError(
-      `${experiment} is a stored result, not an experiment file; to show it, use ./firedrill report`,
+      `${experiment} is a stored result, not an experiment file; to show it, use ${firedrill} report`,
     )
   const definition = select(await loadDefinition(experiment), options)
   await runExperiment(await planWithOptions(definition, options), options)

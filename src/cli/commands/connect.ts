@@ -12,6 +12,7 @@ import { findContainer, listContainers } from '#world/docker/world-containers.ts
 import { targetName } from '#schema/topology/service.ts'
 import { dockerAt } from '#world/swarm/host-client.ts'
 import { findService } from '#world/registry.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { ensureWatchdog } from '../watchdog/watchdog.ts'
 import { createInterruptSignal, hostConfig, integerParser, print, worldOption } from '../shared.ts'
 import { resolveContainerTarget, worldTopology } from '../target/target.ts'
@@ -41,7 +42,7 @@ export function registerConnect(program: Command): void {
       const docker = dockerAt(engine.docker, host)
       if (state !== 'running')
         throw new EnvironmentError(
-          `${name} of world ${options.world} is not running (${state}); run ./firedrill fault heal --world ${options.world}`,
+          `${name} of world ${options.world} is not running (${state}); run ${firedrill} fault heal --world ${options.world}`,
         )
       const wan = (await listContainers(engine.docker, options.world)).find(({ service }) => service === 'wan')
       if (wan !== undefined) await writeContainerFile(engine.docker.getContainer(wan.id), keepFile, '')

@@ -20,6 +20,7 @@ import { startWan } from '#world/wan-start.ts'
 import { repeat } from '#util/repeat.ts'
 import { waitForWorld } from '#world/ready.ts'
 import type { RecreatedContainer } from '#schema/topology/service.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { healCommandFaults } from '../external/command-faults.ts'
 import { isForGameDay, sendStep, stepJsonOption, type StepOptions } from '../game-day-step.ts'
 import { listAbandonedRuns } from '../external/run-ledger.ts'
@@ -57,8 +58,8 @@ async function heal(fault: string | undefined, options: HealOptions, command: Co
   }
   if (command.getOptionValueSource('world') !== 'cli' && (await healCommandFaults({ ...options, fault }))) {
     for (const run of await listAbandonedRuns())
-      printNotice(`the run ${run} has left test data; to remove it, run ./firedrill cleanup URL`)
-    if (fault === undefined) printNotice('to heal a world as well, run ./firedrill fault heal --world NAME')
+      printNotice(`the run ${run} has left test data; to remove it, run ${firedrill} cleanup URL`)
+    if (fault === undefined) printNotice(`to heal a world as well, run ${firedrill} fault heal --world NAME`)
     return
   }
   if (options.markHealed !== true && (await isForGameDay(options))) return healInGameDay(fault, options)
@@ -69,7 +70,7 @@ async function heal(fault: string | undefined, options: HealOptions, command: Co
     return
   }
   process.once('SIGINT', () => {
-    printNotice(`interrupted; to heal the remaining faults, run ./firedrill fault heal --world ${options.world}`)
+    printNotice(`interrupted; to heal the remaining faults, run ${firedrill} fault heal --world ${options.world}`)
     process.exit(130)
   })
   const engine = await requireEngine(hostConfig())
@@ -132,7 +133,7 @@ async function findReadinessProblems(
     return []
   } catch (error) {
     if (error instanceof DecisionNeeded) return [error.message]
-    return [`world ${world.name}: ${messageOf(error)}; see ./firedrill status --world ${world.name}`]
+    return [`world ${world.name}: ${messageOf(error)}; see ${firedrill} status --world ${world.name}`]
   } finally {
     noticeTimer.stop()
   }

@@ -6,6 +6,7 @@ import { EnvironmentError } from '#util/errors.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import { isRegion } from '#schema/topology/layout.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { print, worldOption } from '../shared.ts'
 import { commandContext } from '../command-context.ts'
 import { sendIfGameDay, stepJsonOption, type StepOptions } from '../game-day-step.ts'
@@ -50,7 +51,7 @@ async function send(options: StepOptions, command: TrafficCommand<string>): Prom
     const to = command.to === undefined ? undefined : resolveRegion(world.topology, command.to, '--to')
     const unsupported = unsupportedBySteering(world.topology, command.kind)
     if (unsupported !== null)
-      throw new EnvironmentError(`${unsupported}. See ./firedrill help up to recreate world ${world.name}`)
+      throw new EnvironmentError(`${unsupported}. See ${firedrill} help up to recreate world ${world.name}`)
     print((await moveTraffic(world, { ...command, from, to })).summary)
   })
 }

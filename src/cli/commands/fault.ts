@@ -13,6 +13,7 @@ import { describeLockOwner } from '#world/locks/lock-owner.ts'
 import { inspectWorldLock, watchdogActivity } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { faultOf } from '#chaos/library.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { checkFaultKind } from '../fault-kind.ts'
 import { formatRoundedDuration } from '../output/fault-screen.ts'
 import { sendIfGameDay, stepJsonOption, type StepOptions } from '../game-day-step.ts'
@@ -31,7 +32,7 @@ export function registerFault(program: Command): void {
   fault
     .command('inject')
     .description('inject a fault, even during a drill; it expires after --for')
-    .argument('<kind>', 'fault kind, such as partition; see ./firedrill list faults')
+    .argument('<kind>', `fault kind, such as partition; see ${firedrill} list faults`)
     .argument('<target...>', 'fault target, such as primary, region of primary, a container or "a -> b,c"')
     .addOption(worldOption())
     .addOption(
@@ -69,7 +70,7 @@ async function inject(kind: string, target: readonly string[], options: InjectOp
   print(`${entry.id}: ${entry.kind} of ${entry.target}
   effect  ${proof}
   lasts   until ${until} (${formatRoundedDuration(leftMs)} left), then ${faultOf(world.topology, entry.kind).endsBy ?? 'the watchdog'} ends it
-  heal    ./firedrill fault heal ${entry.id}${formatWorldFlag(options.world)}`)
+  heal    ${firedrill} fault heal ${entry.id}${formatWorldFlag(options.world)}`)
 }
 
 /**

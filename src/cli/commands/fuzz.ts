@@ -12,6 +12,7 @@ import { EnvironmentError } from '#util/errors.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import { listSteps } from '#world/host/progress.ts'
 import { deploymentOf } from '#world/registry.ts'
+import { launcher } from '#world/host/checkout.ts'
 import { addCaseOptions, applyCaseOptions, type CaseOptions } from '../options/case-options.ts'
 import { addOutputOptions, type OutputOptions, prepareOutput } from '../options/output-options.ts'
 import {
@@ -117,7 +118,7 @@ async function execute(
     return undefined
   }
   await prepareOutput(options)
-  const command = ['./firedrill', 'fuzz', ...extent, '--seed', `${seed}`, '--rate', `${rate}`]
+  const command = [launcher, 'fuzz', ...extent, '--seed', `${seed}`, '--rate', `${rate}`]
   command.push(...deploymentOf(topology).commandOptions(topology))
   const interrupted = createInterruptSignal('healing the injected faults and reporting the results so far')
   const doing = `fuzz --seed ${seed}`

@@ -10,6 +10,7 @@ import { maxSeed } from '#schema/values.ts'
 import { EnvironmentError, refuseExternal } from '#util/errors.ts'
 import { worldLabel } from '#world/docker/world-containers.ts'
 import { listSteps } from '#world/host/progress.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { drillProgress } from '../output/drill-progress.ts'
 import { checkIntendedStack } from '../target/intended-stack.ts'
 import { addOutputOptions, type OutputOptions, prepareOutput } from '../options/output-options.ts'
@@ -71,7 +72,7 @@ async function start(options: GameDayOptions): Promise<void> {
   const misplaced = set.find((setting) => /^(method|cases|rollback)\b/.test(setting))
   if (misplaced !== undefined)
     throw new EnvironmentError(
-      'a game day has no planned steps that --set could change; use ./firedrill run for a runbook',
+      `a game day has no planned steps that --set could change; use ${firedrill} run for a runbook`,
     )
   const present = await findInheritedTopology(options)
   const inherited = present === null ? undefined : inheritSettings({}, present)
@@ -137,8 +138,8 @@ function announce(state: LiveGameDay, world: string, { topology }: Runbook): voi
     const docker = topology.hosts === undefined ? 'docker' : 'docker --context HOST'
     printNotice(`containers: ${docker} ps --all --filter label=${worldLabel}=${world}`)
     printNotice(
-      `record your progress in the dashboard, or with ./firedrill gameday notice|suspect${formatWorldFlag(world)}`,
+      `record your progress in the dashboard, or with ${firedrill} gameday notice|suspect${formatWorldFlag(world)}`,
     )
-  } else printNotice(`inject a fault in the dashboard, or with ./firedrill fault inject${formatWorldFlag(world)}`)
+  } else printNotice(`inject a fault in the dashboard, or with ${firedrill} fault inject${formatWorldFlag(world)}`)
   printNotice('press Ctrl-C to finish and get the verdict')
 }

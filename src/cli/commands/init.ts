@@ -122,7 +122,7 @@ async function writeNewFiles(folder: string, files: readonly StarterFile[]): Pro
   const existing = files.map(({ name }) => join(folder, name)).filter((file) => existsSync(file))
   if (existing.length > 0)
     throw new EnvironmentError(
-      `refusing to overwrite ${existing.join(', ')}; choose another folder, as in ./firedrill init FOLDER, or move the existing files`,
+      `refusing to overwrite ${existing.join(', ')}; choose another folder, as in ${firedrill} init FOLDER, or move the existing files`,
     )
   const written: string[] = []
   try {
@@ -136,7 +136,7 @@ async function writeNewFiles(folder: string, files: readonly StarterFile[]): Pro
     // Leftover files would make the next attempt fail.
     for (const file of written) await rm(file, { force: true })
     throw new EnvironmentError(
-      `cannot write to ${normalize(folder)} (${messageOf(error)}); choose another folder, for example: ./firedrill init ~/gamedays`,
+      `cannot write to ${normalize(folder)} (${messageOf(error)}); choose another folder, for example: ${firedrill} init ~/gamedays`,
       { cause: error },
     )
   }

@@ -4,7 +4,7 @@ import { Argument, type Command } from 'commander'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import { describeFaults, unsupportedFaults } from '#chaos/fault-schema.ts'
 import { loadTopology, shippedTopologies } from '#plan/topology/topology-file.ts'
-import { checkout } from '#world/host/checkout.ts'
+import { checkout, firedrill } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { alignColumns } from '#util/text-table.ts'
 import { faultDurationParameter } from '#plan/runbook/manual-fault.ts'
@@ -99,23 +99,23 @@ async function printFaultKinds(kind: string | undefined, options: ListOptions): 
   const topology = existing ?? (await topologyFromOptions({ ...options, set: [] }, true))
   const kinds = describeFaults(topology).filter((each) => kind === undefined || each.kind === kind)
   if (kinds.length === 0)
-    throw new EnvironmentError(`the ${topology.stack} stack does not support ${kind}; run ./firedrill list faults`)
+    throw new EnvironmentError(`the ${topology.stack} stack does not support ${kind}; run ${firedrill} list faults`)
   if (options.json === true)
     return print(JSON.stringify({ kinds, for: faultDurationParameter, notOffered: unsupportedFaults }, null, 2))
   if (kind !== undefined) return print(formatFaultDetails(kinds, faultDurationParameter))
   print(formatEntries(kinds.map((each) => ({ name: each.kind, title: each.summary }))))
-  printNotice('for targets and parameters, run ./firedrill list faults KIND')
+  printNotice(`for targets and parameters, run ${firedrill} list faults KIND`)
 }
 
 function printRules(id: string | undefined, { json }: ListOptions): void {
   const all = listRules()
   const rules = all.filter((rule) => id === undefined || rule.id === id)
   if (rules[0] === undefined)
-    throw new EnvironmentError(`there is no rule ${JSON.stringify(id)}; run ./firedrill list rules`)
+    throw new EnvironmentError(`there is no rule ${JSON.stringify(id)}; run ${firedrill} list rules`)
   if (json === true) return print(JSON.stringify(rules, null, 2))
   if (id !== undefined) return print(formatRuleDetails(rules[0]))
   print(formatRules(rules))
-  printNotice('for the remedy and the excuses of a rule, run ./firedrill list rules ID')
+  printNotice(`for the remedy and the excuses of a rule, run ${firedrill} list rules ID`)
 }
 
 function formatEntries(entries: readonly Entry[]): string {

@@ -19,6 +19,7 @@ import { EnvironmentError } from '#util/errors.ts'
 import { renderTable } from '#util/text-table.ts'
 import { listSteps, showStep } from '#world/host/progress.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
+import { firedrill, launcher } from '#world/host/checkout.ts'
 import { caseOption, serviceOption } from '../options/case-options.ts'
 import { addOutputOptions, type OutputOptions, prepareOutput } from '../options/output-options.ts'
 import { withoutCaseSelection } from '../output/print-drill.ts'
@@ -92,12 +93,12 @@ async function map(options: MapOptions, command: Command): Promise<void> {
     loaded,
     // The requests are sent in turn and evenly spaced.
     seed: 1,
-    command: ['./firedrill', 'map', '--topology', options.topology!, ...settings.set.flatMap((own) => ['--set', own])],
+    command: [launcher, 'map', '--topology', options.topology!, ...settings.set.flatMap((own) => ['--set', own])],
     drillsFolder: options.out,
     approve: null,
     earlier,
   })
-  const typed = ['./firedrill', ...command.parent!.args.filter((word) => word !== '--resume')]
+  const typed = [launcher, ...command.parent!.args.filter((word) => word !== '--resume')]
   const format = (argv: readonly string[]): string => redactCommand(argv, (text) => world.redact(text))
   await printResult(result, options, format(withoutCaseSelection(typed).filter((word) => word !== '--save')))
   if (options.save) printNotice(manager.signal.aborted ? 'nothing was saved' : await saveMap(savedFile, result.journal))
@@ -108,17 +109,17 @@ async function map(options: MapOptions, command: Command): Promise<void> {
 async function loadMappableTopology(file: string | undefined): Promise<Topology> {
   if (file === undefined)
     throw new EnvironmentError(
-      `found no ${topologyName} in this folder or above; run ./firedrill init beside your compose file, or use --topology`,
+      `found no ${topologyName} in this folder or above; run ${firedrill} init beside your compose file, or use --topology`,
     )
   const topology = await loadTopology(file)
   if (!isWholeTopology(topology) || topology.stack !== 'compose')
     throw new EnvironmentError(
-      `only a compose stack can be mapped, not the shipped stack or external system of ${file}; run ./firedrill init beside your compose file`,
+      `only a compose stack can be mapped, not the shipped stack or external system of ${file}; run ${firedrill} init beside your compose file`,
     )
   const members = monitoredServicesOf(topology).filter(({ role }) => role === 'replica')
   if (topology.regions.length > 1 || members.length > 1)
     throw new EnvironmentError(
-      `${file} has several regions or database members, and a failover would change its dependencies during a map. Drill it with ./firedrill run, or map a topology that has only "compose" and an HTTP "workload"`,
+      `${file} has several regions or database members, and a failover would change its dependencies during a map. Drill it with ${firedrill} run, or map a topology that has only "compose" and an HTTP "workload"`,
     )
   // Without a workload, the requests are found when the world starts.
   if (topology.requests === undefined && !describeStack(topology).isAvailabilityOnly)

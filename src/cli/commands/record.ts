@@ -21,6 +21,7 @@ import { newKey } from '#util/keys.ts'
 import { showStep } from '#world/host/progress.ts'
 import { markChanged } from '#world/reset/data-state.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { addTopologyFile } from '../options/topology-options.ts'
 import { canPrompt, promptYesNo } from '../output/prompt.ts'
 import {
@@ -53,7 +54,7 @@ function parseMarker(text: string): string {
 export function registerRecord(program: Command): void {
   const command = program
     .command('record')
-    .description('record a login and a write in the browser, and save them as the workload')
+    .description('record a login and a write in the browser, as the workload')
     .argument(
       '[command...]',
       'after --, a program that uses the app instead; it gets FIREDRILL_URL and FIREDRILL_MARKER',
@@ -115,7 +116,7 @@ async function record(command: readonly string[], options: RecordOptions): Promi
         recordWorkload(world, recording, { ...ready, note, whileFrozen }),
       ),
     )
-    print(`\nNext, run the drill: ./firedrill run${formatWorldFlag(options.world)}`)
+    print(`\nNext, run the drill: ${firedrill} run${formatWorldFlag(options.world)}`)
   } finally {
     printNotice(stillRunningHint(options.world))
   }
@@ -125,12 +126,12 @@ async function record(command: readonly string[], options: RecordOptions): Promi
 async function loadRecordable(file: string | undefined): Promise<Definition> {
   if (file === undefined)
     throw new EnvironmentError(
-      `found no ${topologyName} in this folder or above; run ./firedrill init beside your compose file, or use --topology`,
+      `found no ${topologyName} in this folder or above; run ${firedrill} init beside your compose file, or use --topology`,
     )
   const topology = await loadTopology(file)
   if (!isWholeTopology(topology) || topology.stack !== 'compose' || !hasHttpWorkload(topology as ComposeTopology))
     throw new EnvironmentError(
-      `only the HTTP requests of a compose stack can be recorded, and ${file} describes another system or workload; run ./firedrill init beside your app's compose file`,
+      `only the HTTP requests of a compose stack can be recorded, and ${file} describes another system or workload; run ${firedrill} init beside your app's compose file`,
     )
   if (topology.regions.length > 1)
     throw new EnvironmentError(

@@ -28,6 +28,7 @@ import type { Topology } from '#schema/topology/topology.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { RunbookInvalid } from '#plan/files/problems.ts'
 import { defaultRunbooks, topologyName } from '#plan/runbook/project.ts'
+import { firedrill, launcher } from '#world/host/checkout.ts'
 import { printDrill, reportCommand, withoutCaseSelection } from '../output/print-drill.ts'
 import { addCaseOptions, applyCaseOptions, type CaseOptions, serviceOption } from '../options/case-options.ts'
 import { checkIntendedStack } from '../target/intended-stack.ts'
@@ -140,7 +141,7 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
   const started = present === null ? await findInheritedTopology(options) : null
   if (started !== null) runbooks = await loadAll(names, options, started)
   if (options.all !== true && runbooks.length === 1 && runbooks[0] !== undefined) {
-    const typed = ['./firedrill', ...command.parent!.args.filter((word) => word !== '--resume')]
+    const typed = [launcher, ...command.parent!.args.filter((word) => word !== '--resume')]
     const redact = runbookRedactor(runbooks[0].runbook)
     const result = await drillIn(manager, runbooks[0], opening, earlier)
     await printResult(result, options, redactCommand(withoutCaseSelection(typed), redact))
@@ -227,11 +228,11 @@ async function loadAll(
   const wanted = options.all === true ? await listCompatibleRunbooks(loadOptions) : names
   if (wanted.length === 0 && fileOfTopology(topology) !== undefined && topology?.['external'] === undefined)
     throw new EnvironmentError(
-      `specify a runbook or --all, or choose one in ${options.topology}, as in "drills: { database-failover: {} }"; ./firedrill list shows those that fit`,
+      `specify a runbook or --all, or choose one in ${options.topology}, as in "drills: { database-failover: {} }"; ${firedrill} list shows those that fit`,
     )
   if (wanted.length === 0)
     throw new EnvironmentError(
-      'specify a runbook or --all; ./firedrill list runbooks shows the available ones, and ./firedrill init chooses one for your compose file',
+      `specify a runbook or --all; ${firedrill} list runbooks shows the available ones, and ${firedrill} init chooses one for your compose file`,
     )
   const { valid, problems } = await loadRunbooks(wanted, loadOptions)
   if (problems.length > 0) throw new RunbookInvalid(problems)
@@ -317,12 +318,12 @@ function cleanupHints(journal: Journal): readonly string[] {
       .filter((fault) => fault.healedNs === null && fault.kind !== 'command')
       .map(({ kind, target, outside }) =>
         outside
-          ? `${kind} of ${target} came from outside this drill and is still active; run ./firedrill fault heal${where}`
-          : `${kind} of ${target} is not healed; run ./firedrill fault heal${where}`,
+          ? `${kind} of ${target} came from outside this drill and is still active; run ${firedrill} fault heal${where}`
+          : `${kind} of ${target} is not healed; run ${firedrill} fault heal${where}`,
       ),
     ...(away.length === 0
       ? []
-      : [`${away.join(', ')}; once all replicas are streaming, run ./firedrill failback${where}`]),
+      : [`${away.join(', ')}; once all replicas are streaming, run ${firedrill} failback${where}`]),
     ...(journal.topology.external ? oldPrimaryHints(journal) : [stillRunningHint(world)]),
   ]
 }

@@ -4,6 +4,7 @@ import { EnvironmentError } from '#util/errors.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { ensureDashboard } from '#dashboard/address.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { readStatus } from '../target/read-status.ts'
 import { ensureWatchdog } from '../watchdog/watchdog.ts'
 import { formatWorldFlag, hostConfig, print, worldOption } from '../shared.ts'
@@ -50,7 +51,7 @@ async function showStatus(options: StatusOptions): Promise<void> {
   }
   if (await isFaultHidden(options.world))
     throw new EnvironmentError(
-      `the status would reveal the fault of the blind game day; use your own tools, or ./firedrill gameday finish${formatWorldFlag(options.world)}`,
+      `the status would reveal the fault of the blind game day; use your own tools, or ${firedrill} gameday finish${formatWorldFlag(options.world)}`,
     )
   await ensureWatchdog(engine, options.world)
   const status = await readStatus(engine.docker, options.world)

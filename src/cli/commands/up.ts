@@ -11,6 +11,7 @@ import { buildImages } from '#world/images/build-images.ts'
 import { removeOldImages } from '#world/images/old-images.ts'
 import { describeStack, stackOf } from '#plugins/registry.ts'
 import { imagesOf } from '#world/registry.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { createInterruptSignal, formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
 import { readExistingTopology } from '../target/existing-topology.ts'
 import {
@@ -82,7 +83,7 @@ async function up(options: UpOptions): Promise<void> {
   if (topology.dependencies !== undefined) first = 'database-failover'
   const isAppOnly = world.topology.requests !== undefined && first === 'region-loss' && topology.regions.length === 1
   const next = isAppOnly ? 'map' : `run ${first}`
-  print(`world ${world.name} is ready; next: ./firedrill status${where}, ./firedrill ${next}${where}`)
+  print(`world ${world.name} is ready; next: ${firedrill} status${where}, ${firedrill} ${next}${where}`)
 }
 
 async function build(topology: Topology): Promise<void> {

@@ -6,7 +6,7 @@ import { fileOfTopology, loadTopology, topologyNotes } from '#plan/topology/topo
 import { loadRunbooks, namedRunbooks } from '#plan/runbook/validate.ts'
 import { EnvironmentError, environmentExitCode } from '#util/errors.ts'
 import { RunbookInvalid } from '#plan/files/problems.ts'
-import { orShipped } from '#world/host/checkout.ts'
+import { firedrill, orShipped } from '#world/host/checkout.ts'
 import { defaultRunbooks, yamlFilesIn } from '#plan/runbook/project.ts'
 import { redactError } from '../output/redact-error.ts'
 import { print, printNotice } from '../shared.ts'
@@ -92,6 +92,8 @@ async function expandFolder(name: string): Promise<readonly string[]> {
   if (stats?.isDirectory() !== true) return [name]
   const files = yamlFilesIn(name)
   if (files.length === 0)
-    throw new EnvironmentError(`folder ${name} contains no .yaml or .yml files; create a runbook with ./firedrill init`)
+    throw new EnvironmentError(
+      `folder ${name} contains no .yaml or .yml files; create a runbook with ${firedrill} init`,
+    )
   return files
 }

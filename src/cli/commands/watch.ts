@@ -19,6 +19,7 @@ import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { defineExternal, type ExternalDefinition } from '#stacks/external/definition.ts'
 import { watchPlan } from '#stacks/external/watch-plan.ts'
 import { type ProcessLock, tryLock } from '#world/host/process-lock.ts'
+import { firedrill, launcher } from '#world/host/checkout.ts'
 import { drillProgress } from '../output/drill-progress.ts'
 import { ExternalRun } from '../external/external-run.ts'
 import { outOption, type OutOptions, requireWritableOut } from '../options/out-option.ts'
@@ -149,7 +150,7 @@ function runbookOf(definition: ExternalDefinition, options: Options): Runbook {
 
 /** The command line for the report, without the URL. */
 function commandOf({ load, objectives }: Runbook): readonly string[] {
-  const words = ['./firedrill', 'watch', 'URL', '--rate', `${load.rate}`]
+  const words = [launcher, 'watch', 'URL', '--rate', `${load.rate}`]
   if (load.reads === 1) words.push('--read-only')
   for (const name of ['rto', 'rpo'] as const)
     if (objectives[name] !== undefined) words.push(`--${name}`, `${objectives[name] / 1000}s`)
@@ -247,7 +248,7 @@ async function resume(url: string, stated: string, options: Options): Promise<vo
   await using _lock = await lockFolder(folder)
   if ((await readRunEntry(world))?.isRemoved)
     throw new EnvironmentError(
-      `./firedrill cleanup has removed the data of this watch, so its writes cannot be verified`,
+      `${firedrill} cleanup has removed the data of this watch, so its writes cannot be verified`,
     )
   const { maxRate, isReadOnly, environment } = runbook.topology.external!
   const settings = { 'max-rate': options.maxRate ?? maxRate, 'read-only': isReadOnly, environment }

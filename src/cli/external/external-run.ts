@@ -19,7 +19,7 @@ import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { redactor } from '#util/secrets.ts'
 import { openHostWorld } from '#world/host-world.ts'
-import { liveFolder } from '#world/host/checkout.ts'
+import { firedrill, liveFolder } from '#world/host/checkout.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { describeStack } from '#plugins/registry.ts'
 import { takeAgent } from '../agent-process.ts'
@@ -195,7 +195,9 @@ export class ExternalRun implements AsyncDisposable {
       const problem = await this.tearDown({ runs: [world.name], forcesDrop: false })
       if (problem === null) removeRunEntry(world.name)
       else
-        printNotice(`the test data of ${world.name} may remain (${problem}); to remove it, run ./firedrill cleanup URL`)
+        printNotice(
+          `the test data of ${world.name} may remain (${problem}); to remove it, run ${firedrill} cleanup URL`,
+        )
     }
     await new Promise((resolve) => this.#agent.send(false, resolve))
     if (this.#agent.connected) this.#agent.disconnect()

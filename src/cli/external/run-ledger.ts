@@ -5,7 +5,7 @@ import { readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { z } from 'zod'
 import { readJsonFile } from '#util/files.ts'
-import { runsFolder } from '#world/host/checkout.ts'
+import { firedrill, runsFolder } from '#world/host/checkout.ts'
 import { inspectFileLock, tryLock } from '#world/host/process-lock.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 
@@ -20,7 +20,7 @@ export type RunEntry = z.infer<typeof runEntry>
 const fileOf = (run: string): string => join(runsFolder, `${run}.json`)
 const lockOf = (run: string): string => join(runsFolder, `${run}.lock`)
 
-export const finishCommand = (folder: string): string => `./firedrill watch URL --finish ${shellQuote(folder)}`
+export const finishCommand = (folder: string): string => `${firedrill} watch URL --finish ${shellQuote(folder)}`
 
 /** Marks the run as running until the result is disposed of, or this process ends. */
 export async function registerRun(run: string): Promise<AsyncDisposable | null> {

@@ -18,6 +18,7 @@ import { checkComment } from '#stacks/compose/search/edit-topology.ts'
 import { findSourceSecrets } from '#stacks/compose/secrets.ts'
 import { displayPath, type Variables } from '#stacks/compose/source-file.ts'
 import { readVariables } from '#stacks/compose/sources.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { type Candidate, type Group, listCandidates, namesOf, portsOf, stemOf, textOf, uses } from './candidates.ts'
 import { type DraftedDependency, findDependencies, standardPortOf } from './dependencies.ts'
 import { findOmissions, findPermissions, warnAboutDockerHost } from './isolation.ts'
@@ -304,7 +305,7 @@ function adviseOnMissingDatabase(file: string): string {
   const siblings = globSync(join(dirname(file), '*compose*.{yml,yaml}')).filter((path) => path !== file)
   const other = siblings.toSorted().find(hasDatabase)
   if (other !== undefined)
-    return `${other} has one; try: ./firedrill init --from ${shellQuote(file)} --from ${shellQuote(other)}`
+    return `${other} has one; try: ${firedrill} init --from ${shellQuote(file)} --from ${shellQuote(other)}`
   return 'Set COMPOSE_PROFILES if one has a profile, or name the file that has it with --from.'
 }
 

@@ -61,10 +61,10 @@ const prose = `# lose-a-region: a region loses its network and its power
 
 const readme = `# Our game days
 
-- \`./firedrill validate FOLDER/lose-a-region.yaml\` reports errors with line and column.
-- \`./firedrill run FOLDER/lose-a-region.yaml --dry-run\` prints the steps, their targets and the duration.
-- \`./firedrill run FOLDER/lose-a-region.yaml\` runs the drill. In CI, add \`--skip-manual\`.
-- \`runbook.schema.json\` enables completion in editors; \`./firedrill validate --schema\` prints the current schema.
+- \`firedrill validate FOLDER/lose-a-region.yaml\` reports errors with line and column.
+- \`firedrill run FOLDER/lose-a-region.yaml --dry-run\` prints the steps, their targets and the duration.
+- \`firedrill run FOLDER/lose-a-region.yaml\` runs the drill. In CI, add \`--skip-manual\`.
+- \`runbook.schema.json\` enables completion in editors; \`firedrill validate --schema\` prints the current schema.
 `
 
 export interface StarterFile {

@@ -3,7 +3,7 @@ import { relative } from 'node:path'
 import { Option } from 'commander'
 import { builtInRunbooks } from '#plan/runbook/built-in.ts'
 import { setsTopology } from '#plan/topology/topology-overrides.ts'
-import { checkout } from '#world/host/checkout.ts'
+import { checkout, launcher } from '#world/host/checkout.ts'
 import { deploymentOf } from '#world/registry.ts'
 import type { LoadedRunbook } from '#plan/runbook/validate.ts'
 import { EnvironmentError } from '#util/errors.ts'
@@ -38,7 +38,7 @@ export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: num
   const isShipped = builtInRunbooks().get(loaded.name) === loaded.file
   const { topology: used } = loaded.runbook
   const path = isShipped ? relative(checkout, loaded.file) : loaded.file
-  const argv = ['./firedrill', 'run', loaded.isNamed === true ? loaded.name : path]
+  const argv = [launcher, 'run', loaded.isNamed === true ? loaded.name : path]
   // State an inherited topology, because a different world may be running when the command is repeated.
   if (options.topology === undefined) argv.push(...deploymentOf(used).commandOptions(used))
   else argv.push('--topology', options.topology)

@@ -7,6 +7,7 @@ import { renderTerminalSummary } from '#report/terminal/summary.ts'
 import { shellQuote } from '#util/shell-quote.ts'
 import { displayPath } from '#util/files.ts'
 import { screenOf } from '#world/host/terminal.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { printRendered } from '../shared.ts'
 
 function isLatestIn(drills: string, folder: string): boolean {
@@ -19,9 +20,9 @@ function isLatestIn(drills: string, folder: string): boolean {
 
 export function reportCommand(folder: string, option = '--open'): string {
   const drills = resolve('drills')
-  if (isLatestIn(drills, folder)) return `./firedrill report ${option}`
+  if (isLatestIn(drills, folder)) return `${firedrill} report ${option}`
   const name = dirname(folder) === drills ? basename(folder) : displayPath(folder)
-  return `./firedrill report ${option} ${shellQuote(name)}`
+  return `${firedrill} report ${option} ${shellQuote(name)}`
 }
 
 /** Removes `--case` and `--failed` from the words of a command line. */

@@ -10,6 +10,7 @@ import { type ContainerFacts, includesTarget, type Target, targetName } from '#s
 import type { AgentStatus } from '#schema/steering/agent.ts'
 import { describeOverrides } from '#schema/steering/commands.ts'
 import { describeRoute, newestOverrides } from '#world/steering/traffic.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { formatWorldFlag } from '../shared.ts'
 import type { Status } from '../target/read-status.ts'
 import { faultRow, indentedColumns, linkRow } from './fault-screen.ts'
@@ -62,7 +63,7 @@ function steeringLines({ world, steering }: WorldStatus): string[] {
     (agent.status === null ? ['not responding'] : describe(agent.status)).map((text) => [targetName(agent), text]),
   )
   if (overrides !== '')
-    rows.push(['OVERRIDES', `${overrides} (to remove: ./firedrill fault heal${formatWorldFlag(world)})`])
+    rows.push(['OVERRIDES', `${overrides} (to remove: ${firedrill} fault heal${formatWorldFlag(world)})`])
   return rows.length === 0 ? [] : ['steering', ...indentedColumns(rows), '']
 }
 
@@ -91,7 +92,7 @@ function problemLines({ world, topology, containers, dataSets, stack }: Status):
   problems.unshift(...(stack?.details?.warnings ?? []))
   const missing = missingContainers(topology, containers).join(', ')
   if (missing === '') return problems
-  return [`missing containers: ${missing}; to recreate them, run ./firedrill fault heal --world ${world}`, ...problems]
+  return [`missing containers: ${missing}; to recreate them, run ${firedrill} fault heal --world ${world}`, ...problems]
 }
 
 /** `healthy`, `dormant`, or else Docker's state or health. */
@@ -114,7 +115,7 @@ function containersLine(status: Status, site: Site | null): string {
 
 function faultLines({ world, faults, links = [], watchdog, nowNs, wanReason }: WorldStatus): string[] {
   if (faults === null) return [`faults unknown: ${wanReason}`]
-  const heal = `./firedrill fault heal [ID]${formatWorldFlag(world)}`
+  const heal = `${firedrill} fault heal [ID]${formatWorldFlag(world)}`
   const lines = [faults.length === 0 ? 'no active faults' : `unhealed faults (to heal: ${heal}):`]
   lines.push(...indentedColumns(faults.map((fault) => faultRow(fault, nowNs))))
   if (links.length > 0) lines.push('link changes:', ...indentedColumns(links.map(linkRow)))

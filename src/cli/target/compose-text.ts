@@ -10,14 +10,15 @@ import { escapeDollars } from '#util/json-strings.ts'
 import { imagesOf } from '#world/registry.ts'
 import { type DockerTools, prepareDeployment } from '#world/prepare.ts'
 import { buildImages } from '#world/images/build-images.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { hostConfig, printNotice } from '../shared.ts'
 
 /** The compose file of a topology, without passwords. It needs Docker only if the stack has its own images. */
 export async function composeText(topology: Topology): Promise<string> {
   if (topology.hosts !== undefined)
-    throw new EnvironmentError('one compose file cannot span several hosts; remove "hosts", or use ./firedrill up')
+    throw new EnvironmentError(`one compose file cannot span several hosts; remove "hosts", or use ${firedrill} up`)
   if (topology.disks !== undefined)
-    throw new EnvironmentError('a Compose file cannot create real disks; remove "disks", or use ./firedrill up')
+    throw new EnvironmentError(`a Compose file cannot create real disks; remove "disks", or use ${firedrill} up`)
   const stack = await prepareDeployment(topology, () => connect(topology))
   const file = worldComposeFile(topology, { ...stack, secrets: [] }, defaultAllocation(stack.networkCount))
   const redact = redactor(stack.secrets.flatMap((secret) => [secret, escapeDollars(secret)]))

@@ -3,6 +3,7 @@ import { relative } from 'node:path'
 import { isShippedRunbook, type LoadedRunbook } from '#plan/runbook/validate.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { type RunSettings, setsSites } from '../options/run-settings.ts'
 import { printNotice } from '../shared.ts'
 import { findComposeFile } from './compose-files.ts'
@@ -23,7 +24,7 @@ export function checkIntendedStack(
   const composeFile = findComposeFile('.')
   if (builtIn === undefined || composeFile === undefined) return
   const { stack } = builtIn.runbook.topology
-  const message = `${builtIn.name} drills firedrill's own ${stack} stack, not ${relative('.', composeFile)}. To drill your stack, run ./firedrill init first`
+  const message = `${builtIn.name} drills firedrill's own ${stack} stack, not ${relative('.', composeFile)}. To drill your stack, run ${firedrill} init first`
   if (world === null)
     throw new EnvironmentError(`${message}. To drill the ${stack} stack, add --set topology.stack=${stack}`)
   printNotice(message)

@@ -25,6 +25,7 @@ import type { CasesOptions } from '#run/run-cases.ts'
 import { type EarlierDrill, hashInputs, requireSameInputs } from '#run/resume.ts'
 import type { DrillResult } from '#run/run-drill.ts'
 import { ensureDashboard } from '#dashboard/address.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { canPrompt, promptYesNo } from '../output/prompt.ts'
 import { drillProgress } from '../output/drill-progress.ts'
 import { ensureWatchdog } from '../watchdog/watchdog.ts'
@@ -132,7 +133,7 @@ export class WorldManager implements AsyncDisposable {
     }).catch((error: unknown) => {
       if (error instanceof EditNeeded && !this.#options.isTemporary)
         printNotice(
-          `world ${name} is kept for your next attempt; to remove it: ./firedrill down${formatWorldFlag(name)}`,
+          `world ${name} is kept for your next attempt; to remove it: ${firedrill} down${formatWorldFlag(name)}`,
         )
       throw error
     })
@@ -241,7 +242,7 @@ export class WorldManager implements AsyncDisposable {
     const mayAsk = this.#prepared === undefined && (recreate ?? restore) === true
     if (!this.#mayDelete && !mayAsk)
       throw new EnvironmentError(
-        `the existing world ${name} cannot be used (${options.whyDiscard}); try ./firedrill fault heal --world ${name}, or recreate it: ${recreateCommand(name, topology)}`,
+        `the existing world ${name} cannot be used (${options.whyDiscard}); try ${firedrill} fault heal --world ${name}, or recreate it: ${recreateCommand(name, topology)}`,
       )
     await this.disconnect()
     return this.start(topology, options)
@@ -294,7 +295,7 @@ export async function withTemporaryWorld(
   const { engine, lock } = manager
   if (isOwnName !== true && (await listWorlds(engine.docker)).includes(name))
     throw new EnvironmentError(
-      `world ${name} already exists, but this command creates its own; choose another name with --world, or run ./firedrill down --world ${name}`,
+      `world ${name} already exists, but this command creates its own; choose another name with --world, or run ${firedrill} down --world ${name}`,
     )
   try {
     await use(manager)
@@ -314,7 +315,7 @@ export async function announceDashboard(world: string, wanted: boolean): Promise
   try {
     const address = await ensureDashboard(world, hostConfig().environment)
     printNotice(
-      `dashboard: ${process.stderr.isTTY ? address : `to get its URL, run ./firedrill status --dashboard --world ${world}`}`,
+      `dashboard: ${process.stderr.isTTY ? address : `to get its URL, run ${firedrill} status --dashboard --world ${world}`}`,
     )
   } catch (error) {
     printNotice(`could not start the dashboard: ${(error as Error).message}`)

@@ -73,7 +73,8 @@ export function Menu({ state, canAct, actions, subject, select }: MenuView): Com
         </div>
         {canAct && isUnused && (
           <p role="note" class="unused">
-            No request has used this service so far. A fault here would test nothing, so the game day could not pass. Add a request that uses it with <code>firedrill record</code>.
+            No request has used this service so far. A fault here would test nothing, so the game day could not pass.
+            Add a request that uses it with <code>firedrill record</code>.
           </p>
         )}
         {canAct && <Offers key={subject} subject={subject} choose={choose} />}

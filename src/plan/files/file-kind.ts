@@ -1,19 +1,20 @@
 // Recognizes a file that was given in place of another kind, which would otherwise cause an error for each key.
 import type { Document } from 'yaml'
 import { shellQuote } from '#util/shell-quote.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { RunbookInvalid } from './problems.ts'
 
 const kinds = [
-  { name: 'runbook', keys: ['method', 'cases', 'title'], usage: 'To run it, type: ./firedrill run' },
+  { name: 'runbook', keys: ['method', 'cases', 'title'], usage: `To run it, type: ${firedrill} run` },
   {
     name: 'topology',
     keys: ['compose', 'external', 'regions', 'stack', 'pattern'],
-    usage: 'To use it, type: ./firedrill run RUNBOOK --topology',
+    usage: `To use it, type: ${firedrill} run RUNBOOK --topology`,
   },
   {
     name: 'compose file',
     keys: ['services', 'include'],
-    usage: 'To set up a drill for it, type: ./firedrill init --from',
+    usage: `To set up a drill for it, type: ${firedrill} init --from`,
   },
 ]
 

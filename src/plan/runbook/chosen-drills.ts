@@ -9,6 +9,7 @@ import { formatPath, type Path } from '#schema/runbook/runbook-steps.ts'
 import { objectives, type Runbook } from '#schema/runbook/runbook.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
 import type { Problem } from '#schema/problem.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { problemText, RunbookInvalid, valueAt } from '../files/problems.ts'
 import { isMapping } from '../files/read-yaml.ts'
 import { readSourceFile, type SourceFile } from '../files/source-file.ts'
@@ -84,7 +85,7 @@ export async function readChosenDrills(topologyFile: string | undefined): Promis
       file.describe({ ...problem, path: ['drills', name, ...problem.path] })
     const label = `drills.${name} in ${toPrintable(relative('.', file.path))}`
     if (shipped.includes(runbook)) return { name, runbook, label, cases, settings, describe }
-    const message = `there is no built-in runbook "${runbook}"${didYouMean(runbook, shipped)}. Name one of "./firedrill list" under "runbook".`
+    const message = `there is no built-in runbook "${runbook}"${didYouMean(runbook, shipped)}. Name one of "${firedrill} list" under "runbook".`
     throw new RunbookInvalid([
       describe({ path: runbook === name ? [] : ['runbook'], message, atKey: runbook === name }),
     ])

@@ -10,6 +10,7 @@ import { FaultUnproven } from '#chaos/fault.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { type FaultParameter, faultSchema } from '#chaos/fault-schema.ts'
 import type { Problem } from '#schema/problem.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import { faultSemanticProblems } from '../checks/semantics.ts'
 import { problemsOf, problemText } from '../files/problems.ts'
 import { parseValue } from '../files/read-yaml.ts'
@@ -92,7 +93,7 @@ export function parseFaultArguments(topology: Topology, args: FaultArguments): F
   const problems = 'problems' in read ? read.problems : checkFaultSemantics(topology, read.spec)
   if ('spec' in read && problems.length === 0) return read.spec
   throw new FaultInvalid(
-    `${problems.map(({ field, message }) => `${field}: ${message}`).join('; ')}; see: ./firedrill list faults`,
+    `${problems.map(({ field, message }) => `${field}: ${message}`).join('; ')}; see: ${firedrill} list faults`,
   )
 }
 

@@ -13,7 +13,7 @@ import { memoize } from '#util/memoize.ts'
 import type { FaultSpec } from '#schema/faults/faults.ts'
 import { faultSchema } from '#chaos/fault-schema.ts'
 import { allLeaves, formatPath, type Path } from '#schema/runbook/runbook-steps.ts'
-import { checkout, orShipped } from '#world/host/checkout.ts'
+import { checkout, firedrill, orShipped } from '#world/host/checkout.ts'
 import type { Problem } from '#schema/problem.ts'
 import { faultOf } from '#chaos/library.ts'
 import { semanticProblems } from '../checks/semantics.ts'
@@ -138,10 +138,10 @@ async function locate(nameOrPath: string, topologyFile: string | undefined): Pro
   if (existsSync(located.file)) return located
   if (/[/.]/.test(nameOrPath))
     throw new RunbookInvalid([
-      `${toPrintable(nameOrPath)}: no such file. Check the path, or run "./firedrill list" to see the runbooks.`,
+      `${toPrintable(nameOrPath)}: no such file. Check the path, or run "${firedrill} list" to see the runbooks.`,
     ])
   throw new RunbookInvalid([
-    `unknown runbook ${JSON.stringify(nameOrPath)}${didYouMean(nameOrPath, [...named.keys()])}. Run "./firedrill list" to see the runbooks, or give the path of a YAML file.`,
+    `unknown runbook ${JSON.stringify(nameOrPath)}${didYouMean(nameOrPath, [...named.keys()])}. Run "${firedrill} list" to see the runbooks, or give the path of a YAML file.`,
   ])
 }
 

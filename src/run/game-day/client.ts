@@ -12,7 +12,7 @@ import type { LiveDrill } from '#schema/world/live-drill.ts'
 import { EnvironmentError, reasonOf } from '#util/errors.ts'
 import { readJsonFile } from '#util/files.ts'
 import { call } from '#util/http.ts'
-import { gameDayFile } from '#world/host/checkout.ts'
+import { firedrill, gameDayFile } from '#world/host/checkout.ts'
 import { isAlive } from '#world/host/process-lock.ts'
 import { readLiveDrill } from '../live-drill.ts'
 
@@ -28,7 +28,7 @@ export async function findGameDay(world: string): Promise<GameDayAddress | null>
 async function requireGameDay(world: string): Promise<GameDayAddress> {
   const address = await findGameDay(world)
   if (address !== null) return address
-  throw new EnvironmentError(`no game day is running in world ${world}; start one with ./firedrill gameday`)
+  throw new EnvironmentError(`no game day is running in world ${world}; start one with ${firedrill} gameday`)
 }
 
 /** @throws EnvironmentError if no game day runs, or its world is still starting */
@@ -36,7 +36,7 @@ export async function readGameDay(world: string): Promise<LiveDrill & { readonly
   const { pid } = await requireGameDay(world)
   const drill = await readLiveDrill(world)
   if (drill?.pid === pid && drill.gameDay !== undefined) return { ...drill, gameDay: drill.gameDay }
-  throw new EnvironmentError(`the game day in world ${world} is still starting; run ./firedrill gameday wait first`)
+  throw new EnvironmentError(`the game day in world ${world} is still starting; run ${firedrill} gameday wait first`)
 }
 
 /** @throws EnvironmentError if no game day runs, or if it ends without a reply */

@@ -118,7 +118,9 @@ export class GameDay implements StepProvider {
     const { blind } = this.#options
     const unused = blind ? [] : await findUnusedContainers(run)
     if (unused.length > 0)
-      this.#announce(`no request has used ${withoutImplicitRegion(unused.join(', '))}, so a fault there would test nothing`)
+      this.#announce(
+        `no request has used ${withoutImplicitRegion(unused.join(', '))}, so a fault there would test nothing`,
+      )
     const { members } = await readRoles(world)
     const executor = new StepExecutor(run, transcript, members, finishing)
     await using app = await forwardApp(world)

@@ -15,6 +15,7 @@ import { dormantTargets } from '#world/registry.ts'
 import { topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { loadedAreas } from '#observe/requests/load.ts'
 import { compareClocks } from '#observe/machine/one-clock.ts'
+import { firedrill } from '#world/host/checkout.ts'
 
 /** The drill cannot start because the world is unhealthy, is busy or has a different topology. Exit code 3. */
 export class DrillRefused extends UserError {
@@ -67,7 +68,7 @@ export async function runPreflight(
   const ledger = await world.wan.readLedger()
   if (ledger.length > 0)
     throw new DrillRefused(
-      `world ${world.name} still has faults (${ledger.map((entry) => `${entry.kind} of ${entry.target}`).join(', ')}): run ./firedrill fault heal --world ${world.name}`,
+      `world ${world.name} still has faults (${ledger.map((entry) => `${entry.kind} of ${entry.target}`).join(', ')}): run ${firedrill} fault heal --world ${world.name}`,
     )
   const stack = stackOfWorld(world)
   const dataSets = dataSetsOf(world.topology)
@@ -76,7 +77,7 @@ export async function runPreflight(
   )
   if (busy.size > 0)
     throw new DrillRefused(
-      `another drill is generating load in world ${world.name} (from ${[...busy].join(', ')}). Wait for it to finish or, if it was killed, run ./firedrill fault heal --world ${world.name}`,
+      `another drill is generating load in world ${world.name} (from ${[...busy].join(', ')}). Wait for it to finish or, if it was killed, run ${firedrill} fault heal --world ${world.name}`,
     )
   const readers = new Map<DataSet, DataSetBaseline['readFinalState']>()
   const check = async (dataSet: DataSet): Promise<readonly string[]> => {

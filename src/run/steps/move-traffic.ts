@@ -7,6 +7,7 @@ import { targetName } from '#schema/topology/service.ts'
 import { newestOverrides, readAgents, writeOverrides } from '#world/steering/traffic.ts'
 import { routesWrites } from '#schema/steering/settings.ts'
 import * as commands from '#schema/steering/commands.ts'
+import { firedrill } from '#world/host/checkout.ts'
 
 /**
  * Resolves once the agents have accepted, which is before DNS clients have moved.
@@ -28,7 +29,7 @@ export async function moveTraffic(
   const missed = await writeOverrides(world, agents, overrides)
   const silent = `${missed.map(targetName).join(', ')} did not respond`
   if (missed.length === agents.length)
-    throw new EnvironmentError(`cannot move traffic: ${silent}. Run ./firedrill fault heal --world ${world.name}`)
+    throw new EnvironmentError(`cannot move traffic: ${silent}. Run ${firedrill} fault heal --world ${world.name}`)
   const parts = [commands.describeOverrides(overrides) || 'no traffic overrides remain']
   if (routesWrites(world.topology, describeStack(world.topology).hasEpochs))
     parts.push('only reads move, because writes follow the primary')

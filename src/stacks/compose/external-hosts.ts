@@ -9,6 +9,7 @@ import { commandLine } from './recognize.ts'
 import { findSourceSecrets } from './secrets.ts'
 import { reject } from './source-file.ts'
 import type { TopologySettings } from './topology-schema.ts'
+import { firedrill } from '../plugin.ts'
 
 /** Each captures a list of hosts with ports. Credentials extend to the last @, so that no part of them is printed. */
 const hostLists = [
@@ -81,7 +82,7 @@ export function describeThirdParties(outline: Outline): string | null {
   if (uses.length === 0) return null
   const rest = uses.length - maxNamedUses
   const listed = uses.slice(0, maxNamedUses).join(', ') + (rest > 0 ? ` and ${rest} more` : '')
-  return `a drill cannot reach these outside hosts: ${listed}. If a service calls one, ./firedrill map tests what happens when it never answers.`
+  return `a drill cannot reach these outside hosts: ${listed}. If a service calls one, ${firedrill} map tests what happens when it never answers.`
 }
 
 const accessTexts = {

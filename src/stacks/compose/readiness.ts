@@ -1,5 +1,5 @@
 // Gives the load clients the current workload, completes it if necessary, and waits until it works from every client.
-import { proveWanPath, type ReadyOptions } from '#stacks/plugin.ts'
+import { firedrill, proveWanPath, type ReadyOptions } from '#stacks/plugin.ts'
 import {
   finalReadReply,
   requestsOf,
@@ -201,8 +201,8 @@ async function refusalOf(world: ComposeWorld, definition: Definition, problem: W
   const hint = response && (await findSetupHint(world, response))
   if (hint !== undefined) lines.push(hint)
   else if (isServerError)
-    lines.push('See ./firedrill logs SERVICE. If the app was still starting, give it a health check.')
-  else if (!problem.isOfContainer) lines.push('Edit the workload, and test it with ./firedrill try-workload.')
+    lines.push(`See ${firedrill} logs SERVICE. If the app was still starting, give it a health check.`)
+  else if (!problem.isOfContainer) lines.push(`Edit the workload, and test it with ${firedrill} try-workload.`)
   if (hint === undefined && (problem.isOfContainer || isServerError)) lines.push(...(await suspectThirdParties(world)))
   return new EditNeeded(lines.join('\n'))
 }

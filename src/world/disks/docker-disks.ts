@@ -10,6 +10,7 @@ import { ignoreStatus } from '../docker/docker-client.ts'
 import { readContainerOutput, runInContainer } from '../docker/docker-output.ts'
 import { containersOf, creationIdLabel, findContainer, findImageOf, worldLabel } from '../docker/world-containers.ts'
 import { planLabel, type PlannedDisk, selfTestDisk, volumeName, volumeOptions } from './plan.ts'
+import { firedrill } from '../host/checkout.ts'
 
 const toolLabel = 'firedrill.disk-tool'
 const commandTimeoutMs = 180_000
@@ -170,7 +171,7 @@ export class DockerDisks implements Disks {
     const all = await containersOf(this.#docker, this.#world)
     const keeper = all.find(({ Labels }) => Labels[serviceLabel] === diskKeeper.service)
     if (keeper !== undefined) return keeper
-    const fix = `repair it: ./firedrill fault heal --world ${this.#world}`
+    const fix = `repair it: ${firedrill} fault heal --world ${this.#world}`
     throw new EnvironmentError(`world ${this.#world} has no container ${diskKeeper.service}; ${fix}`)
   }
 

@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { type AddressRange, formatAddress, parseNetwork } from '#util/ipv4-address.ts'
-import { machineFolder } from '../host/checkout.ts'
+import { firedrill, machineFolder } from '../host/checkout.ts'
 import { tryLock } from '../host/process-lock.ts'
 import { machineRanges } from '../host/routes.ts'
 import { worldLabel } from './world-containers.ts'
@@ -86,8 +86,7 @@ export async function checkAddressRange(
   }
 }
 
-export const freeRangeHint =
-  'bring a world down (./firedrill down --world NAME) or set FIREDRILL_NETWORK_BASE to a free network'
+export const freeRangeHint = `bring a world down (${firedrill} down --world NAME) or set FIREDRILL_NETWORK_BASE to a free network`
 
 /** The IPv4 subnets that a stack specifies itself instead of using allocated prefixes. */
 function statedSubnets(stack: PreparedWorld): readonly { readonly network: string; readonly subnet: string }[] {
@@ -105,7 +104,7 @@ export async function requireFreeSubnets(docker: Dockerode, stack: PreparedWorld
     const other = others.find((each) => overlaps(parseNetwork(subnet), rangesOf(each)))
     if (other === undefined) continue
     const owner = other.Labels?.[worldLabel]
-    const command = owner === undefined ? `docker network rm ${other.Name}` : `./firedrill down --world ${owner}`
+    const command = owner === undefined ? `docker network rm ${other.Name}` : `${firedrill} down --world ${owner}`
     throw new EnvironmentError(
       `the subnet ${subnet} of network ${network} overlaps the Docker network ${other.Name}; change the subnet, or remove that network: ${command}`,
     )

@@ -65,6 +65,7 @@ import {
 import { type EngineInfo, type UnsupportedFault, unsupportedFaults } from './fault-support.ts'
 import { createJob, runInCopy, runInToolbox } from './toolbox.ts'
 import { hasStatus, ignoreStatus } from './docker-client.ts'
+import { firedrill } from '../host/checkout.ts'
 
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
@@ -194,7 +195,7 @@ export class DockerWorld implements ContainerWorld {
     const { exitCode, stderr } = await this.exec(pod, ['firedrill-pod', 'wait'])
     if (exitCode !== 0)
       throw new EnvironmentError(
-        `${targetName(pod)} could not set up its routes (${stderr.trim()}); see: ./firedrill logs ${targetName(pod)} --world ${this.name}`,
+        `${targetName(pod)} could not set up its routes (${stderr.trim()}); see: ${firedrill} logs ${targetName(pod)} --world ${this.name}`,
       )
     const podStartMs = Date.parse((await this.stateOf(pod)).StartedAt)
     const stranded: Service[] = []
@@ -472,7 +473,7 @@ export async function openWorldOn(docker: Dockerode, name: string): Promise<Dock
   const wan = await findContainer(docker, name, wanTarget)
   if (wan.state !== 'running')
     throw new EnvironmentError(
-      `the WAN of world ${name} is ${wan.state}, so nothing can be reached; start it: ./firedrill fault heal --world ${name}`,
+      `the WAN of world ${name} is ${wan.state}, so nothing can be reached; start it: ${firedrill} fault heal --world ${name}`,
     )
   const container = docker.getContainer(wan.id)
   const facts = await container.inspect()
@@ -506,8 +507,7 @@ export async function openWorldOn(docker: Dockerode, name: string): Promise<Dock
 }
 
 function publishedGateway(facts: Dockerode.ContainerInspectInfo): number | null {
-  const published = facts.NetworkSettings.Ports[`${ports.gateway}/tcp`]?.[0]
-  return published === undefined ? null : Number(published.HostPort)
+  return Number(facts.NetworkSettings.Ports[`${ports.gateway}/tcp`]?.[0]?.HostPort) || null
 }
 
 /** Waits up to 20 s for the secrets that the WAN writes on its first start. */
@@ -518,7 +518,7 @@ async function readSecrets(container: Dockerode.Container): Promise<{ secrets: S
     return secretsText && gatewayToken ? { secrets: secretsShape.parse(JSON.parse(secretsText)), gatewayToken } : null
   }, 20_000)
   if (found !== null) return found
-  throw new EnvironmentError('the WAN has not written the secrets within 20 s; see: ./firedrill logs wan')
+  throw new EnvironmentError(`the WAN has not written the secrets within 20 s; see: ${firedrill} logs wan`)
 }
 
 /** Docker responds with 304 if the container is already in the requested state. */

@@ -13,6 +13,7 @@ import { parseVariables, readTopology, recreateCommand } from '../topology-envir
 import { hostOfTarget, jobsOf, listServices } from '../registry.ts'
 import { dockerAt, nodeIdOf, readHost, requireReachable } from '../swarm/host-client.ts'
 import { ignoreStatus } from './docker-client.ts'
+import { firedrill } from '../host/checkout.ts'
 
 export const worldLabel = 'firedrill.world'
 export const creationIdLabel = 'firedrill.made'
@@ -208,15 +209,15 @@ export async function findContainer(docker: Dockerode, world: string, target: Ta
   const found = containers.find((each) => targetName(each) === name)
   requireReachable(found ? [found] : [])
   if (found !== undefined) return found
-  const upCommand = `./firedrill up --world ${world}`
+  const upCommand = `${firedrill} up --world ${world}`
   if (containers.length > 0)
     throw new EnvironmentError(
-      `world ${world} has no container ${name} (found ${containers.length}${topology === null ? '' : ` of ${targetsOf(topology).length}`}); repair it: ./firedrill fault heal --world ${world}, or recreate it: ${recreateCommand(world, topology)}`,
+      `world ${world} has no container ${name} (found ${containers.length}${topology === null ? '' : ` of ${targetsOf(topology).length}`}); repair it: ${firedrill} fault heal --world ${world}, or recreate it: ${recreateCommand(world, topology)}`,
     )
   const { Volumes } = await docker.listVolumes({ filters: { label: [`${worldLabel}=${world}`] } })
   if ((Volumes ?? []).length > 0)
     throw new EnvironmentError(
-      `world ${world} has no containers, but its data remains in ${Volumes.length} volumes; repair it: ./firedrill fault heal --world ${world}`,
+      `world ${world} has no containers, but its data remains in ${Volumes.length} volumes; repair it: ${firedrill} fault heal --world ${world}`,
     )
   const existingWorlds = await listWorlds(docker)
   if (existingWorlds.includes(world))

@@ -6,6 +6,7 @@ import { followProgress, ignoreStatus } from '../docker/docker-client.ts'
 import { canInstallPackages, findProgram, installPackages } from '../docker/docker-set-up.ts'
 import { hubReference, pullImage, type PullRequest } from './pull.ts'
 import type Dockerode from 'dockerode'
+import { firedrill } from '../host/checkout.ts'
 
 const pulledBase = 'debian:trixie-slim'
 const builtBase = 'firedrill-base:trixie'
@@ -17,8 +18,7 @@ const asDebiansImage = [
   `--customize-hook=echo 'APT::Keep-Downloaded-Packages "false"; Dir::Cache::srcpkgcache ""; Dir::Cache::pkgcache "";' > "$1/etc/apt/apt.conf.d/docker-clean"`,
 ]
 /** Without root, mmdebstrap needs newuidmap to map subordinate user IDs; see user_namespaces(7). */
-const withoutRoot =
-  'install the tools for a rootless build (sudo apt-get install mmdebstrap uidmap) or run ./firedrill up --build-only once with sudo'
+const withoutRoot = `install the tools for a rootless build (sudo apt-get install mmdebstrap uidmap) or run ${firedrill} up --build-only once with sudo`
 const alternatives = 'set FIREDRILL_MIRROR to a mirror of Docker Hub, or set FIREDRILL_BASE to a Debian trixie image'
 
 interface BaseRequest extends PullRequest {

@@ -11,6 +11,7 @@ import { waitUntil } from '#util/wait.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import type { ContainerFacts } from '#schema/topology/service.ts'
 import type { RunningWorld } from '../running-world.ts'
+import { firedrill } from '../host/checkout.ts'
 
 /** `problem` includes a fix, and is null if the host works. */
 export type HostStatus = RemoteHost & Readonly<{ estimate: HostEstimate | null; problem: string | null }>
@@ -20,7 +21,7 @@ export function hostStatuses(
   { world, topology, containers }: { world: string; topology: Topology; containers: readonly ContainerFacts[] },
   estimates: Readonly<Record<string, HostEstimate>> | undefined,
 ): readonly HostStatus[] {
-  const heal = `then run: ./firedrill fault heal --world ${world}`
+  const heal = `then run: ${firedrill} fault heal --world ${world}`
   return remoteHostsOf(topology).map((host) => {
     const status = { ...host, estimate: estimates?.[host.name] ?? null, problem: null }
     if (containers.some((each) => each.host === host.name && each.state === 'unreachable'))

@@ -15,6 +15,7 @@ import { counterReaderOf, type EdgeTotals, findHiddenLookups, listNetworkOwners,
 import { labelOf } from './request-label.ts'
 import { median, TrafficMeter } from './request-traffic.ts'
 import { limitThirdParties } from './third-parties.ts'
+import { firedrill } from '../../plugin.ts'
 
 type DiscoveredRequest = Discovery['requests'][number]
 
@@ -46,7 +47,7 @@ export class RequestSender {
       if (reply.latenciesMs.length > reply.failed) return reply.latenciesMs
     }
     throw new EnvironmentError(
-      `the request "${request}" fails when it is repeated, without any fault. Check it with ./firedrill try-workload, and turn off the app's rate limit if it has one.`,
+      `the request "${request}" fails when it is repeated, without any fault. Check it with ${firedrill} try-workload, and turn off the app's rate limit if it has one.`,
     )
   }
 }
