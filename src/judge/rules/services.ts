@@ -126,7 +126,8 @@ function findUntested({ context, affectedServices }: Drill, { fault, ...span }: 
   // A region that serves nobody stands by for the others.
   if (record.runbook.topology.regions.length > 1 && regionInTarget(target) !== null) return null
   // A use that is too rare to show in the traffic still shows in what this fault, and no other, broke.
-  const others = faultSpans(record).filter((other) => other.fault !== fault)
+  // A background fault only prepares the others, such as by stopping a backup job.
+  const others = fault.background ? [] : faultSpans(record).filter((other) => other.fault !== fault)
   const mayBeOfOther = (atMs: number): boolean =>
     others.some(({ fromMs, toMs }) => isWithin(atMs, { fromMs, toMs: toMs + serviceRecoveryLimitMs(record.runbook) }))
   const hasFailures = operations.some(

@@ -14,7 +14,6 @@ import { findingsOf, objectivesOf } from './rules.ts'
 /** Their reasons say how to close them. The most important comes first. */
 export const gapFindings = [
   'jobs-unchecked',
-  'not-covered',
   'pool-untested',
   'cached-reads',
   'reloaded-cache',
@@ -26,7 +25,13 @@ export const gapFindings = [
 ]
 export const caveatFindings = ['emulated', 'own-client', 'kept-dns-names', 'kept-addresses', 'backup-age']
 /** The gaps and caveats below state these for the whole drill, of which one case may suffice to test them. */
-export const combinedFindings = ['writes-untested', 'unexercised-services', 'retries-untested', 'skipped-steps']
+export const combinedFindings = [
+  'writes-untested',
+  'unexercised-services',
+  'not-covered',
+  'retries-untested',
+  'skipped-steps',
+]
 
 const hasFinding = (journal: Journal, id: string): boolean => findingsOf(journal).some((finding) => finding.id === id)
 const hasSmallSample = (journal: Journal): boolean =>
@@ -96,19 +101,16 @@ function faultsOn(target: string, journals: readonly Journal[]): Journal['faults
   return journals.flatMap(({ faults }) => faults).filter((fault) => fault.target === target)
 }
 
-/** Only a store that firedrill can log in to has commits that it can put in doubt. */
-function untestedRetries(journals: readonly Journal[]): readonly string[] {
-  return journals.flatMap((journal) => {
-    const fault = journal.faults.find(({ mode }) => mode !== undefined)
-    if (fault === undefined || !hasFinding(journal, 'retries-untested')) return []
-    const faults = faultsOn(fault.target, journals)
-    if (faults.some(({ commitsInDoubt }) => commitsInDoubt)) return []
-    const error = faults.find(({ commitGateError }) => commitGateError)?.commitGateError
-    const gap = `No commit to ${nameOfStore(fault)} lost its reply, so retries were not tested.`
-    return error === undefined
-      ? `${gap} That takes the case silent, and a Postgres, MySQL or Redis server with a "url" that the writes reach.`
-      : `${gap} Name a superuser in its URL, because the server refused to hold one (${error}).`
-  })
+function refusedCommits(journals: readonly Journal[]): readonly string[] {
+  return journals
+    .flatMap(({ faults }) => faults)
+    .filter(
+      ({ target, commitGateError }) => commitGateError && !faultsOn(target, journals).some((own) => own.commitsInDoubt),
+    )
+    .map(
+      (fault) =>
+        `Retries were not tested, because ${nameOfStore(fault)} refused to hold a commit (${fault.commitGateError}). Name a superuser in its URL.`,
+    )
 }
 
 const describeStub = (hosts: readonly string[]): string =>
@@ -217,9 +219,10 @@ export function gapsOf(...drills: readonly Journal[]): readonly string[] {
   return distinct([
     ...missingWrite(journals),
     ...unusedServices(journals[0]!, unexercisedIn(journals)),
+    ...journals.flatMap(({ stack }) => stack.notCovered),
     ...reasonsOf(journals, gapFindings),
     ...thirdPartyGaps(journals),
-    ...untestedRetries(journals),
+    ...refusedCommits(journals),
     ...unverifiedTables(journals),
     ...journals.flatMap(planGaps),
     ...unselectedCases(drills.flatMap(({ cases = [] }) => cases)),
@@ -238,6 +241,8 @@ function failoverCaveats(journal: Journal, journals: readonly Journal[]): readon
   const inDoubt = faults.filter(({ commitsInDoubt }) => commitsInDoubt)
   if (inDoubt.length > 0 && inDoubt.every(({ mode }) => mode === 'reset'))
     caveats.push(`A reset spares a service's only connection to ${store}, so only the case silent tests its retries.`)
+  if (inDoubt.length === 0 && hasFinding(journal, 'retries-untested'))
+    caveats.push(`No commit to ${store} lost its reply, so retries were not tested.`)
   if (fault.transactionsCut === 0 && !faults.some(({ transactionsCut }) => transactionsCut))
     caveats.push(`No fault met an open transaction of ${store}, so a cut between two statements was not tested.`)
   if (journal.verdict !== 'pass') return caveats

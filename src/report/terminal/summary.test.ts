@@ -229,9 +229,10 @@ void test('the findings that count as untested exist', () => {
 
 void test('retries are untested only if no case had a commit in doubt', async () => {
   const withCommits = (commitsInDoubt: number) => withCases(withWrites, { reset: {}, silent: { commitsInDoubt } })
-  assert.match(summarize(await withCommits(0)), /retries were not tested/)
+  assert.match(inFull(await withCommits(0)), /retries were not tested/)
   const tested = await withCommits(2)
-  assert.doesNotMatch(summarize(tested), /retries|commit/)
+  assert.doesNotMatch(summarize(tested), /commit/)
+  assert.doesNotMatch(inFull(tested), /retries were not tested/)
   assert.match(inFull(tested), /dropped the reply to 2 commits/)
 })
 
