@@ -66,6 +66,10 @@ export class Cookies {
     return cookie === undefined || isExpired(cookie) ? undefined : cookie.value
   }
 
+  get names(): readonly string[] {
+    return [...new Set(this.#received.map(({ key }) => key))].filter((name) => this.get(name) !== undefined)
+  }
+
   #add(cookie: Cookie, { hostname, pathname }: URL): void {
     // A Domain that does not contain the URL's host is that of the production site, or of a Host header.
     const isScoped = isPublicName(hostname) && (cookie.domain === null || domainMatch(hostname, cookie.domain))

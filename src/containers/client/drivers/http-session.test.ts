@@ -200,3 +200,11 @@ test('a check trusts a private CA only for the names in the certificate', async 
   assert.match(String(await problemWith('shop.example')), /SELF_SIGNED_CERT; set workload\.ca/)
   assert.match(String(await problemWith('other.example', pem)), /ALTNAME/)
 })
+
+test('a capture of a missing cookie lists the names of the others, without their values', async (context) => {
+  const { settings } = await start(context)
+  const write = [{ ...settings.write[0]!, capture: { csrf: { cookie: 'xsrf' } } }]
+  const driver = createHttpDriver({ ...settings, write }, {})
+  context.after(() => driver.close())
+  assert.match((await add(driver, 'one')).reason!, /no csrf at \{"cookie":"xsrf"\} \(the app has set sid, csrf\);/)
+})

@@ -284,10 +284,12 @@ export class HttpSession {
     for (const [name, source] of Object.entries({ ...capture, id })) {
       if (source === undefined) continue
       const value = extract(source, response, pass.scope)
-      if (!value)
-        throw new DriverError(`the response has no ${name} at ${JSON.stringify(source)}; correct ${stepName(pass)}`, {
-          cause: 'contract',
-        })
+      if (!value) {
+        const isCookie = typeof source === 'object' && 'cookie' in source
+        const choices = isCookie ? ` (the app has set ${pass.scope.cookies.names.join(', ') || 'none'})` : ''
+        const problem = `the response has no ${name} at ${JSON.stringify(source)}${choices}`
+        throw new DriverError(`${problem}; correct ${stepName(pass)}`, { cause: 'contract' })
+      }
       pass.scope.values.set(name, value)
       if (pass.name === 'login' || secretName.test(name)) this.#observer.onSecret?.(value, pass.name === 'login')
     }
