@@ -1,6 +1,7 @@
 // The routes with which a load client finds error pages that have a 2xx status (docs/reference/drivers.md#error-pages).
 import { z } from 'zod'
 import { nanoseconds } from '../nanoseconds.ts'
+import { type DriverSettings, requestsOf } from './driver.ts'
 
 const condition = z.union([z.object({ contains: z.string() }), z.object({ lacks: z.array(z.string()) })])
 export type LearnedCondition = z.infer<typeof condition>
@@ -43,4 +44,16 @@ export function formatCondition(learned: LearnedCondition): string {
 export function describeChange({ status, text, missing }: ResponseChange): string {
   if (text !== '') return `answered "${text}" with status ${status}`
   return `answered with status ${status}, but without ${missing === '' ? 'its usual content' : `"${missing}"`}`
+}
+
+/** Returns a copy of the settings with the conditions of these changes. */
+export function withConditions(driver: DriverSettings, changes: readonly ResponseChange[]): DriverSettings {
+  const copy = structuredClone(driver)
+  for (const { request, step, condition: learned } of changes) {
+    const template = requestsOf(copy)[request]?.[step]
+    if (learned === undefined || template === undefined) continue
+    if ('contains' in learned) template.contains ??= learned.contains
+    else template.lacks = [...(template.lacks ?? []), ...learned.lacks]
+  }
+  return copy
 }

@@ -22,6 +22,7 @@ import { type Definition, reloadDefinition } from './definition.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, type HealthProblem } from './health.ts'
 import { findInstances } from './placement.ts'
 import { readListeningPorts } from './ports.ts'
+import { withUnsavedConditions } from './search/error-pages.ts'
 import { addRequests, waitForApps } from './search/find-requests.ts'
 import type { SetupResult } from './setup/run-setup.ts'
 import { findSetupHint, lacksSchema } from './setup/symptoms.ts'
@@ -280,7 +281,7 @@ export function workloadOf(definition: Definition, area: Area, { values, secrets
   const { driver, replicas } = valueForSite(definition.clients, area)
   const takesValues = driver.kind === 'http' || driver.kind === 'check'
   return {
-    driver: takesValues ? { ...driver, values } : driver,
+    driver: takesValues ? withUnsavedConditions({ ...driver, values }, definition.topology.file) : driver,
     replicas,
     secrets: [...definition.secrets, ...secrets],
   }

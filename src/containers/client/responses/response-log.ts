@@ -126,15 +126,3 @@ export class ResponseLog {
     return changes
   }
 }
-
-/** Returns a copy of the settings with the conditions of these changes. */
-export function withConditions(driver: DriverSettings, changes: readonly ResponseChange[]): DriverSettings {
-  const copy = structuredClone(driver)
-  for (const { request, step, condition } of changes) {
-    const template = requestsOf(copy)[request]![step]!
-    if (condition === undefined) continue
-    if ('contains' in condition) template.contains = condition.contains
-    else template.lacks = [...(template.lacks ?? []), ...condition.lacks]
-  }
-  return copy
-}

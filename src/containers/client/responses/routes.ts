@@ -1,10 +1,10 @@
 // Serves the routes of src/schema/load/responses.ts.
 import type { FastifyInstance } from 'fastify'
 import type { DriverSettings, WrittenKey } from '#schema/load/driver.ts'
-import { compareRequest, responseChanges } from '#schema/load/responses.ts'
+import { compareRequest, responseChanges, withConditions } from '#schema/load/responses.ts'
 import { expectShape } from '#util/malformed.ts'
 import { type ConfiguredDriver, finalReadTimeoutMs } from '../drivers/driver.ts'
-import { type ResponseLog, withConditions } from './response-log.ts'
+import type { ResponseLog } from './response-log.ts'
 
 interface Workload {
   readonly current: () => { readonly settings: DriverSettings; readonly driver: ConfiguredDriver }

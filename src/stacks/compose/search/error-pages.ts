@@ -5,9 +5,10 @@ import {
   isLearned,
   type ResponseChange,
   responseChanges,
+  withConditions,
 } from '#schema/load/responses.ts'
 import { isNamedRequest } from '#schema/load/http-template.ts'
-import { workloadReply } from '#schema/load/driver.ts'
+import { type DriverSettings, workloadReply } from '#schema/load/driver.ts'
 import { areasOf } from '#schema/topology/layout.ts'
 import { readSourceFile, type SourceFile } from '#stacks/plugin.ts'
 import { messageOf } from '#util/errors.ts'
@@ -19,6 +20,13 @@ import { addToTopology } from './edit-topology.ts'
 /** A client may have to look up a few keys. */
 const timeoutMs = 60_000
 const worstFirst = ['error-page', 'accepted-error-page', 'degraded']
+
+/** By topology file, the changes whose conditions it could not take. A restored world gets its workload again. */
+const unsaved = new Map<string, readonly ResponseChange[]>()
+
+export function withUnsavedConditions(driver: DriverSettings, file: string): DriverSettings {
+  return withConditions(driver, unsaved.get(file) ?? [])
+}
 
 interface StatedRequest {
   readonly contains?: unknown
@@ -50,6 +58,7 @@ async function describeSaving({ topology }: ComposeWorld, change: ResponseChange
     await saveCondition(await readSourceFile(topology.file, topology.overrides), change)
     return `added ${formatCondition(change.condition!)} to ${displayPath(topology.file)}`
   } catch (error) {
+    unsaved.set(topology.file, [...(unsaved.get(topology.file) ?? []), change])
     return `only this command will reject that response; ${messageOf(error)}`
   }
 }
