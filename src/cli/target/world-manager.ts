@@ -163,6 +163,10 @@ export class WorldManager implements AsyncDisposable {
   async restore(topology: Topology): Promise<DockerWorld> {
     const marks = await this.#inWorld(readMarks)
     if (!marks?.isChanged && !marks?.isKept) return this.start(topology, { wantsSnapshot: true })
+    if (marks.isKept && this.#removalConfirmation() === null)
+      throw new EnvironmentError(
+        `world ${this.#options.world} may contain your own data, because "up" or "connect" has used it. To discard that data, add --restore.`,
+      )
     return this.#discardData(topology, { whyDiscard: 'its data has changed since the setup', wantsSnapshot: true })
   }
 

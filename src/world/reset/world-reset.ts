@@ -43,6 +43,7 @@ const slowSetupMs = 15_000
 
 /** Runs one of the user's images. Its data is part of a snapshot. */
 const isOfStack = ({ kind, image }: Service): boolean => kind === 'stack' && image === undefined
+const isPod = ({ kind }: Service): boolean => kind === 'pod'
 /** A reset replaces these, so they may be missing. */
 const isReplaceable = (service: Service): boolean => isOfStack(service) || ['job', 'disks'].includes(service.kind)
 
@@ -182,7 +183,7 @@ export class WorldReset {
     await this.#step(`Restore the snapshot of world ${world.name}`, async (note) => {
       await this.#tearDown(this.#services.filter(isOfStack))
       if (world.topology.disks !== undefined) await world.disks.attach()
-      const pods = this.#services.filter(({ kind }) => kind === 'pod')
+      const pods = this.#services.filter(isPod)
       await settleAllOrThrow([
         this.#store.restore(snapshot),
         ...pods.map((pod) => world.launch(pod)),
@@ -238,7 +239,12 @@ export class WorldReset {
     const { keepers = [], others = [] } = Object.groupBy(containers, ({ service }) =>
       service === diskKeeper.service ? 'keepers' : 'others',
     )
-    await settleAllOrThrow([...others.map(remove), world.kill(this.#services.filter((own) => !isReplaceable(own)))])
+    const testbed = this.#services.filter((own) => !isReplaceable(own))
+    // Docker miscounts a network's endpoints when several of them end at once (see `removeWorld`).
+    const killPods = async (): Promise<void> => {
+      for (const pod of testbed.filter(isPod)) await world.kill([pod])
+    }
+    await settleAllOrThrow([...others.map(remove), killPods(), world.kill(testbed.filter((own) => !isPod(own)))])
     await settleAllOrThrow([
       ...keepers.map(remove),
       this.#restoreAddresses(),
@@ -255,7 +261,7 @@ export class WorldReset {
       prefixes: this.#allocation.prefixes.slice(0, -1),
     })
     const { alternates = {} } = await this.#world.wan.readSharedNetwork()
-    for (const pod of this.#services.filter(({ kind }) => kind === 'pod')) {
+    for (const pod of this.#services.filter(isPod)) {
       const networks = services[composeKey(pod)]!['networks'] as Record<string, { readonly ipv4_address: string }>
       const moves = Object.values(networks).flatMap(({ ipv4_address: original }) => {
         const alternate = alternates[original]

@@ -26,10 +26,15 @@ after(async () => {
 })
 
 const services = {
-  app: { build: './app', environment: { DATABASE_URL: 'postgres://notes:fixture-password@db/notes' } },
+  app: {
+    build: './app',
+    depends_on: { db: { condition: 'service_healthy' } },
+    environment: { DATABASE_URL: 'postgres://notes:fixture-password@db/notes' },
+  },
   db: {
     build: join(apps, 'postgres'),
     environment: { POSTGRES_USER: 'notes', POSTGRES_PASSWORD: 'fixture-password', POSTGRES_DB: 'notes' },
+    volumes: ['/var/lib/postgresql/data'],
     healthcheck: { test: ['CMD', 'pg_isready', '-U', 'notes'], interval: '2s' },
   },
   cache: {
@@ -44,13 +49,13 @@ const services = {
     volumes: ['named:/named', '/anonymous', './uploads:/bound'],
   },
 }
-Object.assign(services.app, { depends_on: { db: { condition: 'service_healthy' } } })
 const places = '/named /anonymous /bound /opt'
 const topology = {
   compose: 'compose.yaml',
   dependencies: { db: { url: 'postgres://notes:fixture-password@db/notes' } },
   regions: { [implicitRegion]: ['app', 'db', 'cache'] },
   outside: ['files'],
+  disks: '256MiB',
   workload: { write: { put: 'http://app:8080/notes/{key}' } },
   'setup-inputs': ['app/*.sql'],
   setup: [
@@ -136,5 +141,5 @@ void test('an edited migration repeats the setup, and a store without persistenc
 })
 
 void test("a user's data is not discarded without consent", async () => {
-  await assert.rejects(inWorld(readRun), /cannot be used/)
+  await assert.rejects(inWorld(readRun), /may contain your own data.*--restore/)
 })
