@@ -80,7 +80,7 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
   const summary = (await firedrill('report', drill)).stdout.replaceAll(/\s+/g, ' ')
   assert.match(
     summary,
-    /RDS selects db-reset, db-new-address, db-long-outage \(120 s\).* db-long-outage \(not selected\)/,
+    /RDS selects db-reset, db-new-address, db-long-outage \(120 s\).* left out the cases db-new-address and db-long-outage/,
   )
   assert.match((await run('--failed', '--dry-run')).stdout, /case db-reset\n.*case db-silent: not documented for RDS/s)
 })
