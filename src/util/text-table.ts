@@ -27,12 +27,14 @@ export function splitTable(rows: readonly (readonly string[])[], width: number):
 
 /** A part of a command with options could be pasted and run. */
 const command = /(?:\S+=\S+ )?\S*(?:firedrill|docker) (?=(?:[^\s;,]+ ){0,3}--)(?:(?!;|[.,] ).)*\S*/
+/** Without options, a command has at most three arguments. "firedrill" alone may be the subject of a sentence. */
+const shortCommand = /(?:(?<=[Rr]un )|\S*\/)firedrill(?: [^\s;,]+){1,3}\S*/
 const code = /[^\s`]*`[^`]+`\S*/
 const shortRemark = /[^\s(]*\([^()]{1,30}\)\S*/
 /** A unit stays with its number. At the start of a line, `::` would be a CI command. */
 const attached = / +(?:::|m?s\b|%)\S*/
 const unbreakable = new RegExp(
-  ` *(?:${code.source}|${command.source}|${shortRemark.source}|\\S+)(?:${attached.source})*`,
+  ` *(?:${code.source}|${command.source}|${shortCommand.source}|${shortRemark.source}|\\S+)(?:${attached.source})*`,
   'g',
 )
 

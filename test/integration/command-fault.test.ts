@@ -31,7 +31,7 @@ describe('a command fault', { concurrency: true }, () => {
     const other = commandStep({ id: 'other', inject: 'PGPASSWORD="$(echo shown)" true', heal: 'echo other >>heals' })
     using day = await startGameDay([other, commandStep({ for: '1s', heal: 'exit 7' }), { hold: '1h' }])
     await day.output
-    assert.match(day.read('out/latest/report.md'), /ended early.*MAY\s+STILL\s+BE\s+ACTIVE/s)
+    assert.match(day.read('out/latest/report.md'), /ended early.*MAY STILL BE ACTIVE/)
     assert.equal(day.read('heals'), 'other\n')
     for (const file of ['record.json', 'report.html'])
       assert.ok(day.read(`out/latest/${file}`).includes('$(echo shown)'))
@@ -52,7 +52,7 @@ describe('a command fault', { concurrency: true }, () => {
       const entry = JSON.stringify({ id: 'foreign', heal: 'false', cwd: '/', variables: [], withinMs: 1 })
       const command = `mkdir -p firedrill/faults; echo '${entry}' >firedrill/faults/foreign.json`
       using day = await startGameDay([{ exec: { command } }, step, { hold: '1h' }])
-      assert.match(await day.output, /ended early.*MAY\s+STILL\s+BE\s+ACTIVE/s)
+      assert.match(await day.output, /ended early.*MAY STILL BE ACTIVE/)
       assert.equal(day.read('calls'), '')
     })
 

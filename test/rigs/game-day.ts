@@ -40,8 +40,9 @@ export async function startGameDay(method: readonly object[], more: object = {})
     env: { ...process.env, ...variables },
     detached: true,
   })
+  // The summary is wrapped.
   const output = Promise.all([text(drill.stdout), text(drill.stderr), once(drill, 'exit')]).then((all) =>
-    all.join('\n'),
+    all.join(' ').replaceAll(/\s+/g, ' '),
   )
   const find = (pattern: string): string[] => globSync(pattern, { cwd: folder.path })
   const read = (name: string): string => tryReadFile(path(name)) ?? ''

@@ -60,6 +60,10 @@ test('a message wraps between words, but not inside a command or quoted output',
     '  or wait',
     '  | a line that a service printed',
   ])
+  for (const code of ['run firedrill fault heal cut;', '/opt/firedrill fault heal cut', '`restart: unless-stopped`']) {
+    const wrapped = formatMessage({ columns: 20, hasColor: false }, 'red', `then ${code} and wait`)
+    assert.ok(wrapped.includes(code.replace('run ', '')), wrapped)
+  }
 })
 
 for (const [variables, hasColor] of [
