@@ -19,7 +19,7 @@ interface TrialOptions {
   /** The topology's `timeout`. Default: that of the world. */
   readonly timeoutMs?: number
   /** Requests `tables`, and sets how long after the writes they are searched. */
-  readonly tablesWithinMs?: number | undefined
+  readonly tablesWithinMs?: number
 }
 
 /** Uses a new login, and leaves the installed workload as it is. A faulty workload is a result, and no error. */

@@ -63,7 +63,7 @@ class Derivation {
   async #try(choices: Choices): Promise<TrialReply> {
     const draft = this.#draft(choices)
     const id = JSON.stringify(draft.workload)
-    if (!this.#replies.has(id)) this.#replies.set(id, await this.#options.replayer.trial(draft))
+    if (!this.#replies.has(id)) this.#replies.set(id, await this.#options.replayer.trial(draft, 0))
     return this.#replies.get(id)!
   }
 
@@ -84,6 +84,7 @@ class Derivation {
   async #findWrite(): Promise<Choices> {
     const { recording, note } = this.#options
     const failures: Failure[] = []
+    const temporary: Choices[] = []
     for (const choices of this.#listWrites()) {
       note(`trying ${choices.write.method} ${pathOnly(choices.write)}`)
       const draft = this.#draft(choices)
@@ -92,12 +93,14 @@ class Derivation {
       // Repeating a rejected login could lock the account.
       if (failures.some((other) => other.reply.problem!.kind === 'login' && hasSameLogin(other))) continue
       const reply = await this.#try(choices)
-      if (reply.problem === null) return choices
-      failures.push({ choices, draft, reply })
+      if (isStored(reply)) return choices
+      if (reply.problem === null) temporary.push(choices)
+      else failures.push({ choices, draft, reply })
     }
-    const accepted = failures.findLast(({ reply }) => reply.problem!.kind === 'not-found')?.choices
+    const accepted = temporary.at(-1) ?? failures.findLast(({ reply }) => reply.problem!.kind === 'not-found')?.choices
     for (const choices of accepted === undefined ? [] : continuationsOf(recording, accepted))
-      if (await this.#works(choices)) return choices
+      if (isStored(await this.#try(choices))) return choices
+    if (temporary[0] !== undefined) return temporary[0]
     throw new EditNeeded(explainFailure(recording, failures[0]))
   }
 
@@ -182,6 +185,12 @@ class Derivation {
     const half = Math.ceil(present.length / 2)
     return this.#omit(await this.#omit(choices, present.slice(0, half)), present.slice(half))
   }
+}
+
+/** An editor's preview or a wizard's first step may keep the key too, but only for a while. */
+function isStored({ problem, tables }: TrialReply): boolean {
+  const isTemporary = ({ table }: Table): boolean => /cache|session|stash|transient|te?mp(?![a-z])/i.test(table)
+  return problem === null && (tables.length === 0 || !tables.every(isTemporary))
 }
 
 /** An accepted write may be stored only after a further request, or by a slow worker. */

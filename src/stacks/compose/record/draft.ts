@@ -356,6 +356,9 @@ class Drafter {
     if (isPasswordName(name) && place !== 'segment' && !isPlaceholder(value)) return this.#variable(name, value)
     // The name of a segment is only a neighbor, as in /session/create.
     if (isToken(place === 'segment' ? { name: '', value } : part)) return this.#token(part, use)
+    // A form's token may sign the time at which the form was shown.
+    const isUnixTime = place === 'field' && /^1\d{9}$/.test(value)
+    if (isUnixTime && this.#writeCorrelator.suppliersOf(part, use.exchange).length > 0) return this.#token(part, use)
     const isNumber = mayBeId && /^[1-9]\d*$/.test(value)
     const { write, completion = [], isFresh } = this.#choices
     return isNumber && isFresh && [write, ...completion].includes(use.exchange)

@@ -21,8 +21,8 @@ export type Measure = (name: string, isPromising?: MeasuredRequest['isPromising'
 export interface Replayer {
   /** Whether the written keys can be searched in a database. Otherwise a workload needs a read. */
   readonly hasTables: boolean
-  /** @param tablesWithinMs how long to watch the tables for the keys; by default they are not listed */
-  trial(draft: Draft, tablesWithinMs?: number): Promise<TrialReply>
+  /** @param tablesWithinMs how long to watch the tables for the keys */
+  trial(draft: Draft, tablesWithinMs: number): Promise<TrialReply>
   /** Gives the draft to the load client. */
   install(draft: Draft): Promise<Measure>
 }

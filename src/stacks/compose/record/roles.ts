@@ -20,7 +20,7 @@ import { findSources, isIdName, isPasswordName, looksRandom } from './values.ts'
 const maxCompletionSteps = 3
 const loginWord = /(log|sign)[-_]?(in|on)|auth|session|token/i
 /** An editor sends its text to such endpoints before the user saves it. */
-const draftWord = /autosave|preview|validat|search|suggest|check|heartbeat|markup|render|lock/i
+const draftWord = /autosave|stash|preview|validat|search|suggest|check|heartbeat|markup|render|lock/i
 
 /** The passwords in a text such as a GraphQL document. */
 export function inlinePasswordsOf(text: string): readonly string[] {
