@@ -14,7 +14,6 @@ import {
   password,
   startApp,
 } from '#test/fixtures/recorded-apps.ts'
-import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 
 /** Records a visit, and derives its workload from an app that has lost all data. */
 async function record(context: TestContext, app: App, visit: (browser: Browser) => Promise<unknown>) {
@@ -86,15 +85,7 @@ test('an upload keeps its bytes, and has the key in its name', async (context) =
 })
 
 test('a write that changes one item is refused', async (context) => {
-  skipPauses(context)
   await assert.rejects(record(context, formApp({ overwrites: true }), saveNote({ title: marker })), /create a new item/)
-})
-
-test('a recording without the marker says what to do', async (context) => {
-  await assert.rejects(
-    record(context, formApp(), (browser) => browser('/login')),
-    /No request contains the marker k7marker2x9qz4ab. Create an item/,
-  )
 })
 
 type Api = (method: string, path: string, json?: object) => Promise<{ id: string }>
@@ -140,7 +131,6 @@ test('an editor that first creates an empty item does so in each write', async (
 })
 
 test('a write that is stored only by a later step includes that step', async (context) => {
-  skipPauses(context)
   const visit = useApi(async (api) => {
     const { id } = await api('POST', '/carts', { title: marker })
     await api('POST', `/carts/${id}/order`, {})

@@ -7,7 +7,7 @@ import { nameRequests } from '../search/find-requests.ts'
 import { calleesOf } from '../search/request-traffic.ts'
 import { type Choices, type Draft, draftWorkload, type Omission, omissions, type Project } from './draft.ts'
 import { type Exchange, pathOnly, type Recording } from './exchange.ts'
-import { explainFailure, type Failure, requireMarker } from './failures.ts'
+import { explainFailure, type Failure } from './failures.ts'
 import type { Measure, Replayer } from './replay.ts'
 import { actionOf, findCompletions, findPages, findReads, findWrites } from './roles.ts'
 
@@ -218,8 +218,7 @@ async function selectPages(pages: Readonly<Record<string, Exchange>>, covered: S
   return kept
 }
 
-/** @throws EditNeeded with what to do, if no write works */
+/** The recording must have passed `requireMarker`. @throws EditNeeded with what to do, if no write works */
 export function deriveWorkload(options: DeriveOptions): Promise<Derived> {
-  requireMarker(options.recording)
   return new Derivation(options).run()
 }

@@ -147,6 +147,8 @@ class Drafter {
     const headers = extractCommonHeaders(others.filter((request) => request !== undefined))
     const requests = named.length === 0 ? undefined : Object.fromEntries(named)
     const workload = {
+      // A world's certificate is rarely one that this machine trusts.
+      insecure: write.origin.startsWith('https:') || undefined,
       login: this.#list('login'),
       headers,
       write: this.#list('write'),
@@ -402,12 +404,12 @@ class Drafter {
 
   /** No response had the value, so the client has generated it, or the user has typed it. */
   #generated({ name, value, place }: Part, sequence: Use['sequence']): string | null | undefined {
-    if (this.#recording.scripts.some((script) => script.includes(value))) return undefined
     if (isCredentialName(name) && place !== 'segment') {
       if (this.#omits('unexplained')) return null
       this.#unexplained.add(name)
       return this.#variable(name, value)
     }
+    if (this.#recording.scripts.some((script) => script.includes(value))) return undefined
     if (place !== 'segment' && this.#omits('generated')) return null
     if (place === 'header' && /request-?id|correlation|trace|idempoten/.test(name)) return this.#uuid(value)
     if (this.#choices.isFresh && sequence === 'write') {

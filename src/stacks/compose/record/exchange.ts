@@ -1,4 +1,5 @@
 // A recorded request with its response. It has passwords, cookies and tokens, and so is never saved or printed.
+import { isUtf8 } from 'node:buffer'
 import { unescape } from 'node:querystring'
 import { locationOf } from '#containers/client/drivers/http-messages.ts'
 import type { HttpResponse } from '#containers/client/drivers/attempt.ts'
@@ -37,10 +38,18 @@ export interface Recording {
   readonly hasWebSocket: boolean
 }
 
-/** Stylesheets, images, fonts and streams carry no value that a later request needs. */
-export const isDocument = (mediaType: string): boolean =>
-  !/^(image|font|audio|video)\/|css|script|wasm|font|event-stream/.test(mediaType)
+/** A longer script is a bundle, and not the settings of one session. In characters. */
+const maxSettingsLength = 10_000
+
 export const isScript = (mediaType: string): boolean => mediaType.includes('script')
+
+/** Stylesheets, images, fonts and bundles carry no value that a later request needs. */
+export function isWorthKeeping(method: string, mediaType: string, length: number): boolean {
+  if (method !== 'GET') return true
+  return isScript(mediaType)
+    ? length <= maxSettingsLength
+    : !/^(image|audio|video)\/|css|wasm|font|stream/.test(mediaType)
+}
 
 /** Undefined unless the body is a valid form. */
 export async function parseFields(body: Buffer, type = ''): Promise<readonly Field[] | undefined> {
@@ -120,7 +129,10 @@ export function bodyValuesOf({ fields, body }: Exchange): readonly NamedValue[] 
 export function sends(exchange: Exchange, text: string): boolean {
   const { referer: _, cookie: __, ...headers } = exchange.headers
   const decoded = [...urlPartsOf(exchange.path), ...bodyValuesOf(exchange)].map(({ value }) => value)
-  const texts = [exchange.path, exchange.body.toString(), ...Object.values(headers), ...decoded]
+  const files = exchange.fields?.flatMap(([, value]) => (typeof value === 'string' ? [] : [value.content])) ?? []
+  // A template cannot put a key into binary data.
+  const contents = [exchange.body, ...files].filter((content) => isUtf8(content)).map(String)
+  const texts = [exchange.path, ...contents, ...Object.values(headers), ...decoded]
   return texts.some((sent) => sent.toLowerCase().includes(text.toLowerCase()))
 }
 

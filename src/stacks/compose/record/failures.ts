@@ -39,6 +39,9 @@ export function explainMissingMarker(recording: Recording): string | undefined {
   )
   if (upload !== undefined)
     return `The browser left the upload of ${describeExchange(upload)} out of the HAR file. Record it without --har.`
+  const binary = exchanges.find(({ body }) => body.includes(marker))
+  if (binary !== undefined)
+    return `${describeExchange(binary)} has the marker only in binary data, which is not supported. Put it in a text field or a file's name.`
   const problem = exchanges.length === 0 ? 'No request reached the app.' : `No request contains the marker ${marker}.`
   const remedy = `Create an item, such as a post or a comment, with ${marker} as its title or text, and save it.`
   return [`${problem} ${remedy}`, ...unsupportedFeaturesOf(recording)].join('\n')

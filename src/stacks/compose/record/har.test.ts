@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { writeProject } from '#test/fixtures/compose-project.ts'
-import { explainMissingMarker } from './failures.ts'
 import type { Frontend } from './frontend.ts'
 import { readArchive, recordingOf } from './har.ts'
 
@@ -46,8 +45,10 @@ test('no request names the recorded host, and those to other hosts are dropped',
 
 test('an upload whose body the browser has omitted is explained', async (context) => {
   const entries = [entry('POST', 'http://localhost/upload', '', 'multipart/form-data; boundary=x')]
-  const recording = await recordingOf(await read(context, JSON.stringify({ log: { entries } })), [frontend])
-  assert.match(explainMissingMarker(recording)!, /POST \/upload out of the HAR file. Record it without --har/)
+  await assert.rejects(
+    read(context, JSON.stringify({ log: { entries } })),
+    /POST \/upload out of the HAR file. Record it without --har/,
+  )
 })
 
 test('another file is refused without quoting it', async (context) => {

@@ -4,7 +4,8 @@ import type { IncomingHttpHeaders } from 'node:http'
 import { z } from 'zod'
 import { EnvironmentError, firstIssue, reasonOf } from '#util/errors.ts'
 import { parseJson } from '#util/parse-json.ts'
-import { type Exchange, type Field, isDocument, isScript, parseFields, type Recording, sends } from './exchange.ts'
+import { type Exchange, type Field, isScript, isWorthKeeping, parseFields, type Recording, sends } from './exchange.ts'
+import { requireMarker } from './failures.ts'
 import { type Frontend, replaceOrigins } from './frontend.ts'
 
 const headers = z.array(z.object({ name: z.string(), value: z.string() }))
@@ -111,25 +112,33 @@ export async function readArchive(file: string, marker: string): Promise<Archive
   const { kept = [], dropped = [] } = Object.groupBy(entries, (own) =>
     urlOf(own).host === origin.host ? 'kept' : 'dropped',
   )
+  requireMarker(await toRecording(kept, marker, (own) => exchangeOf(own, origin.origin)))
   return { marker, entries: kept, origin, droppedHosts: [...new Set(dropped.map((own) => urlOf(own).host))] }
 }
 
-/** Addresses the requests to the world, wherever they were recorded. */
-export async function recordingOf(
-  { entries, marker, origin }: Archive,
-  frontends: readonly Frontend[],
+async function toRecording(
+  entries: readonly Entry[],
+  marker: string,
+  convert: (own: Entry) => Promise<Exchange>,
 ): Promise<Recording> {
-  const frontend = frontends.find(({ publishedPort }) => String(publishedPort) === origin.port) ?? frontends[0]!
-  const translate = (text: string): string => replaceOrigins(text, new Map([[origin.host, frontend.publicOrigin]]))
-  const documents = entries.filter(({ response }) => isDocument(response.content.mimeType) && response.status >= 200)
-  const exchanges = await Array.fromAsync(documents, async (own) => {
-    const exchange = await exchangeOf(own, frontend.origin, translate)
-    return { ...exchange, headers: { ...exchange.headers, ...frontend.headers } }
-  })
+  const kept = entries.filter(
+    ({ request, response: { status, content } }) =>
+      status >= 200 && isWorthKeeping(request.method, content.mimeType, content.text.length),
+  )
   return {
-    exchanges,
+    exchanges: await Array.fromAsync(kept, convert),
     marker,
     scripts: entries.filter(({ response }) => isScript(response.content.mimeType)).map(textOf),
     hasWebSocket: entries.some(({ response }) => response.status === 101),
   }
+}
+
+/** Addresses the requests to the world, wherever they were recorded. */
+export function recordingOf({ entries, marker, origin }: Archive, frontends: readonly Frontend[]): Promise<Recording> {
+  const frontend = frontends.find(({ publishedPort }) => String(publishedPort) === origin.port) ?? frontends[0]!
+  const translate = (text: string): string => replaceOrigins(text, new Map([[origin.host, frontend.publicOrigin]]))
+  return toRecording(entries, marker, async (own) => {
+    const exchange = await exchangeOf(own, frontend.origin, translate)
+    return { ...exchange, headers: { ...exchange.headers, ...frontend.headers } }
+  })
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type IncomingMessage, request, type RequestOptions } from 'node:http'
 import { test } from 'node:test'
-import { type AppRequest, createBrowser, startApp } from '#test/fixtures/recorded-apps.ts'
+import { type AppRequest, createBrowser, marker, startApp } from '#test/fixtures/recorded-apps.ts'
 import { explainMissingMarker } from './failures.ts'
 
 async function statusOf(url: string, options: RequestOptions): Promise<number | undefined> {
@@ -52,4 +52,16 @@ test('single sign-on and WebSockets are named as unsupported', async (context) =
   assert.equal(await statusOf(proxy.url, { headers: { connection: 'upgrade', upgrade: 'websocket' } }), 501)
   assert.match(warnings.join(), /single sign-on, which is not supported.*WebSocket, which is not supported/)
   assert.match(explainMissingMarker(proxy.recording)!, /WebSocket.*single sign-on/s)
+})
+
+test('a recording without the marker says what to do', async (context) => {
+  const { proxy } = await startApp(context, () => () => [200])
+  const browser = createBrowser(proxy.url)
+  await browser('/')
+  assert.match(
+    explainMissingMarker(proxy.recording)!,
+    /No request contains the marker k7marker2x9qz4ab. Create an item/,
+  )
+  await browser('/rpc', { method: 'POST', body: Buffer.from(`\xff${marker}`, 'latin1') })
+  assert.match(explainMissingMarker(proxy.recording)!, /POST \/rpc has the marker only in binary data/)
 })

@@ -17,7 +17,7 @@ import type { Gateway } from '#stacks/plugin.ts'
 import { EnvironmentError, messageOf, reasonOf } from '#util/errors.ts'
 import { mapStrings } from '#util/json-strings.ts'
 import { loopback } from '../search/crawl.ts'
-import { type Exchange, isDocument, isScript, parseFields, type Recording } from './exchange.ts'
+import { type Exchange, isScript, isWorthKeeping, parseFields, type Recording } from './exchange.ts'
 import { singleSignOn, singleSignOnMessage, webSocketMessage } from './failures.ts'
 import { type Frontend, replaceOrigins } from './frontend.ts'
 
@@ -141,19 +141,22 @@ export class RecordingProxy implements AsyncDisposable {
     const sent = { method: request.method!, path: publish(request.url!), headers }
     const socket = await this.#connect(frontend)
     response.once('close', () => socket.destroy())
-    const [answer] = (await once(sendRequest({ ...sent, createConnection: () => socket }).end(body), 'response')) as [
-      IncomingMessage,
-    ]
+    const answer = await new Promise<IncomingMessage>((resolve, reject) =>
+      sendRequest({ ...sent, createConnection: () => socket }, resolve)
+        .on('error', reject)
+        .end(body),
+    )
     const status = answer.statusCode!
     const type = answer.headers['content-type'] ?? ''
     const localHeaders = this.#localizeHeaders(answer.headers)
-    if (!/text|json|xml|script|^$/.test(type) || type.includes('event-stream') || request.method === 'HEAD') {
+    const isDownload = sent.method === 'GET' && !/text|json|xml|script|^$/.test(type)
+    if (isDownload || type.includes('event-stream') || sent.method === 'HEAD') {
       response.writeHead(status, localHeaders).flushHeaders()
       return pipeline(answer, response)
     }
     const content = await buffer(answer)
     if (isScript(type)) this.#scripts.add(content.toString())
-    if (isDocument(type) && this.#hasRoomFor(body.length + content.length)) {
+    if (isWorthKeeping(sent.method, type, content.length) && this.#hasRoomFor(body.length + content.length)) {
       const received = { url: frontend.origin + sent.path, status, headers: answer.headers, body: content.toString() }
       const fields = await parseFields(body, headers['content-type'])
       this.#exchanges[place] = { ...sent, origin: frontend.origin, body, fields, response: received }
