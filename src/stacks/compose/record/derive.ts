@@ -1,12 +1,12 @@
 // Derives a workload from a recording. It keeps a guess only if its replay works in a world that has just been set up.
 import { isDeepStrictEqual } from 'node:util'
-import { isOfWorker, type Use } from '#schema/journal/map.ts'
+import { isOfWorker } from '#schema/journal/map.ts'
 import type { TrialReply } from '#schema/load/trial.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { nameRequests } from '../search/find-requests.ts'
 import { calleesOf } from '../search/request-traffic.ts'
 import { type Choices, type Draft, draftWorkload, type Omission, omissions, type Project } from './draft.ts'
-import { type Exchange, pathOnly, type Recording } from './exchange.ts'
+import { type Exchange, isPage, pathOnly, type Recording } from './exchange.ts'
 import { explainFailure, type Failure } from './failures.ts'
 import type { Measure, Replayer } from './replay.ts'
 import { actionOf, findCompletions, findPages, findReads, findWrites } from './roles.ts'
@@ -130,7 +130,7 @@ class Derivation {
     note('measuring the services that each request reaches')
     const measure = await replayer.install(this.#draft({ ...proven, pages }))
     const uses = (await measure('write')) ?? []
-    const covered = new Set(calleesOf([...uses, ...((proven.read && (await measure('read'))) ?? [])]))
+    const covered = calleesOf([...uses, ...((proven.read && (await measure('read'))) ?? [])])
     const kept = await selectPages(pages, covered, measure)
     const names = nameRequests(
       kept.map(({ page }) => page.origin + `${pathOnly(page)}/${actionOf(page)}`.replaceAll(' ', '/')),
@@ -203,17 +203,19 @@ function continuationsOf(recording: Recording, accepted: Choices): readonly Choi
   return [...completed, { ...accepted, effect: { within: effectWithin } }]
 }
 
-/** Keeps the first page that reaches each further service. */
-async function selectPages(pages: Readonly<Record<string, Exchange>>, covered: Set<string>, measure: Measure) {
+/** Keeps the first page and the first API request that reach each further service. A page often loads its data by one. */
+async function selectPages(pages: Readonly<Record<string, Exchange>>, covered: readonly string[], measure: Measure) {
   const kept: { readonly page: Exchange; readonly added: readonly string[] }[] = []
-  const isPromising = (uses: readonly Use[]): boolean =>
-    uses.some(({ callee, isBackground }) => !isBackground && !covered.has(callee))
   const deadlineMs = performance.now() + limits.pagesMs
   for (const [name, page] of Object.entries(pages)) {
     if (performance.now() > deadlineMs) break
-    const added = calleesOf((await measure(name, isPromising)) ?? []).filter((callee) => !covered.has(callee))
+    const alike = kept.filter((other) => isPage(other.page) === isPage(page))
+    const isNew = (callee: string): boolean => ![...covered, ...alike.flatMap(({ added }) => added)].includes(callee)
+    const uses = await measure(name, (early) =>
+      early.some(({ callee, isBackground }) => !isBackground && isNew(callee)),
+    )
+    const added = calleesOf(uses ?? []).filter(isNew)
     if (added.length > 0) kept.push({ page, added })
-    for (const callee of added) covered.add(callee)
   }
   return kept
 }

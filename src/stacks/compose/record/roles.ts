@@ -5,7 +5,6 @@ import { isHarmless, shapeOf } from '../search/crawl.ts'
 import {
   bodyValuesOf,
   type Exchange,
-  isPage,
   isReading,
   isReplayable,
   jsonValuesOf,
@@ -134,5 +133,5 @@ export function findPages(recording: Recording, write: Exchange): readonly Excha
     .slice(login === undefined ? 0 : exchanges.indexOf(login) + 1)
     .filter((exchange) => isReading(exchange) && exchange.response.status === 200 && !needsItem(exchange))
     .filter((exchange) => isHarmless(exchange.path) && !loginWord.test(pathOnly(exchange)))
-  return distinct(pages, actionOf).toSorted((left, right) => Number(isPage(right)) - Number(isPage(left)))
+  return distinct(pages, actionOf)
 }
