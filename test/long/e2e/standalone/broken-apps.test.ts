@@ -32,8 +32,6 @@ for (const [topology, defect, name, verdict, reason] of [
   ['topology.yaml', 'one-bad', 'read-only', 'fail', /did not recover/],
   ['topology.yaml', 'swallow', 'new-address', 'fail', /acknowledged writes were lost/],
   ['topology.yaml', 'leak', 'read-only', 'fail', /used up the database's connections/],
-  ['topology.yaml', 'stale-thread', 'read-only', 'fail', /1 of \d+ concurrent requests then failed/],
-  ['topology.yaml', 'idle-thread', 'read-only', 'pass', /no broken connection remained/],
   ['check.yaml', 'static', 'reset', 'unknown', /requests succeeded while the database was down/],
   ['check.yaml', 'bypass', 'silent', 'unknown', /kept 10 broken connections; use requests that go through its pool/],
   ['check.yaml', 'none', 'new-address', 'pass', /^requests recovered/],
@@ -41,6 +39,17 @@ for (const [topology, defect, name, verdict, reason] of [
   void test(`with ${topology}, the defect ${defect} gives ${verdict} in the case ${name}`, async () => {
     const journal = await drill(topology, defect, name)
     assert.match(['app-recovery', 'pool-recovery'].map((id) => resultOf(journal, id).reason).join('; '), reason)
+    assert.equal(journal.verdict, verdict)
+  })
+
+for (const [defect, verdict, reason] of [
+  ['stale-thread', 'fail', /1 of \d+ concurrent requests then failed/],
+  ['idle-thread', 'pass', /no broken connection remained/],
+] as const)
+  void test(`a burst reaches the connection of an idle thread, so ${defect} gives ${verdict}`, async () => {
+    // At a higher rate, the load's own requests may overlap.
+    const { journal } = await run('topology.yaml', [`DEFECT=${defect}`], '--case', 'read-only', '--rate', '8/s')
+    assert.match(resultOf(journal, 'pool-recovery').reason, reason)
     assert.equal(journal.verdict, verdict)
   })
 
