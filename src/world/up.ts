@@ -158,6 +158,8 @@ async function tryReset(
     return null
   }
   options.signal.throwIfAborted()
+  // The caller reports a failure when it awaits the watchdog.
+  void options.startWatchdog?.().catch(() => {})
   return removingOnFailure(options, inputs, () => finishReset(options, reset, () => reset.run(plan)))
 }
 

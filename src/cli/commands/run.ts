@@ -14,7 +14,7 @@ import { type EarlierDrill, findEarlierDrill } from '#run/resume.ts'
 import { renderPlan } from '#run/dry-run.ts'
 import { redactCommand, redactRunbook, runbookRedactor } from '#record/redaction.ts'
 import { renderJunit } from '#report/ci/junit.ts'
-import { reportDrill } from '#report/stored/past-drill.ts'
+import { readFinishedDrill, reportDrill } from '#report/stored/past-drill.ts'
 import { renderSuiteSummary, renderResultLine } from '#report/terminal/summary.ts'
 import { enterScope, listSteps, printProgress } from '#world/host/progress.ts'
 import { screenOf } from '#world/host/terminal.ts'
@@ -296,7 +296,10 @@ export async function printResult(
   if (options.junit !== undefined) await writeFile(options.junit, renderJunit(journal, [], options))
   if (options.json === true) print(JSON.stringify(journal, null, 2))
   else {
-    const past = await reportDrill(options.out, folder, options)
+    // The drill has written its summaries without the logs.
+    const past = await (options.quoteLogs
+      ? reportDrill(options.out, folder, options)
+      : readFinishedDrill(options.out, folder))
     printProgress('')
     printDrill(past, options, rerun)
   }

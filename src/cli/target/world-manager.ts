@@ -109,7 +109,8 @@ export class WorldManager implements AsyncDisposable {
     if (this.#world !== null && topologyDifferences(topology, this.#world.topology).length === 0) return this.#world
     const { world: name, interrupted: signal } = this.#options
     await this.disconnect()
-    const startWatchdog = (): Promise<void> => ensureWatchdog(this.engine, name, { injects: this.lock })
+    let watchdog: Promise<void> | undefined
+    const startWatchdog = (): Promise<void> => (watchdog ??= ensureWatchdog(this.engine, name, { injects: this.lock }))
     const wantsDashboard = this.#options.dashboard === true
     let earlyDashboard: Promise<unknown> = Promise.resolve()
     const onContainersStarted = (): void => {
@@ -148,6 +149,7 @@ export class WorldManager implements AsyncDisposable {
   async ready(topology: Topology, runbook?: Runbook): Promise<DockerWorld> {
     // Check first, because a world that the last drill broke would not start.
     const isDue = runbook !== undefined && (await this.isDueForReset())
+    this.#mayDelete ||= isDue
     const options = { wantsSnapshot: runbook !== undefined }
     const world = await (isDue
       ? this.#discardData(topology, { ...options, whyDiscard: leftoverReason })
@@ -173,12 +175,14 @@ export class WorldManager implements AsyncDisposable {
   /** Prepares the world and runs one drill in it. */
   async drill({ earlier, ...options }: DrillRequest, progress = drillProgress): Promise<DrillResult> {
     const { runbook } = options.loaded
-    const world = await this.ready(runbook.topology, runbook)
+    // Dry runs and invalid runbooks do not need the database clients.
+    const [world, { runCases }] = await Promise.all([
+      this.ready(runbook.topology, runbook),
+      import('#run/run-cases.ts'),
+    ])
     const completed = withCompletedWorkload(runbook, world.topology)
     if (runbook.cases !== undefined) completed.inputs = await hashInputs(completed, await this.#readFingerprint())
     if (earlier !== undefined) requireSameInputs(earlier, completed.inputs!)
-    // Dry runs and invalid runbooks do not need the database clients.
-    const { runCases } = await import('#run/run-cases.ts')
     const resetWorld = (): Promise<DockerWorld> => this.ready(runbook.topology)
     return runCases({
       ...options,

@@ -109,6 +109,12 @@ async function readCases(folder: string, { cases = [] }: Journal, integrity: Int
   return reports
 }
 
+/** For a drill that has just written its reports. */
+export async function readFinishedDrill(drillsFolder: string, drill: string): Promise<PastDrill> {
+  const folder = await findDrill(drillsFolder, drill)
+  return { journal: await readJournal(folder), folder, integrity: await checkManifest(folder) }
+}
+
 /** The report of a drill with cases describes the worst one, and embeds them all. */
 async function rewriteReports(folder: string, journal: Journal, options: SummaryOptions): Promise<IntegrityResult> {
   const integrity = await checkManifest(folder)

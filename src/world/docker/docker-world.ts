@@ -7,7 +7,7 @@ import { ports } from '#schema/topology/sites.ts'
 import { storedTopology, type Topology } from '#schema/topology/topology.ts'
 import { withWorkloadOf } from '#schema/topology/topology-difference.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
-import { loadHostConfig, type Secrets, secretsShape } from '#util/config.ts'
+import { loadHostConfig, type Secrets } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import {
   type ContainerFacts,
@@ -64,15 +64,14 @@ import {
 } from './world-containers.ts'
 import { type EngineInfo, type UnsupportedFault, unsupportedFaults } from './fault-support.ts'
 import { createJob, runInCopy, runInToolbox } from './toolbox.ts'
+import { readCredentials } from './wan-credentials.ts'
 import { hasStatus, ignoreStatus } from './docker-client.ts'
 import { firedrill } from '../host/checkout.ts'
 
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
-export const secretsFile = '/run/firedrill/secrets.json'
 /** Takes precedence over the topology in the WAN's environment, which cannot change. */
 const editedTopologyFile = '/var/lib/firedrill/wan/topology.json'
-const gatewayTokenFile = '/var/lib/firedrill/wan/token'
 
 /** Maximum wait for a site's containers to start listening. */
 export const listenTimeoutMs = 15_000
@@ -480,7 +479,7 @@ export async function openWorldOn(docker: Dockerode, name: string): Promise<Dock
   const port = publishedGateway(facts)
   if (port === null)
     throw new EnvironmentError(`the WAN of world ${name} has no published port ${ports.gateway}; recreate the world`)
-  const { secrets, gatewayToken } = await readSecrets(container)
+  const { secrets, gatewayToken } = await readCredentials(container, facts.State.StartedAt)
   const { publishedAt, options } = findEndpoint(loadHostConfig())
   const login = options.ssh?.login
   // Log in now, because gateway calls have short timeouts.
@@ -508,17 +507,6 @@ export async function openWorldOn(docker: Dockerode, name: string): Promise<Dock
 
 function publishedGateway(facts: Dockerode.ContainerInspectInfo): number | null {
   return Number(facts.NetworkSettings.Ports[`${ports.gateway}/tcp`]?.[0]?.HostPort) || null
-}
-
-/** Waits up to 20 s for the secrets that the WAN writes on its first start. */
-async function readSecrets(container: Dockerode.Container): Promise<{ secrets: Secrets; gatewayToken: string }> {
-  const found = await pollFor(async () => {
-    const secretsText = await readContainerFile(container, secretsFile)
-    const gatewayToken = (await readContainerFile(container, gatewayTokenFile))?.trim()
-    return secretsText && gatewayToken ? { secrets: secretsShape.parse(JSON.parse(secretsText)), gatewayToken } : null
-  }, 20_000)
-  if (found !== null) return found
-  throw new EnvironmentError(`the WAN has not written the secrets within 20 s; see: ${firedrill} logs wan`)
 }
 
 /** Docker responds with 304 if the container is already in the requested state. */

@@ -29,7 +29,9 @@ export async function createFromSpec(docker: Dockerode, { options, networks }: C
   const first = options.HostConfig?.NetworkMode ?? ''
   const { [first]: endpoint, ...others } = networks
   const NetworkingConfig = endpoint && { EndpointsConfig: { [first]: endpoint } }
-  const { id } = await docker.createContainer({ ...options, NetworkingConfig })
+  // Dockerode would otherwise repeat every option in the URL, including the passwords in the environment.
+  const request = { ...options, NetworkingConfig, _query: { name: options.name } }
+  const { id } = await docker.createContainer(request)
   // Before Docker 25, a container can be created with only one network.
   for (const [name, EndpointConfig] of Object.entries(others))
     await docker.getNetwork(name).connect({ Container: id, EndpointConfig })

@@ -7,6 +7,7 @@ import { composeKey, type WorldAllocation } from '#schema/world/compose-file.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
 import { EditNeeded, messageOf } from '#util/errors.ts'
 import { parseJson } from '#util/parse-json.ts'
+import { decodeSecrets, redactVariable } from '#util/stored-secrets.ts'
 import type { ResetSupport } from '../deployment.ts'
 import { type Compose, saveComposeFile } from '../docker/compose.ts'
 import { ignoreStatus } from '../docker/docker-client.ts'
@@ -22,6 +23,7 @@ import { readyTitle, waitForWorld } from '../ready.ts'
 import { listServices } from '../registry.ts'
 import { startStack } from '../start-stack.ts'
 import { prepareHosts } from '../swarm/compose-hosts.ts'
+import { parseVariables } from '../topology-environment.ts'
 import { markCreationFinished, markCreationStarted } from '../unfinished.ts'
 import type { UpOptions } from '../up-options.ts'
 import {
@@ -102,8 +104,7 @@ export class WorldReset {
   /** Discards the data, and waits until the world is ready. @throws EditNeeded, EnvironmentError */
   async run(plan: Exclude<ResetPlan, { does: 'recreate' }>): Promise<void> {
     // If this process is killed, the next drill must repeat the reset.
-    await markChanged(this.#world)
-    await this.#world.exec(wanTarget, ['rm', '-f', keepFile])
+    await this.#world.exec(wanTarget, ['sh', '-c', `touch ${changedFile} && rm -f ${keepFile}`])
     if (plan.does === 'set-up') return this.#setUp(plan.why)
     const startedMs = performance.now()
     try {
@@ -232,7 +233,7 @@ export class WorldReset {
   /** Removes these containers, and stops the pods and clients, which have counters, connections and sessions. */
   async #tearDown(removed: readonly Service[]): Promise<void> {
     const world = this.#world
-    await this.#update({ isIncomplete: true })
+    if (this.#state.isIncomplete !== true) await this.#update({ isIncomplete: true })
     const containers = (await world.containers()).filter((facts) => includesTarget(removed, facts))
     const remove = ({ id }: Readonly<{ id: string }>) =>
       world.docker.getContainer(id).remove({ force: true, v: true }).catch(ignoreStatus(404))
@@ -245,12 +246,14 @@ export class WorldReset {
       for (const pod of testbed.filter(isPod)) await world.kill([pod])
     }
     await settleAllOrThrow([...others.map(remove), killPods(), world.kill(testbed.filter((own) => !isPod(own)))])
+    const { inputs, wan } = this.#parts
+    const known = decodeSecrets(parseVariables(wan.Config.Env)[redactVariable], null)
     await settleAllOrThrow([
       ...keepers.map(remove),
       this.#restoreAddresses(),
       world.wan.closeHungConnections(),
       world.wan.forgetThirdPartyLookups(),
-      world.storeSecrets(this.#parts.inputs.stack.secrets),
+      world.storeSecrets(inputs.stack.secrets.filter((secret) => !known.includes(secret))),
     ])
   }
 
