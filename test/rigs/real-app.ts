@@ -109,7 +109,7 @@ export class RealApp {
         ...(har && { recordHar: { path: join(this.#folder, har) } }),
       })
       await session.route(
-        ({ hostname }) => hostname !== '127.0.0.1',
+        ({ protocol, hostname }) => protocol.startsWith('http') && hostname !== '127.0.0.1',
         (route) => route.abort(),
       )
       session.setDefaultTimeout(visitTimeoutMs)
