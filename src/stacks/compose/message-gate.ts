@@ -62,7 +62,13 @@ export class MessageGate {
   }
 
   async run(): Promise<void> {
-    await runInEach(this.#world, this.#pods, `${this.#open(['jump admit'])}; sleep ${runS}; ${this.#holdAll()}`)
+    // A short run could miss one resend after another, while their intervals double.
+    const untilSent = 'while ss -HOtni state established | grep -q notsent; do sleep 0.1; done'
+    const script = `${this.#open(['jump admit'])}
+      timeout ${runS * maxRunsUntilShape} sh -c '${untilSent}' || true
+      sleep ${runS}
+      ${this.#holdAll()}`
+    await runInEach(this.#world, this.#pods, script)
   }
 
   async runUntil(shape: Shape): Promise<boolean> {
