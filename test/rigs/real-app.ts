@@ -106,12 +106,10 @@ export class RealApp {
       await using _browser = browser
       await using session = await browser.newContext({
         baseURL,
+        // Nothing listens there, so the app's pages reach no other host.
+        proxy: { server: 'http://127.0.0.1:1', bypass: '127.0.0.1' },
         ...(har && { recordHar: { path: join(this.#folder, har) } }),
       })
-      await session.route(
-        ({ protocol, hostname }) => protocol.startsWith('http') && hostname !== '127.0.0.1',
-        (route) => route.abort(),
-      )
       session.setDefaultTimeout(visitTimeoutMs)
       await visit(await session.newPage(), marker)
     } finally {

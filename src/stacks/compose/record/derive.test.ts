@@ -77,6 +77,16 @@ test('the form of a wiki page has the key in its URL', async (context) => {
   assert.partialDeepStrictEqual(workload['write'], [{ get: '/new?title={key}' }, { post: '/notes' }])
 })
 
+test('a link with the date is no read, because it would fail tomorrow', async (context) => {
+  const visit = async (browser: Browser) => {
+    await saveNote({ title: marker })(browser)
+    await browser(`/2027/01/${marker}`)
+  }
+  assert.partialDeepStrictEqual((await record(context, formApp(), visit)).workload['read'], {
+    get: '/notes/{id}?saved=1',
+  })
+})
+
 test('an upload keeps its bytes, and has the key in its name', async (context) => {
   const photo = new File([new Uint8Array([0xff, 0xd8, 0, 0x80])], `${marker}.jpg`, { type: 'image/jpeg' })
   const { workload } = await record(context, formApp(), saveNote({ photo }))

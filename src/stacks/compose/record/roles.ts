@@ -17,6 +17,8 @@ import {
 import { findSources, isIdName, isPasswordName, looksRandom } from './values.ts'
 
 const maxCompletionSteps = 3
+/** A permalink with a date would find only the items of that day. */
+const date = /\b20\d\d[/-][01]\d\b/
 const loginWord = /(log|sign)[-_]?(in|on)|auth|session|token/i
 /** An editor sends its text to such endpoints before the user saves it. */
 const draftWord = /autosave|stash|preview|validat|search|suggest|check|heartbeat|markup|render|lock/i
@@ -113,7 +115,10 @@ export function findReads({ exchanges, marker }: Recording, write: Exchange): re
     .slice(exchanges.indexOf(write) + 1)
     .filter((exchange) => isReading(exchange) && exchange.response.status === 200)
     .filter(({ response }) => response.body.toLowerCase().includes(marker.toLowerCase()))
-  const reads = distinct(showing, actionOf).flatMap((exchange): Read[] => {
+  const reads = distinct(
+    showing.filter(({ path }) => !date.test(path)),
+    actionOf,
+  ).flatMap((exchange): Read[] => {
     if (sends(exchange, marker)) return [{ exchange }]
     const value = idsIn(exchange).findLast((id) => idSources(write, id).length > 0)
     return value === undefined ? [] : idSources(write, value).map((source) => ({ exchange, id: { value, source } }))

@@ -33,7 +33,7 @@ void test("Roundcube's error pages acknowledge no write, and its map shows that 
   const app = await setUp(context, 'roundcube')
   assert.match(await app.record(saveRoundcubeContact), /# This request reaches mail/)
   await drill(app, ['contacts', 'firstname'])
-  const map = await app.firedrill(0, 'map', '--service', 'mailserver', '--case', 'refused')
+  const map = await app.firedrill(0, 'map', '--service', 'mailserver', '--case', 'reset')
   assert.match(map.replaceAll(/\s+/g, ' '), /Connection to storage server failed/)
 })
 
