@@ -271,7 +271,7 @@ test('reads an include with several paths', async (context) => {
 test('a finding names the services whose traffic bypasses the WAN', async (context) => {
   const folder = writeProject(context, { ...compose('  lb: {}'), ...topology(url, 'postgres://lb\noutside: [lb]') })
   const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
-  assert.match(String(stackFactsOf(definition.topology).notCovered), /WAN faults on traffic through lb/)
+  assert.match(String(stackFactsOf(definition.topology).notCovered), /No WAN fault affects the traffic through lb/)
 })
 
 const throughApp = '{ write: { put: "http://app/{key}" }, read: { get: "http://app/{key}" } }'
