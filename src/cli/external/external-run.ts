@@ -19,9 +19,9 @@ import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { redactor } from '#util/secrets.ts'
 import { openHostWorld } from '#world/host-world.ts'
+import type { ExternalTopology } from '#stacks/external/definition.ts'
 import { firedrill, liveFolder } from '#world/host/checkout.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { describeStack } from '#plugins/registry.ts'
 import { takeAgent } from '../agent-process.ts'
 import { drillProgress } from '../output/drill-progress.ts'
 import type { AgentReply, AgentSettings } from '../host-agent.ts'
@@ -133,7 +133,8 @@ export class ExternalRun implements AsyncDisposable {
     options.interrupted.throwIfAborted()
     if (run.#hasTestData) run.#lock = await registerRun(run.world.name)
     run.removeDataAtEnd()
-    const call = trialCall({ withSetup: true }, describeStack(definition.topology).defaults.timeout)
+    // `watch` does not load the registry of stacks.
+    const call = trialCall({ withSetup: true }, (definition.topology as ExternalTopology).defaults.timeout)
     const { problem } = await run.world.gateway.control(localClient, { ...call, timeoutMs: inspectionTimeoutMs })
     if (problem !== null)
       throw new EnvironmentError(
