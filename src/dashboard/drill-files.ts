@@ -5,16 +5,18 @@ import { open } from 'node:fs/promises'
 import { timelineEvent, type TimelineEvent } from '#schema/record/timeline.ts'
 import { isAlive } from '#world/host/process-lock.ts'
 import { readLiveDrill } from '#run/live-drill.ts'
+import { statusOf } from '#report/content/content.ts'
 import { leadOf } from '#report/content/lead.ts'
 import { readJournal } from '#report/stored/past-drill.ts'
 import type { WorldObservations } from './observed.ts'
 
-/** A drill with cases has no single sentence. */
-async function readLead(folder: string): Promise<string> {
+async function readResult(folder: string): Promise<{ readonly lead: string; readonly hasWeaknesses?: boolean }> {
   const journal = await readJournal(folder).catch(() => null)
-  if (journal === null || journal.cases !== undefined) return ''
+  if (journal === null) return { lead: '' }
+  // A drill with cases has no single sentence.
+  if (journal.cases !== undefined) return { lead: '', hasWeaknesses: statusOf(journal) === 'warning' }
   const { event, results } = leadOf(journal)
-  return results.length === 0 ? '' : `${event}: ${results.join('; ')}.`
+  return { lead: results.length === 0 ? '' : `${event}: ${results.join('; ')}.` }
 }
 
 export class DrillFiles {
@@ -30,9 +32,10 @@ export class DrillFiles {
     const observed = this.#observed
     const drill = await readLiveDrill(observed.world)
     const hasReport = drill !== null && existsSync(join(drill.folder, 'report.html'))
-    let lead = observed.drill?.folder === drill?.folder ? observed.drill?.lead : undefined
-    if (drill?.verdict) lead ??= await readLead(drill.folder)
-    observed.drill = drill && { ...drill, hasReport, lead, isAlive: isAlive(drill.pid) }
+    const known = observed.drill?.folder === drill?.folder ? observed.drill : null
+    const isUnread = drill?.verdict && known?.lead === undefined
+    const { lead, hasWeaknesses } = (isUnread ? await readResult(drill.folder) : known) ?? {}
+    observed.drill = drill && { ...drill, hasReport, lead, hasWeaknesses, isAlive: isAlive(drill.pid) }
     if (drill === null) return
     const path = join(drill.folder, 'timeline.ndjson')
     if (this.#timeline?.path !== path) this.#timeline = new FileFollower(path)

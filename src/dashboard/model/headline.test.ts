@@ -11,5 +11,6 @@ void test('the headline counts the seconds of an outage', () => {
 void test('a verdict is shown until the next command starts', () => {
   const drill = { ...regionLost.drill!, state: 'ended', verdict: 'pass', isAlive: false } as const
   assert.equal(headlineOf({ ...regionLost, drill, busyWith: null }, 0).text, 'PASS')
+  assert.equal(headlineOf({ ...regionLost, drill: { ...drill, hasWeaknesses: true }, busyWith: null }, 0).text, 'WARN')
   assert.equal(headlineOf({ ...regionLost, drill, busyWith: 'gameday' }, 0).text, 'Preparing')
 })

@@ -100,6 +100,8 @@ interface DrillState extends LiveDrill {
   readonly isAlive: boolean
   /** The report's first sentence, once there is a verdict. It may be empty. */
   readonly lead?: string | undefined
+  /** Set for a map that has passed with weaknesses. */
+  readonly hasWeaknesses?: boolean | undefined
 }
 
 export interface DashboardState {

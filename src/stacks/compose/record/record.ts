@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import type { ReadyOptions } from '#stacks/plugin.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { displayPath } from '#util/files.ts'
+import { wrapLine } from '#util/text-table.ts'
 import { type Definition, reloadDefinition } from '../definition.ts'
 import type { ComposeWorld } from '../health.ts'
 import { maxUploadBytes } from '../http-workload.ts'
@@ -30,7 +31,7 @@ function statedUrlsOf({ file }: Definition): DeriveOptions['databaseUrls'] {
 }
 
 function describeFindings({ draft: { workload }, tables: { direct, late } }: Derived): readonly string[] {
-  const list = (tables: typeof direct): string => new Intl.ListFormat('en').format(tables.map(({ table }) => table))
+  const list = (tables: typeof direct): string => new Intl.ListFormat('en-GB').format(tables.map(({ table }) => table))
   const sentences: string[] = []
   if (direct.length > 0) sentences.push(`The write stores its key in ${list(direct)}.`)
   if (workload['effect'] !== undefined && late.length > 0)
@@ -78,5 +79,6 @@ export async function recordWorkload(
   options.signal.throwIfAborted()
   const { yaml, notes } = await saveWorkload(definition, derived, uploads)
   const heading = `This workload works, and is now in ${displayPath(definition.file.path)}:`
-  return [heading, '', yaml, '', ...describeFindings(derived), ...notes].join('\n')
+  const sentences = [...describeFindings(derived), ...notes].flatMap((sentence) => wrapLine(sentence, 100, 2))
+  return [heading, '', yaml, '', ...sentences].join('\n')
 }
