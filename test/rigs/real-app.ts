@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import type { TestContext } from 'node:test'
 import type { Page } from 'playwright-core'
 import { parse, parseDocument } from 'yaml'
@@ -59,6 +59,14 @@ export class RealApp {
 
   read(path: string): string {
     return readFileSync(join(this.#folder, path), 'utf8')
+  }
+
+  /** The paths of the project's files, including the results. */
+  listFiles(): readonly string[] {
+    const entries = readdirSync(this.#folder, { recursive: true, withFileTypes: true })
+    return entries
+      .filter((entry) => entry.isFile())
+      .map(({ parentPath, name }) => relative(this.#folder, join(parentPath, name)))
   }
 
   write(path: string, text: string): void {

@@ -1,7 +1,10 @@
 // Unmodified applications get their workload from one visit, with no edit. Miniflux is in test/e2e/compose/.
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { parse } from 'yaml'
+import { checkout } from '#world/host/checkout.ts'
 import { RealApp } from '#test/rigs/real-app.ts'
 import {
   saveGiteaIssue,
@@ -66,4 +69,28 @@ void test("a script's order gives the Celery example its effect, which a killed 
     /query: SELECT key FROM receipts/,
   )
   assert.match(await app.firedrill(1, 'run', '--case', 'worker-crash'), /task_acks_late/)
+})
+
+void test('a planted password, cookie and token reach no file but .env, although the app repeats them', async (context) => {
+  const app = await setUp(context, 'node-postgres')
+  app.write('app.cjs', readFileSync(join(checkout, 'test/fixtures/leaky-login/app.cjs'), 'utf8'))
+  app.write('pool.cjs', app.read('fixed/pool.cjs'))
+  const script = `const post = (path, json, headers) =>
+      fetch(process.env.FIREDRILL_URL + path, { method: 'POST', headers, body: JSON.stringify(json) })
+    const login = await post('/login', { password: 'planted-pw-4kQ9-pw-4kQ9' })
+    const headers = { cookie: login.headers.get('set-cookie'), 'x-grant': (await login.json()).grant }
+    await post('/notes', { title: process.env.FIREDRILL_MARKER }, headers)`
+  const outputs = [await app.firedrill(0, 'record', '--', process.execPath, '-e', script)]
+  outputs.push(await app.firedrill(0, 'run', '--case', 'reset', '--junit', 'junit.xml', '--quote-logs', '--verbose'))
+  const secret = /4kQ9|7Zr2|8Xn5/
+  assert.doesNotMatch(outputs.join(), secret)
+  assert.match(app.read('drills/latest/cases/db-reset/logs.ndjson'), /for the user with \*{3}/)
+  assert.deepEqual(
+    app
+      .listFiles()
+      .filter((path) => secret.test(app.read(path)))
+      .toSorted(),
+    ['.env', 'app.cjs'],
+  )
+  assert.doesNotMatch(app.read('.env'), /7Zr2|8Xn5/)
 })
