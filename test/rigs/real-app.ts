@@ -44,11 +44,11 @@ export class RealApp {
   constructor(context: TestContext, name: string, home?: string) {
     const copy = mkdtempSync(join(tmpdir(), 'firedrill-apps-'))
     const root = home === undefined ? checkout : join(home, 'lib/node_modules/firedrill')
-    cpSync(join(root, 'examples/apps'), copy, { recursive: true })
+    cpSync(join(root, 'examples'), copy, { recursive: true })
     this.#context = context
     this.#name = name
     this.#world = testWorldName(name)
-    this.#folder = join(copy, name)
+    this.#folder = join(copy, 'apps', name)
     this.#program = home === undefined ? cliEntryPoint : join(home, 'bin/firedrill')
     this.example = parse(this.read('topology.yaml')) as Settings
     context.after(async () => {
