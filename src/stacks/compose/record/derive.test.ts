@@ -163,3 +163,23 @@ test('a parent that was created by hand belongs in the setup', async (context) =
     /No such item.*you sent POST \/api\/projects\. .*belongs in "setup"/s,
   )
 })
+
+test('a token is not saved even if neither its name nor its value looks like one', async (context) => {
+  const app: App = () => {
+    const notes = new Set<unknown>()
+    return ({ route, headers, json }) => {
+      if (route === 'POST /enter') return [200, { grant: 'planted-grant', ticket: 'planted-ticket' }]
+      if (headers['x-grant'] !== 'planted-grant' || headers['x-tenant'] !== 'planted-tenant-7') return [401]
+      if (route === 'POST /notes?t=planted-ticket') return [201, { count: notes.add(json['title']).size }]
+      return notes.has(route.slice('GET /'.length)) ? [200, route] : [404]
+    }
+  }
+  const { workload, variables } = await record(context, app, async (browser) => {
+    const headers = { 'x-grant': 'planted-grant', 'x-tenant': 'planted-tenant-7' }
+    await browser('/enter', { method: 'POST', body: JSON.stringify({ password }) })
+    await browser('/notes?t=planted-ticket', { method: 'POST', headers, body: JSON.stringify({ title: marker }) })
+    await browser(`/${marker}`, { headers })
+  })
+  assert.doesNotMatch(JSON.stringify(workload), /planted/)
+  assert.deepEqual(Object.values(variables), [password, 'planted-tenant-7'])
+})

@@ -358,14 +358,26 @@ class Drafter {
     if (isPasswordName(name) && place !== 'segment' && !isPlaceholder(value)) return this.#variable(name, value)
     // The name of a segment is only a neighbor, as in /session/create.
     if (isToken(place === 'segment' ? { name: '', value } : part)) return this.#token(part, use)
-    // A form's token may sign the time at which the form was shown.
-    const isUnixTime = place === 'field' && /^1\d{9}$/.test(value)
-    if (isUnixTime && this.#writeCorrelator.suppliersOf(part, use.exchange).length > 0) return this.#token(part, use)
+    if (this.#mayBeToken(part, use)) return this.#token(part, use)
     const isNumber = mayBeId && /^[1-9]\d*$/.test(value)
     const { write, completion = [], isFresh } = this.#choices
     return isNumber && isFresh && [write, ...completion].includes(use.exchange)
       ? this.#newNumber(part, use.exchange)
       : undefined
+  }
+
+  /** A value whose name and shape are inconspicuous is recognized by its origin. */
+  #mayBeToken(part: Part, { exchange }: Use): boolean {
+    const { value, place } = part
+    if (!/^\S{8,}$/.test(value)) return false
+    const isCode = /^(?=.*\d)(?=.*[a-z])[\w.+=-]{12,}$/i.test(value)
+    if (place === 'header' && isCode) return true
+    // A form's token may sign the time at which the form was shown.
+    const mayBeIssued = place === 'header' || (place === 'field' && (isCode || /^1\d{9}$/.test(value)))
+    return this.#writeCorrelator.suppliersOf(part, exchange).some(({ exchange: supplier, source }) => {
+      if (typeof source === 'string') return mayBeIssued || supplier === this.#login
+      return 'cookie' in source || (mayBeIssued && !('regex' in source))
+    })
   }
 
   /** Of several equal numbers, only the last one in the path and a field with the same name are the item's own. */
@@ -416,7 +428,7 @@ class Drafter {
       if (isUuid(value)) return this.#uuid(value)
       if (isIdName(name) || place === 'segment') return '{key}'
     }
-    return value.length >= 16 ? this.#variable(name, value) : undefined
+    return value.length >= 16 || place === 'header' ? this.#variable(name, value) : undefined
   }
 
   #uuid(value: string): string {
