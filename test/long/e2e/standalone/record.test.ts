@@ -80,7 +80,8 @@ void test('a planted password, cookie and token reach no file but .env, although
     const login = await post('/login', { password: 'planted-pw-4kQ9-pw-4kQ9' })
     const headers = { cookie: login.headers.get('set-cookie'), 'x-grant': (await login.json()).grant }
     await post('/notes', { title: process.env.FIREDRILL_MARKER }, headers)`
-  const outputs = [await app.firedrill(0, 'record', '--', process.execPath, '-e', script)]
+  app.write('visit.mjs', script)
+  const outputs = [await app.firedrill(0, 'record', '--', process.execPath, 'visit.mjs')]
   outputs.push(await app.firedrill(0, 'run', '--case', 'reset', '--junit', 'junit.xml', '--quote-logs', '--verbose'))
   const secret = /4kQ9|7Zr2|8Xn5/
   assert.doesNotMatch(outputs.join(), secret)
@@ -90,7 +91,7 @@ void test('a planted password, cookie and token reach no file but .env, although
       .listFiles()
       .filter((path) => secret.test(app.read(path)))
       .toSorted(),
-    ['.env', 'app.cjs'],
+    ['.env', 'app.cjs', 'visit.mjs'],
   )
   assert.doesNotMatch(app.read('.env'), /7Zr2|8Xn5/)
 })
