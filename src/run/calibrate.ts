@@ -81,7 +81,7 @@ export async function chooseSpeed(run: Round, runbook: Runbook, kept: AppSpeed |
   return isSameLoad(fitted, fitLoad(runbook, full)) ? kept : full
 }
 
-/** A write proves that it reaches the database, and no worker's polling has to be told apart from work. */
+/** An app with a write, one database and no worker needs no idle baseline: the stored key proves its use. */
 function needsIdleTraffic({ topology }: Runbook): boolean {
   const services = monitoredServicesOf(topology).length
   return topology.writeHosts === undefined || topology.dependencies?.length !== 1 || services > 2

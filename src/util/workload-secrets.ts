@@ -5,7 +5,7 @@ import { findSecrets } from './secrets.ts'
 
 /** The keys of a request that describe its response: `capture: { token: /token }` is only the place of a secret. */
 const patternKeys = new Set(['capture', 'id', 'redirect'])
-/** What remains of `Bearer {token}` or `sid={a}; csrf={b}` without its placeholders. */
+/** Matches `Bearer {token}` or `sid={a}; csrf={b}` once the placeholders have been removed. */
 const aroundPlaceholders = /^(\w+ )?([\w.-]+=|; ?)*$/
 
 /** The secrets that a workload states, or received from variables. Its patterns and placeholders are none. */

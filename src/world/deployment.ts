@@ -51,7 +51,7 @@ export interface StartContext<T extends Topology> {
   readonly note: (text: string) => void
 }
 
-/** What a stack supplies so that its world can return to the state after its setup without being recreated. */
+/** The operations that let a stack's world return to the state after its setup without being recreated. */
 export interface ResetSupport<T extends Topology = Topology> {
   /** Identifies the inputs of the WAN, the networks, the pods and the load clients, which a reset keeps. */
   readonly testbed: string

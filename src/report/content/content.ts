@@ -20,8 +20,14 @@ export interface Fact {
   readonly lines?: readonly string[]
 }
 
-export const verdictWords = { pass: 'PASS', warning: 'WARN', fail: 'FAIL', unknown: 'UNKNOWN', error: 'ERROR' } as const
-export type ShownVerdict = keyof typeof verdictWords
+export const verdictLabels = {
+  pass: 'PASS',
+  warning: 'WARN',
+  fail: 'FAIL',
+  unknown: 'UNKNOWN',
+  error: 'ERROR',
+} as const
+export type ShownVerdict = keyof typeof verdictLabels
 
 /** The verdict as every report shows it. A map with weaknesses passes, but must not look like one without. */
 export function statusOf({ verdict, map }: Journal): Exclude<ShownVerdict, 'error'> {

@@ -4,7 +4,7 @@ import { sanitizeLine } from '#schema/names.ts'
 import type { RuleStatus } from '#schema/journal/rules.ts'
 import { wrapLine } from '#util/text-table.ts'
 import { paint, type Screen, type Style } from '#world/host/terminal.ts'
-import { codeLines, serverHeading, type ShownVerdict, verdictWords } from './content.ts'
+import { codeLines, serverHeading, type ShownVerdict, verdictLabels } from './content.ts'
 
 export type Level = RuleStatus | 'error'
 
@@ -65,7 +65,7 @@ export function renderRows(rows: readonly Row[], screen: Screen, minLabelWidth =
 }
 
 export function renderVerdict(status: ShownVerdict, title: string, aside: string, screen: Screen): readonly string[] {
-  const word = verdictWords[status]
+  const word = verdictLabels[status]
   const painted = paint(screen, 'bold', paint(screen, marks[status].color, word))
   const rest = aside === '' ? '' : paint(screen, 'dim', ` · ${sanitizeLine(aside)}`)
   return wrapLine(`${painted}  ${sanitizeLine(title)}${rest}`, screen.columns, word.length + 2)

@@ -33,7 +33,7 @@ export const connectionCount = z.object({
   hungSinceMs: z.number().optional(),
   /** In an emulated failover, the services that have closed any connection that they had before it. */
   discardedBy: z.array(z.string()).readonly().optional(),
-  /** Those that preceded this count. */
+  /** The bursts of concurrent requests that were sent before this count. */
   bursts: z.array(burst).readonly().optional(),
   /** Set if the server refused a further connection, because the apps had opened too many. */
   isServerFull: z.literal(true).optional(),

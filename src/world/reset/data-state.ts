@@ -1,4 +1,4 @@
-// What is known about the data in a world. The files are in the WAN's volume, so they last exactly as long as the world.
+// The recorded state of a world's data. The files are in the WAN's volume, so they last exactly as long as the world.
 import type Dockerode from 'dockerode'
 import { z } from 'zod'
 import { wanTarget } from '#schema/topology/service.ts'

@@ -24,11 +24,11 @@ export interface Comparison<Own extends Sample> {
 
 type Difference = Pick<ResponseChange, 'status' | 'text' | 'missing' | 'condition'> & { readonly isErrorPage: boolean }
 
-/** The ratios of the usual text that a response has kept, below which its content is gone or degraded. */
+/** A response counts as gone or degraded if it keeps less than this ratio of the text that all healthy ones share. */
 const keptRatios = { gone: 0.1, goneWithError: 0.2, degraded: 0.8 }
 /** A shorter body may be a mere label, such as `cached` or `fresh`. In characters. */
 const minBodyLength = 80
-/** Content that always varies has no usual text, so only its length shows that it has shrunk. */
+/** Content that always varies has no shared text, so only its length shows that it has shrunk. */
 const shrunkRatio = 0.25
 const maxParsedHealthy = 4
 const maxMessageLength = 100

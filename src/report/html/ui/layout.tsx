@@ -1,7 +1,7 @@
 // The frame that all reports share: a verdict, a list of cases at the side, and the panel of the selected one.
 // The URL's fragment selects the panel through CSS, so links and the Back button work without a script.
 import type { ComponentChild } from 'preact'
-import { type ShownVerdict, verdictWords } from '../../content/content.ts'
+import { type ShownVerdict, verdictLabels } from '../../content/content.ts'
 import type { Lead } from '../../content/lead.ts'
 import { type Status, statusView } from './blocks.tsx'
 
@@ -24,7 +24,7 @@ export function headerView(
   const date = `${startedAt.slice(0, 16).replace('T', ' ')} UTC`
   return (
     <header>
-      {statusView(verdict, verdictWords[verdict])}
+      {statusView(verdict, verdictLabels[verdict])}
       <h1>{title}</h1>
       <span class="soft">{[...facts, date].join(' · ')}</span>
     </header>

@@ -113,7 +113,7 @@ const useApi = (visit: (api: Api) => Promise<unknown>) => async (browser: Browse
   await visit(api)
 }
 
-test("a single-page app's token, the ID of a parent and the client's own IDs are obtained anew", async (context) => {
+test('a single-page app gets a new token, the new ID of its workspace and new client IDs', async (context) => {
   const visit = useApi(async (api) => {
     const [workspace] = (await api('GET', '/workspaces')) as unknown as [{ id: string }]
     const { id } = await api('POST', `/${workspace.id}/tasks`, { id: randomUUID(), title: marker, due: null })

@@ -53,7 +53,7 @@ export function isWorthKeeping(method: string, mediaType: string, length: number
 
 /** Undefined unless the body is a valid form. */
 export async function parseFields(body: Buffer, type = ''): Promise<readonly Field[] | undefined> {
-  // curl sends JSON with the media type of a form, unless it is told otherwise.
+  // By default, curl sends JSON with the media type of a form.
   if (!type.includes('form') || /^\s*[[{]/.test(body.toString('latin1', 0, 20))) return undefined
   const message = new Response(new Uint8Array(body), { headers: { 'content-type': type } })
   const form = await message.formData().catch(() => undefined)

@@ -1,4 +1,4 @@
-// What the setup has done in a world so far.
+// The record of the setup commands that have run in a world, and of their results.
 import { hash } from 'node:crypto'
 import { z } from 'zod'
 import { setupFile, setupProgress } from '#stacks/plugin.ts'
