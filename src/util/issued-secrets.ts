@@ -21,10 +21,10 @@ function looksRandom(word: string): boolean {
 
 /** Also redacts random words, because a token has no marks until a client has received it. */
 export function redactMarked(text: string, marks: ReadonlySet<string>): string {
-  const isSecret = (word: string): boolean => looksRandom(word) || marksOf(word).some((mark) => marks.has(mark))
+  const isIssued = (word: string): boolean => marksOf(word).some((mark) => marks.has(mark))
   // The name of a cookie may contain a hash. Its value has been removed by then.
   const isName = (end: number): boolean => text.startsWith('=***', end)
   return text.replaceAll(longWord, (word, start: number) =>
-    isSecret(word) && !isName(start + word.length) ? '***' : word,
+    isIssued(word) || (looksRandom(word) && !isName(start + word.length)) ? '***' : word,
   )
 }
