@@ -56,7 +56,10 @@ export const commandFault: Fault<Topology, typeof options, unknown> = {
   traits: { hasUnknownOnset: true },
   summary: 'run your own commands on this machine to inject and heal a fault of an external system',
   alternative: 'an exec step',
-  target: z.literal('the system').default('the system').describe('Omit it: the commands determine the target.'),
+  target: z
+    .literal('the system')
+    .default('the system')
+    .describe('Omit this key, because your commands determine the target.'),
   options,
   examples: [{ target: 'the system', inject: 'systemctl stop redis', heal: 'systemctl start redis' }],
   detail: (_topology, { id }) => ({ id: `${id}-${randomBytes(3).toString('hex')}` }),

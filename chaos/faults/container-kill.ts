@@ -16,7 +16,7 @@ const options = {
     .meta({ description: '`kill` terminates the container immediately; `stop` lets it shut down gracefully.' }),
   backlog: z.boolean().optional().meta({
     description:
-      'Pause the workers for 2 s first, so that the kill meets queued and running jobs. With `wait-out`, the limits of an app apply after the heal. Only for compose stacks.',
+      'Pause the workers for 2 s first, so that jobs are queued and running at the moment of the kill. With `wait-out`, the objective `app-recovery` then limits the recovery after the heal. Only for compose stacks.',
   }),
 }
 

@@ -12,7 +12,7 @@ import { containersIn } from '../proof/targets.ts'
 
 const key = 'reboot'
 const description =
-  'The heal starts only the services with a restart policy, and ignores `depends_on`. `clean` stops them gracefully first, and `hard` does not. Only for compose stacks.'
+  'Imitate a reboot: the heal starts only the services with a restart policy, and ignores `depends_on`. With `clean`, the services are stopped gracefully, and with `hard` they are killed. Only for compose stacks.'
 
 export const isReboot = ({ detail }: LedgerEntry): boolean => detail[key] !== undefined
 

@@ -84,7 +84,7 @@ function commandsPage(program: Command): string {
   })
   return page(
     'Commands',
-    '`firedrill help COMMAND` adds examples. Where a command only names an option, it has this meaning:',
+    '`firedrill help COMMAND` adds examples. The following options are shared by several commands. Where the section of a command only names one of them, it has this meaning:',
     [...common].toSorted().join('\n'),
     ...sections.filter(Boolean),
   )
@@ -202,11 +202,11 @@ function casesPage(): string {
   })
   return page(
     'Cases',
-    '`run`, `map` and `gameday` share these cases. `run` applies each to a dependency of the topology with all of its callers, under a name such as `db-reset`. `map` applies it to one caller at a time, as in `app-db-reset`. A game day offers its fault in the menu of a dependency or a link.',
+    '`run`, `map` and `gameday` share these cases. `run` applies a case to one dependency of the topology and all of its callers, under a name such as `db-reset`. `map` applies it to one caller at a time, as in `app-db-reset`. A game day offers the fault of a case in the menu of a dependency or a link.',
     ['|Case|Event|Commands|', '|---|---|---|', ...rows].join('\n'),
     'The cases run in this order, each for the most important dependency first. An optional dependency gets only `reset`, `silent` and `crash` under `run`, and a [provider](providers.md) selects the failovers that it documents. [`crash`](compose-stacks.md#crashes) also applies to each worker, and a map has it only with `--case crash`.',
-    'Both commands take the same options. `--case reset` selects a case for every dependency, `--case db-reset` for one, and `--service db` selects every case of one dependency or caller. A case must match both options.',
-    'Both state the total time before the first case. After Ctrl-C, the report has the finished cases, and `--resume` keeps them and runs the others, or only those that you now select. It refuses if the stack or its settings have changed.',
+    '`run` and `map` select cases with the same options. `--case reset` selects a case for every dependency, `--case db-reset` for one, and `--service db` selects every case of one dependency or caller. If you give both options, only the cases that match both run.',
+    'Before the first case, both commands print an estimate of the total time. After Ctrl-C, the report has the finished cases, and `--resume` keeps them and runs the others, or only those that you now select. firedrill refuses `--resume` if the stack or its settings have changed.',
   )
 }
 
@@ -218,10 +218,10 @@ function providersPage(): string {
   })
   return page(
     'Providers',
-    'Name the provider of your [managed database](compose-stacks.md#managed-database) in the topology, and the built-in drill `database-failover` runs the cases that match its documentation. The summary lists the others as not tested. Each dependency names its own provider, or gets every case.',
+    'Name the provider of your [managed database](compose-stacks.md#managed-database) in the topology, and the built-in drill `database-failover` runs the cases that match its documentation. The summary lists the others as not tested. The provider is a setting of each dependency, and a dependency without one gets every case.',
     '```yaml\ndependencies:\n  db: { url: postgres://db/app, provider: rds }\n  queue: { url: redis://queue, provider: elasticache }\n```',
     ['|Provider|Databases|Short cases|`long-outage`|Documented behavior|', '|---|---|---|---|---|', ...rows].join('\n'),
-    'Only `long-outage` lasts for the documented downtime. The other cases stay short, because a real failover can be much quicker, and a long one lets timeouts and DNS caches expire, which hides defects. If the stack cannot run `new-address`, `silent` replaces it. An optional store keeps both of its cases, because any server can hang until its failure is detected.',
+    'Only `long-outage` lasts for the documented downtime. The other cases stay short, because a real failover can be much quicker, and a long one lets timeouts and DNS caches expire, which hides defects. If the stack cannot run `new-address`, `silent` replaces it. A provider removes no case of an optional store, because any server can hang until its failure is detected.',
     '`--case` and `--set long-downtime=…` override the provider, as do the same settings under [`drills`](compose-stacks.md#drills). A provider does not change your own runbooks.',
     'We have not measured these services, and an undocumented failure can still happen. For example, a lost host closes no connections, so run `--case silent` at least once. The table does not cover proxies such as RDS Proxy, RDS Multi-AZ clusters, or Redis in cluster mode.',
   )

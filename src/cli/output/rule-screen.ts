@@ -23,7 +23,8 @@ export const kindSummaries: Readonly<Record<RuleKind, string>> = {
   safety: 'The data is correct.',
   liveness: 'The service is available, whatever the objectives are.',
   validity: 'The drill happened as its runbook says, and its measurements can be trusted.',
-  finding: 'Facts that qualify a verdict. If one does not hold, the result is a warning, and the verdict stays.',
+  finding:
+    'Conditions under which a result needs no caveat. If one does not hold, the report has a warning, but the verdict does not change.',
 }
 
 /** Wraps the descriptions at words, as `--help` does. */

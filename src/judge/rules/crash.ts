@@ -44,7 +44,7 @@ export const crashFindings = [
   }),
   finding({
     id: 'reloaded-cache',
-    summary: 'A killed cache returns empty.',
+    summary: 'A killed cache restarts without its keys, so that the drill tests an empty cache.',
     remedy:
       "Declare it optional and allow `FLUSHALL`, which makes firedrill empty it, or start it with `--save '' --appendonly no`.",
     notApplicable: needsCrash,

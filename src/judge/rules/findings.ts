@@ -62,7 +62,7 @@ export function manuallyStarted(faults: readonly FaultRecord[]): readonly string
 const lossFindings = [
   finding({
     id: 'tolerated-loss',
-    summary: 'No acknowledged write is lost without an objective that forbids it.',
+    summary: 'No acknowledged write is lost. This warns of a loss that no objective forbids.',
     remedy: 'To forbid a loss, set the objective `rpo: 0s`.',
     notApplicable: needsWrites,
     find(drill) {
@@ -84,7 +84,7 @@ const lossFindings = [
   }),
   finding({
     id: 'conflict-loss',
-    summary: 'No acknowledged update is lost in a conflict without an objective that forbids it.',
+    summary: 'No acknowledged update is lost in a conflict. This warns of a loss that no objective forbids.',
     remedy: 'To forbid that, set the objective `anomalies.lost-updates: 0`.',
     notApplicable: ({ context }) => (context.consistency ? null : 'the workload has no conflicting writes'),
     find({ context: { consistency, record }, stores }) {
@@ -97,7 +97,7 @@ const lossFindings = [
   }),
   finding({
     id: 'changed-by-heal',
-    summary: 'The heal neither brings back nor removes writes that the surviving regions were checked for.',
+    summary: 'The final read finds as many lost writes as a read of the surviving regions found before the heal.',
     remedy: 'To measure the loss without the return of the region, give the fault `permanent: true`.',
     notApplicable: ({ context }) => (context.record.survivorReads?.length ? null : 'the survivors were not read'),
     find: ({ context }) =>
@@ -160,7 +160,7 @@ const availabilityFindings = [
   }),
   finding({
     id: 'stale-reads',
-    summary: 'No stale read is served without an objective that limits them.',
+    summary: 'No stale read is served. This warns of stale reads that no objective limits.',
     remedy: 'Set the objective `anomalies.stale-reads`.',
     find({ context: { record, stack }, staleReads }) {
       const isJudged =
@@ -216,7 +216,7 @@ const coverageFindings = [
   }),
   finding({
     id: 'cached-reads',
-    summary: 'No read finds its key while the database is down.',
+    summary: 'No read finds its key while the database is down, which would mean that a cache answers it.',
     remedy: 'Use a `read` that bypasses the cache.',
     notApplicable: needsEmulatedWrites,
     find: ({ context }) =>
@@ -282,7 +282,7 @@ const coverageFindings = [
   }),
   finding({
     id: 'emulated',
-    summary: 'Every failover of the database is real.',
+    summary: 'Every failover of the database is real, and not emulated.',
     remedy: 'Drill the cluster itself, or measure a real failover with `watch`.',
     find: (drill) =>
       needsEmulation(drill) === null
@@ -321,7 +321,7 @@ const coverageFindings = [
   }),
   finding({
     id: 'one-standby',
-    summary: 'A fault on `a standby` is tried on each of them.',
+    summary: 'A fault whose target is `a standby` is tried on every standby.',
     remedy: 'Use `--vary target=each`.',
     find({ context: { record, stack } }) {
       const targets = new Set(
@@ -402,7 +402,7 @@ const sampleFindings = [
   finding({
     id: 'small-sample',
     summary:
-      'The sample passes a stage, or the 95 % interval of its error rate lies on one side of the limit. No area has a doubtful rate.',
+      'The sample of requests is large enough to show whether the error rate meets its limit, overall and in each client area.',
     remedy: 'Raise `load.sample`, or watch for longer after the recovery.',
     find({ context: { record, thresholds }, sample }) {
       const limit = 1 - thresholds.successRate

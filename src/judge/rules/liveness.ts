@@ -43,7 +43,7 @@ export const unexplainedIncidents = {
   id: 'unexplained-incidents',
   kind: 'liveness',
   summary:
-    'Every outage begins with a fault, an operator command or a heal, apart from as many as this objective allows.',
+    'Every outage begins with a fault, an operator command or a heal. An objective with the same name can allow a number of other outages.',
   remedy: 'Read the diagnosis of the outage, and the logs of that time.',
   excusedBy: ['cpu', 'rate-limit'],
   notApplicable: needsBearableLoad,

@@ -229,7 +229,7 @@ function compareCell({ behavior, range, reason }: MapCell, saved: string | undef
 const noWorseCell = mapRule({
   id: 'no-worse-cell',
   kind: 'liveness',
-  summary: 'No cell is worse than in the saved map.',
+  summary: 'In a map, no request behaves worse under a fault than the saved map allows.',
   remedy: 'Undo the change, or accept it with `firedrill map --save`.',
   excusedBy: cellExcuses,
   notApplicable: (_measured, drill) => (planOf(drill).saved ? null : noSavedMap),

@@ -82,7 +82,8 @@ const regionsAgree: Rule = {
 const standbysComplete: Rule = {
   id: 'standbys-complete',
   kind: 'safety',
-  summary: 'No standby lacks a write that is older than one that it has. It would lose it in the next failover.',
+  summary:
+    'No standby lacks a write while it has a newer one. Such a write would be lost if that standby were promoted.',
   remedy: 'Rebuild the standby. Make a former primary rewind or resynchronize before it follows its successor.',
   excusedBy: [],
   notApplicable: ({ context: { record } }) =>
@@ -149,7 +150,8 @@ function countBackupGaps({ record, lost, acks }: History): number {
 const earlierDataSurvives: Rule = {
   id: 'earlier-data-survives',
   kind: 'safety',
-  summary: 'The marker keys that were written before the load survive, whatever the RPO allows.',
+  summary:
+    'The marker keys that were written before the load still exist at the end, however much loss the objective `rpo` allows.',
   remedy: 'Persist the data, and keep an empty member from becoming primary.',
   excusedBy: [],
   notApplicable({ context: { record, lost, acks } }) {

@@ -144,7 +144,7 @@ function findUntested({ context, affectedServices }: Drill, { fault, ...span }: 
 export const faultTested: Rule = {
   id: 'fault-tested',
   kind: 'validity',
-  summary: 'Each fault meets traffic of the workload, unless its target is a standby.',
+  summary: 'Each fault affects traffic that the workload causes, unless its target is a standby.',
   remedy: 'Add a request that needs the service, or choose another target.',
   excusedBy: [],
   notApplicable({ context: { record } }) {

@@ -171,7 +171,7 @@ export const sessions: Rule & { readonly id: 'sessions' } = {
 
 const generatedKeys = finding({
   id: 'generated-keys',
-  summary: 'A service that takes over has the same keys as the one that it replaces.',
+  summary: 'A service that takes over has the same secret keys as the one that it replaces.',
   remedy: "Supply the keys from the service's configuration, instead of letting it generate them.",
   notApplicable: whyNotCompared,
   find({ moves }) {
@@ -187,7 +187,8 @@ const hasLostWords = ({ reading }: ComparedPage): boolean =>
 
 const stateUntested = finding({
   id: 'state-untested',
-  summary: 'All of the state that may stay behind is verified, or a request needs it.',
+  summary:
+    'Each folder or store that may stay behind in a failover is either verified, or needed by a request that would reveal its loss.',
   remedy: 'Create such data in `setup`, and add a request that reads it.',
   notApplicable: whyNotCompared,
   find(drill) {

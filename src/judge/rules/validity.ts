@@ -55,7 +55,7 @@ const loadRan: Rule = {
 const loadAsPlanned: Rule = {
   id: 'load-as-planned',
   kind: 'validity',
-  summary: `In each area, most operations are sent on time, at most ${policy.maxMissingRatio * 100} % are missing, and none is unplanned. No pause of the load could hide a miss.`,
+  summary: `In each area, most operations are sent on time, at most ${policy.maxMissingRatio * 100} % are missing, and none is unplanned. No pause of the load could hide a missed limit.`,
   remedy: 'Keep this machine awake and online, stop other work, or lower `--rate`.',
   excusedBy: [],
   notApplicable: alwaysApplies,

@@ -58,7 +58,7 @@ const stableRecovery: Rule = {
   id: 'stable-recovery',
   kind: 'validity',
   summary:
-    'In a watch, no series of outages exceeds the RTO. A watch cannot tell two failovers from one that relapsed.',
+    'In a watch, no series of outages exceeds the RTO. A series counts as one outage, because a watch cannot distinguish two failovers from one whose recovery was interrupted.',
   remedy: 'Leave 30 s between failovers.',
   excusedBy: [],
   notApplicable: unlessAnnounced,

@@ -91,7 +91,7 @@ export const permanentOption = z
   .meta({ description: 'Keep the region down until the final reads are done.' })
 export const backlogOption = z.boolean().optional().meta({
   description:
-    'If the workload has an `effect`, pause the workers for 2 s first, so that the fault meets queued and running jobs.',
+    'If the workload has an `effect`, pause the workers for 2 s first, so that jobs are queued and running when the fault begins.',
 })
 export const classOption = z.enum(linkClasses).optional().meta({ description: 'Affect only this class of traffic.' })
 export const portOption = z.int().min(1).max(65_535).optional().meta({

@@ -29,7 +29,7 @@ export const execSpec = z.strictObject({
   }),
   'backup-within': durationText.optional().meta({
     description:
-      'With `restore`: the time until a backup contains a write. The drill waits this long before its first step. Default: the `rpo` objective.',
+      'With `restore`: the longest time that may pass between a write and a backup that contains it. The drill waits this long before its first step. Default: the `rpo` objective.',
   }),
   within,
   expect: z

@@ -57,7 +57,7 @@ export const load = z
     }),
     sample: z.number().int().min(20).max(100_000).optional().meta({
       description:
-        'The number of operations over which the error rate is judged after recovery. By default, 250 to 790 for a success rate of 99 %, depending on the errors among them; at most 1,000, and at most 30 s of load.',
+        'The number of operations over which the error rate is judged after recovery. For a success rate of 99 %, the default sample has 250 operations, and grows to as many as 790 if some of them fail. A default sample never exceeds 1,000 operations or 30 s of load.',
     }),
     from: areaList
       .default([...areasOf(standardLayout)])

@@ -113,7 +113,9 @@ export const expectation = z
       .nonnegative()
       .optional()
       .meta({ description: 'Maximum number of writes that are both sent and acknowledged during the hold.' }),
-    from: areaList.optional().meta({ description: 'Count exactly these client areas, even if a fault isolates them.' }),
+    from: areaList
+      .optional()
+      .meta({ description: 'Count only the operations of these client areas, even if a fault isolates them.' }),
     reached: z
       .literal(true)
       .optional()
@@ -174,7 +176,7 @@ const singleKeys = {
   start: startSpec.optional().meta({ description: 'Start a stopped service, and wait until it is healthy.' }),
   until: z.literal('recovered').optional().meta({
     description:
-      "End a `hold` early once service has recovered, or once it is certain that an app has missed `app-recovery`. After an emulated failover, it lasts longer than stated if that limit needs it. Unless one or a cluster's `failover-complete` precedes it, it lasts at least as long as `app-recovery` allows.",
+      "End a `hold` early once service has recovered, or once it is certain that an app has missed `app-recovery`. After an emulated failover, the hold lasts longer than stated if it could not otherwise show a missed limit. If neither an emulated failover nor a cluster's `failover-complete` precedes the hold, it does not end early until the limit of `app-recovery` has passed, because the outage may be yet to come.",
   }),
   note: nonEmptyText.optional().describe('Add this text to the timeline.'),
   manual: nonEmptyText.optional().describe('An instruction or a question that a person confirms or declines.'),
@@ -311,11 +313,11 @@ export const objectives = z.strictObject({
     .meta({ description: 'Maximum time from a fault until a write is acknowledged again.' }),
   'app-recovery': someTime.optional().meta({
     description:
-      'Maximum time for which the app stays down once the database is back from a `database-failover` (default: 10s), or the target of a `wait-out` fault is back (no default).',
+      'Maximum time for which the app stays down once the database is back from a `database-failover` (default: 10s). If you state this limit, it also applies once the target of a `wait-out` fault is back.',
   }),
   'service-recovery': someTime.optional().meta({
     description:
-      'Maximum time from the last heal until every service is free of new errors, and uses its dependencies again. Default: the limit of `app-recovery` or `region-return`, or in one region `rto`, but at least 10s.',
+      'Maximum time from the last heal until every service is free of new errors, and uses its dependencies again. After an emulated failover or a crash, the default is the limit of `app-recovery`. Otherwise it is that of `region-return`, except in a single region with an `rto`, where it is the longer of `rto` and `app-recovery`.',
   }),
   'region-return': someTime.optional().meta({
     description:

@@ -33,7 +33,9 @@ const healthCheck = z.strictObject({
     .regex(/^(:\d{1,5})?\/[\w./?&=%~+-]*$/, 'expected a path with an optional port, such as /healthz or ":8008/health"')
     .refine((url) => URL.canParse(`http://host${url}`), 'expected a port of at most 65535')
     .optional()
-    .describe("Requested in each region; a 2xx or 3xx status passes. By default, the stack's own check."),
+    .describe(
+      "The path that the health check requests in each region. A 2xx or 3xx status passes. By default, the stack's own check.",
+    ),
   interval: between(100, 300_000, '100ms to 5m').prefault('400ms').describe('The time between two checks.'),
   timeout: between(100, 60_000, '100ms to 1m').prefault('1s').describe('The time limit of one check.'),
   fall: count.default(2).describe('Consecutive failures after which a region is unhealthy.'),
@@ -49,9 +51,21 @@ export const policySettings = {
     .enum(['geo', 'latency', 'weighted', 'failover'])
     .default('geo')
     .describe('How a healthy region is chosen. `latency` requires DNS steering.'),
-  geo: z.record(areaName, z.array(regionName).min(1)).default({}).describe('Preferred regions; then nearest first.'),
-  weights: z.record(regionName, percent).check(addsUp).optional().describe('For `weighted`: percent by region.'),
-  order: z.array(regionName).default([]).describe('For `failover`: preferred regions; then home and the rest.'),
+  geo: z
+    .record(areaName, z.array(regionName).min(1))
+    .default({})
+    .describe('The regions that each client area prefers, in order. The other regions follow, nearest first.'),
+  weights: z
+    .record(regionName, percent)
+    .check(addsUp)
+    .optional()
+    .describe('With the policy `weighted`, the percentage of the traffic that each region receives.'),
+  order: z
+    .array(regionName)
+    .default([])
+    .describe(
+      'With the policy `failover`, the regions in order of preference. The home region and then the other regions follow them.',
+    ),
 }
 
 export const dnsSettings = {
@@ -63,17 +77,29 @@ export const dnsSettings = {
     .describe('Require a majority of the health checkers to declare a region unhealthy.'),
   populations: mix.default({ obedient: 100 }).describe('The percentage of clients with each behavior.'),
   'area-populations': z.record(areaName, mix).default({}).describe('Overrides `populations` for an area.'),
-  groups: count.min(20).max(100).default(20).describe('Independent cache entries per area and population.'),
+  groups: count
+    .min(20)
+    .max(100)
+    .default(20)
+    .describe('The number of client groups in each area and population. Each group has its own DNS cache entry.'),
   'min-ttl': ttl.prefault('60s').describe('The minimum TTL of the resolver that the `min-ttl` population uses.'),
 }
 
 export const glbSettings = {
   'eject-after': count.optional().describe('Eject a region after this many consecutive failed requests.'),
-  'slow-start': between(0, 3_600_000, 'at most 1h').prefault(0).describe('Ramp up a returning region over this time.'),
-  'spill-over': count.optional().describe('Concurrent requests per load balancer above which the next region is used.'),
+  'slow-start': between(0, 3_600_000, 'at most 1h')
+    .prefault(0)
+    .describe(
+      'The time over which the load balancer gradually increases the traffic to a region that is healthy again.',
+    ),
+  'spill-over': count
+    .optional()
+    .describe(
+      'If a load balancer has this many requests in progress in a region, it sends further requests to the next region.',
+    ),
   'panic-threshold': percent
     .default(1)
-    .describe('Ignore health while less than this percentage of regions is healthy.'),
+    .describe('The load balancer ignores the health checks while less than this percentage of the regions is healthy.'),
 }
 
 export const anycastSettings = {
@@ -81,7 +107,10 @@ export const anycastSettings = {
   'bfd-interval': between(10, 10_000, '10ms to 10s').prefault('100ms').describe('The time between BFD packets.'),
   'bfd-multiplier': count.max(255).default(3).describe('Missed BFD packets after which a session is down.'),
   'hold-time': between(0, 3_600_000, 'at most 1h').prefault('90s').describe('The BGP hold time (RFC 4271).'),
-  'fail-open': z.boolean().default(false).describe('An unhealthy region keeps its route as a last resort.'),
+  'fail-open': z
+    .boolean()
+    .default(false)
+    .describe('An unhealthy region keeps announcing its anycast route, which is used only if no region is healthy.'),
 }
 
 export const steeringSettings = z.strictObject({

@@ -41,10 +41,13 @@ import { expectedStates, sequenceOf, storeScope } from './store-scope.ts'
 import { findUnreachedStore } from './unreached-store.ts'
 
 const options = {
-  mode: z.enum(failoverModes).default('reset').describe('The fate of the connections that were open before.'),
+  mode: z
+    .enum(failoverModes)
+    .default('reset')
+    .describe('What happens to the connections that were open before the failover.'),
   downtime: durationWithin(z.number().min(2000, 'expected at least 2s').max(120_000, 'expected at most 2m'))
     .prefault('5s')
-    .describe('The time until new connections work. The step ends then.'),
+    .describe('The time until new connections work again. The step lasts for this time.'),
 }
 const detail = scopeDetail.extend({
   downtime: z.number(),
@@ -101,7 +104,9 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
       'expected a dependency such as "db", or a link such as "app -> db"',
     )
     .default('primary')
-    .describe("One of the topology's `dependencies`, or any service as one caller sees it, such as `app -> pricing`."),
+    .describe(
+      "One of the topology's `dependencies`, or a caller and a service, such as `app -> pricing`, to affect only the connections between them.",
+    ),
   options,
   // A game day offers the built-in cases instead.
   offers: () => ({}),
