@@ -27,15 +27,9 @@ for (const [line, expected] of [
   ],
   ['help run', /^Usage: firedrill run [^]*Examples:/],
   ['help fault inject', /^Usage: firedrill fault inject /],
-  [
-    'list',
-    /^For a database or a cluster\n[^]*\n +region-loss +Lose the primary region \[any-stack\]\n[^]*\nFor the built-in/,
-  ],
-  ['list --topology examples/etcd/topology.yaml', /^(?![^]*kafka-loss)[^]*\n +region-loss /],
-  [
-    'list --topology examples/etcd/topology.yaml --all',
-    / region-loss [^]*\nFor another --topology\n[^]* kafka-loss +\w/,
-  ],
+  ['list', /^For a database or a cluster\n +region-loss +Lose the primary region\n[^]*\nFor the built-in/],
+  ['list --topology examples/etcd/topology.yaml', /^(?![^]*kafka-loss)For a database or a cluster\n +region-loss /],
+  ['list --topology examples/etcd/topology.yaml --all', / region-loss [^]*\nFor another topology\n[^]* kafka-loss +\w/],
   ['list topologies', /^([a-z-]+ +[A-Z].+\n)+$/],
   ['list topologies --json', /"name": "one-region",\s+"title": "One region/],
   ['list rules', /^objective\n {2}app-recovery +Once[^]*^ {2}stores-agree +After/m],

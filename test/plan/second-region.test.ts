@@ -40,6 +40,20 @@ void test('"list" shows its runbooks, and "run --all" skips those that the topol
   assert.doesNotMatch(stderr, /skipping region-loss:/)
 })
 
+void test('"list" and "run --all" omit the runbooks that need a standby', async () => {
+  const { stdout } = await besideApp('list')
+  assert.match(stdout, /^For an app.*\n +database-failover [^]*\nWith a generated.*\n +region-loss /)
+  assert.match(stdout, /\nFor a database or a cluster\n +blackout .*\n +primary-restart .*\n?$/)
+  const { stderr } = await besideApp('run --all --dry-run')
+  assert.match(stderr, /skipping region-loss-permanent: it needs a standby/)
+})
+
+void test('"list" says why an app cannot have a second region yet', async () => {
+  const { stdout, stderr } = await besideApp('list', { workload: undefined })
+  assert.doesNotMatch(stdout, /region-loss/)
+  assert.match(stderr, /cannot run yet: [^]*firedrill\s+record/)
+})
+
 void test('"fuzz" refuses a generated region', async () => {
   const { exitCode, stderr } = await besideApp('fuzz --dry-run', { 'second-region': { active: true } })
   assert.match(stderr, /never fails over automatically/)

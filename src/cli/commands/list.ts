@@ -19,15 +19,22 @@ import { matchRunbooks, type RunbookMatch } from '../target/match-runbooks.ts'
 
 const categories = ['runbooks', 'topologies', 'faults', 'rules'] as const
 
-/** The groups of runbooks, in the order of the list. All but the first and the last are folders below runbooks/. */
+/** The groups of runbooks. All but the first and the last are folders below runbooks/. */
 const runbookHeadings = {
   project: 'In this project',
-  app: 'For a Compose stack',
-  'second-region': 'For an app, with a generated second region',
+  app: 'For an app and its containers',
+  'second-region': 'With a generated second region',
   cluster: 'For a database or a cluster',
   reference: 'For the built-in stacks',
-  misfit: 'For another --topology',
+  misfit: 'For another topology',
 }
+type Group = keyof typeof runbookHeadings
+
+const groupsOfApp: readonly Group[] = ['project', 'app', 'second-region', 'cluster', 'reference', 'misfit']
+const groupsOfCluster: readonly Group[] = ['project', 'cluster', 'app', 'reference', 'misfit']
+
+/** The runbooks to try first, which lead their groups. */
+const starters = new Set(['database-failover', 'region-loss'])
 
 interface ListOptions {
   readonly world: string
@@ -77,13 +84,16 @@ async function printRunbooks(options: ListOptions): Promise<void> {
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
   const world = topology === undefined ? await readExistingTopology(options.world) : null
   const matches = await matchRunbooks({ topology, world, set: [] })
-  const groups = Map.groupBy(matches, groupOf)
+  const sorted = matches.toSorted((left, right) => Number(starters.has(right.name)) - Number(starters.has(left.name)))
+  const groups = Map.groupBy(sorted, groupOf)
   const hidden = options.all === true ? [] : (groups.get('misfit') ?? [])
   if (hidden.length > 0) groups.delete('misfit')
+  const isApp = matches.some(({ folder }) => folder === 'second-region')
   const sections: { readonly heading: string; readonly entries: readonly Entry[] }[] = []
-  for (const [group, heading] of Object.entries(runbookHeadings)) {
+  for (const group of isApp ? groupsOfApp : groupsOfCluster) {
     const members = groups.get(group)
-    if (members !== undefined) sections.push({ heading, entries: await Promise.all(members.map(runbookEntry)) })
+    if (members === undefined) continue
+    sections.push({ heading: runbookHeadings[group], entries: await Promise.all(members.map(runbookEntry)) })
   }
   const allEntries = sections.flatMap(({ entries }) => entries)
   if (options.json === true) printEntries(allEntries, options)
@@ -93,7 +103,10 @@ async function printRunbooks(options: ListOptions): Promise<void> {
     print(sections.map(({ heading, entries }) => [heading, ...entries.flatMap(linesOf)].join('\n')).join('\n\n'))
     printNotice(`for the steps and the advice of a runbook, run ${firedrill} run NAME --dry-run`)
   }
-  if (hidden.length > 0) printNotice(`${hidden.length} more runbooks need another --topology; --all lists them`)
+  // No other topology would help here: the app needs a change, such as a write in its workload.
+  const obstacle = hidden.find(({ folder }) => folder === 'second-region')?.misfit
+  if (obstacle !== undefined) printNotice(`the runbooks for the loss of your region cannot run yet: ${obstacle}`)
+  if (hidden.length > 0) printNotice(`${hidden.length} more runbooks do not fit this topology; --all lists them`)
 }
 
 function groupOf({ folder, misfit }: RunbookMatch): string {
@@ -101,10 +114,11 @@ function groupOf({ folder, misfit }: RunbookMatch): string {
   return misfit === undefined ? folder : 'misfit'
 }
 
-async function runbookEntry({ name, projectFile: file, runbook, misfit }: RunbookMatch): Promise<Entry> {
-  if (file !== undefined && misfit !== undefined) return { name, file, title: `(cannot run: ${misfit})` }
+async function runbookEntry({ name, projectFile: file, folder, runbook, misfit }: RunbookMatch): Promise<Entry> {
+  const isForProject = file !== undefined || folder === 'second-region'
+  if (isForProject && misfit !== undefined) return { name, file, title: `(cannot run: ${misfit})` }
   const loaded = runbook ?? (await loadRunbooks([name], { set: [], canApprove: true })).valid[0]?.runbook
-  if (loaded === undefined) return { name, title: '(needs another --topology)' }
+  if (loaded === undefined) return { name, title: '(does not fit this topology)' }
   const { title, description, owner, tags } = loaded
   return { name, file, title, description, owner, tags }
 }

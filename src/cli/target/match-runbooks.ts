@@ -2,6 +2,8 @@
 import { basename, dirname } from 'node:path'
 import { fileOfTopology, selectedStack } from '#plan/topology/topology-file.ts'
 import { isShippedRunbook, loadRunbooks, namedRunbooks } from '#plan/runbook/validate.ts'
+import { nominalRoles } from '#plan/runbook/role-targets.ts'
+import { methodLeaves } from '#schema/runbook/runbook-steps.ts'
 import { standardLayout } from '#schema/topology/layout.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import type { Topology, TopologySettings } from '#schema/topology/topology.ts'
@@ -24,7 +26,7 @@ export interface RunbookMatch {
   /** Absent if it is invalid with the topology. */
   readonly runbook?: Runbook
   /** The reason why it does not fit. */
-  readonly misfit?: string
+  readonly misfit?: string | undefined
 }
 
 export async function matchRunbooks(selection: TopologySelection): Promise<readonly RunbookMatch[]> {
@@ -54,7 +56,23 @@ export async function matchRunbooks(selection: TopologySelection): Promise<reado
     [...named].map(async ([name, { file, drill }]) => {
       const found = await match(name)
       if (drill !== undefined) return { ...found, projectFile: drill.label }
-      return isShippedRunbook(file) ? { ...found, folder: basename(dirname(file)) } : { ...found, projectFile: file }
+      if (!isShippedRunbook(file)) return { ...found, projectFile: file }
+      const folder = basename(dirname(file))
+      if (folder !== 'cluster' || found.runbook === undefined) return { ...found, folder }
+      return { ...found, folder, misfit: found.misfit ?? whyNothingTakesOver(found.runbook) }
     }),
   )
+}
+
+/** Explains why the stack cannot survive a cluster's runbook, although the runbook is valid and can be run by name. */
+function whyNothingTakesOver(runbook: Runbook): string | undefined {
+  const { topology } = runbook
+  const faults = methodLeaves(runbook).flatMap(({ step }) => step.fault ?? [])
+  const needFailover = faults.filter((fault) => fault['wait-out'] !== true)
+  if (needFailover.length === 0) return undefined
+  if (topology.secondRegion !== undefined) return 'it needs an automatic failover, which a generated region lacks'
+  if (topology.regions.length > 1) return undefined
+  const isCluster = (topology.dependencies ?? []).length === 0 && nominalRoles(topology).members.length > 1
+  if (!isCluster) return 'it needs a standby that can take over'
+  return needFailover.some(({ target }) => target.startsWith('region ')) ? 'it needs a second region' : undefined
 }
