@@ -19,8 +19,10 @@ advice:
   expected: >-
     Its callers resolve the name again, and requests succeed without a restart.
   if-it-fails: >-
-    The diagnosis quotes the caller that still logs the old address. In nginx, set `resolver 127.0.0.11 valid=5s` and
-    put the name in a variable. In HAProxy, add `resolvers` to the `server` line.
+    The diagnosis quotes the caller that still logs the old address. In nginx, set `resolver 127.0.0.11 valid=5s`,
+    which is Docker's DNS server, and put the name in a variable. Omit any path from that `proxy_pass`, because it
+    would replace the path of every request. In HAProxy, define a `resolvers` section, and name it on the `server`
+    line.
   manual-response:
     - Use `docker compose logs` to find the caller that cannot connect.
     - Reload or restart that caller.

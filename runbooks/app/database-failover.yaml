@@ -18,13 +18,16 @@ advice:
     nor acknowledges a write that failed, and its retries store nothing twice. While an optional dependency is down,
     the app keeps serving.
   if-it-fails: >-
-    The diagnosis quotes the app's error or counts its hung connections. For `reset`, handle the error and validate
-    pooled connections. For `silent`, set a socket timeout or `tcp_user_timeout`. For `read-only`, discard a
-    connection after a read-only error. For `new-address`, limit DNS caching and set a connect timeout. For
-    `long-outage`, never stop reconnecting, and limit the backoff. For `crash`, make the store durable, acknowledge
-    jobs after they have run, and let concurrent cache misses share one query.
+    The diagnosis quotes the app's error or counts its hung connections. Prefer the fix that it prints for your client
+    library. For `reset`, handle the error and validate pooled connections. For `silent`, set `tcp_user_timeout`, or a
+    timeout that closes its connection and resends no write. A timeout that returns its connection to the pool can
+    commit half of a transaction. For `read-only`, check the server's role when you connect, and discard a connection
+    after a read-only error. For `new-address`, limit DNS caching and set a connect timeout. For `long-outage`, never
+    stop reconnecting, and limit the backoff. For `crash`, make the store durable, and let concurrent cache misses
+    share one query. Acknowledge a job after it has run, and make it idempotent, because it can then run twice.
   variations: >-
     To allow more time for the recovery, add `--set objectives.app-recovery=30s`.
   manual-response:
     - Confirm with a new connection that the database accepts writes.
-    - If the app still fails, restart it.
+    - If the app still fails, restart its instances one at a time.
+    - Before you repeat a write or a job that failed during the failover, check whether it was committed anyway.

@@ -19,11 +19,13 @@ advice:
   expected: >-
     Every service returns, and the apps retry until their stores are ready.
   if-it-fails: >-
-    Add `restart: unless-stopped` to each service that the rule `restart-policy` names. If all services have returned,
-    look for an app that neither retries its first connection nor exits. The drill does not apply if a systemd unit or
-    an orchestrator starts your stack.
+    Add `restart: unless-stopped` to each service that the rule `restart-policy` names. In a cluster, first make sure
+    that a former primary cannot start as a second primary. If all services have returned, look for an app that
+    neither retries its first connection nor exits. The drill does not apply if a systemd unit or an orchestrator
+    starts your stack.
   variations: >-
     `--set reboot=hard` kills the services instead.
   manual-response:
     - Run `docker compose ps --all` to find the services that have not returned.
+    - If a standby on another host has taken over, do not start the old database as a primary.
     - Start the stores, and then restart the apps that still fail.

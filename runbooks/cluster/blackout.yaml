@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Cut the power of all regions at once
 description: Replication cannot help, so only the writes that were synced to a disk survive.
-tags: [any-stack]
 topology: { disks: 1GiB }
 objectives: { rto: 120s, rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
@@ -29,6 +28,10 @@ advice:
   variations: >-
     Use `--set objectives.rpo=2s` for a store that syncs once per second by design.
   manual-response:
-    - Find the servers that have not returned.
-    - Copy a damaged data folder before you repair it.
-    - Make the member with the newest data the primary.
+    - Find the servers that have not returned, and copy a damaged data folder before you repair it.
+    - >-
+      Compare the members' replication positions before any of them accepts writes. A replica that follows a primary
+      with less data discards its own.
+    - >-
+      Make the member with the newest data the only primary. If a member is still down, wait for it or accept the loss
+      of the writes that only it has, and keep it from returning as a primary.

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Fill the primary's disk
 description: The primary runs out of disk space.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -33,6 +32,10 @@ advice:
     If there is no failover, check whether the failover manager is still waiting for the database to restart. If the
     old primary does not rejoin, look for a file that was truncated while the disk was full.
   manual-response:
-    - Find the cause of the growth before you delete anything. Never delete write-ahead log files manually.
-    - Free some space, and let the database restart.
-    - If it does not recover, read its log.
+    - Enlarge the volume if you can, because that deletes nothing.
+    - >-
+      Otherwise find the cause of the growth, and delete only files that the database does not need, such as old text
+      logs. Never delete write-ahead log files or binary logs by hand.
+    - >-
+      Before you restart the database, check whether a standby has taken over. If so, start the old primary only as a
+      standby.

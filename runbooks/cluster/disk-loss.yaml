@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Lose a standby's disks, then the primary's disk
 description: Each node restarts with an empty disk and is rebuilt.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -51,10 +50,9 @@ advice:
     With quorum commits, a lost write means that an empty node counted toward a quorum. If the wait for `resynced`
     times out, find the empty node with `firedrill status`, and read its log.
   manual-response:
+    - Keep the empty node from starting as a primary, because its replicas would copy the empty database.
     - >-
-      Do not restore an old backup onto the node, because it would vote with outdated state. Rebuild it from an empty
-      disk.
+      Rebuild it from the current primary, and not from an old backup. If it votes in elections, as an etcd member
+      does, remove it from the cluster and add it as a new member, so that it cannot vote twice.
     - Postpone database maintenance until the rebuild is complete.
-    - >-
-      If a majority of the disks is lost, try to recover them before you accept the loss. The runbook `all-disks-lost`
-      rehearses that decision.
+    - If a majority of the disks is lost, try to recover them before you accept the loss of data.

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Stall the primary's disk
 description: Writes to the primary's disk hang, while its processes keep responding.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -34,5 +33,7 @@ advice:
   manual-response:
     - >-
       Confirm the stall: writes time out, and the server's processes are in state `D`.
-    - Fence the primary through the network, because a blocked process cannot be killed.
-    - Promote a standby.
+    - >-
+      Fence the primary by cutting its power or its network, because a blocked process cannot be killed. Otherwise it
+      completes its writes when the disk resumes.
+    - Promote the standby that has the newest data. With asynchronous replication, the writes that it lacks are lost.

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Starve the primary of CPU
 description: The primary keeps running, but is too slow to serve requests.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -37,4 +36,8 @@ advice:
     reference stack, the fault lasts 45 s, and an outage that lasts as long cannot meet the RTO.
   manual-response:
     - Judge the primary by its latency and error rate, even if its health checks pass.
-    - If there is no automatic failover, promote a standby.
+    - If it still responds, use a planned switchover, which loses no writes.
+    - >-
+      Otherwise stop the primary, and confirm that it has stopped. A slow primary still accepts writes, so a promotion
+      beside it causes a split brain.
+    - Promote the standby that has the newest data. With asynchronous replication, the writes that it lacks are lost.

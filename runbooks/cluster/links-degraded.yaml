@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Degrade the WAN links
 description: Jitter, packet loss and low bandwidth must not cause a failover.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -42,6 +41,7 @@ advice:
   variations: >-
     Raise the packet loss, as in `--set "method[1].fault.loss=0.05"`, to find the level that triggers a failover.
   manual-response:
-    - Find the affected link. The dashboard shows delay and packet loss per link.
+    - Measure the delay and the packet loss of each link, in both directions, to find the affected one.
     - >-
-      Do not fail over: it would not fix the network.
+      Do not fail over while the primary serves its clients. A failover does not fix the network, and a lagging
+      standby can lack acknowledged writes.

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Flap the primary region's links
 description: The links repeatedly go down for 1 s and up for 4 s.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -28,10 +27,14 @@ advice:
     The primary moves at most once. The flapping region then reattaches as a standby each time, without a new base
     backup.
   if-it-fails: >-
-    Many failovers mean that the hold-down time is ineffective. Repeated base backups mean that a disconnected standby
-    is mistaken for a diverged one.
+    Repeated failovers mean that the failure detection reacts to each interruption, or that the primary returns to the
+    flapping region automatically. Repeated base backups mean that a disconnected standby is mistaken for a diverged
+    one.
   variations: >-
     `--set "method[1].fault.flap={down: 200ms, up: 1s}"` makes the interruptions too short to trigger a failover.
   manual-response:
-    - If the flapping region is still the primary, fail over.
-    - Take the region out of service before you investigate.
+    - If the flapping region still has the primary, move it with a planned switchover while the links are up.
+    - >-
+      If that is impossible, stop the primary before you promote a standby, because it accepts writes whenever its
+      links return. With asynchronous replication, the writes that the standby lacks are lost.
+    - Keep clients away from the region until its links are stable.

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Run a region out of memory
 description: Services of a standby region get too little memory.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -39,6 +38,6 @@ advice:
     Check for failed requests in client areas that do not read from that standby, and for data that it still lacks at
     the end.
   manual-response:
-    - >-
-      Before you restart a service, check whether the kernel killed it for lack of memory. Exit code 137 is a sign of
-      that.
+    - Check the kernel's log for an out-of-memory kill. Exit code 137 is a sign of one.
+    - Raise the limit or reduce the use of memory before you restart the service, or it will be killed again.
+    - Check that the standby has caught up before you rely on it for a failover.

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Partition two regions that both still reach the third
 description: A partial partition must not cause a failover.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -33,4 +32,8 @@ advice:
     A failover means that the suspicion of one region was enough. Failed requests mean that the request path uses the
     broken link.
   manual-response:
-    - Check connectivity from every region before you act.
+    - Check from every region whether the primary is reachable.
+    - >-
+      Do not promote the standby that cannot reach the primary. The primary still accepts writes, so that would cause
+      a split brain.
+    - Send the clients of that region to the primary by another route until the link is repaired.

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Split the world in two
 description: The primary region and its clients are partitioned from all other sites.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -31,4 +30,5 @@ advice:
     If the old primary acknowledged a write after the new one took over, the stack has a split brain.
   manual-response:
     - Notify the users on the minority side through a channel that the partition does not affect.
-    - Do not promote a node on the minority side.
+    - Do not promote a node or force a quorum on the minority side, because the majority has its own primary.
+    - If the old primary accepted writes during the partition, copy its data before it rejoins and discards them.

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Partition the primary region in one direction
 description: The primary region can receive from the other regions but cannot send to them.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -35,3 +34,6 @@ advice:
     `--set "method[1].fault.target=others -> primary"` reverses the direction.
   manual-response:
     - Test both directions of a link. A failed ping does not show which one is broken.
+    - >-
+      Treat the silent primary as running, because clients may still reach it. Fence it before you promote a standby
+      by hand.

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Crash single processes
 description: Processes outside the primary region are killed.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -52,4 +51,5 @@ advice:
   if-it-fails: >-
     Failed requests after the first crash mean that commits depended on one particular standby.
   manual-response:
-    - Let the supervisors restart the processes. Find out how each supervisor is itself restarted.
+    - Let the supervisor restart the process. If it does not, check that the supervisor itself is running.
+    - Do not fail over, because the primary is healthy. Check that the standby replicates again after its restart.

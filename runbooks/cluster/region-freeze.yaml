@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Freeze the primary region
 description: All containers of the primary region are paused with their sockets open.
-tags: [any-stack]
 objectives: { from-topology: true }
 load: { rate: 50/s, reads: 0.5 }
 method:
@@ -25,5 +24,6 @@ advice:
   if-it-fails: >-
     A split brain means that the old primary acted on a lease or a role from before the freeze.
   manual-response:
-    - Fence the frozen primary before you promote a standby, because it can resume at any time.
-    - When it resumes, check in its log that it learns of the new primary before it accepts a write.
+    - Fence the frozen primary by cutting its power or its network, because it can resume at any time.
+    - Promote the standby that has the newest data. With asynchronous replication, the writes that it lacks are lost.
+    - Keep clients away from the old primary until it runs as a standby of the new one.

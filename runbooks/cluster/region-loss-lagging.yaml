@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Lose the primary region while replication lags
 description: Asynchronous replication loses acknowledged writes, and the drill must detect them.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -48,6 +47,7 @@ advice:
     On the reference stack, `--set topology.max-loss=1s` makes the controllers refuse the promotion, and service stays
     down until an operator decides.
   manual-response:
-    - Check the replication lag before any promotion.
-    - If the lag exceeds the acceptable loss, get the data owner's approval for the failover.
-    - Save the old primary's log before it rejoins, so that the lost writes can be recovered.
+    - Find the standby with the newest data, and estimate how many writes it lacks.
+    - If that exceeds the acceptable loss, let the data owner choose between the loss and waiting for the region.
+    - Make sure that the old primary cannot accept writes when it returns, and only then promote the standby.
+    - Copy the old primary's data and log before it rejoins, because rejoining discards the lost writes.

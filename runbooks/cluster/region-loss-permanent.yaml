@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Lose the primary region permanently
 description: The region does not return, so only the writes that reached another region survive.
-tags: [any-stack]
 objectives: { from-topology: true }
 load: { rate: 50/s, reads: 0.5 }
 method:
@@ -28,5 +27,10 @@ advice:
     On the reference stack, try `--set topology.commit=async`. To drill a stack without a primary, use `--topology
     multi-writer`.
   manual-response:
-    - If no standby takes over, promote one.
-    - Make sure that the old primary cannot accept writes if it returns.
+    - >-
+      Make sure that the old primary cannot accept writes if it does return, for example by removing its network
+      access.
+    - >-
+      If no standby has taken over, promote the one with the newest data. With asynchronous replication, the writes
+      that it lacks are lost.
+    - Take a backup, and add a standby in another region to replace the lost one.

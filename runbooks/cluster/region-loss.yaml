@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Lose the primary region
 description: The primary region loses network and power at the same time.
-tags: [any-stack]
 objectives: { from-topology: true }
 load: { rate: 50/s, reads: 0.5 }
 method:
@@ -31,6 +30,10 @@ advice:
   manual-response:
     - Record when you noticed the outage and who was notified.
     - >-
-      If no standby takes over, read the failover manager's log, and then promote one. On the reference stack, run
-      `firedrill failover --to b`.
-    - Fail back only when the old primary follows the new one.
+      If no standby takes over, read the failover manager's log. It may have refused because of a lost quorum or too
+      much lag.
+    - >-
+      Before you promote by hand, make sure that the old primary is off and cannot accept writes when it returns. A
+      region that does not answer may only be cut off, and a second primary then causes a split brain.
+    - Promote the standby that has the newest data. With asynchronous replication, the writes that it lacks are lost.
+    - Fail back with a planned switchover, and only after the old primary has caught up as a standby.

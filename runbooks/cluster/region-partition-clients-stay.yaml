@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Partition the primary region from the other regions only
 description: Clients can still reach the old primary.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -30,5 +29,8 @@ advice:
     If the old primary acknowledged a write after the new one took over, the stack has a split brain. If clients stay
     with the old primary, its health check does not test whether it can commit.
   manual-response:
-    - Check whether the clients and the other regions can reach the primary.
-    - If clients stay with the old primary, check its health endpoint and the load balancers.
+    - Ask each member for its role, from both sides of the partition.
+    - >-
+      If a standby has taken over, stop the old primary or remove it from the load balancers, and copy its data before
+      it rejoins.
+    - If none has, do not promote one while clients can write to the old primary, because that causes a split brain.

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Lose a standby region
 description: A standby region loses network and power, and then recovers.
-tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
@@ -27,4 +26,5 @@ advice:
     at the end.
   manual-response:
     - Verify that the remaining standby is streaming. With quorum commits, one more failure would stop all writes.
+    - Watch the primary's disk, because it may keep its log for the lost standby.
     - Postpone maintenance until the standby has recovered.

@@ -28,11 +28,11 @@ advice:
     reads did not query the new primary.
   manual-response:
     - >-
-      Search for disks and snapshots first. `firedrill status` shows how far the backups reach. Accepting the loss is
-      irreversible.
+      Search for disks and snapshots first, because accepting the loss is irreversible. `firedrill status` shows how
+      far the backups reach.
     - Record who accepts the loss, and which data it covers.
+    - Start every Postgres node, because one of them may still have newer data.
     - >-
-      Start every Postgres node, then run `firedrill backup restore`. It restores the latest point (or `--before
-      TARGET`) from the store that reaches furthest, promotes that node, and prints the point and the number of
-      orders. If it fails or is interrupted, run it again. Cold standby always restores the latest point.
-    - Without backups, run `firedrill failover --accept-data-loss`, which starts an empty database.
+      Run `firedrill backup restore`. It restores the latest archived point and promotes that node, so all later
+      writes are lost. If it fails or is interrupted, run it again.
+    - Only if there is no backup, run `firedrill failover --accept-data-loss`, which starts an empty database.

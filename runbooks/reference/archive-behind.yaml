@@ -30,4 +30,7 @@ advice:
     Check that the warning preceded the outage, and that the lost writes were detected.
   manual-response:
     - Treat a lagging archive as an outage. `firedrill backup list` shows how far each store can restore.
-    - If the region fails in the meantime, either wait for it or run `firedrill failover --accept-data-loss`.
+    - >-
+      If the region fails in the meantime, let the data owner choose between waiting for it and losing every write
+      since the archive stopped.
+    - To accept that loss, run `firedrill failover --accept-data-loss`.

@@ -34,14 +34,17 @@ advice:
     With its defaults, the drill misses its `rto`. Every region withdraws its route. All requests fail until the
     backbone returns, although each region could serve them alone.
   if-it-fails: >-
-    A failure needs investigation only if the fix under "variations" is applied. Look for a `route-moved` event
-    without a destination in the report's timeline.
+    With `--set fail-open=true`, the drill should pass. If it does not, look for a `route-moved` event without a
+    destination in the report's timeline.
   variations: >-
     The drill passes with `--set fail-open=true`. An unhealthy region makes its route less preferred instead of
     withdrawing it. When all regions are unhealthy, each area uses its nearest one. Some connections can break,
-    because the regions do not change state at the same instant. This fix has a cost. If every region is really
-    broken, clients get errors or timeouts instead of an immediate "no route". The regions also serve stale data until
-    the backbone returns.
+    because the regions do not change state at the same instant. In return, if every region is really broken, clients
+    get errors or timeouts instead of an immediate "no route". The regions also serve stale data until the backbone
+    returns.
   manual-response:
     - If all regions become unhealthy together, suspect the check or a shared dependency.
-    - Reach the routers over a path that does not depend on the withdrawn routes, and announce the routes again.
+    - Reach the routers over a path that does not depend on the withdrawn routes.
+    - >-
+      Announce the routes of several regions only if your data tolerates conflicting writes, as in this stack.
+      Otherwise announce only the region that has the primary.

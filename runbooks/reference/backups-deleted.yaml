@@ -24,6 +24,6 @@ advice:
   if-it-fails: >-
     Check for permanently deleted object versions and for gaps in the WAL archive.
   manual-response:
-    - Revoke the stolen key.
-    - Restore the objects deleted since the attack began.
-    - Verify the backups before you restore the database.
+    - Revoke the stolen key, and keep any cleanup from removing old object versions.
+    - In the object stores, restore the previous version of each backup file that was deleted since the attack began.
+    - Run `firedrill backup verify`, and then restore the orders as in `bad-delete`.

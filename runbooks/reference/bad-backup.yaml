@@ -27,5 +27,6 @@ advice:
   if-it-fails: >-
     Check whether the corrupt backup was used, or whether no region took over despite an intact older backup.
   manual-response:
-    - Run `firedrill backup verify` regularly.
-    - If a backup is damaged, run `firedrill backup take --full`.
+    - Run `firedrill backup verify` to find the newest intact backup.
+    - Keep that backup and all WAL after it, because the restore needs both.
+    - As soon as a primary runs, replace the damaged backup with `firedrill backup take --full`.

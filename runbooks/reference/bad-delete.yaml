@@ -23,7 +23,8 @@ advice:
     Check for orders that are still missing or were overwritten, and that the archive covers the time just before the
     delete.
   manual-response:
-    - >-
-      Do not fail over: the standbys have applied the delete too.
+    - Do not fail over, because the standbys have applied the delete too.
     - Find the time, LSN or transaction ID of the delete.
-    - Run `firedrill backup restore --before TARGET`.
+    - >-
+      Run `firedrill backup restore --before TARGET --table orders`. It overwrites no row, but it also brings back the
+      rows of that table that were deleted on purpose after the target.

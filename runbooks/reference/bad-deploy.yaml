@@ -21,6 +21,9 @@ advice:
   if-it-fails: >-
     Check for orders with a missing value, and whether the app needs a restart to recover.
   manual-response:
-    - Stop the deployment.
+    - Stop the deployment. Do not fail over, because the standbys have applied the migration too.
     - Find the time, LSN or transaction ID of the migration.
-    - Run `firedrill backup restore --before TARGET --dropped-columns`.
+    - >-
+      Run `firedrill backup restore --before TARGET --table orders --dropped-columns`. It locks the table, and also
+      brings back the rows that were deleted after the target.
+    - Recreate the column's indexes and constraints.

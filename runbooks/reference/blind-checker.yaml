@@ -37,12 +37,15 @@ advice:
     returning it. The nearest resolver asks that server and rotates the addresses, so about a third of its clients get
     the dead region first for another TTL.
   if-it-fails: >-
-    A failure needs investigation only if the fix under "variations" is applied. Check in the report's timeline that
-    every DNS server recorded `region-down` for the home region.
+    With `--set quorum=true`, the drill should pass. If it does not, check in the report's timeline that every DNS
+    server recorded `region-down` for the home region.
   variations: >-
     The drill passes with `--set quorum=true`. Two of three checkers see the other regions as healthy. Every server,
-    including the blind one, removes only the home region. Clients recover within the detection time plus the TTL.
-    This fix has a cost. Detection waits for a second checker. A failure that only one location can see is ignored.
+    including the blind one, removes only the home region. Clients recover within the detection time plus the TTL. In
+    return, detection waits for a second checker, and a failure that only one location can see is ignored.
   manual-response:
     - Query each authoritative server directly, and compare the answers.
-    - Stop the server that disagrees, so that resolvers use the others.
+    - Request each region yourself, to learn which server is right.
+    - >-
+      Stop the server whose answer is wrong, so that resolvers use the others. Its cached answers last for one more
+      TTL.

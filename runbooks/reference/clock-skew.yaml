@@ -43,8 +43,9 @@ advice:
   background: >-
     The wall clocks of all containers are skewed: by +5 minutes in region a, -5 minutes in b and +1 hour in c. Then
     region a, the primary, is partitioned from all other sites. The clock of a custom app cannot be skewed; if you use
-    one, remove `app` from the targets. No decision depends on wall time or on synchronized clocks. Log timestamps are
-    wrong during the fault, but events remain ordered by a hybrid logical clock (`hybrid` in `timeline.ndjson`).
+    one, remove `app` from the targets. The drill verifies that no decision depends on wall time or on synchronized
+    clocks. Log timestamps are wrong during the fault, but events remain ordered by a hybrid logical clock (`hybrid`
+    in `timeline.ndjson`).
   expected: >-
     Failover and failback take as long as with correct clocks. Permits, leases and heartbeats use local monotonic
     clocks. Epochs and WAL positions determine the order of writes.
@@ -56,3 +57,6 @@ advice:
     `--set "method[1].fault.by=-1h"` sets the clocks of the primary region back instead.
   manual-response:
     - Check the clock offsets of all machines before you correlate their logs.
+    - >-
+      Correct one machine at a time. Stop its services before you set its clock back, because some, such as Kafka, can
+      fail when time runs backwards.

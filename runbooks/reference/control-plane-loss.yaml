@@ -39,5 +39,7 @@ advice:
     `--set 'method[2].hold=5m'` extends the control plane outage.
   manual-response:
     - Do not restart databases while only the control plane is down.
-    - Restore etcd first (two of three members suffice), and then the controllers.
+    - >-
+      Restart the etcd members with their own disks, and then the controllers. Two of three members suffice. Do not
+      restore etcd from an old snapshot, because it would forget the latest epoch.
     - Without an etcd quorum, no standby can be promoted safely. If the primary is down, announce the expected outage.

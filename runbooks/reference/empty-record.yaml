@@ -32,12 +32,12 @@ advice:
     negative TTL has passed. Serving stale answers does not help, because NODATA is a valid answer that replaces the
     cached address.
   if-it-fails: >-
-    A failure needs investigation only if the fix under "variations" is applied. Check whether a resolver enforces a
-    minimum TTL, and how long the fault and heal steps took.
+    With `--set negative-ttl=1s`, the drill should pass. If it does not, check whether a resolver enforces a minimum
+    TTL, and how long the fault and heal steps took.
   variations: >-
     The drill passes with `--set negative-ttl=1s`. Clients still fail while the record is empty, but recover soon
-    after its repair. This fix has a cost. More queries for names that do not exist reach the authoritative servers.
-    The fix only shortens the outage; to prevent it, make the automation refuse to publish an empty record.
+    after its repair. In return, more queries for names that do not exist reach the authoritative servers. The fix
+    only shortens the outage; to prevent it, make the automation refuse to publish an empty record.
   manual-response:
     - Stop the automation, restore the record and verify it on every authoritative server.
     - >-

@@ -20,12 +20,11 @@ method:
 advice:
   background: >-
     The etcd leader, in region b, is killed with SIGKILL. Ten seconds later, the primary's Postgres in region a
-    crashes. The control plane tolerates the loss of one member. `step 3: failed` is 0, and the RTO is that of
-    `postgres-crash` plus at most one election.
+    crashes. The drill verifies that the control plane can fail over without one of its members.
   expected: >-
     The remaining members elect a leader within 2 s. Clients are unaffected, because requests do not use etcd. The
-    failover proceeds normally, with the controller in b using another region's member. After the heal, the member
-    restarts with its data and catches up.
+    failover takes as long as in `postgres-crash`, plus at most one election, and the controller in b uses another
+    region's member. After the heal, the member restarts with its data and catches up.
   if-it-fails: >-
     Failures in step 3 mean that the request path depends on etcd. A long claim phase means that controllers kept
     using the failed member. A refused failback means that the restarted member has not caught up.

@@ -37,4 +37,7 @@ advice:
     of the traffic.
   manual-response:
     - Before each stage, check the errors and latency of the receiving region.
+    - >-
+      If the region has a database's primary, move that with a planned switchover. Moving the traffic does not move
+      it.
     - Before you stop the region, verify that its traffic has ended. Some clients ignore the TTL.

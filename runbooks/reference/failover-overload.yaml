@@ -31,15 +31,15 @@ advice:
     until its health checks time out, and then all 60 go to the last region. The overload moves from region to region,
     and can continue after the heal.
   if-it-fails: >-
-    A failure needs investigation only if the fix under "variations" is applied. A `region-down` event for a surviving
-    region means that the load is too high for `capacity`, or for your machine.
+    With `--set capacity=60/s`, the drill should pass. If it does not, look for a `region-down` event of a surviving
+    region, which means that the load is too high for `capacity`, or for your machine.
   variations: >-
     The drill passes with `--set capacity=60/s`. The next region serves 40 requests per second and stays healthy.
-    Clients recover as soon as the failure is detected. This fix has a cost. Two thirds of the capacity is normally
-    idle. Nearest-region steering moves all of a region's traffic to one neighbor, so each needs more than twice its
-    normal load. Weights spread the traffic and need less headroom. With `--set topology.load-shedding=true`, the
-    overloaded region rejects the excess and stays healthy, so the third region's clients are unaffected. The drill
-    still misses its objective, because rejected requests are failures.
+    Clients recover as soon as the failure is detected. In return, two thirds of the capacity is normally idle.
+    Nearest-region steering moves all of a region's traffic to one neighbor, so each needs more than twice its normal
+    load. Weights spread the traffic and need less headroom. With `--set topology.load-shedding=true`, the overloaded
+    region rejects the excess and stays healthy, so the third region's clients are unaffected. The drill still misses
+    its objective, because rejected requests are failures.
   manual-response:
     - Reduce the load or add capacity. Another failover only moves the overload.
     - Restore the load gradually once the queues are empty.

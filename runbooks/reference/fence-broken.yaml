@@ -27,5 +27,10 @@ advice:
     Split brain means that a permit outlived its lease. If there is no failover, a controller is waiting for the
     device indefinitely.
   manual-response:
+    - >-
+      Let the controllers wait for the 5 s lease to expire. That is safe only because this stack's primary stops
+      writing when its permit expires.
+    - >-
+      In a stack without such a lease, do not promote a standby until you have confirmed that the old primary has
+      stopped.
     - Repair the fence device.
-    - Do not promote a standby while the old primary may be running. Wait for the 5 s lease to expire.

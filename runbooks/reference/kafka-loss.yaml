@@ -14,9 +14,9 @@ method:
   - hold: 10s
 advice:
   background: >-
-    The Kafka broker in region a fails and is replaced by an empty one. Its entire event log is lost. Each region's
-    log can be rebuilt from the others. No request fails, and every acknowledged order ends up in every region's Kafka
-    and Redis.
+    The Kafka broker in region a fails and is replaced by an empty one. Its entire event log is lost. Each region has
+    its own broker, and bridges copy the events between them, so one region's log can be rebuilt from the others. The
+    drill verifies that every acknowledged order ends up in every region's Kafka and Redis.
   expected: >-
     Clients are unaffected, because an order and its event are committed together in Postgres. Events queue in the
     outbox. The new topic ID reveals that the broker was replaced. The relay resends unconfirmed events, and the
@@ -28,7 +28,10 @@ advice:
     `--set 'method[1].fault.data=kept'` keeps the disk. `--set 'method[1].fault.target=kafka.b'` targets a standby,
     which only delays outbox cleanup.
   manual-response:
+    - Do not restore the log from a backup, because its offsets would not match the bridges' positions.
     - >-
-      Do not restore the log from a backup: its offsets would not match the bridges' positions.
-    - Start an empty broker. Keep the other brokers running until the backfill is complete.
-    - Reset consumers that store offsets when the topic ID changes.
+      Start an empty broker. Keep the other brokers running until the backfill is complete, because they have the only
+      copies of the events.
+    - >-
+      Reset the consumers that store offsets when the topic ID changes. They then receive the events again, and must
+      ignore those that they have already applied.

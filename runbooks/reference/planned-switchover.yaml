@@ -23,5 +23,7 @@ advice:
     If `failback-failed` is above 0, requests were not paused long enough or reached a region that was no longer
     ready.
   manual-response:
-    - Announce the change, then run `firedrill switchover --to b`. Use `failover` only in an emergency.
-    - If the switchover is refused, the error names the lagging standby.
+    - Announce the change, and then run `firedrill switchover --to b`.
+    - >-
+      If the switchover is refused, remove the cause that the error names, such as a lagging standby, and try again.
+      With `--force` or `failover`, requests can fail, and asynchronous commits can be lost.

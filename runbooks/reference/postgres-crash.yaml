@@ -24,4 +24,6 @@ advice:
     A long detect phase means that the agent missed the exit, or that its report did not arrive.
   manual-response:
     - Let the agent restart Postgres. A manual restart would race with the failover.
-    - If no region is promoted, check `firedrill logs postgres.a`, then run `firedrill failover`.
+    - >-
+      If no region is promoted, check `firedrill logs postgres.a`, and then run `firedrill failover`. With `commit:
+      async`, the writes that the promoted standby lacks are lost.

@@ -13,9 +13,8 @@ method:
   - hold: 10s
 advice:
   background: >-
-    Redis in region a loses all keys at once and keeps running. All data in Redis can be rebuilt, and Postgres can
-    handle the reads without it. No request fails, and every projection ends up with each acknowledged order exactly
-    once.
+    Redis in region a loses all keys at once and keeps running. The drill verifies that Postgres can handle the reads
+    without it, and that every projection is rebuilt with each acknowledged order exactly once.
   expected: >-
     Reads use the local Postgres until the cache is warm. The region's consumer finds that its offset is gone and
     replays Kafka from the beginning. The offset, the applied event IDs and their effects are lost together, so no

@@ -14,15 +14,17 @@ method:
   - hold: 10s
 advice:
   background: >-
-    Redis in region a accepts connections but never responds. Its container keeps running and its data is intact. The
-    gate's cache timeout works. A crashed Redis refuses connections immediately, but a hung one adds the timeout to
-    every read. No request fails, and the report shows the added latency per area.
+    Redis in region a accepts connections but never responds. Its container keeps running and its data is intact. A
+    crashed Redis refuses connections immediately, but a hung one adds the timeout to every read. The drill tests the
+    gate's cache timeout, and the report shows the added latency for each area.
   expected: >-
-    Each read in a waits 250 ms for the cache and then falls back to Postgres. Writes do not use Redis. The projection
-    stalls and resumes when Redis responds again.
+    No request fails. Each read in region a waits 250 ms for the cache and then falls back to Postgres. Writes do not
+    use Redis. The projection stalls and resumes when Redis responds again.
   if-it-fails: >-
     Failed requests mean that a Redis timeout exceeds the client timeout. If the projection does not resume, the gate
     is using a dead connection (`firedrill logs gate.a`).
   manual-response:
     - Run `firedrill connect redis.a` and send `PING`. An open port does not prove that Redis works.
-    - Restart Redis. Its data is on disk, and reads work without it.
+    - >-
+      Restart Redis. That loses no order, because this stack rebuilds Redis from Kafka and reads from Postgres
+      meanwhile. A Redis that holds the only copy of its data can lose writes in a restart.

@@ -33,12 +33,12 @@ advice:
     With its defaults, the drill misses its `rto`. Traffic returns in every cycle, and requests fail until the next
     failure is detected. A region that stayed down would cause fewer errors.
   if-it-fails: >-
-    A failure needs investigation only if the fix under "variations" is applied. A `region-up` event during the fault
-    means that the hold-down is shorter than the region's healthy periods.
+    With `--set hold-down=10s`, the drill should pass. If it does not, look for a `region-up` event during the fault,
+    which means that the hold-down is shorter than the region's healthy periods.
   variations: >-
     The drill passes with `--set hold-down=10s`. Only the first failure affects clients. The region is never healthy
-    for 10 s, so it stays out of service until the flapping ends. This fix has a cost. Every recovery takes 10 s
-    longer, and the other regions carry the load meanwhile.
+    for 10 s, so it stays out of service until the flapping ends. In return, every recovery takes 10 s longer, and the
+    other regions carry the load meanwhile.
   manual-response:
-    - Drain the region before you investigate.
+    - Check that the other regions can carry the load, and drain the flapping one before you investigate.
     - Undrain it once it has been stable for several cycles.

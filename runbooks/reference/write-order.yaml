@@ -41,5 +41,7 @@ advice:
     resolve. To assert a clock's own behavior, change the objective, as in `--set 'objectives.anomalies={
     lost-updates: 0, siblings: ">= 1" }'`. Add `--recreate` if a world with other clock settings is running.
   manual-response:
-    - No failover is needed. Find the region whose clock is wrong, and correct it.
-    - Use the report's conflict table to decide which writes need repair.
+    - Do not fail over. Find the region whose clock is wrong, and drain it before you correct the clock.
+    - >-
+      A write with a timestamp in the future can beat later writes until that time has passed. Repair the affected
+      keys only afterwards. In a drill, the report's conflict table lists them.

@@ -12,3 +12,17 @@ method:
   - { hold: 5s, until: recovered }
   - action: failback
   - wait-for: { event: steady }
+advice:
+  background: >-
+    Both regions are healthy, as before planned maintenance. firedrill moves the app to the generated region b under
+    load, and then moves it back.
+  expected: >-
+    Users are interrupted during each move, and no acknowledged write is lost.
+  if-it-fails: >-
+    A lost write or a broken page usually belongs to a store or a folder that is not replicated. The result names it.
+    If the interruption is too long, find the longest step in the report's recovery plan.
+  manual-response:
+    - Announce the interruption. Let the workers finish their jobs, and stop the app.
+    - Wait until the replica has applied every write, and the files have been copied once more.
+    - Stop the old primary, and only then promote the replica.
+    - Start the app in the other region, and move the users.

@@ -19,3 +19,16 @@ method:
         - action: failover
   - wait-for: { event: steady }
   - { hold: 5s, until: recovered }
+advice:
+  background: >-
+    A replica falls behind under heavy load or on a slow link. The drill delays replication to the generated region b,
+    and then cuts the power of region a, which does not return.
+  expected: >-
+    The failover succeeds, and the writes of about the last `lag` are lost. The report lists them.
+  if-it-fails: >-
+    A missed `rpo` means that the replica lagged by more than your objective allows. Alert on the lag before it
+    reaches that objective. For a broken page, see `region-loss`.
+  manual-response:
+    - Find the time of the last transaction that the replica has received, to estimate the loss.
+    - If that exceeds the acceptable loss, let the data owner choose between the loss and waiting for region a.
+    - Make sure that region a cannot accept writes when it returns, and then fail over as in `region-loss`.

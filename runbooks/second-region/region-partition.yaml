@@ -20,3 +20,22 @@ method:
   - hold: 3s
   - action: failback
   - wait-for: { event: steady }
+advice:
+  background: >-
+    Region a keeps running, but neither the users nor the generated region b can reach it. Its workers and scheduled
+    jobs can still write to the old database. The failover must therefore stop (fence) region a before it promotes the
+    replica.
+  expected: >-
+    Only one database accepts writes at a time. Region a stays stopped when the network returns, until the failback
+    rebuilds it.
+  if-it-fails: >-
+    A split brain means that both databases acknowledged writes, as they can with `fence: false`. For a broken page,
+    see `region-loss`.
+  variations: >-
+    To rehearse a plan without fencing, set `second-region: { fence: false }` in the topology.
+  manual-response:
+    - >-
+      Stop the app and the database in region a through a path that still works, such as the provider's console. If
+      you cannot, a promotion risks a split brain.
+    - Fail over as in `region-loss`.
+    - Copy the old database before you rebuild it, because it has the only copy of the writes since the partition.

@@ -7,9 +7,9 @@ import { test } from 'node:test'
 import { topologyFromOptions } from '#cli/options/topology-options.ts'
 import { nominalTarget } from '#plan/runbook/role-targets.ts'
 import { parseTopology } from '#plan/topology/topology-file.ts'
-import { builtInRunbooks } from '#plan/runbook/built-in.ts'
 import { loadRunbooks } from '#plan/runbook/validate.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
+import { clusterRunbooks } from '#test/fixtures/cluster-runbooks.ts'
 import { defaultTopology } from '#test/fixtures/reference-runbook.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { deploymentOf } from '#world/registry.ts'
@@ -84,11 +84,9 @@ test('a runbook inherits all settings, only the sites if it names the stack, and
   )
 })
 
-test('every any-stack runbook is valid', async () => {
-  const { valid } = await loadRunbooks([...builtInRunbooks().keys()], options)
-  const names = valid.flatMap(({ name, runbook }) => (runbook.tags.includes('any-stack') ? name : []))
-  assert.ok(names.length > 10)
-  assert.deepEqual((await loadRunbooks(names, { ...options, world: await topologyWith() })).problems, [])
+test('every runbook for a cluster is valid', async () => {
+  assert.ok(clusterRunbooks.length > 10)
+  assert.deepEqual((await loadRunbooks(clusterRunbooks, { ...options, world: await topologyWith() })).problems, [])
 })
 
 test('the steering checks every app, and roles refer to Postgres', () => {

@@ -68,7 +68,7 @@ const failoverOfApp = ['run', 'database-failover', '--topology', 'examples/apps/
 async function recordDrill(): Promise<void> {
   const up = await firedrill('up', '--world', world)
   assert.equal(up.exitCode, 0, up.stderr)
-  const command = `./firedrill run examples/lose-the-primary.yaml --world ${world} --no-dashboard`
+  const command = `./firedrill run region-loss --world ${world} --no-dashboard`
   const cast = join(stateFolder, 'recording.cast')
   // termtosvg stops at the end of its standard input, which execFile keeps open.
   const termtosvg = (...argv: string[]): Promise<unknown> =>

@@ -50,7 +50,7 @@ void test('the package works in any folder, with the paths that the documentatio
     0,
     'validate gamedays region-loss runbooks/cluster/region-loss.yaml --topology examples/topologies/standard.yaml',
   )
-  await firedrill(0, 'run examples/lose-the-primary.yaml --dry-run')
+  await firedrill(0, 'run runbooks/compare/no-fault.yaml --topology multi-writer --dry-run')
   assert.match(await firedrill(3, 'test'), /not available in an installed package/)
 })
 

@@ -2,6 +2,7 @@ import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Runbook } from '#schema/runbook/runbook.ts'
+import { clusterRunbooks } from '#test/fixtures/cluster-runbooks.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { titleOf } from '#schema/runbook/titles.ts'
 import { checkTopology, parseTopology } from '../topology/topology-file.ts'
@@ -18,12 +19,9 @@ function parse(steps: readonly string[], rest = '', options: ValidateOptions = o
   return parseRunbook('book.yaml', lines.join('\n'), options)
 }
 
-void test('exactly the runbooks tagged any-stack run on another stack, with or without a primary', async (context) => {
+void test('exactly the runbooks in cluster/ run on another stack, with or without a primary', async (context) => {
   const names = [...builtInRunbooks().keys()]
-  const tagged = (await loadRunbooks(names, base)).valid
-    .filter(({ runbook }) => runbook.tags.includes('any-stack'))
-    .map(({ name }) => name)
-  assert.equal(tagged.length, 21)
+  assert.equal(clusterRunbooks.length, 20)
   const world = { ...plainTopology, disks: 2 ** 30 }
   for (const hasPrimary of [true, false]) {
     const description = { ...plainStack.describe(plainTopology), hasPrimary }
@@ -33,7 +31,7 @@ void test('exactly the runbooks tagged any-stack run on another stack, with or w
     mock.restore()
     assert.deepEqual(
       valid.map(({ name }) => name),
-      tagged,
+      clusterRunbooks,
     )
     for (const { name, runbook } of valid) {
       assert.deepEqual(runbook.objectives, name === 'blackout' ? { rto: 120_000, rpo: 0 } : { rto: 120_000 })

@@ -3,6 +3,7 @@ import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
+import { clusterRunbooks } from '#test/fixtures/cluster-runbooks.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import {
   type MalformedRunbook,
@@ -55,9 +56,9 @@ function checkRejection({ book, what, text, line }: MalformedRunbook): string {
   const where = `${what} in ${file}:${line}`
   try {
     const options = { set: [], canApprove: false }
-    const { tags } = parseRunbook(file, text, options)
+    parseRunbook(file, text, options)
     // The mutation may be in a step that the reference stack omits.
-    if (tags.includes('any-stack')) parseRunbook(file, text, { ...options, topology: plainTopology })
+    if (clusterRunbooks.includes(book)) parseRunbook(file, text, { ...options, topology: plainTopology })
     return `${where}: was not refused\n${text}`
   } catch (error) {
     if (!(error instanceof RunbookInvalid)) return `${where}: crashed: ${String((error as Error).stack)}`

@@ -50,7 +50,7 @@ test('asynchronous Patroni loses its unreplicated writes, and acknowledges none 
 })
 
 test('Sentinel loses every write that an isolated primary acknowledges', async () => {
-  const { ackedInside, lost } = await drill('primary-isolated', 'sentinel/default.yaml')
+  const { ackedInside, lost } = await drill('region-partition', 'sentinel/default.yaml')
   assert.ok(ackedInside.length > 100)
   assert.deepEqual(
     ackedInside.filter((key) => !lost.has(key)),
