@@ -46,12 +46,12 @@ export function servicesOf(topology: Topology, target: string): readonly Service
   if (named.length === 0)
     throw new RangeError(`expected services, each as "service.site", found ${JSON.stringify(target)}`)
   return named.flatMap(({ name: written, service, site }) => {
-    const all = targetableServices(topology).filter((one) => one.service === service)
-    const found = site === '*' ? all : all.filter((one) => one.site === site)
+    const all = targetableServices(topology).filter((candidate) => candidate.service === service)
+    const found = site === '*' ? all : all.filter((candidate) => candidate.site === site)
     if (found.length > 0) return found
     if (all.length === 0)
       throw new RangeError(`expected a service that this topology has, found ${JSON.stringify(written)}`)
-    const sites = all.map((one) => one.site)
+    const sites = all.map((candidate) => candidate.site)
     throw new RangeError(`expected "${service}.X" with X one of ${sites.join(', ')}, found ${JSON.stringify(written)}`)
   })
 }

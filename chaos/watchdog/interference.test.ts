@@ -287,15 +287,15 @@ void describe('attributing events to the drill', () => {
   })
 
   void test('finish attributes pending events using the last known ledger', () => {
-    for (const own of [false, true]) {
+    for (const isOwnFault of [false, true]) {
       const world = rig()
       world.observe(1)
-      if (own) world.detector.registerOwnFault(entryOf('container-kill', 'app.a', 9.9))
+      if (isOwnFault) world.detector.registerOwnFault(entryOf('container-kill', 'app.a', 9.9))
       world.observe(11, { events: kill, ledger: null })
       assert.deepEqual(world.reported(), [])
       world.detector.finish()
-      assert.deepEqual(world.reported(), own ? [] : ['docker-kill of app.a 10 on'])
-      assert.deepEqual(world.found, own ? [] : ['docker-kill.1'])
+      assert.deepEqual(world.reported(), isOwnFault ? [] : ['docker-kill of app.a 10 on'])
+      assert.deepEqual(world.found, isOwnFault ? [] : ['docker-kill.1'])
     }
   })
 

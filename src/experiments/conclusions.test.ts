@@ -116,9 +116,9 @@ test('runs that never recovered rank last in the median and the range', () => {
 
 test('the worst target is named, and the result is unknown if two worlds chose the same one', () => {
   const series = [seriesOf('target 1', [measured(34_000)]), seriesOf('target 2', [quick])]
-  for (const own of series) {
-    own.targetGroup = ''
-    own.runs[0]!.metrics['target'] = textual('db2')
+  for (const variant of series) {
+    variant.targetGroup = ''
+    variant.runs[0]!.metrics['target'] = textual('db2')
   }
   const result = { ...gateOf(quick, quick), gate: undefined, series }
   assert.match(describeWorstTarget(series, 'rto').join(), /34\.00 s with target 1, db2/)

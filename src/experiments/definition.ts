@@ -96,6 +96,6 @@ export async function loadDefinition(nameOrPath: string): Promise<Definition> {
   })
   const definition = experimentFile.parse(stated)
   for (const owner of [definition, ...definition.variants]) owner.topology &&= locate(owner.topology, dirname(file))
-  for (const own of definition.tables) own.runbook = locate(own.runbook, dirname(file))
+  for (const table of definition.tables) table.runbook = locate(table.runbook, dirname(file))
   return { ...definition, name: parse(file).name }
 }

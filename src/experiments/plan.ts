@@ -181,17 +181,20 @@ export async function planExperiment(definition: Definition, options: PlanOption
   const tables = definition.tables.map((table) => ({ ...table, variants: [] as string[] }))
   const trials: Trial[] = []
   const stated: readonly Variant[] = definition.variants.length > 0 ? definition.variants : [{ name: '', set: [] }]
-  for (const own of stated) {
+  for (const statedVariant of stated) {
     const base: Variant = {
-      ...own,
-      topology: own.topology ?? definition.topology,
-      set: [...definition.set, ...own.set, ...options.set],
+      ...statedVariant,
+      topology: statedVariant.topology ?? definition.topology,
+      set: [...definition.set, ...statedVariant.set, ...options.set],
     }
-    const shownIn = tables.filter((_table, index) => definition.tables[index]!.variants?.includes(own.name) ?? true)
+    const shownIn = tables.filter(
+      (_table, index) => definition.tables[index]!.variants?.includes(statedVariant.name) ?? true,
+    )
     for (const [runbook, sharing] of Map.groupBy(shownIn, (table) => table.runbook))
       for (const variant of sweep(base, vary)) {
         const added = await trialsOf(definition, variant, runbook, options)
-        if (own.name !== '' && variant !== base) for (const { series } of added) series.sweep = own.name
+        if (statedVariant.name !== '' && variant !== base)
+          for (const { series } of added) series.sweep = statedVariant.name
         trials.push(...added)
         for (const table of sharing) table.variants.push(...added.map(({ series }) => series.variant))
       }

@@ -239,9 +239,9 @@ export async function writeRecord(folder: string, record: DrillRecord, journal: 
   await writeFile(join(folder, 'record.json'), recordText(record))
   await writeFile(join(folder, 'final-reads.json'), finalReadsText(record))
   await writeLines(join(folder, 'logs.ndjson'), record.logs)
-  for (const own of [record, ...(record.otherDataSets ?? [])])
-    for (const exported of own.exports) {
-      const name = own === record ? exported.name : `${exported.name}-${own.dataSet}`
+  for (const dataSetRecord of [record, ...(record.otherDataSets ?? [])])
+    for (const exported of dataSetRecord.exports) {
+      const name = dataSetRecord === record ? exported.name : `${exported.name}-${dataSetRecord.dataSet}`
       await mkdir(join(folder, 'exports'), { recursive: true })
       await writeFile(join(folder, 'exports', `${name}.json`), `${JSON.stringify(exported, null, 2)}\n`)
     }

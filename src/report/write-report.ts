@@ -24,7 +24,7 @@ export async function writeReport(
   const writePage = async (name: string, journal: Journal): Promise<void> =>
     writeFile(join(folder, name), renderHtml(await reportInput({ ...raw, journal, operations: readOperations() })))
   await writePage('report.html', raw.journal)
-  for (const own of dataSetJournals(raw.journal).slice(1)) await writePage(dataSetPage(own), own)
+  for (const journal of dataSetJournals(raw.journal).slice(1)) await writePage(dataSetPage(journal), journal)
   await writeFile(join(folder, 'report.md'), renderMarkdown(raw.journal, raw.integrity, options))
   await writeFile(join(folder, 'junit.xml'), renderJunit(raw.journal, raw.integrity.changed, options))
 }

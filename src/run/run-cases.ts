@@ -71,13 +71,14 @@ export async function runCases(stated: CasesOptions): Promise<DrillResult> {
   const runner = new CaseRunner({ ...options, exits, cpuMonitor })
   await runner.keep(kept)
   const results: CaseResult[] = []
-  for (const own of cases) {
-    const { name, isSelected, provider, skipped } = own
+  for (const runbookCase of cases) {
+    const { name, isSelected, provider, skipped } = runbookCase
     const journal = kept.find((earlier) => earlier.journal.case === name)?.journal
     let result: CaseResult = { name, status: 'not-selected' }
     if (journal !== undefined) result = { name, status: journal.verdict, journal }
     else if (obstacles.has(name)) result = { name, status: 'unknown', reason: obstacles.get(name)! }
-    else if (willRun(own)) result = await runner.run(own, running.indexOf(own) + 1, running.length)
+    else if (willRun(runbookCase))
+      result = await runner.run(runbookCase, running.indexOf(runbookCase) + 1, running.length)
     else if (isSelected) result = { name, status: 'skipped', reason: skipped }
     if (provider !== undefined) result = { ...result, provider }
     results.push(result)
@@ -141,9 +142,9 @@ class CaseRunner {
   }
 
   /** @param attempt counts from 1. The case is repeated if it has given the workload a condition for its error pages. */
-  async run(own: RunbookCase, position: number, count: number, attempt = 1): Promise<CaseResult> {
+  async run(runbookCase: RunbookCase, position: number, count: number, attempt = 1): Promise<CaseResult> {
     const { loaded, progress, signal } = this.#options
-    const { name, runbook } = own
+    const { name, runbook } = runbookCase
     if (signal.aborted && this.#previous !== undefined) this.#stopReason ??= 'the drill was interrupted'
     if (this.#stopReason !== null) return { name, status: 'unknown', reason: this.#stopReason }
     progress.caseBegan?.(name, position, count)
@@ -152,7 +153,11 @@ class CaseRunner {
       const { journal, survivors, needsRestart, wasOverloaded, evidence, folder } = await runDrill({
         ...this.#options,
         world: this.#world,
-        loaded: { ...loaded, runbook, ...(loaded.locations && { locations: locationsInCase(own, loaded.locations) }) },
+        loaded: {
+          ...loaded,
+          runbook,
+          ...(loaded.locations && { locations: locationsInCase(runbookCase, loaded.locations) }),
+        },
         case: {
           restarts,
           followsCase: this.#previous !== undefined,
@@ -172,7 +177,7 @@ class CaseRunner {
         return { name, status: journal.verdict, journal }
       progress.announce?.(`repeating the case ${name}, because error pages counted as successes`)
       await rm(folder, { recursive: true })
-      return await this.run(own, position, count, attempt + 1)
+      return await this.run(runbookCase, position, count, attempt + 1)
     } catch (error) {
       if (this.#previous === undefined) {
         const isEmpty = this.#whole !== undefined && error instanceof DrillRefused && !this.#options.finished?.size

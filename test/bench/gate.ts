@@ -70,7 +70,9 @@ export async function benchGate({ world, progress }: DeveloperBenchOptions): Pro
       found[service].push(output.parse(JSON.parse(text)))
     }
   const results = (['writes', 'reads'] as const).map((kind) => {
-    const [app, gate] = [found.app, found.gate].map((timings) => summarizeTimings(timings.map((one) => one[kind])))
+    const [app, gate] = [found.app, found.gate].map((timings) =>
+      summarizeTimings(timings.map((timing) => timing[kind])),
+    )
     return { kind, app: app!, gate: gate! }
   })
   const rows = results.flatMap(({ kind, app, gate }) =>
@@ -90,7 +92,7 @@ export async function benchGate({ world, progress }: DeveloperBenchOptions): Pro
 
 function summarizeTimings(timings: readonly Timings[]): Readonly<Record<'perSecond' | 'p50Ms' | 'p99Ms', number>> {
   const took = timings.flatMap(({ tookMs }) => tookMs)
-  const spanMs = timings.reduce((sum, one) => sum + one.spanMs, 0)
+  const spanMs = timings.reduce((sum, timing) => sum + timing.spanMs, 0)
   return {
     perSecond: (1000 * took.length) / spanMs,
     p50Ms: percentile(took, 0.5) ?? Number.NaN,

@@ -57,18 +57,18 @@ const isRemoved = (insert: Event, events: Event[]): boolean =>
 
 /** Each rule with its writes, and its specification in terms of the observed writes. */
 const cases: Record<string, [Rule, fc.Arbitrary<Write>, (events: Event[]) => Value]> = {
-  lww: [lww, writes('put'), (all) => valuesOf(all.filter((one) => all.every((other) => rank(other) <= rank(one))))],
+  lww: [lww, writes('put'), (all) => valuesOf(all.filter((entry) => all.every((other) => rank(other) <= rank(entry))))],
   counter: [counter, fc.oneof(writes('increment'), transfers), balances],
   set: [
     orSet,
     writes('insert', 'remove'),
-    (all) => valuesOf(all.filter((one) => one.write.type === 'insert' && !isRemoved(one, all))),
+    (all) => valuesOf(all.filter((entry) => entry.write.type === 'insert' && !isRemoved(entry, all))),
   ],
   max: [max, writes('put'), (all) => valuesOf(all).slice(-1)],
   siblings: [
     siblings(3),
     writes('put'),
-    (all) => valuesOf(all.filter((one) => !all.some(({ past }) => past.has(one)))),
+    (all) => valuesOf(all.filter((entry) => !all.some(({ past }) => past.has(entry)))),
   ],
 }
 

@@ -140,7 +140,8 @@ function describeIncidents(registry: Registry, { incidents }: Journal): void {
     name: 'firedrill_drill_last_incidents',
     help: 'Incidents of the last drill, by cause.',
     labels: ['cause'],
-    values: () => incidentCauses.map((cause) => [{ cause }, incidents.filter((one) => one.cause === cause).length]),
+    values: () =>
+      incidentCauses.map((cause) => [{ cause }, incidents.filter((incident) => incident.cause === cause).length]),
   })
   registerGauges(registry, {
     name: 'firedrill_drill_last_incident_rto_seconds',

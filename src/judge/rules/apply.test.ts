@@ -106,8 +106,8 @@ test('an excused outcome does not hide another failure', () => {
 test('every journal has exactly one result for each rule', () => {
   const ids = coreRules.map(({ id }) => id)
   assert.equal(new Set(ids).size, ids.length)
-  for (const own of [good, watch([]), interrupted({ ...good, operations: [], load: null, evidence: {} })]) {
-    const { rules } = measure(own)
+  for (const drillRecord of [good, watch([]), interrupted({ ...good, operations: [], load: null, evidence: {} })]) {
+    const { rules } = measure(drillRecord)
     assert.deepEqual(
       rules.map(({ id }) => id),
       ids,

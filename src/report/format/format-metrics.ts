@@ -157,7 +157,7 @@ export function formatLostWrites(journal: Journal, path: string, rpo: Incident['
   })
   const [first] = perStore
   if (first === undefined) return { text: 'not measured', why: 'the workload does not write' }
-  const why = perStore.find((one) => one.why !== null)?.why ?? null
+  const why = perStore.find((metric) => metric.why !== null)?.why ?? null
   if (perStore.every(({ text }) => text === first.text)) return { text: first.text, why }
   return { text: perStore.flatMap(({ store, isZero, text }) => (isZero ? [] : [`${store} ${text}`])).join(', '), why }
 }

@@ -149,8 +149,8 @@ export async function reportDrill(
 ): Promise<PastDrill> {
   const folder = await findDrill(drillsFolder, drill)
   const journal = await readJournal(folder)
-  for (const own of journal.cases ?? [])
-    if (own.journal !== undefined && journal.map === undefined)
-      await rewriteReports(caseFolder(folder, own.name), own.journal, options)
+  for (const result of journal.cases ?? [])
+    if (result.journal !== undefined && journal.map === undefined)
+      await rewriteReports(caseFolder(folder, result.name), result.journal, options)
   return { journal, folder, integrity: await rewriteReports(folder, journal, options) }
 }

@@ -121,9 +121,9 @@ class WorldFile {
 
   /** Every interface that a host can have. */
   #withAlternates(interfaces: Host['interfaces']): Host['interfaces'] {
-    const alternates = interfaces.flatMap((own) => {
-      const address = this.#alternates[own.address]
-      return address === undefined ? [] : { ...own, address }
+    const alternates = interfaces.flatMap((hostInterface) => {
+      const address = this.#alternates[hostInterface.address]
+      return address === undefined ? [] : { ...hostInterface, address }
     })
     return [...interfaces, ...alternates]
   }
@@ -206,7 +206,7 @@ class WorldFile {
 
   #internetAccessOf({ service }: Service): ReturnType<typeof internetAccessOf> {
     const { instances, allow } = this.#input.definition.topology
-    return internetAccessOf(allow, instances.find((own) => own.service === service)?.source ?? '')
+    return internetAccessOf(allow, instances.find((instance) => instance.service === service)?.source ?? '')
   }
 
   /**
@@ -238,7 +238,9 @@ class WorldFile {
   }
 
   #wan(): ComposeEntry {
-    const aliases = this.#hosts.flatMap(({ interfaces }) => interfaces.flatMap((own) => own.aliases))
+    const aliases = this.#hosts.flatMap(({ interfaces }) =>
+      interfaces.flatMap((hostInterface) => hostInterface.aliases),
+    )
     const table: SharedNetwork = {
       stackNames: [...new Set([...this.#input.definition.stackNames, ...aliases].map((name) => name.toLowerCase()))],
       searchDomains: this.#hosts.flatMap(({ settings }) => searchDomainsOf(settings)),
@@ -276,7 +278,7 @@ class WorldFile {
     const routes = this.#hosts
       .filter((other) => other.owner.site !== null && other.owner.site !== owner.site)
       .flatMap((other) => this.#withAlternates(other.interfaces))
-      .filter(({ network }) => interfaces.some((own) => own.network === network))
+      .filter(({ network }) => interfaces.some((hostInterface) => hostInterface.network === network))
       .map(({ address, network }) => `${address}=${network.wan}`)
     const providesTools = owner.kind === 'client' && this.#input.images.driver !== undefined
     const entry = {
@@ -294,7 +296,9 @@ class WorldFile {
     if (!['client', 'steering'].includes(owner.role))
       Object.assign(entry.environment, { FIREDRILL_GATEWAYS: gateways.join(' ') })
     const { dependencies } = this.#input.definition.topology
-    const reachable = this.#storeInterfaces.filter(({ network }) => interfaces.some((own) => own.network === network))
+    const reachable = this.#storeInterfaces.filter(({ network }) =>
+      interfaces.some((hostInterface) => hostInterface.network === network),
+    )
     const store = dependencies?.find(({ networkOwner }) => networkOwner === owner.hostname)
     const replicas = (store?.replicas ?? [])
       .flatMap((hostname) => this.#hostOf({ hostname })?.interfaces ?? [])

@@ -58,7 +58,8 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
     ['fail', 'pass', 'fail', 'not-selected', 'not-selected', 'fail'],
     stdout,
   )
-  for (const own of [reset!, readOnly!, crash!]) assert.match(resultOf(own, 'app-recovery').reason, /app\.local exited/)
+  for (const caseJournal of [reset!, readOnly!, crash!])
+    assert.match(resultOf(caseJournal, 'app-recovery').reason, /app\.local exited/)
   assert.match(reset!.incidents[0]?.diagnosis?.causes[0]?.evidence?.text ?? '', /Error: /i)
   assert.partialDeepStrictEqual(reset!.restarts, [{ when: 'after', reason: 'app.local exited' }])
   const { commitsInDoubt = 0, commitGateError, emptiedTables } = reset!.faults[0]!
@@ -70,8 +71,8 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
   })
   assert.deepEqual(silent!.restarts, [])
   assert.equal(reset!.rpo['database']?.lostCount, 0)
-  for (const own of [reset!, silent!])
-    assert.match(resultOf(own, 'effect').reason, /^(\d+) of \1 jobs finished.*none was lost/)
+  for (const caseJournal of [reset!, silent!])
+    assert.match(resultOf(caseJournal, 'effect').reason, /^(\d+) of \1 jobs finished.*none was lost/)
   const markers = (caseJournal = reset) =>
     Number(/all (\d+) marker/.exec(resultOf(caseJournal!, 'earlier-data-survives').reason)![1])
   assert.ok(markers(silent) > 2 * markers(reset), "the second case must look up the first one's writes")

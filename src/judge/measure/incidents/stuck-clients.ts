@@ -38,9 +38,9 @@ export function failureRuns(
     for (const run of Map.groupBy(times, (ms) => causes.findLastIndex(({ t0Ms }) => t0Ms <= ms)).values())
       runs.push({ fromMs: run[0]!, toMs: run.at(-1)!, nextMs, isStuck: !isCoincidence(1 - successRate, run.length) })
   }
-  for (const own of [...populations, ...groups, ...requests]) {
+  for (const clientOperations of [...populations, ...groups, ...requests]) {
     const failedMs: number[] = []
-    for (const { outcome, intendedMs, startedMs = intendedMs } of own)
+    for (const { outcome, intendedMs, startedMs = intendedMs } of clientOperations)
       if (outcome === 'ok') close(failedMs.splice(0), startedMs)
       else failedMs.push(intendedMs)
     close(failedMs, Infinity)

@@ -67,8 +67,8 @@ function fieldOf({ name, value, fileName, contentType }: z.infer<typeof paramete
 }
 
 /** @param translate replaces the recorded address in a text */
-async function exchangeOf(own: Entry, origin: string, translate = (text: string) => text): Promise<Exchange> {
-  const { method, url, headers: sent, postData } = own.request
+async function exchangeOf(entry: Entry, origin: string, translate = (text: string) => text): Promise<Exchange> {
+  const { method, url, headers: sent, postData } = entry.request
   const { pathname, search } = new URL(url)
   const path = translate(pathname + search)
   const all = Object.fromEntries(sent.map(({ name, value }) => [name.toLowerCase(), translate(value)]))
@@ -78,9 +78,9 @@ async function exchangeOf(own: Entry, origin: string, translate = (text: string)
   const fields = body.length === 0 ? listed : await parseFields(body, all['content-type'])
   const response = {
     url: origin + path,
-    status: own.response.status,
-    headers: responseHeadersOf(own),
-    body: textOf(own),
+    status: entry.response.status,
+    headers: responseHeadersOf(entry),
+    body: textOf(entry),
   }
   return { method, origin, path, headers: all, body, fields, response }
 }
@@ -100,9 +100,9 @@ export async function readArchive(file: string, marker: string): Promise<Archive
     .toSorted((left, right) => Date.parse(left.startedDateTime) - Date.parse(right.startedDateTime))
   const urlOf = ({ request }: Entry): URL => new URL(request.url)
   const senders: URL[] = []
-  for (const own of entries)
-    if (own.request.method !== 'GET' && sends(await exchangeOf(own, urlOf(own).origin), marker))
-      senders.push(urlOf(own))
+  for (const entry of entries)
+    if (entry.request.method !== 'GET' && sends(await exchangeOf(entry, urlOf(entry).origin), marker))
+      senders.push(urlOf(entry))
   // An analytics service may have received the marker too.
   const page = entries.find(({ response }) => response.content.mimeType.includes('html')) ?? entries[0]
   const first = page && urlOf(page)

@@ -130,11 +130,12 @@ export async function revisitPages(
     if (wanted.length === 0) break
     await sleep(retryAfterMs)
     const readings = await visitEach(pagesOf(wanted), loginError === undefined ? login : 'new')
-    for (const own of wanted) Object.assign(own, readings.get(own.page))
+    for (const comparison of wanted) Object.assign(comparison, readings.get(comparison.page))
   }
   // The pages may have recovered with time, and not through the new login.
   const repaired = hasLogin ? suspects.filter((suspect) => !isBroken(suspect)).slice(0, maxLoginChecks) : []
   const readings = await visitEach(pagesOf(repaired), 'old')
-  for (const own of repaired) if (readings.has(own.page)) own.withOldLogin = readings.get(own.page)!.reading
+  for (const comparison of repaired)
+    if (readings.has(comparison.page)) comparison.withOldLogin = readings.get(comparison.page)!.reading
   return { revisited, hasLogin, loginError }
 }
