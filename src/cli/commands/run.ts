@@ -44,6 +44,7 @@ import {
   parseSeed,
   print,
   printNotice,
+  printWrapped,
   printRendered,
   stillRunningHint,
   worldOption,
@@ -132,7 +133,11 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
   checkIntendedStack(runbooks, options, present)
   if (options.dryRun === true && options.json === true)
     throw new EnvironmentError('--dry-run cannot be combined with --json, because a dry run produces no journal')
-  if (options.dryRun === true) return print((await Promise.all(runbooks.map(planOf))).join('\n\n\n'))
+  if (options.dryRun === true) {
+    const plans = (await Promise.all(runbooks.map(planOf))).join('\n\n\n')
+    // In a file or a pipe, each line stays whole for grep.
+    return process.stdout.isTTY ? printWrapped(plans) : print(plans)
+  }
   const earlier = options.resume && (await findDrillToResume(runbooks, options))
   await prepareOutput(options)
   const interrupted = createInterruptSignal('rolling back and healing the injected faults')
