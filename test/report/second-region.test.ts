@@ -101,7 +101,7 @@ void test('an RTO is divided into the assumed, our own and the measured time', (
 void test("a failback's interruption excludes the longer pause for a snapshot, which is stated apart", () =>
   assert.match(
     factOf(journalOf('pilot-light'), 'Failback')!,
-    /^The failback interrupted users for 4\.00 s, and lost no acknowledged write\. Besides, 18 requests failed/,
+    /^The failback interrupted users for 4\.00 s, and lost no acknowledged write\. .* replicas, and 18 requests failed/,
   ))
 
 void test('the latency by region is that before the fault', () =>

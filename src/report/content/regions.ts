@@ -55,7 +55,7 @@ function describePlannedMove(journal: Journal, move: RegionMove): string {
   const result = `The ${command} interrupted users for ${formatMs(interruptedMs)}, and ${describeLoss(journal, move)}.`
   const paused = sum(stepsOfKind(move, 'preparation').map(({ unsuccessful }) => unsuccessful ?? 0))
   if (paused === 0) return result
-  return `${result} Besides, ${formatCount(paused, 'request')} failed while firedrill rebuilt the replicas, for which it pauses the database.`
+  return `${result} firedrill pauses the database to rebuild the replicas, and ${formatCount(paused, 'request')} failed during those steps.`
 }
 
 function describeLatencies(latencies: RegionResults['latencies']): readonly string[] {

@@ -2,6 +2,7 @@
 import { exitsOf } from '#judge/measure/history/exits.ts'
 import { type FaultRecord, type Journal, storeReturnNs } from '#schema/journal/journal.ts'
 import type { MapRow } from '#schema/journal/map.ts'
+import type { RegionMove } from '#schema/journal/regions.ts'
 import { commandKinds } from '#schema/runbook/runbook.ts'
 import { formatMs } from '#schema/values.ts'
 import { clockOf } from '../format/clock.ts'
@@ -42,9 +43,13 @@ function mapRecoveryMarks(journal: Journal, row: MapRow): Bar[] {
   return backNs === null ? [] : [markAt(clockOf(journal).secondsOf(backNs, recovery), 'recovery', 'recovered')]
 }
 
+/** The failback between generated regions that this incident measures, if any. */
+const failbackOf = ({ regions }: Journal, incidentId: string): RegionMove | undefined =>
+  regions?.moves.find(({ command, incident }) => command === 'failback' && incident === incidentId)
+
 /**
- * Marks each recovery. That of an app counts from the return of its dependency, so marking the outage too would show a
- * second duration.
+ * Marks each recovery. A mark has no duration if the text counts from another moment: for an app from the return of its
+ * dependency, and for a failback from the start of its interruption, not from its command.
  */
 function recoveryMarks(journal: Journal): Bar[] {
   const { secondsOf } = clockOf(journal)
@@ -52,7 +57,8 @@ function recoveryMarks(journal: Journal): Bar[] {
   return journal.incidents.flatMap(({ id, t0, restoredMs, restoredRange, ongoingOutageMs }) => {
     if (ongoingOutageMs !== null) return markAt(secondsOf(t0.ns, ongoingOutageMs), 'crash', 'still down')
     if (!restoredMs) return []
-    const duration = isAppDrill(journal) || restoredRange?.highMs === null ? '' : ` after ${formatMs(restoredMs)}`
+    const hasOtherOrigin = isAppDrill(journal) || failbackOf(journal, id) !== undefined
+    const duration = hasOtherOrigin || restoredRange?.highMs === null ? '' : ` after ${formatMs(restoredMs)}`
     // Requests that began before the database's return can succeed by waiting for it.
     const backNs = journal.faults.find(
       (fault) => fault.id === id && fault.mode && !fault.store?.isOptional,
@@ -89,9 +95,12 @@ export function marksOf(input: ReportInput): Bar[] {
 export function phasesOf(journal: Journal): Bar[] {
   if (journal.mapRow !== undefined || isAppDrill(journal)) return []
   const { secondsOf } = clockOf(journal)
-  return journal.incidents.flatMap(({ t0, diagnosis }) =>
-    (diagnosis?.phases ?? []).flatMap(({ name, fromMs, toMs }): Bar | [] =>
-      name === null ? [] : { range: [secondsOf(t0.ns, fromMs), secondsOf(t0.ns, toMs)], kind: 'phase', text: name },
-    ),
-  )
+  return journal.incidents.flatMap(({ id, t0, diagnosis }) => {
+    // Users are served while a failback prepares its switch.
+    const startMs = failbackOf(journal, id)?.steps.find(({ kind }) => kind !== 'preparation')?.fromMs ?? -Infinity
+    return (diagnosis?.phases ?? []).flatMap(({ name, fromMs, toMs }): Bar | [] => {
+      if (name === null || toMs <= startMs) return []
+      return { range: [secondsOf(t0.ns, fromMs), secondsOf(t0.ns, toMs)], kind: 'phase', text: name }
+    })
+  })
 }
