@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../runbook.schema.json
 # See docs/reference/experiments.md.
 title: Cut off one region and its clients
-description: Measures both sides. There are no objectives, because refusing the minority is a valid strategy.
+description: The drill measures both sides of the partition. There are no objectives, because refusing the minority is a valid strategy.
 parameters:
   cut: { default: 30s, description: The duration of the partition }
 load: { workload: register, rate: 60/s, reads: 0.5, timeout: 3s }

@@ -51,7 +51,7 @@ function tablesOf(results: readonly RegionResult[], topology: World['topology'])
   }
   const cache = {
     title: 'Cache',
-    note: 'Reads during this drill, or since the app restarted.',
+    note: 'The table counts the reads during this drill, or since the app restarted.',
     columns: ['region', 'hits', 'misses'],
     rows: results.map(({ before, after: { region, cache } }) => {
       const earlier = before.cache.sinceMs === cache.sinceMs ? before.cache : { hits: 0, misses: 0 }

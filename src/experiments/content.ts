@@ -129,7 +129,12 @@ function factsOf({ series }: Result): readonly Section[] {
   const columns = [...new Set([...byVariant.values()].flatMap((facts) => Object.keys(facts)))]
   if (columns.length === 0) return []
   const rows = [...byVariant].map(([variant, facts]) => [variant, ...columns.map((column) => facts[column] ?? '-')])
-  const table = { title: 'Assumptions', note: 'Stated, not measured.', columns: ['variant', ...columns], rows }
+  const table = {
+    title: 'Assumptions',
+    note: 'These values are assumed, not measured.',
+    columns: ['variant', ...columns],
+    rows,
+  }
   return [{ table, curves: [], conclusions: [] }]
 }
 

@@ -89,7 +89,7 @@ export const policy = {
   nearMissMs: 10_000,
   /** A failover that comes within this time is measured whatever the limit, because its phases explain the miss. */
   minFailoverWaitMs: 60_000,
-  /** The deadline: while clients are served, a rule may stay pending for this long beyond the recovery limits. */
+  /** While clients are served, the drill waits this long beyond the recovery limits for an undecided rule. */
   maxPendingMs: 60_000,
 
   // Services, jobs and their logs

@@ -36,7 +36,7 @@ function describeUnlistedStores(topology: Topology, services: readonly Service[]
   const unlisted = stores.map(({ service }) => service).filter((name) => listed?.includes(name) === false)
   return unlisted.length === 0
     ? []
-    : [`No case fails over ${unlisted.join(', ')}. Add each store to "dependencies" in the topology.`]
+    : [`No case tests a failover of ${unlisted.join(', ')}. Add each store to "dependencies" in the topology.`]
 }
 
 /** The services without pods, which would repeat the facts of their owners. */

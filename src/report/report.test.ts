@@ -165,9 +165,13 @@ void test('every report gives the reason for an unknown metric, and the terminal
 
 void test('uncollected operations are reported with their period and reason', async () => {
   const journal = journalWithMissingOperations()
-  const warning = 'na missing 160 (from 7.10 s to 15.40 s), late 4 (from 6.00 s to 6.50 s): client.na was restarted'
+  const warning =
+    'In the client area na, 160 (from 7.10 s to 15.40 s) were not collected and 4 (from 6.00 s to 6.50 s) were sent late: client.na was restarted'
   const screen = renderTerminalReport(journal, 'drills/x')
-  assert.match(screen, /! operations +planned 900, collected 740, missing 160, late 4; times from the first fault/)
+  assert.match(
+    screen,
+    /! operations +Of 900 planned operations, 740 have a result, 160 were not collected and 4 were sent late\. Times are from the first fault/,
+  )
   assert.ok(screen.includes(`! operations       ${warning}`))
   const html = await renderHtml(journal)
   assert.ok(html.includes(warning))
@@ -184,7 +188,7 @@ void test('a fault that ended early and a stall are reported with their times', 
     renderTerminalReport({ ...journal, stalls: [silent] }, 'drills/x'),
     /! stall +the WAN did not respond for 3\.00 s, from/,
   )
-  assert.match(screen, /! stall +the harness stalled for 2\.10 s, from 3\.00 s to 5\.10 s/)
+  assert.match(screen, /! stall +the firedrill process stalled for 2\.10 s, from 3\.00 s to 5\.10 s/)
   const html = await renderHtml(journal)
   assert.ok(html.includes(fault))
 })
@@ -197,7 +201,7 @@ void test('control characters in a title are neutralized, and long lists are tru
   const many = Array.from({ length: 30 }, (_, index) => ({ ...one, id: `incident-${index}` }))
   const unknown = Object.fromEntries(many.map(({ id }) => [id, `because of ${id}`]))
   const long = renderTerminalReport({ ...threeIncidents(), incidents: many, unknown }, 'drills/x')
-  assert.match(long, /and 10 more in journal\.json/)
+  assert.match(long, /journal\.json has 10 more incidents/)
   assert.match(long, /and 22 more reasons in journal\.json/)
 })
 

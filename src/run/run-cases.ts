@@ -108,8 +108,8 @@ function freshWorldOf({ withFreshWorld, world, loaded, seed, progress, signal }:
 }
 
 /**
- * Reports a workload that does not reach the managed database, under any fault of it. If this test has no result, the
- * drill can still show that requests bypass it.
+ * Warns if the workload never reaches the managed database. Errors of this check are ignored, because the drill itself
+ * can still show that requests bypass the database.
  */
 async function reportUnreachedStore({ world, progress }: CasesOptions): Promise<CasesOptions['unreachedStore']> {
   if (world.topology.dependencies === undefined) return undefined

@@ -44,7 +44,7 @@ export class WanClient {
     return this.#gateway.wan({ method, path, reply, body, timeoutMs })
   }
 
-  /** Monotonic ns of the hub, which the WAN and the load clients share. */
+  /** Reads the monotonic clock, in ns, of the host that runs the WAN and the load clients. */
   async clockNs(withinMs = timeoutMs): Promise<bigint> {
     return (await this.readClocks(withinMs)).atNs
   }

@@ -288,7 +288,7 @@ test('a pass says if too few requests failed to exhaust a leaking pool', async (
   const few = { ...many, requests: { ok: 100, failed: 5, unknown: 10 } }
   assert.match(caveatsOf(few).join(), /At most 15 requests failed/)
   const cases = [few, many].map((journal) => ({ name: 'reset', status: journal.verdict, journal }))
-  assert.doesNotMatch(caveatsOf(journalOfCases('drill', cases)).join(), /larger pool/)
+  assert.doesNotMatch(caveatsOf(journalOfCases('drill', cases)).join(), /a pool with more connections/)
 })
 
 test('a pass of read-only lists a lower rate as untested, unless the app held no read-only connection', async () => {

@@ -90,7 +90,7 @@ test('the only listed store can be optional, and the others are named as unteste
     casesOf(runbook).map(({ name }) => name),
     ['cache-reset', 'cache-silent', 'cache-crash', 'worker-crash'],
   )
-  assert.match(stackFactsOf(runbook.topology).notCovered.join(), /^No case fails over db, job_queue\./)
+  assert.match(stackFactsOf(runbook.topology).notCovered.join(), /^No case tests a failover of db, job_queue\./)
 })
 
 test('the order of the dependencies changes nothing else', async (context) => {

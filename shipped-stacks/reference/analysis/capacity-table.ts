@@ -32,7 +32,7 @@ export function capacityTable(input: AnalysisInput, epochs: readonly ObservedEpo
     note: [
       ...describeTimeToFullSize(drill, events, `${load.fromNs}`),
       ...describeScaleUps(events),
-      'Times are from the start of the load. A failed region keeps its last size, and a planned move records none.',
+      'Times are from the start of the load. A failed region is shown with its last size, and the sizes after a planned move are unknown.',
     ].join(' '),
     columns: ['from', ...topology.regions.map((region) => `size of ${region}`), 'offered/s', 'served in time/s'],
     rows: starts.map((fromNs, index) => [

@@ -38,7 +38,7 @@ export async function restoreRows(view: DataSetView, body: RowRestoreRequest): P
   }
 }
 
-/** Queries the data as of the target, as one store has it. Does not change the primary. @throws EnvironmentError */
+/** Queries a temporary restore of the data, and leaves the primary unchanged. @throws EnvironmentError */
 export async function queryRestored(view: DataSetView, body: RestoredQueryRequest): Promise<RestoredQueryReply> {
   const call = { method: 'POST', path: '/point-in-time/query', body, reply: restoredQueryReply } as const
   return callAgent(view, await primaryOf(view), call)

@@ -105,7 +105,7 @@ export class WatchScreen implements LoadDisplay {
     }
     if (isHanging(context) || findUnsteadyAreas(context).length > 0) return
 
-    // A very long outage began before the part of the record that is judged.
+    // Only the recent part of the record is judged, and a very long outage may have begun before it.
     const fromMs = sinceMs(originNs, sinceNs < load!.fromNs ? sinceNs : (firstNs ?? sinceNs))
     const endsMs = outages.flatMap(({ cause, restored }) => (restored.ms === null ? [] : cause.t0Ms + restored.ms))
     const endMs = Math.max(...endsMs)

@@ -177,7 +177,10 @@ function lostWrites(outage: Outage, lost: readonly AckedWrite[]): Causes {
   if (lost.length === 0) return []
   const { newPrimary, terms, patterns, lines, t0Ms } = outage
   const former = termsAt(terms, 0).at(-1)?.service
-  const servers = [...new Set(lost.map(({ node }) => node ?? 'The service'))].join(' and ')
+  const regions: readonly string[] = outage.context.record.runbook.topology.regions
+  const nameOf = ({ node }: AckedWrite): string =>
+    node && regions.includes(node) ? `Region ${node}` : (node ?? 'The service')
+  const servers = [...new Set(lost.map(nameOf))].join(' and ')
   const acknowledged = `${servers} acknowledged ${formatCount(lost.length, 'write')}`
   const emptied = outage.failover?.emptiedTables?.join(', ')
   if (emptied)

@@ -35,7 +35,8 @@ export function trafficTables({ record }: History): readonly ResultTable[] {
     const totals = counters.map((counter) => totalOf(pairs.get(pair)!, counter, services.observed))
     return totals.some(Boolean) ? [[pair, ...totals]] : []
   })
-  const note = 'Counted under load. A connection counts when it is opened. The load clients also probe the stores.'
+  const note =
+    'This traffic was counted while the load ran, so connections that were opened earlier are left out. The load clients also probe the stores.'
   return [{ title: 'Traffic between services', note, columns: ['caller and callee', ...counters], rows }]
 }
 
@@ -54,6 +55,7 @@ export function effectTables({ effects }: History): readonly ResultTable[] {
     ['repeated', repeated?.length ?? 'not counted: it needs a query'],
     ['time to drain', formatConvergence(drainTime)],
   ]
-  const note = 'Includes probe writes. record.json has the times of each effect.'
+  const note =
+    'An effect is the background work that a write causes. The counts include the writes that firedrill added to the load. record.json has the times of each effect.'
   return [{ title: 'Effects', note, columns: ['metric', 'measured'], rows }]
 }

@@ -64,7 +64,7 @@ function failed(id: string, symptom?: Weakness['symptom']): Finder {
   return ({ journal }) => {
     const result = resultOf(journal, id)
     let text = problems[id] ?? result.reason
-    // The verdict states the reason of a failure.
+    // The reason of a failed rule is already printed with the verdict, so it is not repeated here.
     if (id in problems && result.status !== 'fail') text += ` (${result.reason})`
     if (!wasViolated(result)) return null
     const [diagnosed] = diagnosedFixes(journal, 'loss', 'jobs', 'outage')

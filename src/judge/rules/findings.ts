@@ -141,9 +141,11 @@ const availabilityFindings = [
     summary: 'No heal causes an outage.',
     remedy: 'Keep a returning member from forcing an election, or from receiving requests before it is ready.',
     find: ({ incidents }) =>
-      incidents.flatMap(({ cause, restored }) =>
-        cause.kind === 'heal' && !cause.hasStayedDown ? `The ${cause.title}: ${formatTiming(restored)}.` : [],
-      ),
+      incidents.flatMap(({ cause, restored }) => {
+        if (cause.kind !== 'heal' || cause.hasStayedDown) return []
+        const subject = restored.ongoingOutageMs === null ? 'The recovery time was' : 'It had'
+        return `The ${cause.title}. ${subject} ${formatTiming(restored)}.`
+      }),
   }),
   finding({
     id: 'standby-behind',
@@ -277,7 +279,7 @@ const coverageFindings = [
     notApplicable: needsEmulatedWrites,
     find: (drill) =>
       drill.context.record.finalReads.primary !== null && !wereRowsCounted(drill)
-        ? 'Duplicates were not checked, so a retry may have stored a write twice: no table has a fixed number of rows for each key. Add a `verify.query` that returns a key once for each of its rows.'
+        ? 'Duplicates were not checked, because no table has a fixed number of rows for each write. A retry may have stored a write twice. Add a `verify.query` that returns a key once for each of its rows.'
         : null,
   }),
   finding({
@@ -414,7 +416,7 @@ const sampleFindings = [
       // The drill takes no full sample of an app that has missed `app-recovery`.
       if (overall === null || (lateHealMs(record) < Infinity && !record.evidence.finalWait)) return messages
       if (!passesStage(overall.failed, overall.operations, limit) && overall.low < limit && limit < overall.high)
-        messages.unshift(`The error rate's interval includes its limit. To narrow it, ${remedy}.`)
+        messages.unshift(`The error rate may be above or below its limit. To narrow its interval, ${remedy}.`)
       return messages
     },
   }),

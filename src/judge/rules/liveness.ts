@@ -53,7 +53,7 @@ export const unexplainedIncidents = {
     if (found.length === 0) return pass('every outage began with a fault, an operator command or a heal')
     const details = found.map(
       ({ cause, restored }) =>
-        `${cause.title} ${formatMoment(record, cause.t0Ns)}, ${restored.ongoingOutageMs === null ? 'restored ' : ''}${formatTiming(restored)}`,
+        `${cause.title} ${formatMoment(record, cause.t0Ns)}, ${restored.ongoingOutageMs === null ? 'and the recovery time was ' : 'and had '}${formatTiming(restored)}`,
     )
     const reason = details.join('; ')
     if (found.length <= allowed) return pass(`${reason}; at most ${allowed} are allowed`)

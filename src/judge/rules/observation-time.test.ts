@@ -84,7 +84,7 @@ void test('the first fault waits for a minimum of load and a steady state', () =
   assert.deepEqual(needsOf(drillAt(-9000)), ['5.00 s of load'])
   assert.deepEqual(needsOf(drillAt(0)), [])
   const failing = drillAt(0, { change: (operation) => ({ ...operation, outcome: 'failed' }) })
-  assert.deepEqual(needsOf(failing), ['na: 0 of 40 operations succeeded, p99 none'])
+  assert.deepEqual(needsOf(failing), ['na: 0 of 40 operations succeeded'])
 })
 
 void test('service is steady once a whole window has followed the disturbance and the outage', () => {

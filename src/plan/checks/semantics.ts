@@ -87,7 +87,7 @@ function allSkippedProblems(runbook: Runbook): readonly Problem[] {
   return [{ path: first.path, message }]
 }
 
-/** Checks the load of each data set, which is measured separately, so that its own part of the load must suffice. */
+/** Checks that each data set gets enough of the load, because each is measured separately. */
 function loadProblems(runbook: Runbook, rateName: string): readonly Problem[] {
   const { topology, load } = runbook
   for (const { name, areas } of dataSetsOf(topology)) {

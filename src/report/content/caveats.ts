@@ -142,7 +142,7 @@ function unverifiedTables(journals: readonly Journal[]): readonly string[] {
   const names = [...namesOf('unverified').difference(namesOf('verified'))]
   if (names.length === 0) return []
   return [
-    `Only some writes are kept in ${listOf(names)}, so a loss there was not counted. If that is normal, as in a queue, list the name under \`ignore.tables\`.`,
+    `firedrill found only some of the writes in ${listOf(names)}, so it did not count a loss there. If that is normal, as in a queue, list the name under \`ignore.tables\`.`,
   ]
 }
 
@@ -251,17 +251,21 @@ function failoverCaveats(journal: Journal, journals: readonly Journal[]): readon
   const caveats: string[] = []
   const inDoubt = faults.filter(({ commitsInDoubt }) => commitsInDoubt)
   if (inDoubt.length > 0 && inDoubt.every(({ mode }) => mode === 'reset'))
-    caveats.push(`A reset spares a service's only connection to ${store}, so only the case silent tests its retries.`)
+    caveats.push(
+      `If a service has only one connection to ${store}, its retries were not tested. To test them, run the case "silent".`,
+    )
   if (inDoubt.length === 0 && hasFinding(journal, 'retries-untested'))
     caveats.push(`No commit to ${store} lost its reply, so retries were not tested.`)
   if (fault.transactionsCut === 0 && !faults.some(({ transactionsCut }) => transactionsCut))
-    caveats.push(`No fault met an open transaction of ${store}, so a cut between two statements was not tested.`)
+    caveats.push(
+      `No transaction of ${store} was open during a fault, so a lost connection between two statements was not tested.`,
+    )
   if (journal.verdict !== 'pass') return caveats
   const cases = journals.filter((caseJournal) => caseJournal.faults.some(({ target }) => target === fault.target))
   const errors = Math.max(...cases.map(({ requests }) => (requests.failed ?? 0) + (requests.unknown ?? 0)))
   if (errors < largePool && !fault.store?.isOptional)
     caveats.push(
-      `At most ${formatCount(errors, 'request')} failed without ${store}. A larger pool that loses a connection with each error would still pass.`,
+      `At most ${formatCount(errors, 'request')} failed in an outage of ${store}. If each error leaks a connection, a pool with more connections than that would still pass.`,
     )
   // The finding `rate-dependent` misses a pool whose requests overlap so often that it replaces nearly every connection.
   if (fault.demotedConnections && !hasFinding(journal, 'rate-dependent'))
@@ -274,7 +278,9 @@ function mapCaveats({ map }: Journal): readonly string[] {
     const behaviors = cells.filter(({ request }) => request !== effectColumn).map(({ behavior }) => behavior)
     return behaviors.includes('hangs') && behaviors.includes('ok')
   })
-  const caveats = ['A cell may have as few as 5 requests, so rare errors under a fault can go unnoticed.']
+  const caveats = [
+    'A cell of the map may be based on as few as 5 requests, so rare errors under a fault can go unnoticed.',
+  ]
   if (mayStillSpread) caveats.push('A longer hang may fill a large pool, and then spread to other requests.')
   return caveats
 }
@@ -293,7 +299,7 @@ export function caveatsOf(whole: Journal): readonly string[] {
   )
   if (watchedMs.length > 0)
     caveats.push(
-      `A relapse more than ${Math.floor(Math.min(...watchedMs) / 1000)} s after the fault would go unnoticed.`,
+      `A new outage more than ${Math.floor(Math.min(...watchedMs) / 1000)} s after the fault would go unnoticed, because the drill had ended by then.`,
     )
   return distinct(caveats)
 }

@@ -29,7 +29,7 @@ function timelines(journal: Journal): readonly (ResultTable & { readonly isFirst
   const time = (ms: number | null): string => (ms === null ? 'end' : `${((originMs + ms) / 1000).toFixed(3)} s`)
   return (journal.consistency?.examples ?? []).map(({ kind, key, summary, timeline }, index, all) => ({
     title: `${kind}: ${summary}`,
-    note: `Key ${key}; times from ${zero}.`,
+    note: `The key is ${key}. Times are from ${zero}.`,
     columns: ['operation', 'by', 'sent', 'done'],
     rows: timeline.map(({ actor, text, sentMs, doneMs }) => [text, actor, time(sentMs), time(doneMs)]),
     isFirstOfKind: all[index - 1]?.kind !== kind,

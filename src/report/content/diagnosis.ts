@@ -118,7 +118,7 @@ function describeErrors({ errors }: Diagnosis): DiagnosisSentence[] {
     .filter((group) => mostFrequent.includes(group))
     .map(
       ({ count, reason, areas }) =>
-        `${count} × "${reason}"${areas.length === 1 && areas.join() !== implicitRegion ? ` in ${areas[0]}` : ''}`,
+        `${count} × "${reason}"${areas.length === 1 && areas.join() !== implicitRegion ? ` in the area ${areas[0]}` : ''}`,
     )
   if (parts.length === 0) return []
   const quotesApp = mostFrequent.some((group) => group.quotesApp)

@@ -32,10 +32,11 @@ function incidentRow(journal: Journal, incident: Incident, path: string): readon
     recoveredWithoutFailover(incident) ? 'no failover' : formatFirstWriteTime(ms, incident)
   const formatGap = (ms: number): string =>
     incident.longestGapOpen ? `${formatMs(ms)}, still open` : formatUpperBound(ms, incident.longestGapResolutionMs)
+  const title = incident.id === incident.cause ? incident.title : `${incident.cause}: ${incident.title}`
   return [
     {
       text: incident.id,
-      detail: [`${incident.cause}: ${incident.title}`, describeRequest(incident)].filter(Boolean).join('; '),
+      detail: [title, describeRequest(incident)].filter(Boolean).join('; '),
     },
     { text: formatMs(clockOf(journal).secondsOf(incident.t0.ns) * 1000), why: null },
     formatMetric(journal, `${path}.firstWriteMs`, incident.firstWriteMs, formatFirst),
@@ -48,16 +49,16 @@ function incidentRow(journal: Journal, incident: Incident, path: string): readon
 }
 
 function defineRestored({ thresholds: { windowMs, successRate, p99Ms } }: Journal): string {
-  return `Service is restored once ${formatExactPercent(successRate)} succeed with a p99 of at most ${formatMs(p99Ms)} in every ${windowMs / 1000} s window, for ${policy.stableRecoveryMs / 1000} s or until the next heal, fault or command.`
+  return `Service is restored once ${formatExactPercent(successRate)} of the requests succeed with a p99 latency of at most ${formatMs(p99Ms)} in every ${windowMs / 1000} s window, for ${policy.stableRecoveryMs / 1000} s or until the next heal, fault or command.`
 }
 
 export function incidentsTable(journal: Journal, maxIncidents: number): ReportTable {
   const shown = journal.incidents.slice(0, maxIncidents)
   const rest = journal.incidents.length - shown.length
-  const count = `${formatCount(shown.length, 'incident')}${rest > 0 ? `, and ${rest} more in journal.json` : ''}`
+  const more = rest > 0 ? ` journal.json has ${formatCount(rest, 'more incident')}.` : ''
   return {
     title: 'Incidents',
-    note: `${count}; t0 is measured from ${clockOf(journal).zero}, and the other times from each incident's t0. ${defineRestored(journal)}`,
+    note: `t0 is the start of an incident, measured from ${clockOf(journal).zero}. The other times are measured from t0. ${defineRestored(journal)}${more}`,
     columns: ['incident', 't0', 'first write', 'restored', 'longest gap', 'unsuccessful', 'lost', 'split brain'],
     rows: shown.map((incident, index) => incidentRow(journal, incident, `incidents[${index}]`)),
   }
@@ -77,7 +78,7 @@ export function areasTable(journal: Journal, incidents: readonly Incident[]): Re
   )
   return {
     title: 'Recovery by client area',
-    note: "Times from each incident's t0",
+    note: 'Times are measured from the start of each incident.',
     columns: ['incident', 'area', 'first write', 'restored'],
     rows,
   }

@@ -60,7 +60,7 @@ export interface LoadStats {
   readonly errors: readonly ErrorSeries[]
   readonly throughput: readonly Throughput[]
   readonly requests: RequestCounts
-  /** The waits in chronological order, without the writes whose lookups show nothing. */
+  /** The waits in chronological order. A write is left out if its effect was neither found nor overdue. */
   readonly effects: readonly EffectWait[]
 }
 

@@ -209,7 +209,7 @@ function roundTripsTable({ discovery, dependencies }: ResilienceMap): ReportTabl
   })
   return {
     title: 'Round trips for each request',
-    note: `Each time is an estimate for sequential calls to a region that is ${slowRoundTripMs} ms away.`,
+    note: `Each time estimates the request's latency if the dependency were ${slowRoundTripMs} ms away, and were called sequentially.`,
     columns: ['dependency', ...discovery.requests.map(({ name }) => name)],
     rows,
   }

@@ -2,18 +2,23 @@
 import type { AreaCollection, FaultRecord, Journal, Stall } from '#schema/journal/journal.ts'
 import { formatFaultPeriod } from '#judge/measure/format.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { formatCount, formatMs } from '#schema/values.ts'
+import { formatCount, formatMs, wasOrWere } from '#schema/values.ts'
 import { sum } from '#util/distribution.ts'
 import { clockOf, type ReportClock } from '../format/clock.ts'
 import { busyMachineWarning } from '../format/format.ts'
 import { caseJournals } from './cases.ts'
 import { qualifiersOf } from './caveats.ts'
-import type { Fact, ReportTable } from './content.ts'
+import { type Fact, listOf, type ReportTable } from './content.ts'
 
 const maxSpans = 3
 const maxStalls = 5
 
 const loadDeviationKinds = ['missing', 'late', 'shed'] as const
+
+function describeDeviation(kind: (typeof loadDeviationKinds)[number], count: number): string {
+  const outcomes = { missing: 'not collected', late: 'sent late', shed: 'dropped by the load client' }
+  return `${wasOrWere(count)} ${outcomes[kind]}`
+}
 
 /** Example: `160 (from 12.10 s to 20.40 s)`. */
 function formatCountWithSpans(
@@ -32,10 +37,16 @@ function areaProblems(journal: Journal): readonly string[] {
   const clock = clockOf(journal)
   return Object.entries(journal.collection).flatMap(([area, counts]) => {
     const parts = loadDeviationKinds.flatMap((kind) =>
-      counts[kind] === 0 ? [] : [`${kind} ${formatCountWithSpans(counts, kind, clock)}`],
+      counts[kind] === 0
+        ? []
+        : [`${formatCountWithSpans(counts, kind, clock)} ${describeDeviation(kind, counts[kind])}`],
     )
-    const all = [...parts, ...(counts.repeated === 0 ? [] : [`collected twice ${counts.repeated}`])]
-    return all.length === 0 ? [] : [`${area} ${all.join(', ')}${counts.reason === null ? '' : `: ${counts.reason}`}`]
+    const all = [
+      ...parts,
+      ...(counts.repeated === 0 ? [] : [`${counts.repeated} ${wasOrWere(counts.repeated)} collected twice`]),
+    ]
+    if (all.length === 0) return []
+    return `In the client area ${area}, ${listOf(all)}${counts.reason === null ? '' : `: ${counts.reason}`}.`
   })
 }
 
@@ -47,14 +58,11 @@ function describeLoadDeviations(journal: Journal): readonly string[] {
     Object.values(journal.collection).reduce((total, counts) => total + of(counts), 0)
   const kinds = loadDeviationKinds.flatMap((kind) => {
     const total = totalOf((counts) => counts[kind])
-    return total === 0 ? [] : [`${kind} ${total}`]
+    return total === 0 ? [] : [`${total} ${describeDeviation(kind, total)}`]
   })
-  const totals = [
-    `planned ${totalOf((counts) => counts.planned)}`,
-    `collected ${totalOf((counts) => counts.collected)}`,
-    ...kinds,
-  ]
-  return [`${totals.join(', ')}; times from ${clockOf(journal).zero}`, ...problems]
+  const planned = totalOf((counts) => counts.planned)
+  const totals = listOf([`${totalOf((counts) => counts.collected)} have a result`, ...kinds])
+  return [`Of ${planned} planned operations, ${totals}. Times are from ${clockOf(journal).zero}.`, ...problems]
 }
 
 /** Has no rows if the load ran as planned. */
@@ -63,7 +71,7 @@ export function collectionTable(journal: Journal): ReportTable {
   const areas = areaProblems(journal).length === 0 ? [] : Object.entries(journal.collection)
   return {
     title: 'Operations',
-    note: `Planned and collected operations by client area. Late and shed operations are caused by the load client; times are from ${clock.zero}.`,
+    note: `Late and shed (dropped) operations are caused by the load client, not by the stack. Times are from ${clock.zero}.`,
     columns: ['area', 'planned', 'sent', 'collected', ...loadDeviationKinds, 'duplicates', 'reason'],
     rows: areas.map(([area, counts]) => [
       area,
@@ -124,7 +132,7 @@ export function describeContainerExits(journal: Journal): readonly { text: strin
 
 /** Describes a stall. One of the WAN cannot be observed directly, only as a lack of responses. */
 function describeStall({ part, kind }: Stall): string {
-  const name = part === 'wan' ? 'WAN' : part
+  const name = part === 'wan' ? 'WAN' : part.replace(/^harness$/, 'firedrill process')
   if (kind === 'stall') return part === 'wan' ? `${name} did not respond for` : `${name} stalled for`
   if (kind === 'offline') return `${name} lost its network for`
   return kind === 'suspend' ? `${name} was suspended for` : `${name} had its wall clock moved by`
@@ -139,7 +147,7 @@ function describeStalls(journal: Journal): readonly string[] {
     ...longest
       .slice(0, maxStalls)
       .map((stall) => `the ${describeStall(stall)} ${formatMs(stall.ms)}, ${clock.span(stall.fromNs, stall.toNs)}`),
-    ...(rest > 0 ? [`and ${formatCount(rest, 'shorter one')}`] : []),
+    ...(rest > 0 ? [`journal.json has ${formatCount(rest, 'shorter stall')}`] : []),
   ]
 }
 

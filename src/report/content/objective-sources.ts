@@ -27,5 +27,9 @@ export function describeUnapplied(sources: readonly ObjectiveSource[] | undefine
 }
 
 export function objectiveSourceFacts(sources: readonly ObjectiveSource[] | undefined): readonly Fact[] {
-  return [...describeAppliedSources(sources).map((text) => ({ label: 'Limits', text })), ...unappliedFacts(sources)]
+  const applied = describeAppliedSources(sources).map((source) => ({
+    label: 'Limits',
+    text: `The drill took its limits for ${source}.`,
+  }))
+  return [...applied, ...unappliedFacts(sources)]
 }

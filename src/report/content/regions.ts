@@ -126,7 +126,7 @@ function moveTable(journal: Journal, move: RegionMove): ReportTable {
   const origin = steps[0]?.kind === 'assumed' || steps[0]?.kind === 'waited' ? 'the fault' : 'the command'
   return {
     title: `Recovery plan: ${command}`,
-    note: `The steps that were executed, with times from ${origin}. ${result ?? ''}`.trim(),
+    note: `These steps were executed. Their start is measured from ${origin}. ${result ?? ''}`.trim(),
     columns: ['no.', 'step', 'start', 'took', 'kind of time', 'failed requests'],
     rows: steps.map((step, index) => [
       `${index + 1}.`,
@@ -148,7 +148,8 @@ function latencyTable(latencies: RegionResults['latencies']): ReportTable {
       return found ? `${formatMs(found.medianMs)} (${formatCount(found.count, 'request')})` : 'no request'
     }),
   ])
-  const note = 'The median before the first fault or command. Each area of users is served by its own region.'
+  const note =
+    'Each time is the median before the first fault or command. Each area of users is served by its own region.'
   return { title: 'Latency by region', note, columns: ['request', ...areas], rows }
 }
 
@@ -156,7 +157,7 @@ function standbyTables({ standby = [], latencies, background }: RegionResults): 
   return [
     {
       title: `Containers in region ${regionB}`,
-      note: 'Measured before the load. The memory includes the page cache of each container.',
+      note: 'The memory was measured before the load, and includes the page cache of each container.',
       columns: ['container', 'memory'],
       rows: standby.map(({ service, memoryBytes }) => [service, { text: formatBytes(memoryBytes), why: null }]),
     },

@@ -70,7 +70,7 @@ export function faultsTable(journal: Journal): ReportTable {
     const healed = [fault.endedBy ?? [], fault.healProof ?? 'not healed by the drill'].flat().join('; ')
     return [describeFault(fault), active, fault.proof, healed]
   })
-  const note = `Evidence that each fault took effect and was healed; times from ${zero}`
+  const note = `Evidence that each fault took effect and was healed. Times are from ${zero}.`
   return { title: 'Faults', note, columns: ['fault', 'active', 'took effect', 'healed'], rows }
 }
 

@@ -77,7 +77,7 @@ export function separatePartsOf({ parts = [] }: RuleResult): NonNullable<RuleRes
 export function partsTable({ rules }: Results): ReportTable {
   return {
     title: 'Results by incident',
-    note: 'The worst of these is the result of the rule',
+    note: 'The result of a rule is its worst result in any incident.',
     columns: ['incident', 'rule', 'target', 'measured', 'result'],
     rows: rules.flatMap((result) =>
       separatePartsOf(result).map(({ subject, reason, status }) => [

@@ -177,7 +177,10 @@ export function formatRpo(journal: Journal): string {
   if (journal.stack.isAvailabilityOnly) return `not measured: ${howToMeasureLoss}`
   const losses = storeLosses(journal)
   const [{ lostCount, windowRange } = {}] = losses
-  const resolution = lostCount === 0 && windowRange?.highMs ? `, resolution ${formatMs(windowRange.highMs)}` : ''
+  const resolution =
+    lostCount === 0 && windowRange?.highMs
+      ? `; a replication lag below ${formatMs(windowRange.highMs)} could go unnoticed`
+      : ''
   const text = losses.map((loss) => lossText(journal, loss)).join('; ')
   const partial = journal.rules.find(({ id, status }) => id === 'no-partial-writes' && status === 'fail')
   return partial === undefined ? text + resolution : `${text}; in addition, ${partial.reason}`

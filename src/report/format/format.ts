@@ -31,7 +31,7 @@ export function describeBusyMachine(journal: Journal): string | null {
     symptoms.push(`${cpuWait.host} waited for ${cpuOf(cpuWait)} ${formatPercent(cpuWait.ratio)} of the time`)
   // The load clients measure the times, so a late harness can only have missed evidence.
   if (journal.verdict === 'unknown' && maxEventLoopLagMs && maxEventLoopLagMs >= lateHarnessMs)
-    symptoms.push(`the harness event loop lagged by up to ${Math.round(maxEventLoopLagMs)} ms`)
+    symptoms.push(`firedrill's own event loop lagged by up to ${Math.round(maxEventLoopLagMs)} ms`)
   if (symptoms.length === 0) return null
   return `The machine was busy: ${symptoms.join(', and ')}. Latency and recovery times may be inflated; before comparing results, ${reduceLoadHint}.`
 }

@@ -54,6 +54,22 @@ void test('a crashed app has a lane until its restart, a bystander has none, and
   assert.ok(data.opening[1] >= 9)
 })
 
+void test('the chart does not count the preparation of a failback as an outage', async () => {
+  const phase = (name: string, fromMs: number, toMs: number) => ({ name, fromMs, toMs, evidence: null, setting: null })
+  const phases = [phase('replication', 0, 500), phase('drain', 500, 1000)]
+  const diagnosis = { durationMs: 1000, phases, newPrimary: null, causes: [], errors: [] }
+  const incidents = [{ ...journal.incidents[0]!, id: 'failback', restoredMs: 1000, diagnosis }]
+  const steps = [
+    { title: '', kind: 'preparation', fromMs: 0, toMs: 500, unsuccessful: 0 },
+    { title: '', kind: 'measured', fromMs: 501, toMs: 1000, unsuccessful: 3 },
+  ] as const
+  const moves = [{ command: 'failback', incident: 'failback', steps, interruptedMs: 499 }] as const
+  const regions = { moves, latencies: [], background: [], refusedWrites: [] }
+  const data = timelineData(await inputWith({ journal: { ...journal, incidents, regions } }))
+  assert.equal(data.phases.map(({ text }) => text).join(), 'drain')
+  assert.equal(data.marks.find(({ kind }) => kind === 'recovery')?.text, 'serving again')
+})
+
 void test("a blind game day marks the team's commands as repairs, not as faults", async () => {
   const [hidden] = journal.faults
   const faults = [hidden!, { ...hidden!, id: 'team-stop-1', kind: 'container-kill', target: 'app.b' }]

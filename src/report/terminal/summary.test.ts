@@ -157,7 +157,7 @@ void test('failed writes that are partial are reported for one case only', () =>
 
 void test('the full report of a PASS states for how long it watched for a relapse', () => {
   const journal = { ...recorded('patroni-asynchronous'), finalObservation: { watchedMs: 7600, waitedMs: 7500 } }
-  assert.match(inFull({ ...journal, verdict: 'pass' }), /A relapse more than 7 s/)
+  assert.match(inFull({ ...journal, verdict: 'pass' }), /A new outage more than 7 s/)
 })
 
 void test('a warning that all cases share appears once, and any other below its case', () => {

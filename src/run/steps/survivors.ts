@@ -12,8 +12,8 @@ import type { DataSetLoad } from '#observe/requests/data-set-load.ts'
 import { findWrites, keyReadersOf } from '../final-state/final-keys.ts'
 
 /**
- * The faults under which the survivors are read. Under others, such as a slow link, a missing write may still be on its
- * way.
+ * The faults during which the surviving regions are checked for lost writes. During others, such as a slow link, a
+ * missing write may still be on its way.
  */
 const severingKinds = new Set([
   'power-loss',

@@ -127,7 +127,8 @@ export async function findHealthProblems(
     .map((target) => ({ target, message: `${targetName(target)}: ${target.problem ?? 'not responding'}` }))
   const primaries = members.filter(({ role }) => role === 'primary').map(targetName)
   if (primaries.length === 1) return problems
-  const message = primaries.length === 0 ? 'no member is primary' : `${primaries.join(' and ')} all claim to be primary`
+  const message =
+    primaries.length === 0 ? 'no member is primary' : `${primaries.join(' and ')} each claim to be primary`
   const remedy = primaries.length > 1 ? 'If they are shards, or all accept writes, set "primary: none".' : undefined
   return [...problems, { target: members[0], message, remedy }]
 }

@@ -52,8 +52,8 @@ export function findUnsteadyAreas(
     const succeeded = series.operations.slice(first, end).filter(({ outcome }) => outcome === 'ok')
     const latenciesMs = succeeded.map(({ intendedMs, doneMs }) => doneMs - intendedMs)
     const p99Ms = percentile(latenciesMs, 0.99)
-    const latency = p99Ms === null ? 'none' : `${Math.round(p99Ms)} ms`
-    return inArea(area, `${succeeded.length} of ${end - first} operations succeeded, p99 ${latency}`)
+    const latency = p99Ms === null ? '' : `, p99 ${Math.round(p99Ms)} ms`
+    return inArea(area, `${succeeded.length} of ${end - first} operations succeeded${latency}`)
   })
 }
 

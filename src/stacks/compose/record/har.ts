@@ -133,7 +133,7 @@ async function toRecording(
   }
 }
 
-/** Addresses the requests to the world, wherever they were recorded. */
+/** Converts a HAR file to a recording, and replaces the origin at which it was recorded with that of the world's app. */
 export function recordingOf({ entries, marker, origin }: Archive, frontends: readonly Frontend[]): Promise<Recording> {
   const frontend = frontends.find(({ publishedPort }) => String(publishedPort) === origin.port) ?? frontends[0]!
   const translate = (text: string): string => replaceOrigins(text, new Map([[origin.host, frontend.publicOrigin]]))
