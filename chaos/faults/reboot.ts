@@ -53,7 +53,9 @@ export function withReboot(fault: Fault): Fault {
     detail: (topology, spec) => ({ ...fault.detail!(topology, spec), [key]: spec[key] }),
     async inject(world, entry) {
       if (entry.detail[key] !== 'clean') return fault.inject(world, entry)
-      const shutdown = await world.wan.time(() => world.stop(userServices(world.topology, entry.target)))
+      const shutdown = await world.wan.time(() =>
+        world.stop(userServices(world.topology, entry.target), undefined, 'docker'),
+      )
       if (!(await isInForce(world, entry))) return shutdown
       return { ...(await fault.inject(world, entry)), firstNs: shutdown.firstNs }
     },

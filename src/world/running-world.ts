@@ -54,6 +54,9 @@ export interface EventStream {
 /** `spare`: until it listens, a container gets only the CPU time that running ones leave. `normal` is for containers that someone waits for. */
 export type StartPriority = 'spare' | 'normal'
 
+/** The program whose stop or start is imitated. Only Compose runs a service's hooks. */
+export type Supervisor = 'compose' | 'docker'
+
 /**
  * Runs an image once, without a network. It reads `input` from /input.json and prints its result as JSON.
  * @throws Error if it fails, exceeds a limit or is interrupted
@@ -88,14 +91,15 @@ export interface Containers {
   /** `kill`, `stop`, `pause` and `unpause` act in parallel and resolve when `containers` reports the new state. */
   kill(targets: readonly Target[]): Promise<void>
   /** @param graceSeconds the time until SIGKILL; by default the container's own */
-  stop(targets: readonly Target[], graceSeconds?: number): Promise<void>
+  stop(targets: readonly Target[], graceSeconds?: number, supervisor?: Supervisor): Promise<void>
   /**
    * Resolves when each container listens, has exited again, or has had 15 s. A pod starts before its
-   * containers, and any of them that is still running in the pod's previous namespace is restarted.
+   * containers, and any of them that is still running in the pod's previous namespace is restarted. After a kill or a
+   * reboot, a container with a restart policy starts as Docker would start it, without its hooks.
    * @param priority by default `spare`, except in a world of one region, whose clients wait for these containers
    */
   start(targets: readonly Target[], priority?: StartPriority): Promise<void>
-  /** Starts one container, even a job, and does not wait. Its pod must be running. */
+  /** Starts one container, even a job, and waits only for its hooks. Its pod must be running. */
   launch(target: Target): Promise<void>
   pause(targets: readonly Target[]): Promise<void>
   unpause(targets: readonly Target[]): Promise<void>

@@ -103,6 +103,8 @@ export interface Service extends Target {
   readonly isAppOrProxy?: boolean | undefined
   /** Set for a user's service in a region. `always` includes `unless-stopped`. */
   readonly restartPolicy?: 'no' | 'on-failure' | 'always' | undefined
+  /** True if `composeActionsFile` has an entry for it. */
+  readonly hasComposeActions?: boolean | undefined
   /** True if a fault can give it another address. */
   readonly canMove?: boolean
   /** A job that prepares a region's files runs on that region's host. */

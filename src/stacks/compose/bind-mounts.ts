@@ -7,7 +7,7 @@ import { RunbookInvalid, type SourceFile } from '#stacks/plugin.ts'
 import { twinOf } from '#schema/topology/second-region.ts'
 import { hostOfSite } from '#schema/topology/hosts.ts'
 import { formatBytes } from '#schema/values.ts'
-import { type ComposeProject, isDockerSocket } from './compose-model.ts'
+import { type ComposeProject, grantFolders, isDockerSocket } from './compose-model.ts'
 import { fileVersion, isSystemPath, isWithin, listFiles, measureFiles, realPath } from './host-files.ts'
 import type { Outline } from './outline.ts'
 import { displayPath, reject } from './source-file.ts'
@@ -45,9 +45,9 @@ export function bindGrantedFiles(project: ComposeProject): void {
   for (const service of Object.values(project.services))
     for (const key of ['secrets', 'configs'] as const)
       service[key] &&= service[key].filter(({ source: name, target: path = name }) => {
-        const [source = '', folder] = [project[key][name]?.file, key === 'secrets' ? '/run/secrets' : '/']
+        const source = project[key][name]?.file ?? ''
         if (!existsSync(source)) return true
-        service.volumes.push({ type: 'bind', source, target: resolve(folder, path), read_only: true })
+        service.volumes.push({ type: 'bind', source, target: resolve(grantFolders[key], path), read_only: true })
         return false
       })
 }

@@ -32,9 +32,27 @@ const mount = z.preprocess(
 )
 export type Mount = z.infer<typeof mount>
 
-const grant = z.looseObject({ source: z.string(), target: optionalText })
+/** The folders against which the targets of secrets and configs are resolved. */
+export const grantFolders = { secrets: '/run/secrets', configs: '/' } as const
+const grant = z.looseObject({
+  source: z.string(),
+  target: optionalText,
+  uid: optionalText,
+  gid: optionalText,
+  mode: z.union([z.string(), z.number()]).optional(),
+})
 const grants = z
   .array(z.preprocess((stated) => (typeof stated === 'string' ? { source: stated } : stated), grant))
+  .optional()
+const hooks = z
+  .array(
+    z.looseObject({
+      command: z.preprocess((stated) => [stated ?? []].flat(), names),
+      environment: texts,
+      user: optionalText,
+      working_dir: optionalText,
+    }),
+  )
   .optional()
 const resources = z.looseObject({}).nullish()
 const build = settings({ tags: z.array(z.string()).optional() })
@@ -52,6 +70,8 @@ export const composeService = settings({
   volumes_from: names,
   secrets: grants,
   configs: grants,
+  post_start: hooks,
+  pre_stop: hooks,
   environment: texts,
   labels: texts,
   sysctls: texts,
@@ -63,13 +83,15 @@ export const composeService = settings({
 })
 export type ComposeService = z.infer<typeof composeService>
 
+const grantSources = mapping(settings({ file: optionalText, content: optionalText, environment: optionalText }))
+
 export const composeProject = z.object({
   name: optionalText,
   services: z.record(z.string(), composeService),
   networks: mapping(settings({ ipam: settings({ config: z.array(settings({ subnet: optionalText })).default([]) }) })),
   volumes: mapping(settings({ driver_opts: texts })),
-  secrets: mapping(settings({ file: optionalText, environment: optionalText })),
-  configs: mapping(settings({ file: optionalText, content: optionalText, environment: optionalText })),
+  secrets: grantSources,
+  configs: grantSources,
 })
 export type ComposeProject = z.infer<typeof composeProject>
 

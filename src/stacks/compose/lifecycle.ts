@@ -1,5 +1,6 @@
 // Determines from the compose file how each container returns after it has stopped.
 import type { Service } from '#schema/topology/service.ts'
+import { hasComposeActions } from './compose-actions.ts'
 import type { ComposeService } from './compose-model.ts'
 import type { Outline } from './outline.ts'
 import { recognize } from './recognize.ts'
@@ -12,10 +13,11 @@ function restartPolicyOf({ restart, deploy }: ComposeService): NonNullable<Servi
   return ['always', 'unless-stopped', 'any'].includes(policy) ? 'always' : 'no'
 }
 
-export function withLifecycle(instance: Instance, outline: Outline): Instance {
-  const { site, source, role } = instance
-  if (site === null) return instance
+export function withLifecycle(stated: Instance, outline: Outline): Instance {
+  const { site, source, role } = stated
   const service = outline.services.get(source)!
+  const instance = hasComposeActions(service) ? { ...stated, hasComposeActions: true } : stated
+  if (site === null) return instance
   return {
     ...instance,
     restartPolicy: restartPolicyOf(service),

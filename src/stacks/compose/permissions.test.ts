@@ -46,10 +46,15 @@ for (const [setting, permission] of [
 
 test('settings that stay within the container need no permission', async (context) => {
   const settings = ['privileged: false', 'devices: []', 'cap_add: [IPC_LOCK]', 'ipc: shareable', 'x-team: a']
+  settings.push("networks: { default: { ipv6_address: 'fd00::2', priority: 1, mac_address: '02:00:00:00:00:01' } }")
   await assert.doesNotReject(load(context, settings.join('\n    ')))
 })
 
 for (const [db3, topology, message] of [
+  ['pre_start: [{ command: x }]', 'allow: { db3: [privileged] }', /compose.yml:7.*"pre_start" is not supported/],
+  ['networks: { default: { interface_name: lan } }', '', /compose.yml:7.*"interface_name" is not supported/],
+  ['networks: { default: { link_local_ips: [169.254.1.1] } }', '', /"link_local_ips" is not supported/],
+  ['networks: { default: { driver_opts: { a: b } } }', '', /"driver_opts" is not supported/],
   ['', 'allow: [internet]', /\{ app: \[internet] }/],
   ['', 'allow: { db4: [internet] }', /no active service "db4"/],
   ['network_mode: service:db2', 'allow: { db2: [internet] }', /the same internet access/],

@@ -17,7 +17,9 @@ const knownKeys = `annotations attach blkio_config build cap_add cap_drop cgroup
   networks oom_score_adj pid pids_limit platform ports post_start pre_stop profiles pull_policy read_only restart scale
   secrets security_opt shm_size stdin_open stop_grace_period stop_signal storage_opt sysctls tmpfs tty ulimits
   use_api_socket user volume_driver volumes volumes_from working_dir
-  label_file models provider pull_refresh_after`.split(/\s+/)
+  label_file models pre_start provider pull_refresh_after`.split(/\s+/)
+/** The settings of a service for one network that a world cannot provide, and on which the service probably relies. */
+const unsupportedNetworkKeys = ['driver_opts', 'interface_name', 'link_local_ips']
 /** The capabilities that a service may have: Docker's defaults, and those that databases and debuggers commonly add. */
 const containedCapabilities = `AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE NET_RAW SETFCAP
   SETGID SETPCAP SETUID SYS_CHROOT IPC_LOCK NET_ADMIN SYS_NICE SYS_PTRACE SYS_RESOURCE`.split(/\s+/)
@@ -48,8 +50,8 @@ export function* requirementsOf(service: ComposeService): Generator<[Permission,
       yield ['privileged', 'cap_add', `with ${text}, a container can change this machine`]
   if (stringsIn(service['security_opt']).some(({ text }) => !text.startsWith('no-new-privileges')))
     yield ['privileged', 'security_opt', "it may weaken the container's isolation"]
-  for (const key of ['post_start', 'pre_stop'])
-    if ([service[key] ?? []].flat().some((hook: { privileged?: unknown }) => isEnabled(hook.privileged)))
+  for (const key of ['post_start', 'pre_stop'] as const)
+    if (service[key]?.some((hook) => isEnabled(hook['privileged'])))
       yield ['privileged', key, 'a privileged hook can change this machine']
   if (isEnabled(service.deploy.resources?.reservations?.['devices']))
     yield ['privileged', 'deploy', "it gives access to this machine's devices"]
@@ -73,6 +75,17 @@ export function findUnsafeSettings(outline: Outline, allow: Allowed): readonly s
         [key],
         `"${key}" is not supported, because it runs outside the drill. Use a container instead, or list ${name} under "omit" in the topology.`,
       )
+    if (isEnabled(service['pre_start']))
+      refuse(
+        ['pre_start'],
+        '"pre_start" is not supported. Move each command into a service on which this one depends, with "condition: service_completed_successfully".',
+      )
+    for (const [network, attachment] of Object.entries(service.networks))
+      for (const key of unsupportedNetworkKeys.filter((candidate) => isEnabled(attachment[candidate])))
+        refuse(
+          ['networks', network, key],
+          `"${key}" is not supported, because a drill creates its own network interfaces. Remove it, for example in an override file.`,
+        )
     const { network_mode: mode = 'bridge' } = service
     if (!/^(host|bridge|service:.+)$/.test(mode))
       refuse(['network_mode'], `"${mode}" is not supported. Use a compose network.`)

@@ -5,11 +5,11 @@ import { remoteHostsOf } from '#schema/topology/hosts.ts'
 import { defaultAllocation, type PrepareContext, type PreparedStack } from '#stacks/plugin.ts'
 import { stringsIn } from '#util/json-strings.ts'
 import { copiesOn, foldersOnDisks, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
+import { listComposeActions } from './compose-actions.ts'
 import type { Definition } from './definition.ts'
 import { refuseSharing } from './hosts.ts'
 import { obtainImages } from './project.ts'
 import { withSharedVolumes } from './second-region/volumes.ts'
-import { refuseDormantGrants } from './setup/start-order.ts'
 import { replaceableCodeOf } from './snapshots/replaceable-code.ts'
 import { resetSupportOf } from './snapshots/support.ts'
 import { startStack } from './startup.ts'
@@ -41,7 +41,7 @@ export async function prepareStack(
   const { secrets, mounts } = definition
   context.addSecrets(secrets)
   refuseSharing(definition)
-  refuseDormantGrants(definition)
+  const actions = listComposeActions(definition.outline, definition.topology.instances)
   const hosts = [undefined, ...remoteHostsOf(definition.topology).map(({ name }) => name)]
   const copies = await Array.fromAsync(hosts, async (host) => {
     const engine = (await dockerAt(host).info()) as Readonly<{ DockerRootDir: string; ServerVersion: string }>
@@ -85,6 +85,6 @@ export async function prepareStack(
       clientInputs,
       code: replaceableCodeOf(definition, images.services, inputs),
     }),
-    start: (start) => startStack(start, definition, { copies, images }, context),
+    start: (start) => startStack(start, definition, { copies, images, actions }, context),
   }
 }

@@ -2,13 +2,12 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
+import { threeDatabases, writeProject } from '#test/fixtures/compose-project.ts'
 import type { ProcessResult } from '#util/child-process.ts'
 import { composeCli } from '#world/docker/compose.ts'
 import { createPrepareContext, type DockerTools } from '#world/prepare.ts'
 import { loadDefinition } from './definition.ts'
 import { obtainImages } from './project.ts'
-import { refuseDormantGrants } from './setup/start-order.ts'
 
 async function resolveWith(context: TestContext, result: ProcessResult, command = ['true']) {
   context.mock.method(composeCli, 'config', async () => result)
@@ -131,15 +130,4 @@ test('two worlds do not build at the same time', async (context) => {
 test('refuses an image with a reserved label', async (context) => {
   const { definition, host } = await resolveWith(context, printingServices({ db1: { image: 'firedrill.site' } }))
   await assert.rejects(obtainImages(definition, host), /compose.yml:\d+.*reserved label "firedrill.site"/)
-})
-
-test('refuses a config that is not a file only if its service is dormant', async (context) => {
-  const compose = `${threeDatabases}  app: { image: x, configs: [page] }\nconfigs: { page: { content: ok } }`
-  const check = async (more: string): Promise<void> => {
-    const topology = threeRegions.replace('[db3]', '[db3, app]') + more
-    const folder = writeProject(context, { 'docker-compose.yml': compose, 'topology.yaml': topology })
-    refuseDormantGrants(await loadDefinition(join(folder, 'topology.yaml'), {}))
-  }
-  await check('')
-  await assert.rejects(check('dormant: [app]'), /compose.yml:7.*app starts only during a drill.*"page"/)
 })

@@ -4,6 +4,7 @@ import { sitesOf } from '#schema/topology/layout.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { retryUntilSuccess, waitUntil } from '#util/wait.ts'
 import { includesTarget, type Target, targetName, uplinkOf, wanTarget } from '#schema/topology/service.ts'
+import { type ComposeActions, composeActionsFile } from '#schema/world/compose-actions.ts'
 import { composeKey } from '#schema/world/compose-file.ts'
 import { lastLines } from '#util/child-process.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
@@ -36,11 +37,17 @@ const pollIntervalMs = 1000
 const accessHintFile = '/var/lib/firedrill/wan/access-hint.txt'
 const accessProblem = /permission denied|EACCES|world access|too open|owned by|owner only|wrong ownership/i
 
+interface StartInputs {
+  readonly copies: readonly Copies[]
+  readonly images: Images
+  readonly actions: Readonly<Record<string, ComposeActions>>
+}
+
 /** @throws EnvironmentError with the log of the container that prevented the start */
 export async function startStack(
   context: StartContext<ComposeTopology>,
   definition: Definition,
-  { copies, images }: { readonly copies: readonly Copies[]; readonly images: Images },
+  { copies, images, actions }: StartInputs,
   { dockerAt, isHubRemote, isHubVirtual }: PrepareContext,
 ): Promise<void> {
   const { world, signal } = context
@@ -69,6 +76,7 @@ export async function startStack(
     context.note('')
   }
   if (isHubVirtual) await world.writeFile(wanTarget, accessHintFile, describeAccess(privateKeys))
+  if (Object.keys(actions).length > 0) await world.writeFile(wanTarget, composeActionsFile, JSON.stringify(actions))
   if (typeof primary === 'object' && 'exec' in primary)
     await world.writeFile(wanTarget, roleCommandFile, JSON.stringify(primary.exec))
   await context.up({

@@ -15,7 +15,7 @@ import { type Allowed, internetAccessOf } from './permissions.ts'
 /** One container of the user's compose file. */
 export interface Instance extends Pick<
   Service,
-  'isDormant' | 'reserved' | 'product' | 'copyOf' | 'restartPolicy' | 'isAppOrProxy'
+  'isDormant' | 'reserved' | 'product' | 'copyOf' | 'restartPolicy' | 'isAppOrProxy' | 'hasComposeActions'
 > {
   /** The service in the compose file. */
   readonly source: string
@@ -192,6 +192,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     isOffline: internetAccessOf(topology.allow, instance.source) !== 'always',
     isDormant: instance.isDormant,
     restartPolicy: instance.restartPolicy,
+    hasComposeActions: instance.hasComposeActions,
     isAppOrProxy: instance.isAppOrProxy === true && (!isStore(topology, instance) || isApp(instance)),
     canMove: canMove(topology, instance),
     isBypassed: topology.bypassed?.includes(instance.service) === true,

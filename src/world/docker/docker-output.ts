@@ -53,22 +53,35 @@ export async function demultiplex(
   ]
 }
 
+interface ExecSettings {
+  /** The start of the timeout message; see `setStreamTimeout`. */
+  readonly what: string
+  readonly limitMs: number
+  readonly variables: readonly string[]
+  readonly maxBytes: number | undefined
+  readonly user?: string | undefined
+  readonly folder?: string | undefined
+  readonly isPrivileged?: boolean
+}
+
 /**
  * Runs a program in a container and waits for it to exit.
- * @param what start of the timeout message; see `setStreamTimeout`
  * @throws DockerTimeoutError on timeout; EnvironmentError after `maxBytes`; Error if Docker rejects the request or disconnects
  */
 export async function runInContainer(
   container: Dockerode.Container,
   argv: readonly string[],
-  {
-    what,
-    limitMs,
-    variables,
-    maxBytes,
-  }: Readonly<{ what: string; limitMs: number; variables: readonly string[]; maxBytes: number | undefined }>,
+  { what, limitMs, variables, maxBytes, user, folder, isPrivileged }: ExecSettings,
 ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }> {
-  const exec = await container.exec({ Cmd: [...argv], Env: [...variables], AttachStdout: true, AttachStderr: true })
+  const exec = await container.exec({
+    Cmd: [...argv],
+    Env: [...variables],
+    ...(user && { User: user }),
+    ...(folder && { WorkingDir: folder }),
+    ...(isPrivileged && { Privileged: true }),
+    AttachStdout: true,
+    AttachStderr: true,
+  })
   const [stdout, stderr] = await guardExec(container.id, exec, async () => {
     const stream = await exec.start({})
     setStreamTimeout(stream, what, limitMs)

@@ -156,7 +156,7 @@ void test('containers start together and Kafka keeps its priority, unless client
     await world.start([gate, { ...gate, service: 'kafka' }], priority)
     return calls.filter((call) => !call.startsWith('normal'))
   }
-  assert.deepEqual(await callsOf('spare'), ['start kafka', 'spare gate', 'start gate'])
+  assert.deepEqual(await callsOf('spare'), ['spare gate', 'start kafka', 'start gate'])
   assert.deepEqual(await callsOf('normal'), ['start gate', 'start kafka'])
 })
 

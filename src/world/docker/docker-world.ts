@@ -2,10 +2,10 @@
 // which process started the world, or whether it was started with `up` or with compose.
 import type Dockerode from 'dockerode'
 import type { CpuReading } from '#schema/record/cpu-wait.ts'
-import { remoteHostsOf } from '#schema/topology/hosts.ts'
 import { ports } from '#schema/topology/sites.ts'
 import { storedTopology, type Topology } from '#schema/topology/topology.ts'
 import { withWorkloadOf } from '#schema/topology/topology-difference.ts'
+import { composeActionsFile } from '#schema/world/compose-actions.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
 import { loadHostConfig, type Secrets } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
@@ -30,6 +30,7 @@ import type {
   LogRequest,
   ContainerWorld,
   StartPriority,
+  Supervisor,
 } from '../running-world.ts'
 import { readTopology } from '../topology-environment.ts'
 import { findService, hostOfTarget, listServices } from '../registry.ts'
@@ -40,6 +41,7 @@ import { buildImages } from '../images/build-images.ts'
 import { WanClient } from '../wan-client.ts'
 import { DockerDisks } from '../disks/docker-disks.ts'
 import { readAddresses, replaceAddresses } from './addresses.ts'
+import { ComposeActor } from './compose-actions.ts'
 import { waitUntilListed } from './container-state.ts'
 import { startCpuMonitor } from './cpu-monitor.ts'
 import { spareCpuShares } from './cpu-shares.ts'
@@ -64,14 +66,13 @@ import {
   readStorage,
   worldLabel,
 } from './world-containers.ts'
-import { type EngineInfo, type UnsupportedFault, unsupportedFaults } from './fault-support.ts'
+import { readEngineFacts, readUnsupportedFaults } from './engine-facts.ts'
+import type { UnsupportedFault } from './fault-support.ts'
 import { createJob, runInCopy, runInToolbox } from './toolbox.ts'
 import { readCredentials } from './wan-credentials.ts'
 import { hasStatus, ignoreStatus } from './docker-client.ts'
 import { firedrill } from '../host/checkout.ts'
 
-/** Version of the compose that created a container. */
-const composeVersionLabel = 'com.docker.compose.version'
 /** Takes precedence over the topology in the WAN's environment, which cannot change. */
 const editedTopologyFile = '/var/lib/firedrill/wan/topology.json'
 
@@ -99,6 +100,9 @@ export class DockerWorld implements ContainerWorld {
   private ids = new Map<string, string>()
   /** The containers that passed `runHealthCheck` and have been running since, by ID. */
   private readonly provenHealthy = new Set<string>()
+  private readonly actor = new ComposeActor(this, () =>
+    this.on(wanTarget, (wan) => readContainerFile(wan, composeActionsFile)),
+  )
 
   constructor(options: Pick<DockerWorld, 'name' | 'topology' | 'redact' | 'secrets' | 'gateway' | 'docker'>) {
     this.name = options.name
@@ -122,33 +126,17 @@ export class DockerWorld implements ContainerWorld {
   }
 
   async engine(): Promise<EngineFacts> {
-    const [version, info, wan] = await Promise.all([
-      this.docker.version(),
-      this.docker.info(),
-      this.id(wanTarget).then((id) => this.docker.getContainer(id).inspect()),
-    ])
-    return {
-      version: version.Version,
-      compose: wan.Config.Labels[composeVersionLabel] ?? null,
-      cpus: Number(info.NCPU),
-      memoryBytes: Number(info.MemTotal),
-      kernel: String(info.KernelVersion),
-      system: String(info.OperatingSystem),
-    }
+    return readEngineFacts(this.docker, await this.id(wanTarget))
   }
 
   async unsupportedFaults(): Promise<readonly UnsupportedFault[]> {
-    const remote = remoteHostsOf(this.topology).map(async ({ name }) => {
-      const info = await readHost<EngineInfo>(this.docker, name, (docker) => docker.info()).catch(() => null)
-      const faults = info ? unsupportedFaults(info) : []
-      return faults.map((fault) => ({ ...fault, reason: `host ${name}: ${fault.reason}` }))
-    })
-    return [unsupportedFaults((await this.docker.info()) as EngineInfo), ...(await Promise.all(remote))].flat()
+    return readUnsupportedFaults(this.docker, this.topology)
   }
 
   async kill(targets: readonly Target[]): Promise<void> {
     await this.disks.thawIfFrozen(targets)
-    await this.applyTo(targets, async (container) => {
+    await this.applyTo(targets, async (container, target) => {
+      await this.actor.prepareStop(container, target, 'docker')
       await container.kill().catch(async (error: unknown) => {
         if (!hasStatus(error, 409)) throw error
         // The container has no process, but its restart policy may be about to start one.
@@ -157,10 +145,13 @@ export class DockerWorld implements ContainerWorld {
     })
   }
 
-  async stop(targets: readonly Target[], graceSeconds?: number): Promise<void> {
+  async stop(targets: readonly Target[], graceSeconds?: number, supervisor: Supervisor = 'compose'): Promise<void> {
     await this.disks.thawIfFrozen(targets)
     const options = graceSeconds === undefined ? {} : { t: graceSeconds }
-    await this.applyTo(targets, async (container) => container.stop(options).catch(ignoreUnchanged))
+    await this.applyTo(targets, async (container, target) => {
+      await this.actor.prepareStop(container, target, supervisor)
+      await container.stop(options).catch(ignoreUnchanged)
+    })
   }
 
   async start(
@@ -213,9 +204,9 @@ export class DockerWorld implements ContainerWorld {
       const { Running, Restarting } = await this.stateOf(service)
       if (Running && !Restarting) return
       // Docker's restart policy may wait up to a minute before its next attempt.
-      if (Restarting) await this.stop([service])
+      if (Restarting) await this.stop([service], undefined, 'docker')
       if (priority === 'spare' && !service.isSlowToStart) await this.setPriority(service, 'spare')
-      await this.launch(service)
+      await this.launch(service, this.actor.supervisorOf(service))
       booting.add(service)
     }
     // Containers with a low priority can start together. A user's containers may depend on their order.
@@ -237,8 +228,8 @@ export class DockerWorld implements ContainerWorld {
     }
   }
 
-  async launch(target: Target): Promise<void> {
-    await this.applyTo([target], async (container) => container.start().catch(ignoreUnchanged))
+  async launch(target: Target, supervisor: Supervisor = 'compose'): Promise<void> {
+    await this.applyTo([target], (container) => this.actor.start(container, target, supervisor))
   }
 
   private async stateOf(target: Target): Promise<Dockerode.ContainerInspectInfo['State']> {
@@ -308,7 +299,8 @@ export class DockerWorld implements ContainerWorld {
 
   async execInCopy(target: Target, argv: readonly string[], limitMs: number, signal: AbortSignal) {
     const what = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
-    return this.on(target, ({ id }, docker) => runInCopy(docker, { id, argv, what, limitMs }, signal))
+    const files = (await this.actor.actionsOf(target))?.files ?? []
+    return this.on(target, ({ id }, docker) => runInCopy(docker, { id, argv, what, limitMs, files }, signal))
   }
 
   async prepareJob(image: string, signal: AbortSignal): Promise<Job> {
@@ -464,14 +456,16 @@ export class DockerWorld implements ContainerWorld {
 
   private async applyTo(
     targets: readonly Target[],
-    act: (container: Dockerode.Container) => Promise<unknown>,
+    act: (container: Dockerode.Container, target: Target) => Promise<unknown>,
   ): Promise<void> {
-    const change = async (container: Dockerode.Container, docker: Dockerode): Promise<void> => {
-      this.provenHealthy.delete(container.id)
-      await act(container)
-      await waitUntilListed(docker, container)
-    }
-    await settleAllOrThrow(targets.map(async (target) => this.on(target, change)))
+    const change =
+      (target: Target) =>
+      async (container: Dockerode.Container, docker: Dockerode): Promise<void> => {
+        this.provenHealthy.delete(container.id)
+        await act(container, target)
+        await waitUntilListed(docker, container)
+      }
+    await settleAllOrThrow(targets.map(async (target) => this.on(target, change(target))))
   }
 }
 

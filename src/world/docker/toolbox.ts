@@ -2,8 +2,10 @@
 import { addAbortListener } from 'node:events'
 import type Dockerode from 'dockerode'
 import { throwIfInterrupted } from '#util/wait.ts'
+import type { GrantedFile } from '#schema/world/compose-actions.ts'
 import { optOutLabels, roleLabel } from '#schema/world/labels.ts'
 import type { Job, ContainerWorld } from '../running-world.ts'
+import { writeGrantedFiles } from './compose-actions.ts'
 import { setStreamTimeout } from './docker-client.ts'
 import { writeContainerFile } from './docker-files.ts'
 import { demultiplex } from './docker-output.ts'
@@ -46,8 +48,10 @@ export async function runInToolbox(docker: Dockerode, run: ToolboxRun): ReturnTy
   }
 }
 
+type CopyRun = Omit<ToolboxRun, 'labels' | 'image'> & { readonly files: readonly GrantedFile[] }
+
 /** Runs the command in place of the entrypoint. The copy has no service label, so faults do not mistake it for the original. */
-export async function runInCopy(docker: Dockerode, run: Omit<ToolboxRun, 'labels' | 'image'>, signal: AbortSignal) {
+export async function runInCopy(docker: Dockerode, run: CopyRun, signal: AbortSignal) {
   const original = await docker.getContainer(run.id).inspect()
   const { Config, HostConfig } = original
   const { Env, User, WorkingDir, Labels } = Config
@@ -69,6 +73,7 @@ export async function runInCopy(docker: Dockerode, run: Omit<ToolboxRun, 'labels
   const remove = () => copy.remove({ force: true })
   using _listener = addAbortListener(signal, () => void remove().catch(() => {}))
   try {
+    await writeGrantedFiles(copy, run.files)
     return await runToEnd(copy, run.what, run.limitMs)
   } finally {
     if (!signal.aborted) await remove()

@@ -15,32 +15,13 @@ function dependenciesOf({ outline }: Definition, source: string) {
 
 /** The containers that Compose only creates. It would wait forever for a dependency that is healthy only after `setup`. */
 export function findHeldServices(definition: Definition): readonly Instance[] {
-  const { settings, outline, topology } = definition
+  const { settings, topology } = definition
   const isHeld = (source: string): boolean =>
     dependenciesOf(definition, source).some(([name, { condition }]) => {
       const awaitsSetup = condition !== 'service_started' && settings.setup.some((command) => command.in === name)
       return awaitsSetup || isHeld(name)
     })
-  // Compose writes the secrets and configs that are not files into a container when it starts it, and runs its hooks.
-  const needsCompose = (source: string): boolean => {
-    const { secrets = [], configs = [], post_start: hooks } = outline.services.get(source)!
-    return secrets.length + configs.length > 0 || hooks !== undefined
-  }
-  return topology.instances.filter(({ source }) => isHeld(source) && !needsCompose(source))
-}
-
-/**
- * Compose never starts a dormant service, so it would not write these secrets and configs into the container.
- * @throws EnvironmentError
- */
-export function refuseDormantGrants({ outline, topology }: Definition): void {
-  for (const { source } of topology.instances.filter(({ isDormant }) => isDormant))
-    for (const key of ['secrets', 'configs'] as const) {
-      const grant = outline.services.get(source)![key]?.find((own) => !outline.project[key][own.source]?.file)
-      if (grant === undefined) continue
-      const message = `${source} starts only during a drill, when Compose can no longer give it "${grant.source}". Define that under "${key}" with "file" instead of "environment" or "content".`
-      throw new EnvironmentError(outline.describe(source, [key], message))
-    }
+  return topology.instances.filter(({ source }) => isHeld(source))
 }
 
 function meets(condition: string, facts: ContainerFacts | undefined): boolean {

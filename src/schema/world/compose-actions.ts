@@ -1,0 +1,28 @@
+// The work that Compose does around the start and stop of a container, and that Docker knows nothing of.
+
+/** A secret or config whose source is not a file. */
+export interface GrantedFile {
+  readonly path: string
+  readonly text: string
+  readonly mode: number
+  readonly uid?: number | undefined
+  readonly gid?: number | undefined
+}
+
+export interface Hook {
+  readonly argv: readonly string[]
+  /** As `NAME=value`. */
+  readonly variables: readonly string[]
+  readonly user?: string | undefined
+  readonly folder?: string | undefined
+  readonly isPrivileged: boolean
+}
+
+export interface ComposeActions {
+  readonly files: readonly GrantedFile[]
+  readonly postStart: readonly Hook[]
+  readonly preStop: readonly Hook[]
+}
+
+/** Has the actions by `targetName`. It contains secrets, so it is in the WAN's volume, which `down` removes. */
+export const composeActionsFile = '/var/lib/firedrill/wan/compose-actions.json'

@@ -1,0 +1,91 @@
+// Does the work of Compose for a container that firedrill starts or stops through Docker's API.
+import { buffer } from 'node:stream/consumers'
+import type Dockerode from 'dockerode'
+import { pack } from 'tar-fs'
+import { type Service, type Target, targetName } from '#schema/topology/service.ts'
+import type { Topology } from '#schema/topology/topology.ts'
+import type { ComposeActions, GrantedFile, Hook } from '#schema/world/compose-actions.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { findService } from '../registry.ts'
+import type { Supervisor } from '../running-world.ts'
+import { recreateCommand } from '../topology-environment.ts'
+import { ignoreStatus } from './docker-client.ts'
+import { runInContainer } from './docker-output.ts'
+
+const hookTimeoutMs = 180_000
+
+export async function writeGrantedFiles(container: Dockerode.Container, files: readonly GrantedFile[]): Promise<void> {
+  for (const { path, text, mode, uid, gid } of files) {
+    const archive = pack('.', { entries: [], finalize: false })
+    archive.entry({ name: path.slice(1), mode, uid: uid ?? 0, gid: gid ?? 0 }, text)
+    archive.finalize()
+    // As in Compose, a file with a stated owner belongs to the container's user, if it has one.
+    await container.putArchive(await buffer(archive), { path: '/', copyUIDGID: (uid ?? gid) !== undefined })
+  }
+}
+
+/**
+ * Runs the hooks in order, until one fails. That is no error, because a fault may be the cause, and the drill must
+ * still measure what the service does then.
+ */
+async function runHooks(container: Dockerode.Container, hooks: readonly Hook[]): Promise<void> {
+  for (const { argv, ...settings } of hooks) {
+    const limits = { what: 'a hook did not finish', limitMs: hookTimeoutMs, maxBytes: undefined }
+    const result = await runInContainer(container, argv, { ...settings, ...limits }).catch(() => null)
+    if (result?.exitCode !== 0) return
+  }
+}
+
+interface World {
+  readonly name: string
+  readonly topology: Topology
+}
+
+export class ComposeActor {
+  readonly #world: World
+  readonly #readActionsFile: () => Promise<string | null>
+  /** The containers that were last stopped as in a crash or a reboot, by `targetName`. */
+  readonly #interrupted = new Set<string>()
+
+  constructor(world: World, readActionsFile: () => Promise<string | null>) {
+    this.#world = world
+    this.#readActionsFile = readActionsFile
+  }
+
+  async actionsOf(target: Target): Promise<ComposeActions | undefined> {
+    const { name, topology } = this.#world
+    if (findService(topology, target)?.hasComposeActions !== true) return undefined
+    const text = await this.#readActionsFile()
+    if (text === null)
+      throw new EnvironmentError(
+        `world ${name} has lost the secrets and hooks of ${targetName(target)}; recreate it: ${recreateCommand(name, topology)}`,
+      )
+    return (JSON.parse(text) as Record<string, ComposeActions>)[targetName(target)]
+  }
+
+  /** In production, the restart policy brings back an interrupted container. Any other needs an operator. */
+  supervisorOf(service: Service): Supervisor {
+    const hasRestartPolicy = (service.restartPolicy ?? 'no') !== 'no'
+    return hasRestartPolicy && this.#interrupted.has(targetName(service)) ? 'docker' : 'compose'
+  }
+
+  async prepareStop(container: Dockerode.Container, target: Target, supervisor: Supervisor): Promise<void> {
+    if (supervisor === 'docker') {
+      this.#interrupted.add(targetName(target))
+      return
+    }
+    this.#interrupted.delete(targetName(target))
+    await runHooks(container, (await this.actionsOf(target))?.preStop ?? [])
+  }
+
+  async start(container: Dockerode.Container, target: Target, supervisor: Supervisor): Promise<void> {
+    const actions = await this.actionsOf(target)
+    const state = actions && (await container.inspect()).State.Status
+    if (actions && state === 'created') await writeGrantedFiles(container, actions.files)
+    // The status 304 means that the container is already running.
+    await container.start().catch(ignoreStatus(304))
+    this.#interrupted.delete(targetName(target))
+    const isStartedByCompose = state === 'created' || (state === 'exited' && supervisor === 'compose')
+    if (actions && isStartedByCompose) await runHooks(container, actions.postStart)
+  }
+}
