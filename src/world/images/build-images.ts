@@ -14,7 +14,7 @@ import { type ProgressCallback, printNotice, showStep } from '../host/progress.t
 import { ensureArtifact } from './artifacts.ts'
 import { checkArchitecture, ensureBaseImage, imageId } from './base.ts'
 import { findBuildProxies } from './build-proxies.ts'
-import { runBuildx } from './buildx.ts'
+import { fallBackToBuildx } from './buildx.ts'
 import { artifactPattern, artifactsOf, type BuildContext, hashContext, packContext, readContext } from './context.ts'
 import { hubReference, pullImage } from './pull.ts'
 
@@ -228,24 +228,10 @@ class ImageBuild {
     const pack = () => packContext(checkout, artifactsFolder, context)
     await docker.buildImage(pack(), { ...legacySettings, forcerm: true, version: '1' }).then(
       (stream) => this.followLegacyBuild(name, stream, note),
-      async (refusal: Error) => {
-        // The legacy builder is deprecated, but needs no plug-in. Any other error means that the engine did not answer.
-        if (!('statusCode' in refusal)) throw refusal
+      (refusal: Error) => {
         const { engine, config, signal } = this
         const onLine = (line: string): void => note(line.slice(0, 150))
-        const { exitCode, stderr } = await runBuildx({
-          engine,
-          config,
-          archive: pack(),
-          settings,
-          parents,
-          onLine,
-          signal,
-        })
-        if (exitCode === 0) return
-        throw new EnvironmentError(
-          `Docker's legacy builder refused the image ${name} (${refusal.message.trim()}), and "docker buildx" failed too. If the buildx plug-in is missing, install it.\n${lastLines(stderr, 12)}`,
-        )
+        return fallBackToBuildx(name, refusal, { engine, config, archive: pack(), settings, parents, onLine, signal })
       },
     )
     const id = await imageId(docker, contentReference(name, content))

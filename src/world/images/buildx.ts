@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { extract } from 'tar-fs'
-import { type ProcessResult, runProcess } from '#util/child-process.ts'
+import { lastLines, type ProcessResult, runProcess } from '#util/child-process.ts'
 import type { HostConfig } from '#util/config.ts'
+import { EnvironmentError } from '#util/errors.ts'
 import { composeEnvironment } from '../docker/compose.ts'
 import type { Engine } from '../docker/docker-engine.ts'
 
@@ -31,7 +32,7 @@ interface BuildxRequest {
 
 const longestSilenceMs = 600_000
 
-export async function runBuildx(request: BuildxRequest): Promise<ProcessResult> {
+async function runBuildx(request: BuildxRequest): Promise<ProcessResult> {
   const { engine, config, archive, settings, parents, onLine, signal } = request
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-'))
   const keepModes = { umask: 0, utimes: false, strict: true }
@@ -57,4 +58,18 @@ export async function runBuildx(request: BuildxRequest): Promise<ProcessResult> 
     signal,
     silentMs: longestSilenceMs,
   })
+}
+
+/**
+ * Builds an image that the legacy builder has refused. That builder is deprecated, but needs no plug-in.
+ * @throws EnvironmentError if buildx fails too
+ */
+export async function fallBackToBuildx(name: string, refusal: Error, request: BuildxRequest): Promise<void> {
+  // Any other error means that the engine did not answer.
+  if (!('statusCode' in refusal)) throw refusal
+  const { exitCode, stderr } = await runBuildx(request)
+  if (exitCode === 0) return
+  throw new EnvironmentError(
+    `Docker's legacy builder refused the image ${name} (${refusal.message.trim()}), and "docker buildx" failed too. If the buildx plug-in is missing, install it.\n${lastLines(stderr, 12)}`,
+  )
 }
