@@ -2,6 +2,7 @@ import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { optOutLabels } from '#schema/world/labels.ts'
 import { defaultAllocation } from '#stacks/plugin.ts'
 import { writeProject } from '#test/fixtures/compose-project.ts'
 import { copiesOn } from '../bind-mounts.ts'
@@ -44,6 +45,12 @@ async function buildWorld(context: TestContext, topology = '') {
   const allocation = { ...defaultAllocation(), prefixes: ['10.0.1', '10.0.2', '10.0.3'] }
   return buildWorldFile({ definition, project, images, copies, secrets: [] }, allocation).services
 }
+
+void test("the host's proxies and schedulers ignore a twin and a copier", async (context) => {
+  const generated = await buildWorld(context, 'second-region: { copy: [app:/uploads] }')
+  for (const key of ['app-b-b', 'db-b-b', 'app-copy-b-b'])
+    assert.deepEqual(generated[key]?.['labels'], optOutLabels, key)
+})
 
 void test('region b has the same names on its own network, and shares no volume', async (context) => {
   const { services: generated } = (await load(context)).outline.project
