@@ -150,12 +150,17 @@ for (const scheme of ['postgres', 'redis', 'etcd'] as const)
       const readAll = async () => (await readReplicas(direct, na, { type: 'get', keys: ['f', 'absent'] })).replicas
       await write(driver, 'put', 'f', 7)
       await until(async () => isDeepStrictEqual(await readAll(), { one: [[7], []], two: [[7], []] }))
-      await one.container.kill()
       const get = { kind: 'read', type: 'get', key: 'f' } as const
-      await until(async () => {
-        const { reason } = await driver.invoke(get, 200)
+      const readLocally = async () => {
         if (scheme === 'etcd')
           assert.deepEqual((await succeed(driver, { ...get, consistency: 'serializable' })).value, [7])
+      }
+      // The driver disconnects from a member without a leader, unless it has recently read from it.
+      await readLocally()
+      await one.container.kill()
+      await until(async () => {
+        const { reason } = await driver.invoke(get, 200)
+        await readLocally()
         return /no server accepts writes/.test(reason ?? '')
       })
       const replicas = await readAll()

@@ -18,6 +18,7 @@ import { ordersTopic, redisKeys } from '#services/shared/reference/order.ts'
 import { eventHeaders } from '#services/shared/bridge.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import { messageOf } from '#util/errors.ts'
+import { keyPrefixOf } from '#util/keys.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { ordersDataSet } from '#test/fixtures/reference-layouts.ts'
 import { eventOf, KafkaContainer, PostgresContainer, RedisContainer } from '#test/rigs/bus-rig.ts'
@@ -90,7 +91,7 @@ describe('the stores of two regions', () => {
 
   async function store(region: Region, orderIds: readonly string[]): Promise<void> {
     const rows = orderIds.map(
-      (id) => `('${id}', 'drill-${id}', 'Ada', 'lamp', 1, 'a', 1, '${createdAt}', '${createdAt}')`,
+      (id) => `('${id}', '${keyPrefixOf('drill')}${id}', 'Ada', 'lamp', 1, 'a', 1, '${createdAt}', '${createdAt}')`,
     )
     await sql(region, `INSERT INTO orders VALUES ${rows.join(', ')}`)
   }
