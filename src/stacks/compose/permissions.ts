@@ -70,7 +70,7 @@ export function findUnsafeSettings(outline: Outline, allow: Allowed): readonly s
     for (const [permission, key, reason] of requirementsOf(service))
       if (!allow[name]?.includes(permission))
         refuse([key], `${reason}. Remove it, or add "allow: { ${name}: [${permission}] }" to the topology.`)
-    for (const key of ['provider', 'models'].filter((own) => isEnabled(service[own])))
+    for (const key of ['provider', 'models'].filter((name) => isEnabled(service[name])))
       refuse(
         [key],
         `"${key}" is not supported, because it runs outside the drill. Use a container instead, or list ${name} under "omit" in the topology.`,
