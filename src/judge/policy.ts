@@ -5,7 +5,10 @@
 export const policy = {
   // Outages and recovery
 
-  /** Service is judged in windows of this length: long enough to span a pause between retries, and short beside an RTO. */
+  /**
+   * Availability is judged in sliding windows of this length: longer than a pause between retries, but much shorter
+   * than a typical RTO.
+   */
   windowMs: 3000,
   /** At a low rate, a window is extended until it has this many operations, so that one lucky success is no recovery. */
   minWindowOperations: 5,
@@ -13,9 +16,9 @@ export const policy = {
   slowRatio: 0.01,
   /** An outage needs this many failed operations, because a healthy system also loses a single one now and then. */
   minFailures: 2,
-  /** A shorter outage may fall between two operations, and cannot be distinguished from an unrelated error. */
+  /** The shortest outage. A shorter one may fall between two operations, and looks like an unrelated error. */
   minOutageMs: 1000,
-  /** A shorter wait for a response also occurs in normal operation, so it does not show that a store was down. */
+  /** A write must wait this long to show that a store was down. Shorter waits also occur in normal operation. */
   minInterruptionMs: 500,
   /** On a slow system, a wait is an interruption only if it is also this many times the median latency. */
   interruptionLatencyFactor: 2,
@@ -23,7 +26,10 @@ export const policy = {
   maxOutagePauseMs: 6000,
   /** Containers start and replicas catch up for this long after a recovery or a heal. Later errors are a new incident. */
   stableRecoveryMs: 30_000,
-  /** This many stale reads in a row are an outage if they include a key found before the fault, which lag cannot hide. */
+  /**
+   * This many stale reads in a row count as an outage if one of their keys had been found before the fault, because
+   * replication lag cannot explain the absence of such a key.
+   */
   minBlindReads: 10,
 
   // Errors that are no outage
@@ -39,14 +45,14 @@ export const policy = {
   maxWarmUpTimeoutsMs: 15_000,
   /** A run of errors that is less probable than this is no coincidence: 2 failures at 99.9 %, 3 at 99 % and 5 at 95 %. */
   coincidenceProbability: 2e-6,
-  /** Sporadic errors cluster by chance, so their local ratio may be this many times the allowed ratio. */
+  /** Sporadic errors cluster by chance, so the error ratio around one may be this many times the allowed ratio. */
   sporadicErrorFactor: 10,
   /**
-   * With a lenient hypothesis, `sporadicErrorFactor` would hide an outage, so the local ratio may exceed the allowed
-   * one by no more than this.
+   * The error ratio around a sporadic error may exceed the allowed ratio by at most this much. With a low required
+   * success rate, `sporadicErrorFactor` alone would hide an outage.
    */
   maxSporadicExcessRatio: 0.1,
-  /** Fewer bursts of errors, a window apart, are isolated events rather than a noisy service. */
+  /** A service is noisy only with this many bursts of errors, at least a window apart. Fewer are isolated events. */
   minNoiseBursts: 3,
 
   // The sample after the last change
@@ -55,17 +61,17 @@ export const policy = {
   // operations, one in 350, and so on up to four in 650, and the full sample allows 7 in 790. Half the allowed rate then
   // passes 96 % of the time, and twice that rate 2 %.
 
-  /** The size of the first stage, which passes only without an error. */
+  /** The size of the first stage, in expected errors. This stage passes only without an error. */
   firstStageExpectedErrors: 2.5,
   /**
    * The most errors that a stage allows. With more, the rate is too close to the limit to stop before the full sample.
    */
   maxStageErrors: 4,
-  /** The size of the full sample. It is just below 8, so that the eighth error fails. */
+  /** The size of the full sample, in expected errors. It is just below 8, so that the eighth error fails the rule. */
   fullSampleExpectedErrors: 7.9,
-  /** The largest sample. A strict limit would otherwise need one of many minutes. */
+  /** The largest sample, in operations. With a strict error limit, sampling would otherwise take many minutes. */
   maxSampleOperations: 1000,
-  /** The longest sample. A low rate would otherwise need one of many minutes. */
+  /** The longest time spent on the sample. At a low request rate, sampling would otherwise take many minutes. */
   maxSampleSeconds: 30,
   /** The load continues for at least this long after the last change, to reveal a late relapse. */
   minObservationMs: 7000,
@@ -75,67 +81,87 @@ export const policy = {
   /** The load runs for this long before the first fault, so that pools are open and there are writes to lose. */
   minBaselineMs: 2000,
   /**
-   * The baseline for workers and most dependencies. They are judged by their typical traffic, and the first second of
-   * the load has no reads.
+   * The time before the first fault if workers or dependencies are judged by their traffic. It is longer, because their
+   * typical traffic must be measured, and the first second of the load has no reads.
    */
   trafficBaselineMs: 6000,
   /** Without an RPO, the marker keys get this long to reach the other regions. */
   assumedLagMs: 5000,
   /** The longest baseline. A generous RPO would otherwise delay the first fault by minutes. */
   maxBaselineMs: 15_000,
-  /** A steady state outlasts one window by this much, so that the step which follows leaves a complete window before it. */
+  /**
+   * A steady state must last one window plus this margin, so that a complete window ends before the next step begins.
+   */
   steadyMarginMs: 1000,
   /** An outage is followed this far beyond its limit, so that a near miss still gets its exact time. */
   nearMissMs: 10_000,
-  /** A failover that comes within this time is measured whatever the limit, because its phases explain the miss. */
+  /**
+   * The drill waits at least this long for a failover, even if the limit is shorter, because the phases of a late
+   * failover explain why it missed the limit.
+   */
   minFailoverWaitMs: 60_000,
   /** While clients are served, the drill waits this long beyond the recovery limits for an undecided rule. */
   maxPendingMs: 60_000,
 
   // Services, jobs and their logs
 
-  /** The accepted probability that a healthy period lacks a normal symptom, which then fails a service. */
+  /**
+   * The significance level for failing a service: the accepted probability that a harmless, recurring symptom is absent
+   * from the healthy period by chance, and so is blamed on the fault.
+   */
   symptomSignificance: 0.001,
-  /** A job that is still undone this long after a worker was killed was waiting for that worker, and not for another. */
+  /** A job that is still not done this long after a worker was killed is assumed to have been held up by that kill. */
   heldUpJobMs: 1000,
-  /** Two replicas can end this far apart, so that one has a write and the other lacks its job. */
+  /** The replicas of a database and a queue can stop this far apart, so that a write survives but its job does not. */
   replicaSkewMs: 250,
   /** Logs are timed by a wall clock, so a line this shortly before a fault may be due to it. */
   logClockErrorMs: 100,
-  /** With jitter of 50 %, one gap of a loop can be this many times another. */
+  /** With 50 % jitter, one interval of a retry loop can be this many times as long as another. */
   jitterFactor: 3,
   /** Exponential backoff makes each gap this many times the one before. */
   backoffFactor: 2,
-  /** Something that occurred at most three times is awaited for this long, which covers a loop of 10 s with 10 % of jitter. */
+  /**
+   * An event that occurred at most three times has ended once it is absent for this long. This covers a retry interval
+   * of 10 s with 10 % jitter.
+   */
   loneSilenceMs: 11_000,
-  /** A single long gap is awaited again for at most this long, which covers a loop of 10 s with jitter. */
+  /**
+   * If a series has only one long gap, wait at most this long for it to recur. This covers a retry interval of 10 s
+   * with jitter.
+   */
   slowLoopMs: 15_000,
   /** Clients limit their backoff to about a minute, so a longer silence ends any series. */
   maxSilenceMs: 60_000,
-  /** A gap below this fraction of the longest one lies within one round of a loop. */
+  /** A gap shorter than this fraction of the longest gap is considered part of the same round of a retry loop. */
   minRoundRatio: 0.1,
-  /** Up to this many rounds, watching another one takes less time than it saves in a fresh world. */
+  /**
+   * Observe a recurring symptom for at least this many rounds. Up to this number, each further round takes less time
+   * than it saves in the fresh world that is observed for comparison.
+   */
   minRounds: 6,
   /**
-   * Beyond this many rounds, further ones do not shorten the healthy period that is needed, which is twice the longest
-   * gap.
+   * Rounds of a recurring symptom beyond this number are ignored. The healthy period that is needed for comparison has
+   * then reached its minimum of twice the longest gap.
    */
   maxRounds: 50,
   /** A fresh world is observed for this much longer than needed, because the later cases of the run share it. */
   healthyMarginMs: 20_000,
   /** A fresh world is observed for at most this long, which suffices for a loop of 10 s with jitter. */
   maxHealthyMs: 300_000,
-  /** This many uses just before the fault show the rhythm under load. Earlier ones include idle periods. */
+  /**
+   * The normal interval between a service's uses of a dependency is taken from this many uses just before the fault.
+   * Earlier uses include idle periods.
+   */
   latestUses: 4,
   /** A consumer that is stuck may still send heartbeats, so this fraction of its former traffic counts as none. */
   residualRatio: 0.05,
   /** Fewer messages for each operation of the workload are background traffic, such as heartbeats. */
   minMessagesPerOperation: 0.1,
-  /** Polls vary, so only a load that multiplies the traffic to a dependency by this factor shows that it uses it. */
+  /** The load uses a dependency only if it multiplies the idle traffic by this factor, because polling varies too. */
   loadedFactor: 2,
   /** Polls fall unevenly into the intervals, so this many times the idle rate is still idle. */
   idleMarginFactor: 1.25,
-  /** A route with less than this fraction of the traffic that it has at another time is idle. */
+  /** A route counts as idle while it has less than this fraction of the traffic that it has when it is busy. */
   idleRatio: 0.25,
   /** Another route has taken over if it carries this fraction of the former traffic. */
   takeoverRatio: 0.5,
@@ -143,38 +169,45 @@ export const policy = {
   // Connections and subscriptions
 
   /**
-   * The grace period beyond the limit, in which a sound app may connect to the old address for its TTL, or close a
-   * connection in the background, as pgx does.
+   * The grace period after the recovery limit. In it, a correct app may still connect to the old address until its DNS
+   * TTL expires, or close a connection in the background, as pgx does.
    */
   connectionGraceMs: 6000,
   /** An error that arrives this soon is a refusal, because few clients have a shorter timeout. */
   promptErrorMs: 1000,
   /** A sound pool discards a connection after one refused write. The margin covers requests that fail earlier. */
   maxRefusalsPerConnection: 1.1,
-  /** A backlog delays even the requests at this quantile of latency, unlike a few broken connections. */
+  /**
+   * A backlog is assumed if even this latency quantile is slow. A few broken connections would delay fewer requests.
+   */
   backlogLatencyQuantile: 0.1,
   /** An app that is draining a backlog gets at least this fraction of its former replies from the store. */
   backlogTrafficRatio: 0.5,
 
   // The cells of a map
 
-  /** The samples for each cell. Ten miss a request that fails every third time in under 2 % of the cases. */
+  /**
+   * The number of requests sampled for each cell. If a request fails every third time, ten samples miss that with a
+   * probability below 2 %.
+   */
   cellSamples: 10,
   /** After `cellSamplingMs`, this many samples suffice, because a low rate would otherwise make each case long. */
   minCellSamples: 5,
   /** A fault is sampled for at least half of this time, in which a queue can build up or a circuit breaker open. */
   cellSamplingMs: 4000,
-  /** This many failures, or successes, in a row are certain. Fewer may not happen in every run. */
+  /** This many failures, or successes, in a row are considered reproducible. Fewer may not happen in every run. */
   certainFailures: 3,
   /** This many timeouts exhaust a pool of ten workers or connections, which is a common default. */
   poolFillingTimeouts: 12,
   /** Under the fault, a cell's latency is this quantile, because a queue builds up, and only some requests may be slow. */
   cellLatencyQuantile: 0.75,
-  /** The added latency of a slow request. It lies between the common timeouts of 500 ms and 1 s. */
+  /**
+   * A cell is slow if the fault adds this much latency. The value lies between the common timeouts of 500 ms and 1 s.
+   */
   slowCellMs: 750,
-  /** Another run may be slow if this run added this much latency, which includes a timeout of 500 ms. */
+  /** With this much added latency, the cell may be slow in another run. The value is just below a timeout of 500 ms. */
   possiblySlowCellMs: 450,
-  /** Every run is slow if this run added this much latency, which includes a timeout of 1 s. */
+  /** With this much added latency, the cell would be slow in every run. The value is just below a timeout of 1 s. */
   certainlySlowCellMs: 950,
   /** A request that takes this fraction of the client's timeout may exceed it in another run. */
   nearTimeoutRatio: 0.75,
@@ -189,13 +222,15 @@ export const policy = {
   maxReorderingMs: 1000,
   /** A backup of several shards is not taken at one instant, so it may lack writes this much older than its newest. */
   backupSkewMs: 2000,
-  /** Fewer writes cannot show that an app normally returns the same ID for several of them. */
+  /** At least this many writes must share IDs before the app is assumed to return non-unique IDs by design. */
   minSharedIdWrites: 4,
   /** A table must hold at least this many of the first writes to be verified. The drill's own marker keys count. */
   minControlWrites: 5,
-  /** A table that lacks some rows is awaited for this long without progress, in which a worker retries a failed job. */
+  /** If a table lacks some rows, wait this long without progress, so that a worker can retry a failed job. */
   maxRedeliveryMs: 30_000,
-  /** A table that lacks the newest rows is awaited for this long without progress, which covers a job of every minute. */
+  /**
+   * If a table lacks the newest rows, wait this long without progress, which covers a batch job that runs every minute.
+   */
   maxBatchPauseMs: 65_000,
   /** If a table is still being filled after this time, its rule is unknown. */
   maxCatchUpMs: 180_000,
@@ -205,29 +240,39 @@ export const policy = {
   /** A page that keeps less than this fraction of its stable text has lost its content, if it has also shrunk. */
   keptTextRatio: 0.6,
   /**
-   * The same fraction for a page with a new error message, where a smaller loss suffices. A banner or a new entry in a
-   * log of events displaces nothing.
+   * Replaces `keptTextRatio` for a page that also shows a new error message. Some text must still be missing, because a
+   * harmless banner or a new entry in an event log only adds text.
    */
   keptTextWithErrorRatio: 0.8,
-  /** Random or recent entries replace each other, but keep a page above this fraction of its length. */
+  /**
+   * A page has shrunk if it is below this fraction of its former length. A page that merely shows other random or
+   * recent entries stays above it.
+   */
   shrunkPageRatio: 0.8,
   /** An archive or a thumbnail that is generated again may differ this much in size. A placeholder differs more. */
   maxFileSizeChangeRatio: 0.2,
   /**
-   * A result without a loss states its resolution if that is coarser than this, because a replica usually lags by less.
+   * If no write was lost, the report states the RPO's resolution when it is coarser than this. Replicas usually lag by
+   * less, so such a measurement could have missed a loss.
    */
   coarseRpoMs: 1000,
-  /** A crawl that is cut short before this many pages has hardly left the app's navigation, where no file is needed. */
+  /**
+   * A crawl that is cut short before this many pages is inconclusive: it has seen little more than the app's navigation
+   * pages, which need no stored files.
+   */
   minCollectedPages: 40,
   /**
-   * A folder counts as a cache only if both sides have this many files with the same names. Fewer may be a database or
-   * a configuration.
+   * A folder counts as a cache only if the old and the new container have this many files with the same names in it. A
+   * folder with fewer may hold a database or a configuration.
    */
   minRebuiltFiles: 10,
 
   // Roles
 
-  /** A sample's probes run up to this long before or after its timestamp, so its order with a closer event is unknown. */
+  /**
+   * The role probes of a sample run up to this long before or after its timestamp, so a sample cannot be ordered
+   * relative to an event that is closer than this.
+   */
   roleSampleErrorMs: 1000,
   /** Servers behind a load balancer take turns, so only one that answers alone for this long has taken over. */
   minTenureMs: 1000,
@@ -249,7 +294,10 @@ export const policy = {
   lateFromMs: 100,
   /** If more of an area's planned operations are missing from the record, they could hide the errors that a limit allows. */
   maxMissingRatio: 0.01,
-  /** Late and shed operations only widen the intervals, but a load that was mostly not sent on time proves little. */
+  /**
+   * The largest fraction of operations that may be late or shed. They only widen the measured intervals, but a load
+   * that was mostly not sent on time proves little.
+   */
   maxUnsentRatio: 0.5,
   /** If stalls of the machine or the WAN cover more of an outage, they may have caused all of it. */
   maxStalledRatio: 0.1,
@@ -260,11 +308,11 @@ export const policy = {
 
   // An overloaded machine
 
-  /** A system that only waited for a CPU would have made progress once this fraction of a delay is explained. */
+  /** A delay is blamed on the machine if waiting for a CPU explains this fraction of it. */
   excusedDelayRatio: 0.5,
   /**
-   * How far back a CPU wait can explain a failed or slow operation, as through a health check that timed out, or a
-   * backlog.
+   * The periods before a failed or slow operation in which a CPU wait can explain it, for example through a health
+   * check that timed out, or through a backlog.
    */
   starvationLookbacksMs: [1000, 5000, 20_000],
   /** Below this fraction of the CPUs, other programs did not overload the machine. firedrill itself uses less. */

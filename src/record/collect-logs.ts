@@ -36,8 +36,8 @@ interface LogScope {
 }
 
 /**
- * Collects the logs, and never rejects: each source states which of its lines are missing. @param signal ends the
- * reading
+ * Collects the logs. Never rejects: each source states which of its lines are missing.
+ * @param signal ends the reading
  */
 export async function collectLogs(
   scope: LogScope,
@@ -105,8 +105,8 @@ async function readLog(world: ContainerWorld, scope: LogScope, target: Target, s
 }
 
 /**
- * Sanitizes a line. The order of the steps matters: removing escapes can both join and damage a secret, and truncating
- * can split one.
+ * Redacts, cleans and truncates a log line. It redacts both before and after removing terminal escapes, which may lie
+ * inside a secret or be part of one. It truncates last, because a truncated secret would not be recognized.
  */
 export function sanitizeLogLine(raw: string, redact: Redact): string {
   const text = redact(stripVTControlCharacters(redact(raw))).trimEnd()

@@ -1,4 +1,5 @@
-// The file against which later maps are judged. It has classes and no measurements, so that saving again changes little.
+// Reads and writes the saved map, against which later maps are judged. It stores classes of behavior instead of
+// measurements, so that saving it again causes few changes.
 import { existsSync } from 'node:fs'
 import { rename, writeFile } from 'node:fs/promises'
 import { Document, isMap, visit } from 'yaml'
@@ -40,7 +41,7 @@ export async function readSavedMap(path: string): Promise<SavedMap | undefined> 
 function savedCell({ behavior, range }: MapCell, previous: string | undefined): string | undefined {
   if (behavior === 'unknown') return previous
   if (behavior === 'untested') return undefined
-  // Outliers must not permit a real hang.
+  // If only a few outliers timed out, save the cell as slow, or the saved map would allow a real hang.
   if (isMostlySlow({ behavior, range })) return 'slow'
   const worst = range![1]
   if (previous?.split(' or ').includes(behavior) && !isWorse(worstAllowed(previous), worst)) return previous
@@ -79,7 +80,8 @@ function merge({ map, mapBasis, cases: results = [] }: Journal, previous: SavedM
   const kept = isComplete ? undefined : previous
   const cases = new Map(Object.entries(kept?.cases ?? {}))
   const isBad = ({ cells }: MapRow): boolean => cells.some(({ range }) => range && range[1] !== 'ok')
-  // A later map would be unknown if it did not find a saved case, so incidental cases are saved only if they are bad.
+  // A saved case that a later run does not find makes that run `unknown`. Incidental cases may not appear in every run,
+  // so they are saved only if they are bad.
   for (const row of map!.rows.filter((candidate) => isBad(candidate) || !isIncidental(map!.discovery, candidate))) {
     const entry = savedCase(row, previous?.cases[row.name])
     if (entry !== undefined) cases.set(row.name, entry)

@@ -1,4 +1,5 @@
-// Redacts a shell command without hiding what it does. It inspects the text that was removed, so it fits any redactor.
+// Redacts a shell command without hiding what it does. Works with any redactor, by inspecting the text that the
+// redactor removed.
 import { truncate } from '#schema/names.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import type { Redact } from '#util/secrets.ts'
@@ -39,7 +40,7 @@ function classify(before: string, removed: string, after: string): 'password' | 
   // Several words can be a whole command, even in quotes.
   if (syntax.test(removed) || /\s/.test(removed) || reusesOwnText(before + after)) return 'ambiguous'
   if (!beforeProgram.test(before)) return 'password'
-  // Test databases often have a password such as `mysql`.
+  // A lowercase word in the position of a program is its name, even if a test database has the password `mysql`.
   return /^[a-z]+$/.test(removed) ? 'code' : 'ambiguous'
 }
 
@@ -65,8 +66,8 @@ function redactPart(prefix: string, text: string, suffix: string, redact: Redact
 export const redactScript = (script: string, redact: Redact): string => redactPart('', script, '', redact)
 
 /**
- * Redacts a command's arguments, any of which may be a script, as in `sh -c`. @throws EnvironmentError if a password
- * cannot be distinguished from code
+ * Redacts a command's arguments, any of which may be a script, as in `sh -c`.
+ * @throws EnvironmentError if a password cannot be distinguished from code
  */
 export function redactArguments(argv: readonly string[], redact: Redact): string[] {
   return argv.map((word, index) =>

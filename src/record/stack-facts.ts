@@ -1,4 +1,4 @@
-// Adds to a record everything that measuring would otherwise have to ask the stack and the faults for.
+// Adds facts about the stack and the faults to a record, so that measuring needs nothing but the record.
 import { isBlackout, regionsAffectedBy, resolveTargets } from '#chaos/affected-regions.ts'
 import { describeStack, loadTargetOf, monitoredServicesOf } from '#plugins/registry.ts'
 import { availableNsOf, type FaultRecord } from '#schema/journal/journal.ts'
@@ -39,7 +39,9 @@ function describeUnlistedStores(topology: Topology, services: readonly Service[]
     : [`No case tests a failover of ${unlisted.join(', ')}. Add each store to "dependencies" in the topology.`]
 }
 
-/** The services without pods, which would repeat the facts of their owners. */
+/**
+ * Lists the services, except for pods and disk containers, which would repeat the facts of the services they belong to.
+ */
 function servicesOf(topology: Topology): readonly Service[] {
   return listServices(topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
 }

@@ -27,8 +27,8 @@ interface Candidate {
 }
 
 /**
- * The candidates among a library's layers. The app configures its outermost library, so a lower one advises only if
- * that has no remedy for the driver.
+ * Selects the library to advise on from a stack of layers, such as an ORM and its driver. The app configures the
+ * outermost one, so a lower layer is used only if the outermost has no remedy for the driver.
  */
 function candidatesOf(libraries: ClientLibraries, [top, ...lower]: Layers, signs: Signs): readonly Candidate[] {
   const { name: library, remedies } = top!
@@ -39,7 +39,7 @@ function candidatesOf(libraries: ClientLibraries, [top, ...lower]: Layers, signs
   return candidates.length > 0 ? candidates : candidatesOf(libraries, lower, signs)
 }
 
-/** The `databases` of a library that calls another service. */
+/** The value in `databases` that marks an RPC library, which calls another service instead of a database. */
 const anyService = 'service'
 
 function signsOf({ evidence, logs }: DrillRecord, { service, store }: Client): Signs {
@@ -49,8 +49,8 @@ function signsOf({ evidence, logs }: DrillRecord, { service, store }: Client): S
 }
 
 /**
- * The services that use a job library. It runs at both ends of its queue, so a worker also identifies the library of a
- * publisher.
+ * The services that show signs of using a job library. All callers of the store are examined, because the same library
+ * runs at both ends of a queue, so a worker also reveals the library of its publisher.
  */
 function findUsers(record: DrillRecord, { service, store }: Client, library: ClientLibrary): readonly string[] {
   const callers = record.evidence.clients?.flatMap((facts) => (facts.store === store ? facts.service : [])) ?? []
@@ -84,8 +84,8 @@ function findCandidates(record: DrillRecord, client: FailedClient, symptom: Symp
   const { jobs, direct } = recognizeLibrary(libraries, product ?? anyService, signs)
   const ofJobs = jobs.map((layers) => {
     const users = findUsers(record, client, layers[0]!)
-    // Damaged jobs concern the job library, whichever store failed. Only a publisher need not show that it uses the
-    // library.
+    // If jobs were damaged, the job library is to blame whichever store failed. For a publisher (`unconfirmed`), it is
+    // enough that any service uses the library; otherwise the service itself must show that it does.
     const isUser = symptom === 'unconfirmed' ? users.length > 0 : users.includes(client.service)
     const isClient = isDamage(symptom) ? isUser : holdsJobs(record, client.store, users)
     return { layers, isClient }
@@ -93,7 +93,7 @@ function findCandidates(record: DrillRecord, client: FailedClient, symptom: Symp
   const stacksOf = (wanted: boolean | null) =>
     ofJobs.flatMap(({ layers, isClient }) => (isClient === wanted ? [layers] : []))
   const recognized = stacksOf(true).length > 0 ? stacksOf(true) : [...direct, ...stacksOf(null)]
-  // Many packages bring an RPC library with them, which need not be the client of this service.
+  // Many packages install an RPC library as a dependency, so its presence does not prove that the service uses it.
   const isInDoubt = product === undefined && !recognized.some(([top]) => showsUse(signs, top!))
   const hasOnlyGuesses = stacksOf(true).length === 0 && direct.length === 0
   const candidates = recognized.flatMap((layers) => {

@@ -35,8 +35,8 @@ const runtimes: Readonly<Record<string, RegExp>> = {
 }
 
 /**
- * Adds a line such as `runtime/pypi` for each running language, which stands for its standard library. An image may
- * contain several languages. If none is running, as between two crashes, any may be the service's.
+ * Adds a line such as `runtime/pypi` for each running language, which stands for its standard library, and removes the
+ * packages of the other languages. If none is running, as between two crashes, all packages are kept.
  */
 function withRunningLanguages(lines: readonly string[]): readonly string[] {
   const kinds = Object.keys(runtimes)
@@ -71,8 +71,8 @@ export function prefer<Item>(candidates: readonly Item[], condition: (candidate:
 }
 
 /**
- * Whether the signs show that a library is used. An attribute, an error or a process does, whereas a package shows only
- * that it is installed.
+ * Whether the signs prove that a library is in use. A connection attribute, a logged error or a running process does.
+ * An installed package does not.
  */
 export function showsUse(signs: Signs, { recognize }: ClientLibrary): boolean {
   const isRunning = recognize.processes.some((name) => signs.packages.includes(`process/${name}`))

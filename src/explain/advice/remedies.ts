@@ -68,8 +68,8 @@ export interface Choice {
 }
 
 /**
- * Prefers a remedy that is known to fit to one that may fit. @param remedies sorted with those for the newest versions
- * first
+ * Prefers a remedy whose version requirements are known to be met over one whose requirements may be met.
+ * @param remedies sorted with those for the newest versions first
  */
 export function chooseByVersion(remedies: readonly Remedy[], versions: ClientFacts['versions']): Choice {
   const choices = remedies.map((remedy) => ({ remedy, requirements: openRequirements(remedy, versions) }))

@@ -81,8 +81,8 @@ function inferSymptoms(mode: FailoverMode, hasRecovered: boolean): readonly Symp
 }
 
 /**
- * The symptoms that a held connection shows. A client that works again, and has no attempt pending, has given up the
- * old address.
+ * The symptoms that a broken connection indicates if the app still holds it. `old-address` is omitted if the client
+ * works again and has no connection attempt pending.
  */
 function symptomsOfHeld(mode: FailoverMode, state: HeldState, hasRecovered: boolean): readonly Symptom[] {
   return symptomsOfMode[mode].filter((symptom) => symptom !== 'old-address' || state === 'connecting' || !hasRecovered)
@@ -128,7 +128,7 @@ function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultR
   const failed = findAffectedServices(record, { isServing }).filter(({ state }) => state === 'failed')
   return failed.flatMap((affected): readonly Finding[] => {
     const { name, hasEnded: hasRecovered = false } = affected
-    // A worker has nothing to do while its jobs are lost before they reach it.
+    // Do not blame an idle worker if a publisher has lost the jobs before they reached the queue.
     const isStarved = blamesOf(journal).some(
       ({ symptom, services }) => symptom === 'unconfirmed' && !services.includes(name),
     )
@@ -153,7 +153,7 @@ function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecor
   if (hasFailed(journal, 'service-recovery'))
     for (const finding of findFailedServices(record, journal, fault))
       if (!findings.some(({ service }) => service === finding.service)) findings.push(finding)
-  // The diagnosis may show that a worker made the duplicates.
+  // Blame the request handlers for duplicate rows, unless the diagnosis shows that a worker made them.
   const isRepeatedJob = blamesOf(journal).some(({ symptom }) => symptom === 'repeated' || symptom === 'two-leaders')
   if (hasFailed(journal, 'no-duplicate-rows') && !isRepeatedJob)
     for (const service of requestHandlers(record, store)) findings.push({ service, symptoms: ['duplicates'] })
@@ -177,8 +177,8 @@ export function productOf({ runbook, evidence }: DrillRecord, store: string): st
 }
 
 /**
- * Finds the failed clients in a map's row. One replica stands for all. `findWaitingCallers` handles the callers of a
- * third party.
+ * Finds the failed clients in a map's row. The caller's first replica represents all of them. The callers of a third
+ * party are handled by `findWaitingCallers`.
  */
 function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly FailedClient[] {
   const { discovery } = record.runbook.map!
@@ -194,8 +194,8 @@ function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly
 }
 
 /**
- * The clients of the services that the diagnosis blames. The library of any store that a service uses may be the one
- * that handles its jobs.
+ * The store clients of the services that the diagnosis blames. If it names no store, all stores that a service uses are
+ * included, because any of them may hold its jobs.
  */
 function findBlamedClients(record: DrillRecord, journal: Journal): readonly FailedClient[] {
   const edges = edgesOf(record.evidence.traffic ?? []).filter(({ callee }) => productOf(record, callee) !== undefined)
@@ -225,7 +225,7 @@ function findWaitingCallers(record: DrillRecord, journal: Journal, fault: FaultR
     (journal.verdict === 'fail' &&
       operations.some((operation) => hasTimedOut(toClientOperation(operation, originNs), runbook.load.timeout)))
   if (!hasHung && !['effect', 'service-recovery'].some((rule) => hasFailed(journal, rule))) return []
-  // The traffic also has the hangs of earlier cases.
+  // Count only the connections since the fault, because the recorded traffic includes earlier cases.
   const sinceFault = { fromMs: sinceMs(originNs, fault.firstNs), toMs: Infinity }
   const calls = edgesOf(evidence.traffic ?? [])
     .filter(({ callee }) => callee === store || callee.startsWith(hangingPrefix))

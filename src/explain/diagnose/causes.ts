@@ -1,4 +1,4 @@
-// Observations that explain an outage or a loss, but have no duration.
+// Finds the causes of an outage or a loss. Unlike the phases of an outage, these observations have no duration.
 import { findLateErrors } from '#judge/measure/app-recoveries.ts'
 import { hasErrorLevel, isErrorLine, isStackFrame } from '#judge/measure/services/error-lines.ts'
 import type { AckedWrite } from '#judge/measure/history/operations.ts'
@@ -22,10 +22,12 @@ import { linesFor, type Outage, pollLagMs, relevantLines } from './outage.ts'
 
 type Causes = readonly Omit<Diagnosis['causes'][number], 'topic'>[]
 
-/** Any failover may take this long to begin, and to reach the clients. */
+/**
+ * The time that even a normal failover may need to begin, or to reach the clients. Shorter delays get no explanation.
+ */
 const settleMs = 3000
 const minRepeats = 3
-/** Any region may take this long to return. */
+/** A region's return after a heal counts as slow only if it takes longer than this. */
 const slowReturnMs = 10_000
 
 /** Matches the error of a request that was sent, and that the client or a proxy gave up waiting for. */
@@ -55,8 +57,8 @@ function patternCauses(outage: Outage, failures: readonly Line[]): Causes {
 }
 
 /**
- * The time at which the outage should have settled. An error explains the time with a primary only if it lasts into the
- * second half of that time.
+ * The midpoint between the time at which a primary was available and the end of the outage. An error explains why the
+ * outage continued only if it still occurs after this time.
  */
 function settledMs({ availableMs, durationMs }: Outage): number {
   return Math.max(availableMs + pollLagMs, (availableMs + durationMs) / 2)
@@ -77,14 +79,15 @@ function missingFailover(outage: Outage): Causes {
   if (stuckUntilMs === null || stuckUntilMs < settleMs || availableMs === 0 || terms.length === 0) return []
   const summary = `No other member became primary within ${formatMs(stuckUntilMs)}`
   const errors = relevantLines(outage).filter((line) => line.atMs < stuckUntilMs && isError(line))
-  // Errors about the lost primary begin at once. The kind that appears last is closest to the decision.
+  // Quote the kind of error that appeared last. Errors about the lost primary begin at once, so a later one is more
+  // likely to show why no member was promoted.
   const line = [...Map.groupBy(errors, ({ template }) => template).values()].at(-1)?.[0]
   return [{ summary, evidence: line === undefined ? null : evidenceOf(line), setting: null }]
 }
 
 /**
- * Blames clients whose connections hung. firedrill's own driver replaces a connection that hangs, so its timeouts are
- * due to a server.
+ * Blames hung connections to the former primary. This does not apply to firedrill's own driver, which replaces a hung
+ * connection, so that its timeouts are always due to a server.
  */
 function hungClients(outage: Outage, late: readonly Line[]): Causes {
   const { context, terms, newPrimary, patterns, hasEnded } = outage
@@ -109,7 +112,8 @@ function failingClients(outage: Outage, failures: readonly Line[]): Causes {
   const primary = claims.findLast(({ isResumed }) => !isResumed) ?? claims[0]
   const late = failures.filter(({ atMs }) => atMs > settledMs(outage))
   if (primary === undefined || durationMs - availableMs < settleMs || late.length < minRepeats) return []
-  // An error that outlasts the outage did not cause it. Without an end, only its text can link it to the outage.
+  // An error that outlasts the outage did not cause it. If the outage never ended, that test is impossible, so consider
+  // only lines about a member or a failover.
   const evidence = repeatedError(
     (outage.hasEnded ? lines : relevantLines(outage)).filter(({ atMs }) => atMs > availableMs),
     (alike) => alike.at(-1)!.atMs > settledMs(outage) && alike.at(-1)!.atMs < durationMs + settleMs,
@@ -121,8 +125,8 @@ function failingClients(outage: Outage, failures: readonly Line[]): Causes {
 }
 
 /**
- * The causes that need no log pattern. In one region without a standby, no election can explain an outage that lasts as
- * long as its fault.
+ * Finds the causes that need no log pattern. With one region and no standby, no failover is possible, so an outage that
+ * lasts as long as its fault is blamed on the missing redundancy.
  */
 function genericCauses(outage: Outage, failures: readonly Line[]): Causes {
   const { context, incident, canFailOver, stuckUntilMs, durationMs } = outage
@@ -255,7 +259,8 @@ function failedReturn({ context, incident, lines, durationMs, hasEnded }: Outage
 }
 
 /**
- * Explains an outage by the exits of apps. The messages of a shutdown can displace its reason from the last log lines.
+ * Explains an outage by an app's exit, and quotes its error. The whole log is searched too, because shutdown messages
+ * can push that error out of the container's last lines.
  */
 function appExits({ context, incident, lines }: Outage, failover: FaultRecord): Causes {
   const [exit] = exitsDuring(context.record, failover)
@@ -301,8 +306,8 @@ function neededStore(outage: Outage, failover: FaultRecord): Causes {
 }
 
 /**
- * Blames the wait for a third party. The host is unreachable in a healthy world too, so only the wait can have caused
- * the outage.
+ * Blames the outage on waiting for a third party. Its host is unreachable even without the fault, so the only change is
+ * that calls hang instead of failing at once.
  */
 function waitedForThirdParty(outage: Outage): Causes {
   const { context, incident } = outage
@@ -330,12 +335,12 @@ function failingApp({ context, failover, t0Ms, availableMs, durationMs }: Outage
 export function causesOf(outage: Outage, failures: readonly Line[], split: readonly AckedWrite[]): Diagnosis['causes'] {
   const { context, incident, t0Ms } = outage
   const lost = [...context.lostByCause].find(([cause]) => cause?.id === incident.cause.id)?.[1] ?? []
-  // Where nothing was lost, diverged writes need not cause an outage.
+  // If no write was lost, include the whole incident, because writes can diverge without causing an outage.
   const untilMs = context.lost?.length ? t0Ms + outage.durationMs : incident.untilMs
   const ownLost = new Set(lost)
   const isOwn = (write: AckedWrite): boolean => ownLost.has(write) || (write.doneMs >= t0Ms && write.doneMs < untilMs)
   const disputed = [...new Set([...split, ...(context.lost ?? [])])]
-  // The incident in which a second primary took over has already reported it.
+  // If the second primary appeared in an earlier incident, which has reported it, report it again only for new losses.
   const rivalries = twoPrimaries(outage, disputed).filter(({ writes, isEarlier }) =>
     writes.some((write) => (isEarlier ? ownLost.has(write) : isOwn(write))),
   )

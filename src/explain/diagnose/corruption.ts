@@ -11,8 +11,8 @@ import { explainRepeats } from './repeats.ts'
 import { findServiceRoles } from './service-roles.ts'
 
 /**
- * Whether a write belongs to this incident. It belongs to the last one that began before it completed, or else to the
- * first.
+ * Whether a write belongs to this incident. A write belongs to the last incident that began before the write completed,
+ * or else to the first incident.
  */
 function isOwn({ context: { causes }, incident }: Outage, { doneMs }: ClientOperation): boolean {
   return (causes.findLast(({ t0Ms }) => t0Ms <= doneMs) ?? causes[0])?.id === incident.cause.id
@@ -66,8 +66,8 @@ function wrongValues(outage: Outage, service: string): readonly string[] {
 }
 
 /**
- * Explains the partial writes of a cut. It rolled their transactions back, so only a statement on another connection
- * can have succeeded.
+ * Explains the writes that were damaged when the fault interrupted their transactions. Those transactions were rolled
+ * back, so any statement that was stored must have run on another connection.
  */
 function splitTransactions(
   outage: Outage,
@@ -94,10 +94,10 @@ function partialWrites(outage: Outage): Diagnosis['causes'] {
   const partial = (context.tables?.partial ?? [])
     .flatMap(({ writes }) => writes)
     .filter((write) => isOwn(outage, write))
-  // Where other writes are lost or partial too, those in progress need no cause of their own.
+  // Blame the interrupted transactions only if they account for all lost and partial writes.
   const isOnlyCut = partial.every(isCut) && (context.lost ?? []).every(isCut)
   if (isOnlyCut) return asCauses('corruption', splitTransactions(outage, partial, context.lost ?? []))
-  // The diagnosis of the loss covers the writes that the final read lacks too.
+  // Skip the partial writes that also count as lost, because the diagnosis of the loss covers them.
   const inCrash = rowsLostInCrash(
     outage,
     partial.filter((write) => !context.lost?.includes(write)),

@@ -42,7 +42,10 @@ export function writesLostInCrash(outage: Outage, lost: Writes): CrashLoss {
   return lostThroughSettings(outage, lost, 'acknowledged write')
 }
 
-/** The rows that the crash explains. If it has also lost whole writes, their cause already names the setting. */
+/**
+ * The partial writes that the crash explains. If the crash also lost whole writes, the setting to blame is not named a
+ * second time.
+ */
 export function rowsLostInCrash(outage: Outage, partial: Writes): CrashLoss {
   const { writes, causes } = writesLostInCrash(outage, partial)
   if (causes.length === 0 || writesLostInCrash(outage, outage.context.lost ?? []).causes.length === 0)
@@ -53,8 +56,8 @@ export function rowsLostInCrash(outage: Outage, partial: Writes): CrashLoss {
 }
 
 /**
- * The jobs that were lost with the queue. A publisher without confirmations loses only its last jobs, and not those
- * that had been waiting in the queue.
+ * The jobs that were lost because the broker's queue is not durable. This requires jobs that had been waiting in the
+ * queue for a while, because a publisher without confirmations would lose only its most recent jobs.
  */
 function lostWithQueue({ context, failover, t0Ms }: Outage, missing: Writes): CrashLoss {
   const { service } = failover!.targets[0]!
@@ -70,8 +73,8 @@ function lostWithQueue({ context, failover, t0Ms }: Outage, missing: Writes): Cr
 }
 
 /**
- * The jobs that the crash explains. A worker that failed its jobs, or died with them, would have lost them with a
- * durable server too.
+ * The missing jobs that the server's crash explains. None if a worker logged failures for them or exited, because they
+ * would then have been lost with a durable server too.
  */
 export function jobsLostInCrash(outage: Outage, roles: ServiceRoles | undefined, missing: Writes): CrashLoss {
   const { context, failover } = outage
@@ -82,7 +85,10 @@ export function jobsLostInCrash(outage: Outage, roles: ServiceRoles | undefined,
   return hasExited || failures.length * 2 >= loss.writes.length ? noLoss : loss
 }
 
-/** Reports a server that returned without its tables. Accepting the loss would not help such an app. */
+/**
+ * Reports a server that returned without any of its data. The fix does not suggest `accept-data-loss`, because the app
+ * cannot work without its tables.
+ */
 export function wipedServer({ failover, hasEnded }: Outage): readonly Cause[] {
   const found = failover?.crash?.lossySettings.find(({ losesEverything }) => losesEverything)
   if (found === undefined || hasEnded || failover!.crash!.isCache) return []
@@ -106,8 +112,8 @@ function findPressure({ context, lines, t0Ms }: Outage, edge: Edge, late: Span):
 }
 
 /**
- * Blames an outage on an empty cache. A client that has not reconnected, or that lacks a script or a consumer group,
- * fails at once instead.
+ * Blames an outage on a cache that restarted empty. Most bad requests must have been slow: a client that has not
+ * reconnected, or that lacks a script or a consumer group, would fail at once instead.
  */
 export function coldCache(outage: Outage): readonly Cause[] {
   const { context, failover, t0Ms, availableMs, durationMs } = outage

@@ -13,7 +13,7 @@ export type Explanation = Pick<Diagnosis['causes'][number], 'summary' | 'blame'>
 
 /** A job that was accepted this shortly before an event may still be running. */
 export const runningMs = 2000
-/** A timeout reports its error this long after the return of a store. */
+/** An error caused by a timeout can be logged up to this long after a store has returned. */
 const errorDelayMs = 10_000
 /**
  * Matches an error about one job, as in `job 17 failed` or `Task mail[…] raised`, but not an error about fetching jobs.
@@ -70,15 +70,15 @@ export function coincidingErrors(
 }
 
 /**
- * Whether handlers acknowledged writes without the dependency, and that accounts for the damage: either most of the
- * damaged writes are among those, or most of those are damaged.
+ * Whether the damage is due to request handlers that acknowledged writes while the dependency was down. That is assumed
+ * if most damaged writes date from that time, or most writes of that time are damaged.
  */
 export function wereAcknowledgedBlindly({ context }: Outage, roles: ServiceRoles, damaged: Writes): boolean {
   const count = (writes: Writes): number => writes.filter((write) => isWhileDown(roles, write)).length
   return count(damaged) > 0 && count(damaged) * 2 >= Math.min(damaged.length, count(context.acks))
 }
 
-/** Explains lost writes that no server had. `jobs.ts` explains those that a worker should have stored. */
+/** Explains lost writes that never reached a server. `jobs.ts` explains those that a worker should have stored. */
 export function explainLoss(outage: Outage, lost: Writes): readonly Explanation[] {
   const { stack } = outage.context
   const roles = lost.length === 0 ? undefined : findServiceRoles(outage)

@@ -27,11 +27,11 @@ import { isWhileDown, rateOf, type ServiceRoles, findServiceRoles } from './serv
 
 /** A route with less than this fraction of its usual traffic carries only heartbeats and retransmissions. */
 const idleRatio = 0.25
-/** Of several stores that handlers and workers share, the jobs are in one of these kinds. */
+/** If request handlers and workers share several stores, the job queue is assumed to be one of these kinds. */
 const queueKinds = ['broker', 'kafka', 'redis']
 /**
- * Fewer missing jobs than this do not prove that they never reached the queue. One that has not noticed the death of a
- * worker passes it one job for each of its threads.
+ * At least this many jobs must be missing to conclude that they never reached the queue. A queue that has not noticed a
+ * worker's death can lose a few jobs too, one for each of the worker's threads.
  */
 const minUnqueuedJobs = 10
 
@@ -60,7 +60,10 @@ function jobErrorsOf({ outage, roles }: Case, jobs: Writes): readonly Line[] {
   return jobErrorsIn(errorsAround(outage, roles, roles.workers, jobs), jobs)
 }
 
-/** Whether the workers went on receiving from another store, so that the dependency is not their queue. */
+/**
+ * Whether the workers kept getting replies from another store during the fault, which shows that the failed dependency
+ * is not their queue.
+ */
 function keptReceiving(roles: ServiceRoles): boolean {
   const route = [roles.workers, roles.sharedStores.filter((name) => name !== roles.dependency)] as const
   return rateOf(roles, route, 'replies', roles.down) > 2 * idleRatio * rateOf(roles, route, 'replies', roles.baseline)
@@ -71,7 +74,7 @@ function mayHoldJobs({ outage, roles }: Case): boolean {
   const isQueue = (store: string): boolean =>
     services.some(({ name, product = '' }) => name === store && queueKinds.includes(product))
   const { sharedStores, dependency = '' } = roles
-  // A relay may feed a broker that no handler uses.
+  // A broker that no request handler uses can still hold the jobs, if a relay publishes them.
   if (!sharedStores.includes(dependency))
     return isQueue(dependency) && new Set(roles.callers.map((name) => roles.map.peersOf(name)[0])).size > 1
   return (isQueue(dependency) || !sharedStores.some(isQueue)) && !keptReceiving(roles)
@@ -115,8 +118,8 @@ const unconfirmed: Finder = (drillCase, missing) => {
 }
 
 /**
- * Whether the handlers kept publishing. False only if those that had lost the dependency sent it almost nothing after
- * its return.
+ * Whether the request handlers kept publishing jobs. False only if the handlers that use the failed dependency sent it
+ * almost nothing after its return.
  */
 function keptPublishing(roles: ServiceRoles, { incident }: Outage): boolean {
   const route = [roles.handlers.filter((name) => roles.callers.includes(name)), roles.targets] as const
@@ -140,7 +143,10 @@ function findDeaths({ outage, roles }: Case) {
   return { services: [...new Set(exits.map(({ service }) => service))], untilMs: exits.at(-1)!.atMs, event: 'exited' }
 }
 
-/** Blames the workers that had lost the dependency. One that was restarted has no old connection to blame. */
+/**
+ * Explains a pause in the jobs by blaming the workers that use the failed dependency. A worker that was itself killed
+ * is not blamed, because it has no old connection after its restart.
+ */
 function explainPause({ outage, roles }: Case, jobs: Writes, predicate: string): readonly Explanation[] {
   if (wereKilled(roles, roles.workers))
     return [{ summary: `${listOf(roles.targets)} ${predicate}` }, ...coincidingErrors(outage, roles, jobs)]
@@ -153,8 +159,8 @@ function explainPause({ outage, roles }: Case, jobs: Writes, predicate: string):
 }
 
 /**
- * Finds the jobs of a worker that has stopped. The last jobs are also missing if they never reached the queue, or if
- * they were dropped and no other followed.
+ * Finds the missing jobs of a worker that has stopped working. This needs evidence from the backlog or the traffic,
+ * because the last jobs would also be missing if they had never reached the queue, or had been dropped.
  */
 const stopped: Finder = (drillCase, missing) => {
   const { outage, roles, effects } = drillCase
@@ -185,8 +191,9 @@ const notQueued: Finder = (drillCase, missing) => {
 }
 
 /**
- * Finds the jobs that are still reserved in a table. A table is a queue if it has the keys of missing jobs, and few of
- * finished ones. A table whose entries expire only reports on the jobs.
+ * Finds the jobs that a queue table still reserves for a dead worker. A table counts as the queue if it has the keys of
+ * missing jobs, but few keys of finished ones. A table whose entries expire is ignored, because it only holds the jobs'
+ * status.
  */
 const reserved: Finder = (drillCase, missing) => {
   const death = findDeaths(drillCase)
@@ -238,8 +245,8 @@ const diedWithHandler: Finder = ({ outage, roles, effects }, missing) => {
 }
 
 /**
- * Finds the jobs that a worker dropped. A worker logs errors whenever it loses its queue, so only an error about a
- * single job is evidence then.
+ * Finds the jobs that a worker failed and did not retry. If the failed dependency is the queue, only an error about a
+ * specific job is evidence, because a worker always logs errors when it loses its queue.
  */
 const dropped: Finder = (drillCase, jobs) => {
   const { outage, roles, effects } = drillCase
@@ -303,7 +310,7 @@ function explainMissing(
   effects: EffectResult,
   explainedJobs: Writes,
 ): readonly Explanation[] {
-  // An effect that was found and then vanished is the store's loss.
+  // Ignore effects that were found and then vanished: the job ran, and the store lost its result.
   const waits = effects.waits.filter(({ isMissing, foundMs }) => isMissing && foundMs === Infinity)
   const missing: Writes = waits
     .map(({ write }) => write)

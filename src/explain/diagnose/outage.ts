@@ -48,8 +48,8 @@ export interface Outage extends Pick<Diagnosis, 'durationMs' | 'newPrimary'> {
 }
 
 /**
- * Finds the term of the member that took over. One that returns with its old role counts only if no other has taken
- * over.
+ * Finds the term as primary of the member that took over. A member that merely returns with its old role counts only if
+ * no other member has taken over.
  */
 function findTakeover(terms: readonly Term[], byMs: number): Term | undefined {
   const begun = terms.filter(({ fromMs }) => fromMs > 0 && fromMs <= byMs + pollLagMs)

@@ -41,7 +41,10 @@ function patternBoundaries(outage: Outage): readonly Boundary[] {
   })
 }
 
-/** The heals and commands that the recovery needed. The stack's timers are not to blame for the time until them. */
+/**
+ * The phase boundaries at the heals and commands that the recovery needed. The time spent waiting for them is not
+ * attributed to the stack's timers.
+ */
 function interventions(outage: Outage): readonly Boundary[] {
   const { context, incident, t0Ms, durationMs, stuckUntilMs, hasEnded, newPrimary } = outage
   const ends = context.causes
@@ -68,7 +71,9 @@ function emulatedBoundaries({ availableMs, durationMs, hasEnded, failover }: Out
   ]
 }
 
-/** Whether a former primary returned in the place of another, and no line shows when the cluster accepted it. */
+/**
+ * Whether a former primary returned and replaced the current one, but no log line shows when the cluster accepted it.
+ */
 function isAcceptanceUnknown({ newPrimary, terms, availableMs }: Outage): boolean {
   if (!newPrimary?.isResumed || availableMs > newPrimary.atMs) return false
   return termsAt(terms, 0).some(({ service }) => service !== newPrimary.service)
@@ -87,7 +92,7 @@ function boundariesOf(outage: Outage): readonly Boundary[] {
     const { atMs, service, isResumed } = newPrimary
     const text = isResumed ? 'returned as primary' : 'became primary'
     const isExplained = known.some((boundary) => boundary.atMs <= atMs && atMs - boundary.atMs < pollLagMs)
-    // The probe can also be quicker than the log.
+    // The role probe can detect a promotion just before it is logged. The log line then serves as the boundary.
     const isLoggedNext = known.some((next) => !next.needsPrimary && next.atMs > atMs && next.atMs - atMs < maxLogLagMs)
     const name = isResumed ? 'return as primary' : 'promotion'
     if (!isLoggedNext) all.push({ atMs, name: isExplained ? name : null, evidence: { atMs, service, text } })
@@ -124,11 +129,11 @@ function firstOfEachKind(lines: readonly Line[]): readonly Line[] {
 }
 
 /**
- * Divides the unnamed time at its longest silences. An outage consists mostly of timers, so those silences and their
- * ends are evidence.
+ * Splits the phases without a name at the longest pauses between log lines. An outage consists mostly of waiting for
+ * timers, so the line that ends a long pause probably shows which timer expired.
  */
 function withLongestWaits(phases: readonly Phase[], outage: Outage): readonly Phase[] {
-  // Stray failures under an unchanged primary are not a wait for anything.
+  // If the primary never changed and was never stuck, the outage is only stray failures, with no waits to explain.
   if (outage.terms.length > 0 && outage.newPrimary === null && outage.stuckUntilMs === null) return phases
   const newLines = relevantLines(outage).filter(({ atMs }) => atMs <= outage.durationMs)
   const firstLines = firstOfEachKind(newLines)

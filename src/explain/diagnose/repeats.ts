@@ -1,4 +1,5 @@
-// Distinguishes the causes of repeated work. A retry repeats only what the fault interrupted.
+// Distinguishes the causes of repeated jobs. A retry repeats only the jobs that the fault interrupted, whereas two
+// active leaders repeat other jobs too.
 import type { ClientOperation } from '#judge/measure/history/operations.ts'
 import { formatCount } from '#schema/values.ts'
 import { coincidingErrors, describeAcceptance, type Explanation, listOf, runningMs, type Writes } from './damage.ts'
@@ -6,11 +7,14 @@ import { evidenceOf } from './logs.ts'
 import type { Outage } from './outage.ts'
 import type { ServiceRoles } from './service-roles.ts'
 
-/** Fewer repeats than this outside the fault may be its last retries. */
+/**
+ * Two leaders are suspected only if this many jobs were repeated that the fault did not interrupt. Fewer may be late
+ * retries.
+ */
 const minLastingRepeats = 3
 const leadershipMessage = /leader|elected|\block\b|\blease\b/i
 
-/** The services that run one program; undefined unless exactly one program has several. */
+/** The candidates that are replicas of the same program; undefined unless exactly one program has several replicas. */
 function findCopies(
   { context }: Outage,
   { map }: ServiceRoles,

@@ -33,8 +33,8 @@ export interface ServiceRoles {
 }
 
 /**
- * Finds the roles. Undefined without counted traffic, and unless exactly one fault was active, because the evidence
- * would fit several.
+ * Finds the services' roles. Undefined if the traffic was not counted. Also undefined unless exactly one fault was
+ * active, because the evidence could otherwise not be attributed to one fault.
  */
 export function findServiceRoles({ context, incident, t0Ms }: Outage): ServiceRoles | undefined {
   const { record, load, causes } = context

@@ -6,8 +6,8 @@ import { verdictOf } from '../rules/apply.ts'
 const isProblem = (result: Pick<RuleResult, 'status'>): boolean => withholdsPass(result) || result.status === 'warning'
 
 /**
- * Adds the problems of the other data sets to a result, unless they are identical, as the problems of the whole world
- * are.
+ * Adds the problems of the other data sets to a rule's result. A problem with the same status and reason as that result
+ * is not repeated; this happens if it affects the whole world.
  */
 function combine(own: RuleResult, others: readonly Journal[]): RuleResult {
   const additions = others

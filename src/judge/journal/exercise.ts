@@ -31,7 +31,8 @@ function describeFault(fault: FaultRecord): string {
 }
 
 /**
- * Describes when the team noticed the fault. A suspicion counts as noticing, but one before the fault is a false alarm.
+ * Describes when the team noticed the fault. Reporting a suspicion also counts as noticing. A report from before the
+ * fault is a false alarm, and is ignored.
  */
 function describeNotice({ firstNs }: FaultRecord, timeline: readonly ExerciseMoment[]): string {
   const noticedMs = timeline
@@ -62,7 +63,10 @@ function teamMoments({ events, steps }: DrillRecord): readonly ExerciseMoment[] 
   return [...reported, ...commands]
 }
 
-/** The start and end of each outage. A wrong repair during an outage is an incident too, but no further outage. */
+/**
+ * The start and end of each outage. A wrong repair during an outage starts an incident of its own, which is skipped so
+ * that the outage is listed only once.
+ */
 function clientMoments({ incidents, context }: Drill): readonly ExerciseMoment[] {
   const { record, operations, thresholds } = context
   const nsOf = (atMs: number): string => (record.originNs + BigInt(Math.round(atMs * 1e6))).toString()

@@ -1,4 +1,4 @@
-// Combines the rows of a map's cases, and derives what only several rows can show.
+// Combines the rows of all cases into one resilience map, and derives the results that require comparing several rows.
 import type { Journal } from '#schema/journal/journal.ts'
 import {
   type Dependency,
@@ -26,8 +26,8 @@ function cellsOf(rows: readonly MapRow[], dependency: Dependency | MapRow, fault
 const allWork = (cells: readonly MapCell[]): boolean => cells.length > 0 && cells.every(works)
 
 /**
- * Whether the requests work without a dependency. That is known for a third party, which is down before and after every
- * case.
+ * Whether the requests work without a dependency. This is always true of a third party, because it is unreachable
+ * before and after every case.
  */
 function worksWithout(dependency: Dependency | MapRow, rows: readonly MapRow[], discovery: Discovery): boolean {
   return isThirdParty(discovery, dependency) || allWork(cellsOf(rows, dependency, 'reset'))
@@ -51,7 +51,7 @@ function needOf(
   if (silent.some(fails)) return isDispensable ? 'optional-until-silent' : 'unknown'
   const uses = usesOf(discovery, dependency)
   if (uses.length === 0) return 'unreached'
-  // A doubtful use may not have occurred under the fault.
+  // If it is uncertain that any request uses the dependency, the fault may not have been exercised at all.
   const isObserved =
     uses.some(({ isUncertain }) => !isUncertain) &&
     !rows.some((row) => isSameDependency(row, dependency) && row.hasUnobservedJobs)
@@ -62,7 +62,7 @@ function needOf(
 export function mapOf(journals: readonly Journal[]): ResilienceMap | undefined {
   const discovery = journals.at(-1)?.mapBasis?.discovery
   if (discovery === undefined) return undefined
-  // The cases ran by importance, and are shown by dependency.
+  // The cases ran in order of importance, but the map groups them by dependency.
   const sorted = [...Map.groupBy(journals, ({ mapRow }) => `${mapRow!.caller} ${mapRow!.callee}`).values()].flat()
   const measured = sorted.map(({ mapRow }) => mapRow!)
   const rows = measured.map((row) => withSilentFlags(row, measured, discovery))

@@ -133,7 +133,8 @@ function rtoOf(metrics: Drill, reasons: Reasons): Journal['rto'] {
     }
     return { firstWriteMs: null, restoredMs: null, areas: {}, ...nothing }
   }
-  // A quick failover script interrupts nothing itself, and its gap only repeats the outage that it ended.
+  // A quick failover script causes no interruption of its own. The gap in writes around it is the outage that it ended,
+  // which another incident already reports.
   const repeatsOutage = ({ cause, firstAck, gapSpan }: MeasuredIncident): boolean =>
     cause.kind !== 'fault' &&
     !firstAck &&

@@ -1,4 +1,5 @@
-// The table of an app's state, and the changes that would carry what stayed behind.
+// Builds the report's table of an app's state (stores, files, sessions), and suggests how to replicate the state that a
+// failover or a restore left behind.
 import type { StateReport, StateRow } from '#schema/journal/state.ts'
 import { locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { regionB, type SecondRegion } from '#schema/topology/second-region.ts'
@@ -31,7 +32,7 @@ function describeTransfer(item: StateItem, plan: SecondRegion | undefined): stri
   return plan.pattern === 'backup' ? `Backed up every ${interval}` : 'Replicated continuously'
 }
 
-/** The ways in which a request has missed the state at this location. */
+/** Describes each symptom that shows that the app needed the state at this location, such as broken pages. */
 function describeNeeds(location: string, moves: readonly Move[]): readonly string[] {
   const has = (items: readonly StateItem[]): boolean => items.some((item) => locationOf(item) === location)
   const needs = moves.flatMap(({ broken, needed, suspected, sessionHolders, jobHolders }) => {
@@ -80,7 +81,7 @@ function describeLoss(item: StateItem, { stores, moves, context }: Drill): strin
   return lostFilesOf(item) === 0 ? 'Nothing' : count
 }
 
-/** @param same the same item, from each move that has it */
+/** @param same the entries for one location, one from each move (failover, failback or restore) that includes it */
 function rowOf(same: readonly StateItem[], drill: Drill): StateRow {
   const item = same[0]!
   const { kind, product, isDatabase, isInVolume } = item

@@ -25,7 +25,7 @@ import { coreRules } from '../rules/table.ts'
 
 interface Case {
   readonly row: MapRow
-  /** The cells of the requests, without that of the effect. */
+  /** The row's cells for HTTP requests, which excludes the cell for background jobs (`effectColumn`). */
   readonly requests: readonly MapCell[]
   readonly journal: Journal
   readonly discovery: Discovery
@@ -42,7 +42,7 @@ interface Finding {
 
 type Finder = (drillCase: Case) => Finding | null
 
-/** A recovery that takes longer than this is more than the draining of a queue. */
+/** Draining a queue can explain a recovery time up to this limit. A longer recovery is reported as a weakness. */
 const slowRecoveryMs = 5000
 
 const list = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
@@ -95,8 +95,9 @@ const deadlineFix = ({ caller, callee }: MapRow, limit: string): string =>
   `Give each call from ${caller} to ${callee} a deadline${limit}. A connect timeout is not enough, because the host accepts the connection.`
 
 /**
- * Replaces the fix of a finding about stopped work if a third party stopped it, because the remedies for a store do not fit.
- * @param worse findings that the same wait causes, and that make this one redundant
+ * Wraps a finder of stalled work. If the dependency is a third party, the suggested fix becomes a deadline on each
+ * call, because the usual fixes are meant for data stores.
+ * @param worse finders of worse symptoms of the same blocked calls; if one of them matches, this finding is omitted
  */
 function unlessWaiting(find: Finder, ...worse: Finder[]): Finder {
   return (drillCase) => {
@@ -108,8 +109,8 @@ function unlessWaiting(find: Finder, ...worse: Finder[]): Finder {
 }
 
 /**
- * Finds a hang that never ends. A third party never answers the calls that it has accepted, so one defect both causes
- * the hang and prevents the recovery.
+ * Finds requests that hang on a third party and still hang after the heal. The simulated third party never answers a
+ * call that it has accepted, so a missing deadline causes both the hang and the failure to recover.
  */
 const endlessHang: Finder = (drillCase) => {
   const finding =
@@ -126,12 +127,15 @@ const noRecovery: Finder = (drillCase) =>
   endlessHang(drillCase) ?? unlessWaiting(missedRecovery, damage('effect'))(drillCase)
 const hang: Finder = (drillCase) => (endlessHang(drillCase) ? null : hangDuringFault(drillCase))
 
-/** Returns the finder for a rule about damage. If the diagnosis knows the cause, it supplies the fix. */
+/** Returns the finder for a rule about lost writes or jobs. If the diagnosis knows the cause, it supplies the fix. */
 function damage(id: string): Finder {
   return (drillCase) => failed(id, blamesOf(drillCase.journal)[0]?.symptom)(drillCase)
 }
 
-/** Finds lost writes. A loss with defects is one of jobs, which `effect` describes. */
+/**
+ * Finds lost writes. If the `rpo` result lists `defects`, the loss is due to lost jobs, which the finder for the
+ * `effect` rule reports instead.
+ */
 const loss: Finder = (drillCase) => (resultOf(drillCase.journal, 'rpo').defects ? null : damage('rpo')(drillCase))
 
 /**
@@ -175,7 +179,7 @@ const hangDuringFault: Finder = ({ row, requests, journal, discovery }) => {
       : `Limit how long ${row.caller} retries or queues its calls to ${row.callee}.`
   if (isOutside) fix = deadlineFix(row, ` below the client's ${timeout} (load.timeout)`)
   if (collateral.length > 0) fix += ' Add a circuit breaker, so that waiting calls cannot occupy every worker.'
-  // A team expects an outage without its database, but not without its cache.
+  // Rank unexpected hangs first: a team expects an outage when its database is down, but not when its cache is.
   const surprises = Number(isDeceptive) + Number(collateral.length > 0)
   return { text, fix, symptom: 'blocking', weight: surprises * requests.length + hanging.length }
 }
@@ -237,12 +241,13 @@ const lateRecovery: Finder = ({ row }) => {
 }
 
 /**
- * Finds hung connections, which explain a late recovery. Even if requests recover at once, they use up the pool sooner
- * or later.
+ * Finds connections that still hang after the heal. They explain a late recovery, and are a weakness even if requests
+ * recover at once, because they eventually exhaust the pool.
  */
 const lastingHang: Finder = (drillCase) => {
   const finding = missedRecovery(drillCase) === null ? hungConnections(drillCase) : null
-  // A busy machine may excuse an outage that has not ended.
+  // Do not claim that requests recover if they have not. `missedRecovery` is also null if an overloaded machine excused
+  // the outage.
   if (flagged(drillCase.requests, 'not-recovered').length > 0) return finding
   const effect = lateRecovery(drillCase)?.text.concat(':') ?? 'requests recover, but'
   return finding && { ...finding, text: `${effect} ${finding.text}` }

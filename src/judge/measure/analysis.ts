@@ -27,7 +27,10 @@ export interface AnalysisInput<T extends Topology = Topology> {
   readonly missing: string | null
   /** The acknowledged writes, including probe writes, sorted by completion time. */
   readonly acks: readonly AckedWrite[]
-  /** The acknowledged writes that the first store lost, by the start of the fault or command that lost them, if known. */
+  /**
+   * The acknowledged writes that the first store lost, grouped by the fault or command that caused the loss. `t0Ns` is
+   * the start of that cause, or null if the cause is unknown.
+   */
   readonly losses: readonly { readonly t0Ns: bigint | null; readonly writes: readonly AckedWrite[] }[]
   /** The reason why more writes may be lost; null if `losses` is complete. */
   readonly lossDoubt: string | null

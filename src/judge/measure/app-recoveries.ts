@@ -16,24 +16,28 @@ export interface AppRecovery {
   readonly fault: FaultRecord
   /** The incident that began with the fault. */
   readonly incident: MeasuredIncident
-  /** The later incidents under the fault or after its heal. */
+  /** The later incidents that began while the fault was active or after its heal. */
   readonly followers: readonly MeasuredIncident[]
   /** The followers that began after the recovery had become stable. */
   readonly relapses: readonly MeasuredIncident[]
   /**
-   * The times at which the targets were available again and at which the limit ended, in ms since the drill's origin.
+   * The time at which the fault's targets were available again, in ms since the drill's origin. `dueMs` is this time
+   * plus the `app-recovery` limit.
    */
   readonly backMs: number
   readonly dueMs: number
   /** The time from `backMs` until the end of the last outage. */
   readonly timing: Timing
-  /** Set if service returned in time, and errors at one later moment, which the success rate allows, made it miss the limit. */
+  /**
+   * Set if service returned in time, and the limit was missed only because of one later burst of errors that is small
+   * enough for the required success rate.
+   */
   readonly lateErrors: LateErrors | undefined
   /** Whether the limit was certainly missed. */
   readonly isLate: boolean
 }
 
-/** A few errors at one moment after the recovery. Both noise and a rarely used broken connection look like this. */
+/** One short burst of errors after the recovery. It may be noise, or a broken connection that is rarely used. */
 interface LateErrors {
   readonly servedAfterMs: number
   readonly bad: number
@@ -41,8 +45,8 @@ interface LateErrors {
 }
 
 /**
- * The time at which a fault's targets returned. If another fault begins before the app has recovered or missed its
- * limit, the return from that one counts.
+ * The time at which a fault's targets were available again. If another fault begins before the app has recovered or
+ * missed its limit, the result is extended until that fault's targets are available too.
  */
 function findReturnMs(
   record: DrillRecord,

@@ -57,8 +57,8 @@ export function formatLinearizability(result: Linearizability | undefined): stri
 }
 
 /**
- * The fault from which messages count their times, and its name. An ID such as `outage` would read like a part of the
- * sentence.
+ * The fault that messages use as the reference for their times, and the phrase that names it. The fault's ID is not
+ * used, because an ID such as `outage` would read like an ordinary word of the sentence.
  */
 export function firstFaultOf({ faults }: DrillRecord): { readonly name: string; readonly firstNs: string } | undefined {
   const [first, ...later] = faults.filter(({ background, outside }) => !background && !outside)

@@ -10,7 +10,10 @@ export function sendsProbes({ load }: Runbook): boolean {
   return load.workload === 'set' && load.reads < 1 && load['probe-writes'] !== false
 }
 
-/** Whether so few of the operations were bad that a larger sample is not needed. @param limit from 0 to 1 */
+/**
+ * Whether so few of the operations were bad that a larger sample is not needed.
+ * @param limit the allowed error ratio, from 0 to 1
+ */
 export function passesStage(bad: number, operations: number, limit: number): boolean {
   return bad <= policy.maxStageErrors && operations >= Math.round((policy.firstStageExpectedErrors + bad) / limit)
 }

@@ -19,7 +19,10 @@ export interface ExecutedStep extends StepRecord {
 
 export const emptyFinalReads: FinalReads = { primary: null, derived: {} }
 
-/** The keys of acked writes that were looked up in the surviving regions shortly before these faults ended. */
+/**
+ * The result of looking up acknowledged writes in the surviving regions shortly before a heal: the IDs of the active
+ * faults, and the keys that were present and absent.
+ */
 export type SurvivorRead = Readonly<Record<'faults' | 'present' | 'absent', readonly string[]>>
 
 /** Planned and actual load of a client area. */
@@ -43,7 +46,7 @@ export interface SharedRecord {
   readonly runbookName: string
   /** Whether the world was reused although an earlier drill had changed it. */
   readonly hadLeftoverState?: boolean | undefined
-  /** Set if the drill is one of a series that tries each candidate of a role. */
+  /** Set if the drill is repeated once for each service that matches a fault's target role. Selects the service. */
   readonly targetChoice?: number | undefined
   /** Command line that reproduces the drill; null if it was not started from the CLI. */
   readonly command: string | null
@@ -105,7 +108,10 @@ export interface DrillRecord extends SharedRecord, DataSetRecord {
   readonly otherDataSets?: readonly DataSetRecord[] | undefined
 }
 
-/** Copies `shared` key by key, so that a key that `own` omits is never taken from another data set. */
+/**
+ * Builds the record of one data set. Copies `shared` property by property instead of spreading it, so that an optional
+ * property that `own` lacks is never inherited from another data set.
+ */
 export function recordOfDataSet(shared: SharedRecord, own: DataSetRecord): DrillRecord {
   const isOwn = belongsTo(own.dataSet)
   return {

@@ -10,7 +10,10 @@ export interface Timing {
   readonly ongoingOutageMs: number | null
   /** The reason why the duration is unknown; null if it was measured. */
   readonly unknown: string | null
-  /** The reason why the acks that ended the outage may have been lost. Such a time cannot meet an objective. */
+  /**
+   * Set if it is unknown whether the writes that ended the outage survived, and gives the reason. An unverified time
+   * cannot meet an objective.
+   */
   readonly unverified?: string
   /** The reason why the bounds are wider than the spacing of the operations, and what to do about it. */
   readonly doubt?: string

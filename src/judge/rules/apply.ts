@@ -60,7 +60,7 @@ function unlessKnown(
   return outcome.defects?.every((name) => known?.includes(name)) ? { ...outcome, status: 'warning' } : outcome
 }
 
-/** A failure becomes `unknown` if each of its misses has an excuse that the rule accepts. */
+/** A failure becomes `unknown` if each of its misses (periods of violation) has an excuse that the rule accepts. */
 function unlessExcused(outcome: Outcome, { excusedBy }: Pick<Rule, 'excusedBy'>, drill: Drill): Outcome {
   const { status, reason, misses = [], toleratedMisses = 0 } = outcome
   if (status !== 'fail' || misses.length === 0) return outcome

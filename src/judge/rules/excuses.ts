@@ -21,8 +21,8 @@ interface ExcuseDefinition {
 const tooManyRequests = 429
 
 /**
- * Blames a stall of Docker's DNS. The daemon resolves the name for each new connection, and its wait for a CPU is not
- * measured.
+ * Excuses an outage if only new connections failed while the Docker daemon was stalled. The daemon resolves the name
+ * for each new connection, and the `cpu` measurements do not include it.
  */
 function explainStalledDns({ evidence, operations, originNs, runbook }: DrillRecord, span: Span): string | null {
   const { unmonitoredMs = 0 } = evidence
@@ -109,7 +109,7 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
       if (miss.kind === 'event') return null
       const rejected = record.operations.filter(({ status }) => status === tooManyRequests)
       const rejectedMs = new Set(rejected.map(({ intendedNs }) => sinceMs(record.originNs, intendedNs)))
-      // The limit may have prolonged an outage that a fault began.
+      // A fault may have begun an outage that the rate limit then prolonged, so examine only the end of the miss.
       const overdue = {
         ...miss,
         fromMs: Math.max(miss.fromMs, miss.toMs - (miss.kind === 'delay' ? miss.excessMs : policy.windowMs)),

@@ -39,8 +39,8 @@ function needsEmulatedWrites(drill: Drill): string | null {
 }
 
 /**
- * Applies a finding only if the clients had to find out when the outages began, because firedrill did not cause them
- * itself.
+ * Restricts a finding to drills in which an outage's start was inferred from the clients' operations, because firedrill
+ * did not cause the outage directly.
  */
 function needsObservedOutage({ context }: Drill): string | null {
   const isObserved = context.causes.some(({ kind, requestedNs }) => kind === 'outage' || requestedNs)

@@ -118,8 +118,8 @@ const outageEnded: Rule = {
 }
 
 /**
- * The incidents whose outage had time to end. If the drill ended early, that is only an outage after a heal, and only
- * if the drill gave up waiting for it.
+ * The incidents whose outage had time to end. If the drill ended early, only the outages after a heal qualify, and only
+ * if a `wait-for` step timed out waiting for a steady state.
  */
 function incidentsThatHadTime({ context: { record }, incidents }: Drill): readonly MeasuredIncident[] {
   if (record.interruption === null) return incidents
@@ -193,8 +193,8 @@ const errorRate: Rule = {
 }
 
 /**
- * Judges sporadic slow operations, which are no outage, so that no other rule notices them. A single slow moment is
- * noise.
+ * Judges sporadic slow operations. They do not form an outage, so no other rule notices them. Slow operations that all
+ * fall within one window are tolerated as noise.
  */
 const latencyAfterRecovery: Rule = {
   id: 'latency-after-recovery',
@@ -276,7 +276,10 @@ const abortConditions: Rule = {
   },
 }
 
-/** The aborts as misses. Slowness can cause only an abort by a condition on the clients' requests. */
+/**
+ * Converts the aborts to misses. A slow machine can excuse only an abort whose condition concerns the clients'
+ * requests.
+ */
 function abortsOf({ events, runbook, originNs }: DrillRecord): readonly Miss[] {
   const conditions = runbook['abort-when']
   const periodsMs: Readonly<Record<string, number | undefined>> = {

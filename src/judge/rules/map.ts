@@ -1,4 +1,5 @@
-// The rules of a resilience map. A bad cell is a fact; it fails only against a saved map or a stated limit.
+// The rules of a resilience map. A cell with bad behavior is only reported, unless it is worse than in the saved map or
+// exceeds a stated limit.
 import {
   formatDependency,
   isIncidental,
@@ -67,8 +68,8 @@ function judgeCells(cells: readonly MapCell[], judge: (cell: MapCell) => Outcome
 }
 
 /**
- * Describes what a request's baseline lacks. Failures at the start of the load, such as those of stale connections,
- * need more successes after them.
+ * Describes why a request's baseline before the fault is not yet sufficient. If the request has failed, for example on
+ * a stale connection at the start of the load, more successes in a row are required.
  */
 function findBaselineNeed({ name, before }: Column, p99Ms: number): string | [] {
   const isBad = (operation: ClientOperation): boolean => isBadOperation(operation, p99Ms)
@@ -80,7 +81,10 @@ function findBaselineNeed({ name, before }: Column, p99Ms: number): string | [] 
   return `${name} fails without a fault${bad.status ? ` (status ${bad.status})` : ''}`
 }
 
-/** Describes what the cells lack, while the fault is active. Returns nothing once a longer hold would be pointless. */
+/**
+ * Describes the evidence that the cells still need while the fault is active. Empty once keeping the fault for longer
+ * would be pointless.
+ */
 function findFaultNeeds({ fault, columns, span, jobs }: MeasuredRow, { context }: Drill): readonly string[] {
   const { originNs, endNs, operations, runbook } = context.record
   const { rate, timeout } = runbook.load
@@ -99,7 +103,7 @@ function findFaultNeeds({ fault, columns, span, jobs }: MeasuredRow, { context }
     const { shown, best, worst } = classify(column, timeout)
     if (shown === 'hangs' || (shown === 'fails' && best !== 'fails')) return `${name} has begun to fail`
     if (fault?.startup === 'served' && [shown, worst].includes('slow')) return 'the caller may still be warming up'
-    // Unlike the samples, this includes the responses that overtook a hanging request.
+    // Use the raw operations, because the samples end at the first hanging request and omit later responses.
     const own = operations.filter((operation) => requestOf(operation) === name)
     const answeredMs = Math.max(...own.map(({ doneNs }) => sinceMs(originNs, doneNs)))
     return nowMs - answeredMs > policy.slowCellMs + periodMs ? `${name} has stopped responding` : []

@@ -22,7 +22,7 @@ export function minBaselineMs({ runbook, stack }: Pick<MeasurementContext['recor
   return Math.min(Math.max(lagMs, minMs, windowFilledMs), policy.maxBaselineMs)
 }
 
-/** Describes what the time before the first fault lacks, if it ended now. */
+/** Describes what the baseline before the first fault still needs; undefined if it could end now. */
 export function findBaselineNeed(context: MeasurementContext): string | undefined {
   const { load, record } = context
   const minMs = minBaselineMs(record)
@@ -40,7 +40,7 @@ export function isHopelessOutage(
   { marginMs, minMs } = { marginMs: policy.nearMissMs, minMs: policy.minFailoverWaitMs },
 ): boolean {
   const { record, load, availability } = context
-  // A drill of a real system is too costly to repeat for the exact time, and has abort conditions instead.
+  // Never give up on a real system: its drill is too costly to repeat, and its abort conditions limit the damage.
   if (ongoingOutageMs === null || ongoingOutageMs < limitMs + marginMs || record.runbook.topology.external) return false
   // The last operation may yet prove to be a sporadic error.
   if (![...availability.keys()].some((area) => endsInOutage(context, area))) return false
@@ -64,15 +64,15 @@ function hasRelapsed(area: AreaAvailability, span: Span): boolean {
 }
 
 /**
- * Describes what the sample lacks. It is complete once it has passed a stage, or a full sample has followed the last
- * outage. The stages are fixed beforehand, and single errors do not restart the sample, so that judging repeatedly does
- * not favor a lucky PASS.
+ * Describes what the final error-rate sample still needs; undefined if it is complete. It is complete once it passes an
+ * early stage (see `passesStage`), or a full sample has followed the last outage. The stages are fixed in advance, and
+ * single errors do not restart the sample, so that repeated evaluation does not favor a lucky PASS.
  * @param span begins with the last change
  */
 export function findSampleNeed(context: MeasurementContext, span: Span): string | undefined {
   const { record, thresholds } = context
   const areas = [...servableAreas(context, span.toMs).values()]
-  // A sample can fit between recurring outages.
+  // After a relapse, require a long quiet period, because a whole sample could fit between two recurring outages.
   if (areas.some((area) => hasRelapsed(area, span)))
     return `${formatMs(policy.stableRecoveryMs)} without another outage`
   const size = sampleSize(record.runbook, areas.length)
@@ -101,7 +101,8 @@ export const stableAtEnd: Rule = {
   },
   judge({ context }) {
     const { originNs, evidence, events, load } = context.record
-    // The operations that the clients sent while they stopped count for the error rate, but cannot undo a stage.
+    // End the span with the final wait. Operations sent while the clients were stopping count towards the error rate,
+    // but must not invalidate a sample that was already complete.
     const { changedNs, toNs = load!.toNs } = evidence.finalWait!
     const span = { fromMs: sinceMs(originNs, changedNs), toMs: sinceMs(originNs, toNs) }
     // A member that has just caught up can still cause a relapse.

@@ -48,8 +48,8 @@ function judgePool(drill: Drill, fault: FaultRecord, pool: Pool): Outcome {
   const { runbook, evidence } = drill.context.record
   const outcome =
     (count.atMs >= dueMs ? findFailure(drill, fault, pool) : null) ?? ofBursts ?? judgeRemaining(drill, fault, pool)
-  // A driver with monitor connections discards its pool once its monitor has timed out, and `app-recovery` judges the
-  // requests until then.
+  // A driver with monitoring connections discards its pool only once its monitor has timed out, so just warn.
+  // `app-recovery` still judges the requests.
   if (fault.store?.hasMonitorConnections && count.atMs >= dueMs)
     return { status: 'warning', reason: `${outcome.reason}. The driver may use them only to monitor the server.` }
   if (runbook.toleratesBrokenConnections && count.atMs >= dueMs)
@@ -64,7 +64,9 @@ function judgePool(drill: Drill, fault: FaultRecord, pool: Pool): Outcome {
   return provisional(outcome, `${formatCount(totalOf(count.held), 'broken connection')} remained`, period)
 }
 
-/** The writes that the server has refused since the limit, on connections that the apps have kept even so. */
+/**
+ * Counts the writes that the server has refused since the limit expired, on connections that the apps still keep open.
+ */
 function countLateRefusals({ evidence }: DrillRecord, { count, dueMs }: Pool): number {
   const atLimit = evidence.connections!.find(
     ({ fault, atMs, refusals }) => fault === count.fault && atMs >= dueMs && refusals,
@@ -88,13 +90,17 @@ function findFailure({ context }: Drill, fault: FaultRecord, pool: Pool): Outcom
   if (defects.length === 0) return null
   const event = awaitsHeal ? 'the promotion' : `${nameOfStore(fault)} returned`
   const reason = `${defects.join(' and ')}, ${formatMs(count.atMs - returnMs)} after ${event} (limit ${formatMs(dueMs - returnMs)})`
-  // Waiting for a CPU delays a timeout only by a moment, and makes no server refuse a request.
+  // The miss is an `event`, which CPU starvation cannot excuse: starvation only delays a timeout briefly, and never
+  // makes a server refuse a write.
   const failure = fail(reason, [{ kind: 'event', fromMs: returnMs, toMs: count.atMs }])
   const impact = defects.length === 1 && hung.length > 0 ? 'hung' : 'degraded'
   return { ...defect('connections hang', failure), impacts: [impact] }
 }
 
-/** Null unless requests failed while a burst reached broken connections. */
+/**
+ * Judges the bursts of concurrent requests that firedrill sends to reach idle connections. Null unless requests failed
+ * in a burst that reached broken connections.
+ */
 function judgeBursts({ context }: Drill, fault: FaultRecord, { count, returnMs }: Pool): Outcome | null {
   const { bursts = [] } = count
   const harmed = bursts.filter(({ failed, reached }) => failed > 0 && reached.length > 0)
@@ -102,8 +108,8 @@ function judgeBursts({ context }: Drill, fault: FaultRecord, { count, returnMs }
   const total = (key: 'sent' | 'failed' | 'timedOut'): number => harmed.reduce((sum, burst) => sum + burst[key], 0)
   const owners = [...new Set(harmed.flatMap(({ reached }) => reached))].join(' and ')
   const reason = `${owners} still had broken connections ${formatMs(poolLimitMs(context.record.runbook))} after ${nameOfStore(fault)} returned, and ${total('failed')} of ${total('sent')} concurrent requests then failed`
-  // The app may fail under any burst. A burst without failures, or a read-only connection that the app has kept, rules
-  // that out.
+  // The app may fail under any burst, even with healthy connections. That is ruled out if another burst had no
+  // failures, or if the app has kept a read-only connection.
   const isProven = bursts.some(({ failed }) => failed === 0) || heldIn(count, 'active').length > 0
   if (!isProven || total('failed') === total('timedOut'))
     return unknown(`${reason}, possibly because they were too many; repeat the case with a higher --rate`)
@@ -112,8 +118,8 @@ function judgeBursts({ context }: Drill, fault: FaultRecord, { count, returnMs }
 }
 
 /**
- * Judges connections that are still in use. A demotion cannot harm requests that only read, and the finding
- * `pool-untested` names that gap.
+ * Judges read-only connections that are still in use. They pass if the app sent no write, because a demotion cannot
+ * harm reads. The finding `pool-untested` then warns that writes were not tested.
  */
 function judgeActive(owners: string, store: string, { refusals }: ConnectionCount): Outcome {
   const kept = `${owners} kept using a read-only connection`
@@ -148,7 +154,8 @@ function findUntestedPool({ context }: Drill, fault: FaultRecord): string | null
   if (pool === undefined || !isOfRequests) return null
   const { open, used, spare } = pool
   if (spare === 0) return 'every connection was busy, so the reset of an idle one was not tested; lower --rate'
-  // A health check may open a connection of its own. A write takes the app's real path.
+  // Require the pool's use only from a workload without writes. A health check may open its own connection, whereas a
+  // write takes the app's normal path.
   if (open > 0 && used === 0 && record.runbook.load.reads === 1)
     return `the workload used none of the app's ${formatCount(open, 'open connection')}; use requests that go through its pool`
   return null

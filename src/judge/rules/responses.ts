@@ -11,8 +11,8 @@ function needsComparison({ context }: Drill): string | null {
 }
 
 /**
- * Whether a write or a read got an error page that counted as a success. That looks like a loss, and so can fail almost
- * any rule.
+ * Whether a write or a read got an error page that counted as a success. Such a response looks like data loss, and so
+ * can fail almost any rule.
  */
 export function hasMiscountedKeys(drill: Drill): boolean {
   return changesOf(drill).some(({ kind, request }) => kind === 'error-page' && !isNamedRequest(request))

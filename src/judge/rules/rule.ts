@@ -117,7 +117,10 @@ export function tooMany(operations: readonly ClientOperation[], allowed: number,
   return { kind: 'operations', ...span, operations, isTolerable: (remaining) => remaining.length <= allowed }
 }
 
-/** The miss of a deadline that the drill gave up on, so that the excess is unknown. Only an overload excuses it. */
+/**
+ * The miss for a wait that timed out. The real excess is unknown, so the whole wait counts as excess, and only an
+ * overloaded machine can excuse it.
+ */
 export function timedOut({ fromMs, toMs }: Span): Miss {
   return { kind: 'delay', fromMs, toMs, excessMs: toMs - fromMs, certainMs: toMs }
 }

@@ -42,8 +42,8 @@ const noSplitBrain: Rule = {
 }
 
 /**
- * Describes the observations of two primaries with different data. A write that reached the second primary later
- * refutes its observation.
+ * Describes the evidence that two primaries had different data. An observation that a write was missing from a second
+ * primary is dropped if the final read found that write.
  */
 function describeRivals(history: History): readonly string[] {
   const { events, finalReads } = history.record

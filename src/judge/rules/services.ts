@@ -43,7 +43,7 @@ function whyServicesAreUnjudged({ context: { record, stack } }: Drill): string |
 
 function judgeFailed(service: AffectedService, record: DrillRecord): Outcome {
   const span = { fromMs: disturbanceOf(record)!.toMs, toMs: record.evidence.services!.observed.toMs }
-  // A service that only waited for a CPU would have made some progress in half of the time.
+  // Set the excess to half of the span, so that CPU starvation is an excuse only if it covers half of the time.
   const miss = { kind: 'delay', ...span, excessMs: (span.toMs - span.fromMs) / 2 } as const
   const limit = formatMs(serviceRecoveryLimitMs(record.runbook))
   const ending = service.hasEnded ? ', and then recovered' : ''
@@ -96,14 +96,14 @@ export const serviceRecovery = {
     if (record.evidence.services === undefined) return notRecorded()
     const failed = drill.affectedServices.filter(({ state }) => state === 'failed')
     const failures = failed.map((service) => judgeFailed(service, record))
-    // Another rule reports that outage.
+    // If requests still fail at the end, another rule reports that outage, so report only the certain failures here.
     if (!isServingAtEnd(drill))
       return failed.length > 0 ? failures : { status: 'not-applicable', reason: 'requests had not recovered' }
     const passed = `none of ${formatCount(record.evidence.services.services.length, 'service')} had a lasting new symptom`
     const undecided = drill.affectedServices
       .filter(({ state }) => state !== 'failed')
       .map((service) => judgeUndecided(service, record, passed))
-    // The reason of a failed rule omits the outcomes that are unknown.
+    // A failed rule's reason omits its unknown outcomes, so mention the undecided services in the last failure.
     const open = drill.affectedServices.filter(({ state }) => state !== 'failed' && state !== 'fading')
     const last = failures.at(-1)
     if (last !== undefined && open.length > 0) {
@@ -126,10 +126,11 @@ function findUntested({ context, affectedServices }: Drill, { fault, ...span }: 
   const isUnused = (name: string): boolean =>
     unused.includes(name) || (fault.crash !== undefined && isExercised(record, name) === false)
   if (outside || names.length === 0 || !names.every(isUnused)) return null
-  // A region that serves nobody stands by for the others.
+  // A region without traffic is a standby for the others, and so is a valid target.
   if (record.runbook.topology.regions.length > 1 && regionInTarget(target) !== null) return null
-  // A use that is too rare to show in the traffic still shows in what this fault, and no other, broke.
-  // A background fault only prepares the others, such as by stopping a backup job.
+  // A service may be used too rarely to show in the traffic. The fault has still tested it if requests failed that no
+  // other fault explains. A background fault, such as stopping a backup job, only prepares the other faults, so their
+  // failures count for it too.
   const others = fault.background ? [] : faultSpans(record).filter((other) => other.fault !== fault)
   const mayBeOfOther = (atMs: number): boolean =>
     others.some(({ fromMs, toMs }) => isWithin(atMs, { fromMs, toMs: toMs + serviceRecoveryLimitMs(record.runbook) }))

@@ -139,7 +139,7 @@ function describeLogout({ sessionHolders }: Move, drill: Drill): string {
   const { topology, objectives } = drill.context.record.runbook
   const plan = topology.secondRegion
   const addition = planWith(plan && { ...plan, replicated: [], copies: [] }, sessionHolders)
-  // A failure has a fix of its own.
+  // Omit the advice if `sessions` is an objective, because the report then suggests the fix separately.
   const isNamed = sessionHolders.some(hasSessions)
   const advice =
     addition === undefined || objectives.sessions ? '' : ` To ${isNamed ? 'keep them' : 'test that'}, add ${addition}.`

@@ -1,4 +1,4 @@
-// The table of rules. Each of them, and each of the stack's own, has a result in every journal.
+// The table of core rules. Every journal has a result for each of them, and for each rule that the stack adds.
 import type { RuleResult } from '#schema/journal/rules.ts'
 import type { Objectives } from '#schema/runbook/runbook.ts'
 import type { AnalysisInput } from '../measure/analysis.ts'

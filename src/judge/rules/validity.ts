@@ -92,8 +92,8 @@ const loadAsPlanned: Rule = {
 }
 
 /**
- * Describes the limit that could have been missed during a pause; null if there is none. The upper bound of a recovery
- * time already includes later pauses.
+ * Describes the violation that a pause of the load could have hidden; null if there is none. Pauses during a recovery
+ * need no check here, because they already widen the upper bound of the recovery time.
  */
 function whatPauseCouldHide({ context: { record, acks }, incidents }: Drill, { fromMs, toMs }: Pause): string | null {
   const { objectives } = record.runbook
@@ -102,7 +102,8 @@ function whatPauseCouldHide({ context: { record, acks }, incidents }: Drill, { f
   const next = incidents.find(({ cause }) => fromMs < cause.t0Ms && cause.t0Ms <= toMs + policy.windowMs)
   if (next !== undefined) {
     const { kind, t0Ms } = next.cause
-    // A failover loses the last writes before it, and a watch dates an outage by its first bad operation.
+    // A pause just before an incident can hide lost writes, because a failover loses only the last writes before it. It
+    // can also hide the start of an outage, which a watch infers from the first bad operation.
     const lastAckMs = acks.findLast(({ doneMs }) => doneMs <= t0Ms)?.doneMs ?? fromMs
     if (t0Ms - lastAckMs > Math.max(objectives.rpo ?? Infinity, policy.minOutageMs)) return 'lost writes'
     if (kind === 'outage' && t0Ms - fromMs + next.restored.highMs > limitMs) return 'the start of an outage'

@@ -1,4 +1,5 @@
-// The validity of a measurement from the user's machine, which controls neither the system nor its own network.
+// The validity rules for measuring an external system from the user's machine, where firedrill controls neither the
+// system nor the network.
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
 import type { ClientOperation } from '../measure/history/operations.ts'
@@ -34,17 +35,18 @@ function whyNoFailoverWasObserved({ record, causes, operations }: MeasurementCon
   if (causes.length === 0) return 'clients noticed no outage and no change of server'
   if (causes[0]?.t0Ms === operations[0]?.intendedMs) return 'the first outage began before the load'
   const servers = serversOf(operations)
-  // The first operation may have waited for a connection, so a refused one counts at any time of an outage.
+  // Accept a refused connection at any time of an outage, because its first operation may have hung while connecting.
   const refusalsMs = record.operations.flatMap(({ reason, intendedNs }) =>
     reason?.includes('ECONNREFUSED') ? sinceMs(record.originNs, intendedNs) : [],
   )
   const hasRefusal = ({ t0Ms, endMs }: Cause): boolean => refusalsMs.some((atMs) => t0Ms <= atMs && atMs <= endMs)
   if (serversOf(operations.filter(({ kind }) => kind === 'write')).size > 1) return null
-  // Reads can move to another replica for no reason.
+  // Reads can move to another replica without any failover, so also require a refused connection.
   if (servers.size > 1 && causes.some(hasRefusal)) return null
   const long = causes.filter(({ t0Ms, endMs }) => endMs - t0Ms >= policy.minOutageMs)
   if (long.length === 0) return 'clients noticed neither a second of errors nor a new primary'
-  // A server that restarts, or whose successor takes its identity, breaks its connections. One that stalls does not.
+  // Look for broken connections. A server breaks them if it restarts or a successor takes its identity, but not if it
+  // merely stalls.
   const starts = new Set(long.map(({ t0Ms }) => t0Ms))
   const isBroken = operations.some(
     ({ intendedMs, doneMs, outcome }) =>
@@ -64,7 +66,7 @@ const stableRecovery: Rule = {
   notApplicable: unlessAnnounced,
   judge({ context }) {
     const outcome = judgeSeries(context)
-    // The user can end the load at any time, but a recovery is measured only after a good window.
+    // The user can end a watch at any time, but a recovery is measured only after a healthy window, so wait for one.
     const { steps, load } = context.record
     const isBehind = steps.some(({ toNs }) => BigInt(toNs) > load!.toNs)
     const [unsteady] = isBehind || isHanging(context) ? ['requests are still in flight'] : findUnsteadyAreas(context)

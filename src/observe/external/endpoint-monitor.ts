@@ -84,7 +84,7 @@ export class EndpointMonitor {
     const [address] = addresses
     if (this.#route !== null || address === undefined) return
     const source = await sourceOf(address)
-    // An address of this machine can move away as part of a failover.
+    // Do not monitor the route to one of this machine's own addresses, which can move away as part of a failover.
     if (source !== null && source !== address) this.#route = { address, source }
   }
 
@@ -101,8 +101,8 @@ export class EndpointMonitor {
   }
 
   /**
-   * Checks this machine's route. When a VPN drops, the default route replaces it, so a new route counts only once an
-   * operation succeeds.
+   * Checks whether this machine still has its route to the system. When a VPN drops, the default route takes its place,
+   * so after a change of route the machine counts as offline until an operation succeeds.
    */
   async #checkRoute(): Promise<void> {
     if (this.#route === null) return

@@ -43,7 +43,10 @@ export class CpuWaitReader {
     this.#world = world
   }
 
-  /** Starts measuring. Never rejects: a drill without this measurement merely has no excuse for a miss. */
+  /**
+   * Starts measuring. Never rejects: without this measurement, a missed limit merely cannot be excused by CPU
+   * starvation.
+   */
   async start(shared?: SharedCpuMonitor): Promise<void> {
     if (!hasContainers(this.#world)) return
     const keep = (host: string | undefined, reading: CpuReading): void => {

@@ -41,7 +41,7 @@ export function monitorHosts(world: RunningWorld, collector: Pick<Collector, 'no
   const [lost, stopping] = [new AbortController(), new AbortController()]
   let shortLinks: readonly string[] = []
   const lastListedNs = new Map<string, bigint>()
-  /** Planned losses that no later script or heal can have ended, by host. */
+  /** The hosts that were lost on purpose and must still be down, because no script or heal has run since. */
   const mustStayDown = new Map<string, FaultRecord>()
   let firstPollNs: bigint | undefined
 

@@ -1,5 +1,5 @@
-// Keeps the CPU monitor running between cases, because starting its container takes up to a second.
-// A case then lacks the reading of its last partial second.
+// Keeps the CPU monitor running between cases, because starting its container takes up to a second. The drawback is
+// that a case lacks the reading for its last partial second.
 import type { ContainerWorld } from '#world/running-world.ts'
 
 type Listener = Parameters<ContainerWorld['monitorCpus']>[0]

@@ -68,7 +68,7 @@ export async function startBurst(
     ),
   )
   await Promise.allSettled(requests)
-  // Consecutive faults must stay close together.
+  // Let the probe writes run briefly before the fault, unless it directly follows another fault.
   if (!followsFault) await world.sleep(burstLeadMs)
 }
 

@@ -35,8 +35,8 @@ async function readAttributes(world: ContainerWorld, target: Service, store: Ser
 }
 
 /**
- * Adds the facts about the client libraries. Call it after the load. Never rejects, because general advice needs no
- * evidence.
+ * Adds to the record the facts that identify the client libraries. Call it after the load. Never rejects, because
+ * general advice can be given without these facts.
  */
 export async function withClientFacts(
   world: RunningWorld,
@@ -47,7 +47,7 @@ export async function withClientFacts(
   if (failed.length === 0 || !hasContainers(world)) return record
   const find = (name: string): Service => listServices(world.topology).find(({ service }) => service === name)!
   const workers = findBusyWorkers(record)
-  // The program of a worker shows which job library its publishers use.
+  // Include the store's workers too, because their process shows which job library the publishers use.
   const clients = [...Map.groupBy(failed, ({ store }) => store)].flatMap(([store, storeFailures]) => {
     const consumers = callersOf(record, store).filter((name) => workers.includes(name))
     return [...new Set([...storeFailures.map(({ service }) => service), ...consumers])].map((service) => ({

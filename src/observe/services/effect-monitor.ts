@@ -24,13 +24,19 @@ import type { WorldClock } from '../world-clock.ts'
 
 const intervalMs = 250
 const timeoutMs = 10_000
-/** Keys per call. Each key of a small batch costs the app a request. */
+/** The number of keys per call. Batches are small if the app needs a separate request for each key. */
 const batchSize = { listed: 1000, single: 25 }
-/** A request is repeated at these fractions of the limit, which decide whether its effect is late. */
+/** An effect is looked up again at these fractions of its time limit, which is enough to decide whether it is late. */
 const checkpoints = [0, 0.4, 0.8, 1]
-/** The further lookups per round, which measure the times of the other effects. More follow while they find effects. */
+/**
+ * The number of extra lookups per round for effects that are not due, to measure their times more precisely. It grows
+ * while the lookups find effects.
+ */
 const spareLookups = 4
-/** The wait ends after this time without progress. After a partition, TCP may not retransmit for as long as it lasted. */
+/**
+ * How long to wait for the backlog without any progress, depending on whether the queue has jobs. It is long because,
+ * after a partition, TCP may delay its retransmission for as long as the partition lasted.
+ */
 const patienceMs = { queued: 30_000, empty: 10_000 }
 const maxDrainMs = 180_000
 
@@ -67,8 +73,9 @@ export class EffectMonitor implements Disposable, Observation {
   }
 
   /**
-   * First waits for the effects of the drill's own markers, so that an earlier backlog cannot delay the load's.
-   * @throws Interrupted, also if they do not appear
+   * Starts polling. First waits for the effects of the drill's marker keys, so that an earlier backlog cannot delay the
+   * effects of the load.
+   * @throws Interrupted, also if the markers' effects do not appear
    */
   async start(drill: string): Promise<void> {
     const { load, signal } = this.#source

@@ -52,7 +52,8 @@ async function start({ world, ...scope }: ObserverScope): Promise<Observation | 
   const services = monitoredServicesOf(world.topology)
   if (services.length === 0 || !hasContainers(world)) return undefined
   const open = async (container: Service): Promise<Source<ErrorLog>> => {
-    // The errors of an earlier process, which another drill may have broken, are not normal.
+    // Read only since the container's start. An earlier drill may have broken the previous process, whose errors must
+    // not count as normal.
     const fromMs = await readStartMs(world, container, scope).catch(() => null)
     return { container, log: new ErrorLog(), sinceMs: fromMs, readUntilMs: fromMs ?? 0, hasGap: false }
   }

@@ -1,4 +1,5 @@
-// The writes that a killed server lost through its own settings, if the topology accepts that (contributing/measuring.md#accepted-losses).
+// Finds the writes that a killed server lost because of its durability settings, if the topology accepts such losses
+// (contributing/measuring.md#accepted-losses).
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { DrillRecord } from '../record.ts'
@@ -6,8 +7,8 @@ import type { WorkloadResult } from '../workloads/workloads.ts'
 import type { AckedWrite, ClientOperation } from './operations.ts'
 
 /**
- * Whether the killed server's settings can lose writes. Those of an optional store explain no loss, because an app must
- * not keep a write only there.
+ * Whether the killed server's settings can lose writes. False for an optional store, such as a cache: its settings
+ * cannot explain a loss, because an app must not keep the only copy of a write there.
  */
 export function canLoseWrites({ crash, store }: FaultRecord): boolean {
   return crash !== undefined && crash.lossySettings.length > 0 && !store?.isOptional
@@ -19,9 +20,11 @@ export function findAcceptedCrashes({ faults, runbook }: DrillRecord): readonly 
 }
 
 /**
- * The writes that the server had received before it was killed, and that are missing or lack their effect or their rows.
- * Its settings cannot explain a later write, which the app acknowledged while the server was down. A crash loses the
- * newest writes first, so they also cannot explain a loss during an earlier fault if a write after that fault survived.
+ * The losses that a crash explains: writes sent before the server was killed that are now missing, or that lack their
+ * effect or some of their rows.
+ *
+ * Writes that the app acknowledged while the server was down are excluded. Writes lost during an earlier fault are also
+ * excluded if a write after that fault survived, because a crash loses only the newest writes.
  */
 export function findLostInCrash(
   { originNs, faults }: DrillRecord,
@@ -29,7 +32,8 @@ export function findLostInCrash(
   fault: FaultRecord,
 ): readonly AckedWrite[] {
   const undone = effects?.waits.flatMap(({ write, isMissing }) => (isMissing ? write : [])) ?? []
-  // A cache holds no jobs, and a worker that has stopped leaves all later ones undone too.
+  // Blame missing jobs on the crash only if the server is not a cache, which holds no jobs, and no job is still
+  // outstanding, which would point to a stopped worker instead.
   const mayHaveLostJobs = !fault.crash?.isCache && effects?.outstanding === 0
   const isOwn = (store: string): boolean => store === fault.targets[0]!.service
   const partial = tables?.partial.flatMap(({ writes, stores }) => (stores.every(isOwn) ? writes : [])) ?? []
@@ -42,8 +46,9 @@ export function findLostInCrash(
 }
 
 /**
- * Returns a test of whether an accepted crash may have lost the key of a read. A running drill has no final read yet. If it
- * counted such reads, it would end before the verdict, which ignores them, has a complete sample.
+ * Returns a predicate that tests whether a read asks for a key that a crash with accepted losses may have lost. It is
+ * used while a drill runs, when there is no final read to show which keys are lost. The verdict ignores reads of lost
+ * keys, so counting them would stop the drill before the verdict has a complete sample.
  */
 export function presumeLost({ originNs }: DrillRecord, acks: readonly AckedWrite[], crashes: readonly FaultRecord[]) {
   const timesMs = crashes.map(({ lastNs }) => sinceMs(originNs, lastNs))

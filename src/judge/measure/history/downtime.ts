@@ -16,7 +16,7 @@ export function downtimeOf({ record }: History, { lastNs, databaseDownUntilNs = 
   return spanSince(record.originNs, { fromNs: lastNs, toNs: databaseDownUntilNs })
 }
 
-/** Whether a read found its key while a database was unreadable. */
+/** Whether a read found its key while the database was down, which means that a cache or a replica answered it. */
 export function hasCachedReads(history: History, fault: FaultRecord): boolean {
   if (!isOfDatabase(fault)) return false
   if (history.record.stack.isAvailabilityOnly || fault.mode === undefined || fault.mode === 'read-only') return false
@@ -27,7 +27,10 @@ export function hasCachedReads(history: History, fault: FaultRecord): boolean {
   )
 }
 
-/** Counts the reads in the span that missed a key. One server has no replication lag, so the app has hidden an error. */
+/**
+ * Counts the reads in the span that did not find an acknowledged write. A single server has no replication lag, so such
+ * a read means that the app has hidden a database error.
+ */
 export function countMisses(
   { misses, record }: History & { readonly misses: ReadonlyMap<ClientOperation, ClientOperation> },
   span: Span,
@@ -43,7 +46,10 @@ export function countMisses(
   ).length
 }
 
-/** Whether some of the operations succeeded before `backMs`, and no request among them always failed or waited. */
+/**
+ * Whether the operations seem not to use the database: some succeeded before it was back at `backMs`, and each kind of
+ * request that failed or waited also succeeded at least once in that time.
+ */
 export function bypassDatabase(sent: readonly ClientOperation[], backMs: number): boolean {
   const served = sent.filter(({ outcome, doneMs }) => outcome === 'ok' && doneMs < backMs)
   const bypassing = new Set(served.map(({ request }) => request))
@@ -58,21 +64,25 @@ export function sentWhileDown(history: History, fault: FaultRecord, operations =
   return operations.filter(({ sentMs }) => sentMs >= (fromMs + toMs) / 2 && sentMs < toMs)
 }
 
-/** Whether some request always failed or waited while the dependency was down, which proves that it needs it. */
+/**
+ * Whether some kind of request always failed or waited while the dependency was down, which proves that the request
+ * needs the dependency.
+ */
 export function isNeededByRequests(history: History, fault: FaultRecord): boolean {
   const sent = sentWhileDown(history, fault).filter(({ shed }) => !shed)
   return sent.length > 0 && !bypassDatabase(sent, downtimeOf(history, fault).toMs)
 }
 
 /**
- * The reason why a check cannot time this fault's outage; null if it can.
- * @param restoredMs the time that the check would give
+ * The reason why the workload's `check` request cannot measure this fault's outage; null if it can.
+ * @param restoredMs the recovery time that the `check` request measured
  */
 export function whyCheckIsBlind(history: History, fault: FaultRecord, restoredMs: number | null): string | null {
   const { record } = history
   if (!record.stack.isAvailabilityOnly || !isOfDatabase(fault)) return null
   if (bypassDatabase(sentWhileDown(history, fault), downtimeOf(history, fault).toMs)) return readsBypassDatabase
-  // The downtime of an emulated failover is better evidence, and a check that never recovered has found an outage.
+  // Ignore the `store-unreached` warning for an emulated failover, whose downtime was examined above, and for a `check`
+  // request that never recovered, which has evidently detected an outage.
   if (fault.mode !== undefined || restoredMs === null) return null
   const warning = record.events.find(({ kind }) => kind === 'store-unreached')
   return [warning?.detail?.['targets']].flat().includes(fault.target) ? warning!.reason : null

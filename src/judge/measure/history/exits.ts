@@ -10,7 +10,10 @@ export function exitsOf({ events }: Pick<DrillRecord, 'events'>) {
   })
 }
 
-/** The exits from a fault's first effect until its heal began. A killed dependency may also end an app as it returns. */
+/**
+ * The exits from the start of a fault until its heal began. After a crash, the period lasts until the next fault,
+ * because an app may also exit when the killed dependency returns.
+ */
 export function exitsDuring(record: DrillRecord, fault: FaultRecord): ReturnType<typeof exitsOf> {
   const firstNs = BigInt(fault.firstNs)
   const nextNs = record.faults.find((other) => BigInt(other.firstNs) > firstNs)?.firstNs

@@ -33,7 +33,10 @@ export function faultSpans(record: DrillRecord, background = false): readonly Fa
     .toSorted((left, right) => left.fromMs - right.fromMs)
 }
 
-/** The faults whose outage is expected, so that the limits of an app and of its jobs count from their targets' return. */
+/**
+ * The faults that are expected to cause an outage. For these faults, the time limits for the app's recovery and for its
+ * jobs start only when the fault's targets are available again.
+ */
 export function timedFaults({ runbook, faults }: DrillRecord): readonly FaultRecord[] {
   const ids = timedFaultIds(runbook)
   return faults.filter(({ id, outside, returnsBeforeHeal }) => returnsBeforeHeal ?? (!outside && ids.includes(id)))
@@ -63,8 +66,8 @@ export function faultEnds(record: DrillRecord): readonly FaultEnd[] {
 }
 
 /**
- * The time at which an emulated failover was healed after the load; Infinity if none was. The apps' reaction to that
- * heal is no evidence.
+ * The time at which the heal of an emulated failover began, if that was after the load had ended; otherwise Infinity.
+ * Callers ignore what happens from then on, because that heal is only cleanup.
  */
 export function lateHealMs({ faults, load, originNs }: DrillRecord): number {
   const healNs = faults.findLast(({ returnsBeforeHeal }) => returnsBeforeHeal)?.healBeganNs ?? null

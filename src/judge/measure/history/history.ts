@@ -61,7 +61,10 @@ function lateSpans(operations: readonly ClientOperation[]): readonly Span[] {
     .map(({ intendedMs, startedMs }) => ({ fromMs: intendedMs, toMs: startedMs ?? intendedMs }))
 }
 
-/** Whether a table of the failed database has each write that the final read found, which a cache or a replica may have answered. */
+/**
+ * Whether a table of the failed database contains every write that the final read found. This confirms the final read,
+ * which a cache or a replica may have answered.
+ */
 function isReadConfirmed({ finalReads }: DrillRecord, { store }: FaultRecord, acks: readonly AckedWrite[]): boolean {
   const found = acks.filter(({ key }) => finalReads.primary?.keys.has(key))
   const tables = finalReads.tables?.after.filter((table) => table.store === store?.service) ?? []
@@ -69,8 +72,9 @@ function isReadConfirmed({ finalReads }: DrillRecord, { store }: FaultRecord, ac
 }
 
 /**
- * Checks the writes against the final read. A client that reads a write relies on it as on an ack, so a vanished write
- * counts as acked when it was sent, and as lost. With epochs it remains only an anomaly, because its epoch is unknown.
+ * Checks the writes against the final read. A write has *vanished* if it was never acknowledged, but a client read it
+ * and it is now missing. That client relied on the write, so it counts as acknowledged at its send time, and as lost.
+ * In a stack with epochs it is only reported as an anomaly, because its epoch is unknown.
  */
 function checkWrites(record: DrillRecord, account: OperationAudit, forfeitedKeys: ReadonlySet<string>) {
   const isOwed = ({ key }: ClientOperation): boolean => !forfeitedKeys.has(key)
@@ -102,7 +106,7 @@ export function buildHistory(record: DrillRecord): History {
     result.lost === null ? presumeLost(record, acks, crashes) : ({ key }: ClientOperation): boolean => lostIds.has(key)
   const operations = account.operations.filter((operation) => !(operation.stale && isOfLostWrite(operation)))
   const stalled = stalledSpans(record.stalls, record.originNs)
-  // Shared workloads do not feed the derived stores.
+  // Workloads on shared keys write only to the first store, so the stores derived from it are not checked.
   const stores = result.consistency === undefined ? stack.stores : stack.stores.slice(0, 1)
   return {
     record,

@@ -24,7 +24,7 @@ function runsOf(operations: readonly ClientOperation[], matches: (operation: Cli
 /** @param operations the operations of one area, in scheduled order */
 function pausesOfClient(operations: readonly ClientOperation[]): readonly Pause[] {
   const isShed = ({ shedFor }: ClientOperation): boolean => shedFor !== undefined
-  // A driver may withhold the writes alone.
+  // Examine reads and writes separately, because a driver may shed writes while it still sends reads.
   const ofEachKind = [...Map.groupBy(operations, ({ kind }) => kind).values()]
   const lastOnes = ofEachKind.map((ofKind) => ofKind.at(-1)!).filter(isShed)
   const runs = [

@@ -52,7 +52,7 @@ function sporadicIn(series: AvailabilitySeries, waitedOut: readonly Span[]): rea
 /**
  * Separates the outages of one area from its sporadic errors.
  * @param operations the area's operations, in scheduled order
- * @param waitedOut periods in which the runbook expects errors, which then count as downtime
+ * @param waitedOut periods in which the runbook expects errors; in these, only a lone error counts as sporadic
  */
 export function observeAvailability(
   operations: readonly ClientOperation[],

@@ -131,7 +131,7 @@ export interface NoisyArea {
   readonly areas: readonly Area[]
   /** The operations that failed or were slow. */
   readonly bad: readonly ClientOperation[]
-  /** Whether random variation would explain the noise if only the `remaining` operations had been bad. */
+  /** Whether random variation would explain the errors if only the `remaining` operations had failed or been slow. */
   readonly isTolerable: (remaining: readonly ClientOperation[]) => boolean
   readonly all: number
   readonly failed: number
@@ -151,8 +151,8 @@ function quietOperations(context: MeasurementContext, incidents: readonly Observ
 }
 
 /**
- * Finds errors that are no outage, but add up to a violation of the steady-state hypothesis. Tests each area and all
- * together, in the whole load and in each period between faults, commands and heals.
+ * Finds errors that do not form an outage, but add up to a violation of the steady-state hypothesis. Tests each client
+ * area and then all areas together, both per period between faults, commands and heals, and over the whole load.
  */
 export function noisyAreas(context: MeasurementContext, incidents: readonly ObservedIncident[]): readonly NoisyArea[] {
   const { availability, thresholds, disturbed, causes, endsMs, load, isCounted } = context
@@ -222,7 +222,7 @@ function causeOf(
             `while ${during.fault.id} was active`,
           ] as const)
         : (['unexplained', 'unexplained', 'without a fault or an operator command'] as const)
-  // Only an area without a single healthy period after the heal has an isolation that ends at the heal.
+  // Find the areas that were never served after the heal. Only their isolation ends exactly at the time of the heal.
   const unserved = isolations.filter(
     ({ fault, afterHeal, toMs, healMs }) => fault === end?.fault && afterHeal.ms === null && toMs === healMs,
   )

@@ -29,11 +29,11 @@ export interface Cause {
   /** Time at which the cause's step ended, or the last of its faults was verified as healed. */
   readonly endMs: number
   readonly isolatedAreas: readonly Area[]
-  /** Start of the inject command or the manual step, if t0 is its first effect. */
+  /** Start of the inject command or the manual step. Set only if t0 was moved to its first effect on clients. */
   readonly requestedNs?: string
   /** Set for a `command` fault or a script on an external system that had no effect on clients. */
   readonly hasNoOnset?: true
-  /** Set for a breakdown in areas that had not been served since their isolation, so the heal did not cause it. */
+  /** Set if the affected areas had been down ever since a fault isolated them, so the heal did not cause the outage. */
   readonly hasStayedDown?: true
   /** Set if a watch saw only a change of server. Its t0 is the first operation that the new server answered. */
   readonly isTakeover?: true | undefined
@@ -136,8 +136,8 @@ export function restoreSteps({ runbook, steps }: DrillRecord): readonly Executed
 }
 
 /**
- * Whether a step responds to an active fault. Like a restore, a failover that only an operator can perform ends that
- * fault's incident.
+ * Whether a step is an operator's failover to a generated second region while a fault is active. Like a restore, such a
+ * step ends the fault's incident instead of starting a new one.
  */
 function isResponse(record: DrillRecord, step: ExecutedStep): boolean {
   if (step.action !== 'failover' || record.runbook.topology.secondRegion === undefined) return false
@@ -161,7 +161,8 @@ function scriptCauses({ record, operations, acks, lost }: History, others: reado
   )
   const noticed = scripts.filter(({ t0Ms, endMs }) => {
     const untilMs = Math.min(endMs + policy.stableRecoveryMs, ...changes.filter((at) => at > t0Ms))
-    // A later failover loses only the last writes, so it does not explain a loss that other writes have followed.
+    // A failover loses only the most recent writes. So if writes after a lost write survived, a later failover cannot
+    // explain the loss, and the script is blamed.
     const lastKeptMs = acks.findLast((ack) => ack.doneMs < untilMs && !gone.has(ack))?.sentMs ?? -Infinity
     if (unexplainedLosses.some(({ sentMs, doneMs }) => sentMs >= t0Ms && doneMs < lastKeptMs - policy.maxReorderingMs))
       return true
@@ -174,7 +175,7 @@ function scriptCauses({ record, operations, acks, lost }: History, others: reado
   })
   const causes = noticed.length + others.length === 0 ? scripts.slice(0, 1) : noticed
   if (!record.runbook.topology.external || others.length > 0) return causes
-  // As with a `command` fault, only an effect shows that a script acted on this system.
+  // As with a `command` fault, only an effect on clients proves that a script acted on an external system.
   const period = { fromMs: Math.min(...scripts.map(({ t0Ms }) => t0Ms)), toMs: Infinity }
   if (findOnsetMs(record.runbook, operations, period) !== undefined) return causes
   return causes.map((cause) => ({ ...cause, hasNoOnset: true }))
@@ -244,7 +245,7 @@ export function specOf({ runbook }: DrillRecord, { id, outside }: FaultRecord): 
   return outside ? undefined : methodLeaves(runbook).find(({ step }) => step.fault?.id === id)?.step.fault
 }
 
-/** The last of the candidates that is among the faults of a cause. */
+/** The last of the candidate faults that belongs to the cause. */
 function faultAmong(candidates: readonly FaultRecord[], originNs: bigint, cause: Cause): FaultRecord | undefined {
   return candidates.findLast(({ firstNs }) => {
     const atMs = sinceMs(originNs, firstNs)
@@ -261,7 +262,7 @@ export function failoverOf({ faults, originNs }: DrillRecord, cause: Cause): Fau
   )
 }
 
-/** The fault of a cause from whose return `app-recovery` counts. */
+/** The fault of a cause that the `app-recovery` rule times. Its limit starts when that fault's targets are back. */
 export function timedFaultOf(record: DrillRecord, cause: Cause): FaultRecord | undefined {
   return failoverOf(record, cause) ?? faultAmong(timedFaults(record), record.originNs, cause)
 }

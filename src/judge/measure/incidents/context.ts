@@ -13,7 +13,9 @@ import { isExcluded, type Isolation, isolationsOf } from './isolation.ts'
 import { attributeLoss, type LossByCause, voidWrites, writesBeforeRestore } from './lost-writes.ts'
 import { type Thresholds, thresholdsOf } from './windows.ts'
 
-/** The writes of one or all client areas. Void writes have the outcome `unknown`. */
+/**
+ * The writes of one or all client areas. Void writes (sent during a fault and then lost) have the outcome `unknown`.
+ */
 export interface Writes {
   /** The acknowledged writes, sorted by completion time. */
   readonly acks: readonly AckedWrite[]
@@ -43,11 +45,16 @@ export interface MeasurementContext extends History {
   readonly lostByCause: LossByCause
   /** End times of non-background faults. */
   readonly endsMs: readonly number[]
-  /** Operations by client area. Void writes are bad. Excludes shed operations, and successes that the client sent late. */
+  /**
+   * Operations by client area. Excludes shed operations, and successes that the client sent late. Void writes (sent
+   * during a fault and then lost) count as failures.
+   */
   readonly availability: ReadonlyMap<Area, AreaAvailability>
-  /** Returns the availability of any other subject, such as one request, by the same definition. */
+  /** Computes the availability of any subset of the operations, such as one named request, in the same way. */
   readonly seriesOf: (isIncluded: (operation: ClientOperation) => boolean) => AreaAvailability
-  /** The probe writes that were not shed, sorted by scheduled time. Void writes count as bad. */
+  /**
+   * The probe writes that were not shed, sorted by scheduled time. Void writes (see `voidWrites`) count as failures.
+   */
   readonly probes: readonly ClientOperation[]
   readonly isolations: readonly Isolation[]
   /** False for the operations of an isolated area. */
@@ -64,7 +71,7 @@ function epochStarts({ record, acks }: History): MeasurementContext['epochs'] {
   const observed = [
     { epoch: record.epochBefore?.epoch ?? 0, fromMs: Number.NEGATIVE_INFINITY },
     ...acks.map(({ epoch, doneMs }) => ({ epoch: epoch ?? 0, fromMs: doneMs })),
-    // Use the latest possible time, so that a remote clock cannot move a claim before its cause.
+    // Use the latest possible time, so that the error of a remote clock cannot date a new epoch before its cause.
     ...taken.map(({ epoch = 0, atNs, clockErrorMs: ms = 0 }) => ({
       epoch,
       fromMs: sinceMs(record.originNs, atNs) + ms,
@@ -73,7 +80,11 @@ function epochStarts({ record, acks }: History): MeasurementContext['epochs'] {
   return increasing(observed, ({ epoch }) => epoch)
 }
 
-/** @param reads the served reads of one area, in scheduled order */
+/**
+ * Finds the reads that count as an outage although they got a response: long runs of reads that missed their keys,
+ * where at least one of those keys had been found before the latest fault or command.
+ * @param reads the served reads of one area, in scheduled order
+ */
 function blindReads(reads: readonly ClientOperation[], causes: readonly Cause[]): readonly ClientOperation[] {
   const firstFoundMs = new Map<string, number>()
   const isOld = ({ key, intendedMs }: ClientOperation): boolean =>
@@ -132,7 +143,8 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const waitedOut = faultSpans(record, true).flatMap(({ fault, fromMs, toMs }) => {
     if (!fault.returnsBeforeHeal && !specOf(record, fault)?.['wait-out']) return []
     if (fault.returnsBeforeHeal || !timed.includes(fault)) return { fromMs, toMs }
-    // The period extends beyond the return, because scattered errors then come from a broken connection in the pool.
+    // Extend the period until the next cause, because scattered errors after the heal come from broken connections in
+    // the app's pool, and must count as downtime.
     return { fromMs, toMs: causes.find(({ t0Ms }) => t0Ms > toMs)?.t0Ms ?? Infinity }
   })
   const seriesOf: MeasurementContext['seriesOf'] = (isIncluded) => {

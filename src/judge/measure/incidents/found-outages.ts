@@ -1,4 +1,4 @@
-// Finds the causes of a watch, which injects nothing, in the history itself.
+// Finds the incidents of a `watch` command. It injects no faults, so they are inferred from the clients' operations.
 import type { Span } from '#schema/nanoseconds.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
 import { policy } from '../../policy.ts'
@@ -23,7 +23,7 @@ export function outageSpans(runbook: Runbook, operations: History['operations'])
 
 /**
  * For each change of server, the scheduled time of the first write that the new server acknowledged. Servers behind a
- * load balancer take turns, so only one that answers alone for `policy.minTenureMs` counts.
+ * load balancer take turns, so a server counts as new only if it is the only one to answer for `policy.minTenureMs`.
  */
 function serverChanges(operations: History['operations']): readonly number[] {
   const tenures: { readonly node: string; readonly fromMs: number; toMs: number; count: number }[] = []

@@ -18,7 +18,8 @@ export function findIncidents(history: History): Incidents {
   const { record } = history
   const context = createMeasurementContext(history)
   const ofCauses = context.causes.map((cause) => observeIncident(context, cause))
-  // A region can disturb the others for as long as it is allowed to take to return, even if it returned sooner.
+  // A healed region may disrupt the other regions until its `region-return` limit expires, even if it returned sooner.
+  // Attribute the outages in that whole period to the heal.
   const ends = faultEnds(record).map((end) => {
     const healMs = context.isolations.find(({ fault, isBlackout }) => fault === end.fault && !isBlackout)?.healMs
     if (healMs === undefined) return end

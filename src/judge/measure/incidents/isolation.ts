@@ -28,16 +28,17 @@ export interface Isolation extends Span {
   /** The next fault or command began before the area had returned. */
   readonly isSuperseded: boolean
   /**
-   * The return when it is followed beyond other faults and commands, which would split one long outage into two short
-   * ones.
+   * The area's return, measured without stopping at later faults and commands. Stopping there would split one long
+   * outage into two short ones.
    */
   readonly eventual: Pick<Isolation, 'afterHeal' | 'isSuperseded'>
 }
 
 /**
- * Returns the healthy period after the area's last outage; undefined if that outage did not end. An outage that begins
- * after `dueMs` and after a stable recovery is not part of the return. An earlier outage is part of it, because the RTO
- * would otherwise fail an area that is served in between, and pass one that stays down.
+ * Returns the healthy period after the area's last outage; undefined if that outage did not end.
+ *
+ * A relapse counts as part of the area's return, unless it begins both after `dueMs` and after a stable recovery. If it
+ * counted towards the RTO instead, an area that was briefly served would fail while one that stayed down would pass.
  */
 function findReturn(
   series: AvailabilitySeries,
@@ -55,7 +56,10 @@ function findReturn(
   return back
 }
 
-/** @param nextMs the start of the next fault or command, whose incident the area then shares; or Infinity */
+/**
+ * @param nextMs the start of the next fault or command, or Infinity; from then on the area's errors belong to that
+ * incident
+ */
 function observeReturn(
   { record, load }: History,
   series: AvailabilitySeries,
@@ -70,7 +74,8 @@ function observeReturn(
   if (back) return { toMs: back.byMs, afterHeal: restoredTiming(back, healMs), isSuperseded: false }
   const afterHeal = unrecoveredTiming((series.lastBadMs(healMs, untilMs) ?? healMs) - healMs)
   if (isSuperseded) return { toMs: nextMs, afterHeal, isSuperseded }
-  // An area that is still down at the end counts like any other, so that its last outage is an incident.
+  // If the area is still down at the end of the load, end its isolation early, so that its last outage is reported as
+  // an incident like that of any other area.
   return { toMs: isShort ? Infinity : (stretches.at(-1)?.byMs ?? healMs), afterHeal, isSuperseded }
 }
 
@@ -82,7 +87,7 @@ export function isolationsOf(
 ): readonly Isolation[] {
   const { record } = history
   const cuts = faultSpans(record, true).flatMap(({ fault, fromMs, toMs }) => {
-    // An expiry can be observed late.
+    // The expiry of a fault may have been observed late, so limit the period to the fault's planned duration.
     const healMs = Math.min(toMs, fromMs + (specOf(record, fault)?.for ?? Infinity))
     const areas = fault.isolatedAreas.filter((area) => availability.has(area))
     return areas.map((area) => ({ area, fault, fromMs, healMs, isBlackout: areas.length === availability.size }))

@@ -47,7 +47,8 @@ export function attributeLoss(history: History, causes: readonly Cause[], lost: 
     const cause = replacing ?? causes.findLast(({ t0Ms }) => t0Ms < untilMs) ?? null
     if (history.stack.hasEpochs) return cause
     const isRecent = ({ endMs }: Cause): boolean => doneMs <= endMs + policy.stableRecoveryMs
-    // Another cause during a cut must not split the loss on the cut-off primary into two shorter windows.
+    // Attribute all writes lost on an isolated primary to the fault that isolated it. Otherwise, a second cause during
+    // the isolation would split the loss into two shorter windows.
     const cut = causes.findLast(
       (candidate) => candidate.isolatedAreas.includes(area) && candidate.t0Ms <= doneMs && isRecent(candidate),
     )
@@ -59,14 +60,15 @@ export function attributeLoss(history: History, causes: readonly Cause[], lost: 
     )
     if (active !== undefined && cause?.kind !== 'fault' && cause?.kind !== 'outside' && isRecent(active)) return active
     if (cause !== null && isRecent(cause)) return cause
-    // A store with several logs can lose a write although later ones survive.
+    // A store with several logs can lose a write although later writes survive, so also consider a cause that began
+    // shortly after the write.
     return causes.find(({ t0Ms }) => t0Ms >= doneMs && t0Ms <= doneMs + policy.stableRecoveryMs) ?? cause
   })
 }
 
 /**
- * Lost writes that were sent after their fault began. They do not count as served. Earlier ones count only towards the
- * RPO.
+ * Returns the *void* writes: lost writes that were sent after their fault began. They count as failures for
+ * availability. Lost writes that were sent before the fault count only towards the RPO.
  */
 export function voidWrites(lost: LossByCause, causes: readonly Cause[]): ReadonlySet<ClientOperation> {
   const faults = causes.filter(({ kind }) => kind === 'fault' || kind === 'outside')

@@ -39,7 +39,10 @@ export function firstWriteOf(
   return firstWrite(context.writes(area), scope, reaches(context, horizonMs))
 }
 
-/** Whether an area sent a write after `since` was acked. Only then does its recovery require an ack of its own. */
+/**
+ * Whether an area sent a write after `since` was acked. If so, the area has recovered only once one of its own writes
+ * is acked.
+ */
 function hasTried(context: MeasurementContext, area: Area, since: AckedWrite, horizonMs: number): boolean {
   const { sent } = context.writes(area)
   const later = sent.slice(firstAfter(sent, since.doneMs, ({ sentMs }) => sentMs))
@@ -128,7 +131,7 @@ function restoredIn(
       const settled = settledBy(query, stretch)
       if (settled !== null) return settled
       if (stretch.brokenByMs !== null) continue
-      // Where writes are rare, windows of reads alone may be good though no write is served.
+      // If writes are rare, a window may meet the thresholds with reads alone, although no write succeeds.
       const span = { fromMs: stretch.fromMs, toMs: untilMs }
       isWriteless = !areWritesServed(context, area, span, reaches(context, horizonMs))
       const back = isWriteless ? null : recoveryBy(query, stretch)
@@ -157,9 +160,9 @@ function ongoingOutageTiming(
 }
 
 /**
- * Removes the outages of later causes from a recovery. Such a cause may leave no time for a good window, but its outage
- * still belongs to it.
- * @param whole the recovery as the windows show it
+ * Corrects a recovery time that includes the outage of a later fault or command. This happens if the later cause
+ * follows too soon for a whole healthy window to fit in between.
+ * @param whole the uncorrected recovery, as measured by the sliding windows
  */
 function withoutLaterOutages(context: MeasurementContext, area: Area, scope: IncidentScope, whole: Recovery): Recovery {
   const { t0Ms } = scope
@@ -186,7 +189,7 @@ function withoutLaterOutages(context: MeasurementContext, area: Area, scope: Inc
     const isServed = good.length > 0 && hasAck && observationEnds(context, scope).includes(next.t0Ms)
     if (bad.length === 0 && isServed)
       return { timing: measuredTiming(0, 0, good[0]!.intendedMs - t0Ms), horizonMs: next.t0Ms }
-    // Without a whole window, the errors may only have paused, so the upper bound remains.
+    // Less than a whole window was healthy, so the errors may only have paused. Keep the uncorrected upper bound.
     if (bad.length === 0 || (isServed && good.length >= policy.minWindowOperations)) {
       const doubt = `${next.id} followed too soon to confirm the recovery; hold for ${policy.windowMs / 1000} s before it`
       const timing = measuredTiming(fromMs - t0Ms, fromMs - t0Ms, whole.timing.highMs)

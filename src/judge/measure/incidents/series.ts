@@ -20,7 +20,7 @@ export function requestSeries({ seriesOf }: MeasurementContext, name: string): A
 export function jobSeries({ effects, record, thresholds }: MeasurementContext): AvailabilitySeries {
   const jobs = (effects?.waits ?? []).map(({ write, absentMs, foundMs }): ClientOperation => {
     const start = { ...write, intendedMs: write.doneMs, startedMs: write.doneMs }
-    // A lookup may be late, so only the last one that missed the effect shows how long the job took at least.
+    // A lookup may run late, so take the job's duration from the last lookup that missed the effect: a lower bound.
     return { ...start, doneMs: Math.max(write.doneMs, absentMs), outcome: foundMs === Infinity ? 'unknown' : 'ok' }
   })
   return new AvailabilitySeries(jobs, { ...thresholds, p99Ms: record.runbook.topology.effect!.withinMs })

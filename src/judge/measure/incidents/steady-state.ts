@@ -26,7 +26,8 @@ export function hangThresholdMs({ 'steady-state-hypothesis': { p99 } }: Runbook)
 }
 
 /**
- * Whether an operation is overdue. A growing record ends before such an operation, which therefore shows nowhere else.
+ * Whether an operation has been in flight for too long. The record of a running drill ends before the oldest operation
+ * in flight, so the only sign of a hang is that the record lags behind the present.
  */
 export function isHanging({ record, load }: MeasurementContext): boolean {
   return sinceMs(record.originNs, record.endNs) - load.toMs > hangThresholdMs(record.runbook)
@@ -58,8 +59,8 @@ export function findUnsteadyAreas(
 }
 
 /**
- * Like `findUnsteadyAreas`, but errors must also have stopped for as long as they had lingered since `sinceMs`, so that
- * a heal which follows cannot be credited with the recovery.
+ * Like `findUnsteadyAreas`, but also requires an error-free period as long as the time from `sinceMs` to the last
+ * error. This shows that the app recovered on its own, and not because of the heal that follows.
  */
 export function findUnconfirmedAreas(context: MeasurementContext, sinceMs: number): readonly string[] {
   const { toMs } = context.load

@@ -1,5 +1,6 @@
-// Finds the clients that keep failing while the rest of their area is served. A DNS group that still uses a dead
-// address sends too few requests for the area's windows to show an outage. So does one named request among several.
+// Finds the clients that keep failing while the rest of their area is served. Examples are a group of clients whose
+// cached DNS answer is a dead address, or one named request among several. They send too few requests for the area's
+// sliding windows to show an outage.
 import { isNamedRequest } from '#schema/load/http-template.ts'
 import type { Span } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
@@ -34,7 +35,7 @@ export function failureRuns(
   const requests = Map.groupBy(named, ({ request }) => request).values()
   const runs: FailureRun[] = []
   const close = (times: readonly number[], nextMs: number): void => {
-    // Failures on both sides of a cause do not show that the client was down in between.
+    // Split the run at each fault or command, because the client may have been served between two separate failures.
     for (const run of Map.groupBy(times, (ms) => causes.findLastIndex(({ t0Ms }) => t0Ms <= ms)).values())
       runs.push({ fromMs: run[0]!, toMs: run.at(-1)!, nextMs, isStuck: !isCoincidence(1 - successRate, run.length) })
   }

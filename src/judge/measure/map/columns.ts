@@ -18,7 +18,7 @@ export interface Column {
   readonly during: readonly ClientOperation[]
   /** How many of `during` began before the first operation that outlasted the fault. */
   readonly settled: number
-  /** The reasons why a response under the fault, or after it, shows neither a success nor a failure. */
+  /** The reasons why the responses during the fault, or after it, are inconclusive, such as rate limiting. */
   readonly doubts: { readonly during: string | undefined; readonly after: string | undefined }
 }
 

@@ -64,7 +64,7 @@ export function couldNotStart(fault: FaultRecord | undefined): boolean {
   return fault?.startup === 'exited' || fault?.startup === 'waited'
 }
 
-/** The finding for all cells of a case that could not measure them. */
+/** The result that every cell gets if the case could not be measured; undefined if it could. */
 function findObstacle({ fault, span, mapCase, uses, isOfThirdParty, drill }: Scene): Finding | undefined {
   const { record, missing } = drill.context
   if (fault === undefined || isUnproven(fault) || span.toMs === Infinity || record.interruption !== null)
@@ -84,7 +84,7 @@ function findObstacle({ fault, span, mapCase, uses, isOfThirdParty, drill }: Sce
   return { behavior: isUsed ? 'unknown' : 'untested', reason: 'the fault met no traffic' }
 }
 
-/** Whether a stall or other programs can account for a failure, or for enough of a delay. */
+/** Whether a stall or CPU contention on this machine explains the operation's failure, or enough of its latency. */
 function isDueToMachine(operation: ClientOperation, { drill: { context, starvation }, timeoutMs }: Scene): boolean {
   const span = { fromMs: operation.intendedMs, toMs: operation.doneMs }
   const delayMs = policy.excusedDelayRatio * latencyOf(operation)
@@ -110,7 +110,10 @@ function findDoubt({ doubts, settled }: Column, { fault }: Scene): string | unde
   )
 }
 
-/** Whether the request began to hang so late that another run may heal before the workers are used up. */
+/**
+ * Whether the request began to hang only after many other requests had timed out and exhausted the app's workers. In
+ * another run, the heal may come first, and the request may not hang at all.
+ */
 function hangsLate({ during }: Column, { columns, timeoutMs }: Scene): boolean {
   const timeouts = columns.flatMap((column) => column.during).filter((operation) => hasTimedOut(operation, timeoutMs))
   const firstMs = during.find((operation) => timeouts.includes(operation))?.intendedMs ?? -Infinity
@@ -129,7 +132,7 @@ function judgeRequest(column: Column, scene: Scene): Finding {
     !hasFailed(operation) && latencyOf(operation) <= column.normalMs + policy.slowCellMs
   const during = column.during.filter((operation) => isGood(operation) || !isDueToMachine(operation, scene))
   const unexcused = classify({ ...column, during }, timeoutMs)
-  // A request that keeps failing without its own dependency needs no other explanation.
+  // If a request always fails while a dependency that it uses is down, the fault is the cause even on a busy machine.
   const isExpected = mapCase.fault !== 'slow' && isUser(column, scene) && column.during.every(hasFailed)
   const isExcused = behavior !== 'ok' && unexcused.shown !== behavior
   if (isExcused && !isExpected) return unknown(noCpu)
@@ -143,7 +146,7 @@ function commonestOf<Value>(values: readonly Value[]): Value | undefined {
   return groups.toSorted(([, left], [, right]) => right.length - left.length)[0]?.[0]
 }
 
-/** The recovery of one series, counted like that of `app-recovery`. */
+/** The recovery time of one request or of the jobs. As for `app-recovery`, it starts when the dependency is back. */
 function recoveryOf(
   series: AvailabilitySeries,
   { recovery }: Scene,
@@ -164,7 +167,7 @@ function requestCell(column: Column, scene: Scene): MapCell {
   const series = requestSeries(scene.drill.context, column.name)
   const recovery = recoveryOf(series, scene, scene.recovery?.isLate === true)
   const flags = [...recovery.flags]
-  // A cache of failed lookups hides which requests call a third party.
+  // An app that caches failed DNS lookups hides which of its requests call a third party.
   const areUsersKnown = scene.mapCase.caller !== null && !(scene.isOfThirdParty && scene.uses.length === 0)
   if (isFailure(behavior) && areUsersKnown && !isUser(column, scene)) flags.push('collateral')
   if (status !== null && status < 500 && !honestClientErrors.has(status)) flags.push('misleading-status')
@@ -188,7 +191,7 @@ function judgeJobs({ waits }: EffectResult, { drill: { context, starvation }, co
   if (unreadable.some(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs))
     return { behavior: 'untested', reason: 'the effects could not be looked up during the fault' }
 
-  // A restart has no hold, so its effects may be due only after it.
+  // A restart is over at once, so the effects of the writes sent during it may be due only after it has ended.
   const endMs = fault?.momentary ? Infinity : span.toMs
   const keys = new Set(write?.during.map(({ key }) => key))
   const first = waits.filter((job) => keys.has(job.write.key)).slice(0, policy.minCellSamples)
@@ -203,7 +206,7 @@ function judgeJobs({ waits }: EffectResult, { drill: { context, starvation }, co
   }
   if (starvation.excuse(span, policy.excusedDelayRatio * (span.toMs - span.fromMs)) !== null) return unknown(noCpu)
   const reason = `${late} of ${first.length} effects did not appear within ${formatMs(withinMs)}`
-  // A worker may be busy with a backlog from before the fault.
+  // Jobs queued before the fault also show that the worker is running, because it may be busy with that backlog.
   const isWorking = waits.some(
     (job) => job.foundMs < endMs && (keys.has(job.write.key) || job.absentMs > span.fromMs + marginMs),
   )

@@ -1,5 +1,5 @@
-// The error rate after recovery, over a sample whose stages are fixed beforehand. A sample that grew until it
-// looked good would pass any service.
+// The error rate after recovery. The sample sizes at which it is evaluated are fixed in advance, because a sample that
+// grew until it looked good would let any service pass.
 import type { Journal } from '#schema/journal/journal.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
@@ -23,7 +23,10 @@ export function sampleDurationMs(runbook: Runbook, areas: number): number {
   return (1000 * sampleSize(runbook, areas)) / lowestRate(runbook, areas)
 }
 
-/** The time of the last fault, command or heal. Only the drill's final wait records when that change was complete. */
+/**
+ * The time of the last fault, command or heal. If the drill had a final wait, its record gives the time at which that
+ * change was complete, which is later than the change's start.
+ */
 function lastChangeMs({ record, load, causes, endsMs, isolations }: MeasurementContext): number {
   const changes = [...causes.map(({ lastMs }) => lastMs), ...endsMs, ...isolations.map(({ healMs }) => healMs)]
   const { finalWait } = record.evidence
@@ -49,7 +52,7 @@ export function finalSample(context: MeasurementContext): readonly ClientOperati
   const isolated = new Set(isolations.filter(({ toMs }) => toMs >= load.toMs).map(({ area }) => area))
   const areas = [...availability].flatMap(([area, series]) => (isolated.has(area) ? [] : series))
   const sample = takeSample(areas, { fromMs, toMs: load.toMs }, sampleSize(record.runbook, areas.length))
-  // The errors of an area that has not yet returned count towards the time of its return.
+  // Omit the errors of an area that is still recovering from its isolation: they count towards `region-return`.
   return sample.filter((operation) => operation.outcome === 'ok' || isCounted(operation))
 }
 

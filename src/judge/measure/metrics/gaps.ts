@@ -12,7 +12,7 @@ export interface Gap {
   readonly timing: Timing
   readonly fromMs: number
   readonly toMs: number
-  /** For every gap of the span, the part from its first intended write to its end. */
+  /** For each gap in the span, the time that a write was waiting: from the gap's first scheduled write to its end. */
   readonly waits: readonly Span[]
   /** The gap was still in progress when the load ended. */
   readonly open: boolean

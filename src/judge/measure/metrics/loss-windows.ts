@@ -30,7 +30,10 @@ function split(
   return [lost.slice(0, at), lost.slice(at)].flatMap((part) => split(part, others, heals))
 }
 
-/** The length of an outage that directly preceded the oldest lost ack. Nothing was acked in it, so nothing was lost. */
+/**
+ * The length of an outage that directly preceded the oldest lost write. No write was acknowledged during it, so it is
+ * subtracted from the upper bound of the loss window.
+ */
 function precedingOutageMs(
   { acks }: MeasurementContext,
   oldest: AckedWrite,

@@ -26,7 +26,10 @@ function totalOf(windows: readonly LossWindow[]) {
   return { lostCount, windowMs: lowMs, windowRange: { lowMs, highMs: highMs === Infinity ? null : highMs } }
 }
 
-/** The longest replication lag that could have lost none of the writes. A fault during an outage can lose nothing. */
+/**
+ * The resolution of an RPO of zero: the longest replication lag that would also have lost none of the writes. A fault
+ * that begins during an outage is ignored, because it has no recent write to lose.
+ */
 function resolutionOf({ causes }: MeasurementContext, writes: readonly ClientOperation[]): number {
   const ages = causes.map(({ kind, t0Ms }) => {
     const last = writes.findLast(({ doneMs }) => doneMs <= t0Ms)
@@ -67,8 +70,8 @@ function primaryLoss(context: MeasurementContext, { name, label }: Store): LossR
 }
 
 /**
- * The loss of a derived store. A write counts once, however many regions lack it. An unread region could still supply
- * the missing writes.
+ * The loss of a derived store. A write counts once, however many regions lack it. If any region was not read, the loss
+ * is unknown, because that region could still supply the missing writes.
  */
 function derivedLoss(context: MeasurementContext, { name, label }: Store, regions: readonly Region[]): LossReport {
   const { acks, causes, record } = context

@@ -56,8 +56,8 @@ function measureIncident(
   const fromMs = scope.t0Ms
   const gapUntil = (toMs: number, area?: Area) => longestGap(context.writes(area), fromMs, toMs, toMs >= load.toMs)
   /**
-   * The time until the first write. Without one, it is the longest gap, which is only a lower bound if a first write
-   * `isExpected`.
+   * The time until the first acknowledged write. If there was none, returns the longest gap between acks instead. That
+   * gap is only a lower bound if `isExpected` is true, which means that a first write should have followed.
    */
   const firstWriteTime = (toMs: number, isExpected: boolean, area?: Area): PlainTime => {
     const found = firstWriteOf(context, scope, toMs, area)

@@ -20,8 +20,9 @@ function isUsual(sample: readonly AckedWrite[], groups: readonly AckedWrite[][])
 }
 
 /**
- * Finds the reused IDs. The writes from before the first incident show what an ID means: it may be a constant, such as
- * that of a list, or be counted separately for each client's user.
+ * Finds the IDs that the app returned for more than one write. The writes before the first incident show whether its
+ * IDs are unique at all: an ID may be a constant, such as that of a parent list, or be numbered separately for each
+ * user.
  * @returns the writes of each reused ID in order of completion; null if the IDs do not identify writes
  */
 export function findReusedIds({ record, acks, causes }: MeasurementContext): readonly AckedWrite[][] | null {
@@ -33,12 +34,15 @@ export function findReusedIds({ record, acks, causes }: MeasurementContext): rea
 
   const kept = writes.filter(({ key }) => record.finalReads.primary?.keys.has(key))
   const isPerClient = sharing(kept, inArea).length === 0 && isUsual(baseline, sharing(kept, anywhere))
-  // An earlier case has already reported an ID that only its own writes share.
+  // Omit the IDs that are shared only by writes of earlier cases, because those cases have already reported them.
   const own = new Set(acks)
   return sharing(writes, isPerClient ? inArea : anywhere).filter((group) => group.some((write) => own.has(write)))
 }
 
-/** Whether the app may count IDs for each login: the writes that share one are all stored, each by another login. */
+/**
+ * Whether the app may number its IDs separately for each login: all writes in the group were stored, and each came from
+ * a different login.
+ */
 export function mayBePerLogin({ record }: MeasurementContext, group: readonly AckedWrite[]): boolean {
   return (
     group.every(({ key, login }) => login !== undefined && record.finalReads.primary?.keys.has(key)) &&

@@ -20,7 +20,10 @@ export function promotionTimes({ events, originNs }: DrillRecord): readonly numb
   return events.filter(({ kind }) => kind === 'promoted').map(({ atNs }) => sinceMs(originNs, atNs))
 }
 
-/** Merges the samples, which every kind of probe has, with the more precise events of the load clients' probes. */
+/**
+ * Lists each member's changes of role. Merges the periodic samples, which exist for every kind of role probe, with the
+ * events from the load clients' probes, whose times are more precise.
+ */
 export function roleChangesOf({ events, samples, stack }: DrillRecord): readonly RoleChange[] {
   if (!stack.hasPrimary) return []
   const reported = events.flatMap(({ atNs, source, kind, detail = {} }) => {

@@ -18,7 +18,10 @@ export function supersededAcks(acks: readonly AckedWrite[]): readonly AckedWrite
   return acks.filter((ack) => firstAcks.some((first) => epochOf(first) > epochOf(ack) && first.doneMs < ack.sentMs))
 }
 
-/** The longest chain of lost and surviving writes in turn, each sent after the ack of the previous one. */
+/**
+ * The longest chain of writes that alternates between lost and surviving, where each write was sent after the previous
+ * one was acknowledged.
+ */
 function alternation(acks: readonly AckedWrite[], lost: ReadonlySet<AckedWrite>): readonly AckedWrite[] {
   const chain: AckedWrite[] = []
   for (const ack of acks) {
@@ -29,8 +32,9 @@ function alternation(acks: readonly AckedWrite[], lost: ReadonlySet<AckedWrite>)
 }
 
 /**
- * The acks that prove a split brain. A single log loses only its tail, so it needs one rollback for each lost write of
- * a chain. More lost writes than rollbacks prove a second log.
+ * The acks that prove a split brain. A single primary loses only the tail of its log, so each lost write in a chain of
+ * alternately lost and surviving writes would need a separate rollback. If the chain has more lost writes than there
+ * can have been rollbacks, two primaries were accepting writes.
  */
 function provenAcks(
   context: MeasurementContext,

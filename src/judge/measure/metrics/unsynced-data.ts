@@ -1,4 +1,5 @@
-// Decides whether unsynced data that survived a `power-loss` fault can hide lost writes.
+// Decides whether a `power-loss` fault may understate the data loss, because it left unsynced data intact that a real
+// power loss would destroy.
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
@@ -17,7 +18,8 @@ function didSurvivorsSuffice(context: MeasurementContext, { id, lastNs, endedNs,
 export function faultsKeepingUnsyncedData(context: MeasurementContext): readonly FaultRecord[] {
   if (context.stack.isAvailabilityOnly) return []
   const { runbook, steps } = context.record
-  // After a failover to a generated region, a snapshot replaces the data of the lost one.
+  // After a failover to a generated region, the failed region's data is replaced by a snapshot, so its unsynced data
+  // does not matter.
   if (runbook.topology.secondRegion !== undefined && steps.some(({ action }) => action === 'failover')) return []
   return context.record.faults
     .filter(({ cutsPower, offDisks, permanent }) => cutsPower && offDisks?.length !== 0 && !permanent)

@@ -22,7 +22,8 @@ function periodOf({ originNs }: DrillRecord, { firstNs, databaseDownUntilNs = fi
 }
 
 /**
- * Whether the apps reused connections that had refused a write. They did if the refusals outnumber their connections.
+ * Whether the apps kept using connections that had refused a write as read-only. This is inferred if there were
+ * considerably more refused writes than connections.
  */
 export function reusesReadOnlyConnections(
   record: DrillRecord,

@@ -59,7 +59,7 @@ export class DependencyMap {
   }
 
   /**
-   * Whether a service is a store or a coordinator. A name alone misleads, because `kafka-consumer` is no broker, so the
+   * Whether a service is a store or a coordinator. Its name is not enough (`kafka-consumer` is not a broker), so the
    * service must also receive calls.
    */
   isStore(name: string): boolean {
@@ -82,8 +82,9 @@ export class DependencyMap {
   }
 
   /**
-   * Whether two services can replace each other. Two stores of one kind may be a cache and a queue, unless they talk to
-   * each other. Other replicas are numbered.
+   * Whether two services can replace each other. Two stores of the same product can only if they talk to each other,
+   * because they could otherwise be a cache and a queue. Other services can if their names differ only in a final
+   * number.
    */
   #arePeers(left: string, right: string): boolean {
     const [first, second] = [left, right].map((name) => this.#services.get(name))
@@ -109,7 +110,10 @@ export class DependencyMap {
     return this.between([loadClients], [...this.#services.keys()]).filter(({ callee }) => !this.isStore(callee))
   }
 
-  /** The replies before the load, except during the search for requests, the calibration or an earlier case. */
+  /**
+   * The reply counts from before the load. Omits the intervals in which firedrill was sending requests anyway: the
+   * search for requests, the calibration, or an earlier case.
+   */
   idleReadingsOf(edges: readonly Edge[], loadFromMs: number): readonly Reading[] {
     const before = { fromMs: -Infinity, toMs: loadFromMs }
     const busy = this.#entries
@@ -134,8 +138,8 @@ export class DependencyMap {
   }
 
   /**
-   * The services that busy connections link to the load clients. That includes the callers of such a service, because a
-   * worker opens the connection on which it receives its jobs.
+   * The services that the load exercises: those connected to the load clients through a chain of busy connections.
+   * Connections are followed in both directions, because a worker opens the connection on which it receives its jobs.
    * @param baseline the time under load before the first fault
    */
   exercised(span: Span, operations: number, baseline: Span): readonly string[] {
@@ -146,7 +150,8 @@ export class DependencyMap {
       if (hasEntryPoint && caller === loadClients && this.isStore(callee)) return false
       const edges = this.between([caller], [callee])
       const messages = totalOf(edges, 'messages', span) + totalOf(edges, 'replies', span)
-      // A coordinator takes part in a failover, however little it is asked.
+      // Any traffic between two stores counts, because a coordinator such as etcd is essential even if it is rarely
+      // called.
       const isInCluster = this.isStore(caller) && this.isStore(callee)
       return messages > (isInCluster || caller === loadClients ? 0 : policy.minMessagesPerOperation * operations)
     }

@@ -32,8 +32,8 @@ const ownConnectionErrors =
   /connection (is |was |already )+closed|(bad|invalid|too many) connection|not connected|connection slots/i
 
 /**
- * Whether an error is about reaching a lost service, which the survivors of a permanent fault are right to log. Such a
- * line names a lost service, or else no survivor.
+ * Whether an error is about failing to reach a lost service. Such errors are expected after a permanent fault. A line
+ * qualifies if it names a lost service, or if it reports a connection problem and names no surviving service.
  */
 export function isAboutReaching(line: string, lost: readonly string[], survivors: readonly string[]): boolean {
   if (line.split(/[^\w-]+/).some((word) => lost.includes(word))) return true
@@ -53,8 +53,8 @@ function mentionsError(line: string): boolean {
 }
 
 /**
- * Whether a line reports an error at a low level. Job queues such as Celery and Active Job log a failure as information
- * if they will retry it.
+ * Whether a line at level INFO reports an error. Job queues such as Celery and Active Job log a failure at that level
+ * if they will retry the job.
  */
 function reportsHandledError(line: string): boolean {
   return /\b[A-Z]\w+(Error|Exception)[(:]/.test(line) || (/\bretry(ing)?\b/i.test(line) && mentionsError(line))

@@ -15,7 +15,8 @@ export function findUnexercised(record: ServiceRecord): readonly string[] | null
   const map = new DependencyMap(services.services, traffic)
   const baseline = { ...observed, toMs: disturbed?.fromMs ?? observed.toMs }
   const spans = [baseline]
-  // An outage dilutes the traffic, and a standby may get its first request after it.
+  // Also examine the whole drill and the time after the faults, because a standby may get its first request only after
+  // a failover. The latter is needed because the outage lowers the average traffic of the whole drill.
   if (disturbed !== null) spans.push(observed, { ...observed, fromMs: disturbed.toMs })
   const exercised = spans.flatMap((span) =>
     map.exercised(span, (record.runbook.load.rate * (span.toMs - span.fromMs)) / 1000, baseline),
@@ -31,8 +32,8 @@ export function findUnexercised(record: ServiceRecord): readonly string[] | null
 }
 
 /**
- * Like `findUnexercised`, but omits the twins in a generated region, because a request that uses a service there uses
- * its original too.
+ * Like `findUnexercised`, but omits the twins (`SERVICE-b`) in a generated second region, because a request that
+ * exercises a twin exercises the original service too.
  */
 export function findUnexercisedOriginals(record: ServiceRecord): readonly string[] | undefined {
   const names = record.evidence.services?.services.map(({ name }) => name) ?? []
@@ -40,7 +41,10 @@ export function findUnexercisedOriginals(record: ServiceRecord): readonly string
   return findUnexercised(record)?.filter((name) => !twins.includes(name))
 }
 
-/** Whether the load reaches the dependency itself, and not only a server that it replicates. Null if that is unknown. */
+/**
+ * Whether the load reaches this service itself. Traffic from the service to a server that it replicates does not count.
+ * Null if that is unknown.
+ */
 export function isExercised(record: ServiceRecord, name: string): boolean | null {
   const { services, traffic = [] } = record.evidence
   const productOf = (service: string) => services?.services.find((candidate) => candidate.name === service)?.product

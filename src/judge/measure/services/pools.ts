@@ -1,4 +1,5 @@
-// The apps' pools after a fault, as a series of counts (contributing/measuring.md#broken-connections).
+// Evaluates the apps' connection pools after a fault, from periodic counts of their connections
+// (contributing/measuring.md#broken-connections).
 import { type ConnectionCount, heldIn, isClean } from '#schema/record/connections.ts'
 import { type FaultRecord, hasTarget } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -8,11 +9,11 @@ import { roleChangesOf, termsOf } from '../metrics/roles.ts'
 import type { DrillRecord } from '../record.ts'
 
 export interface Pool {
-  /** The first count that missed the limit and its grace period, or else the latest. */
+  /** The first count that still showed broken connections after the limit and its grace period, or else the latest. */
   readonly count: ConnectionCount
   /** The time from which the apps could have used new connections. */
   readonly returnMs: number
-  /** The time by which they must have given up the connections of this count. */
+  /** The time by which the apps must have closed the broken connections in `count`. */
   readonly dueMs: number
   /** Set if the count precedes a heal that can release the connections. */
   readonly awaitsHeal: boolean
@@ -36,13 +37,13 @@ export function promotionMsOf(record: DrillRecord, fault: FaultRecord): number |
 
 function poolOf(record: DrillRecord, fault: FaultRecord, counts: readonly ConnectionCount[], returnMs: number) {
   const { originNs, runbook } = record
-  // A request may take as long as a stated RTO allows.
+  // If the runbook sets an RTO, connections may hang until that RTO has elapsed.
   const toleratedMs = fault.returnsBeforeHeal ? 0 : sinceMs(originNs, fault.firstNs) + (runbook.objectives.rto ?? 0)
   let hungSinceMs: number | undefined
   const series = counts.map((count) => {
     hungSinceMs = heldIn(count, 'hung').length > 0 ? (hungSinceMs ?? count.hungSinceMs) : undefined
     const isOnlyHung = heldIn(count, 'connecting').length === 0 && !count.isServerFull
-    // An idle connection may begin to hang late, and then needs the whole limit for its timeout.
+    // An idle connection begins to hang only when it is next used, so its time limit starts then.
     const fromMs = isOnlyHung ? Math.max(returnMs, hungSinceMs ?? returnMs) : returnMs
     return { count, returnMs, dueMs: Math.max(fromMs + poolLimitMs(runbook), toleratedMs) }
   })

@@ -1,5 +1,5 @@
-// Compares a period in which something recurs with a period that lacks it. An error recurs after a fault and is absent
-// from a healthy period; a use of a dependency recurs in a healthy period and is absent after the fault.
+// Statistics for deciding whether a recurring event has really started or stopped. Examples are an error that recurs
+// after a fault but not before it, and a call to a dependency that recurs before a fault but not after it.
 import { policy } from '../../policy.ts'
 
 export function gapsOf(timesMs: readonly number[]): readonly number[] {
@@ -11,12 +11,15 @@ export function longestGapMs(timesMs: readonly number[]): number {
   return gapsOf(timesMs).reduce((longestMs, gapMs) => Math.max(longestMs, gapMs), 0)
 }
 
-/** The silence that shows that a series has ended: the longest gap that jitter and backoff could bring next. */
+/**
+ * How long an event must be absent before its series counts as ended. This is the longest next gap that jitter and
+ * exponential backoff could produce.
+ */
 export function silenceMs(timesMs: readonly number[]): number {
   const gapsMs = gapsOf(timesMs)
   const [longestMs = 0, secondMs = 0, thirdMs] = gapsMs.toSorted((left, right) => right - left)
   const stepFactor = policy.jitterFactor * policy.backoffFactor
-  // A single long gap may be only the one from the start of an outage to its end.
+  // A single long gap does not indicate a retry loop: it may only separate the start of an outage from its end.
   const isLoop = longestMs <= stepFactor * secondMs
   const isGrowing =
     isLoop &&
@@ -29,8 +32,8 @@ export function silenceMs(timesMs: readonly number[]): number {
 }
 
 /**
- * Counts the gaps between the rounds of a loop. Much shorter gaps lie within a round, and so are no independent
- * evidence.
+ * Counts the rounds of a retry loop or a periodic job. Gaps much shorter than the longest lie within one round, and are
+ * not counted.
  */
 export function countRounds(timesMs: readonly number[]): number {
   const shortestMs = policy.minRoundRatio * longestGapMs(timesMs)
@@ -49,8 +52,9 @@ function neededFactor(rounds: number): number {
 }
 
 /**
- * How long a period must lack the event for that to be no coincidence; Infinity if the event did not recur.
- * @param coveredFromMs earlier events are disregarded if they only add long gaps
+ * How long a recurring event must be absent for the absence to be statistically significant; Infinity if the event did
+ * not recur.
+ * @param coveredFromMs the events before this time may be ignored if that removes the longest gap
  */
 export function neededAbsenceMs(timesMs: readonly number[], coveredFromMs: number): number {
   const longestMs = longestGapMs(timesMs)

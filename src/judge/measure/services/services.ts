@@ -51,7 +51,8 @@ function findAffected(scene: Scene): readonly AffectedService[] {
     const state = worstFirst.find((candidate) => all.some((symptom) => symptom.state === candidate))
     if (state === undefined) return []
     const isWorst = (symptom: Assessment): boolean => symptom.state === state
-    // A service that has stopped using a dependency is not watched until that alone would fail it.
+    // Once a service has failed, also report its undecided symptoms, because the drill does not wait for them to be
+    // decided.
     const isReported = (symptom: Assessment): boolean =>
       isWorst(symptom) || (state === 'failed' && symptom.state !== 'fading')
     return {
@@ -99,18 +100,21 @@ export function findAffectedServices(
     })
 
   const affected = new Map(asOf(observed.toMs).map((service) => [service.name, service]))
-  // A long hold must not hide that a service recovered too late.
+  // Also assess the services as of the end of the limit, or a long `hold` step would hide that one recovered too late.
   const overdueMs = dueMs + policy.windowMs
   for (const service of observed.toMs > overdueMs ? asOf(overdueMs) : [])
     if (service.state === 'failed' && affected.get(service.name)?.state !== 'failed')
       affected.set(service.name, { ...service, hasEnded: !affected.has(service.name) })
 
-  // A store also logs the errors that it returns to a broken client.
+  // If a client has failed, do not blame a store for its log, which also has the errors that it returns to that client.
   const hasBrokenClient = affected.values().some(({ state, isStore }) => state === 'failed' && !isStore)
   return [...affected.values()].filter(({ isStore, keepsExiting }) => keepsExiting || !(isStore && hasBrokenClient))
 }
 
-/** The services that still used a read-only connection to a store that logs errors. They may log none themselves. */
+/**
+ * The services that still used a read-only connection to this store, and so may have caused the errors in its log. They
+ * may log no errors themselves.
+ */
 export function clientsBehindError({ name, error }: AffectedService, record: DrillRecord): readonly string[] {
   if (error === undefined) return []
   const active = record.faults.flatMap((fault) => heldIn(connectionsOf(record, fault), 'active'))

@@ -46,7 +46,8 @@ export function findRepeatedErrors({ name, errors }: ObservedService, scene: Sce
   const { services, observed, disturbed, map, ignore, freshWorld } = scene
   const lost = services.flatMap((service) => (service.isLost ? service.name : []))
   const survivors = services.flatMap((service) => (service.isLost ? [] : service.name))
-  // An error of a role, such as a standby's, moves to another member in a failover.
+  // Compare with the logs of all peers, because an error tied to a role, such as standby, moves to another member in a
+  // failover.
   const isPeer = (service: ObservedService): boolean => map.peersOf(name).includes(service.name)
   const freshPeers = freshWorld?.services.filter(isPeer) ?? []
   const isComparable = freshPeers.length > 0 && freshPeers.every((peer) => peer.errors !== null)
@@ -58,7 +59,7 @@ export function findRepeatedErrors({ name, errors }: ObservedService, scene: Sce
     const earlier = timesOf(template, services.filter(isPeer)).filter((atMs) => atMs < disturbed.fromMs)
     const series = {
       timesMs: [...earlier.toSorted(ascending), ...own.map(([atMs]) => atMs)],
-      // An error may occur only under load.
+      // Only the time under load counts as the healthy period, because an error may occur only under load.
       healthyFromMs: observed.fromMs,
       isInFreshWorld: isComparable
         ? timesOf(template, freshPeers).some((atMs) => atMs >= freshWorld!.observed.fromMs)
@@ -79,12 +80,13 @@ export function findRepeatedErrors({ name, errors }: ObservedService, scene: Sce
 }
 
 /**
- * Finds a service that keeps exiting, which a restart policy makes look alive from time to time. Each second that it is
- * down counts as a bad observation.
+ * Finds a service that keeps exiting, although its restart policy makes it look alive from time to time. Each second
+ * that it is down counts as a bad observation.
  */
 export function findCrashLoop({ name, sinceMs, exits }: ObservedService, scene: Scene): readonly Symptom[] {
   if (exits === undefined || exits.timesMs.length <= 1) return []
-  // The longer gaps include Docker's growing delay.
+  // Estimate how long the service runs from the shortest gap between exits. Longer gaps include Docker's restart
+  // backoff.
   const runMs = Math.min(...gapsOf(exits.timesMs))
   const startsMs = [...exits.timesMs.slice(1).map((atMs) => atMs - runMs), exits.restartedMs ?? scene.observed.toMs]
   const timesMs = exits.timesMs.flatMap((exitMs, index) => {
@@ -98,8 +100,8 @@ export function findCrashLoop({ name, sinceMs, exits }: ObservedService, scene: 
 }
 
 /**
- * The highest count that does not indicate a use. If the load caused most of the traffic, a return to the idle rate is
- * no use either.
+ * The highest traffic count per interval that is still background noise, and not a use of the dependency. If the load
+ * caused most of the earlier traffic, traffic at the idle rate counts as noise too.
  */
 function residualOf(edges: readonly Edge[], usedCounts: readonly number[], { map, observed }: Scene): number {
   const count = Math.min(...usedCounts.slice(-policy.latestUses))
@@ -107,7 +109,10 @@ function residualOf(edges: readonly Edge[], usedCounts: readonly number[], { map
   return Math.max(policy.residualRatio * count, count > policy.loadedFactor * idle ? policy.idleMarginFactor * idle : 0)
 }
 
-/** Whether the work has gone to an idle replica, to another server on the same port, or no longer reaches the service. */
+/**
+ * Whether the service has a harmless reason to stop using a dependency: a formerly idle replica has taken over its
+ * work, it now uses another server on the same port, or it no longer receives requests.
+ */
 function hasLostItsWork(name: string, stopped: readonly Edge[], scene: Scene, recent: Span): boolean {
   const { map, observed, disturbed, isServing } = scene
   const rateIn = (edges: readonly Edge[], span: Span): number =>
@@ -149,8 +154,8 @@ function usesInFreshWorld(
 }
 
 /**
- * The counter that shows a use. A hung connection keeps retransmitting, so only replies count, unless the protocol has
- * none after its handshake.
+ * Selects the traffic counter that shows that a dependency is in use. Replies are preferred, because even a hung
+ * connection keeps retransmitting messages. Messages are used if the protocol has no replies after its handshake.
  */
 function counterOfUse(edges: readonly Edge[], healthy: Span): TrafficCounter {
   const opened = readingsOf(edges, 'connections', healthy).map(({ count }) => count > 0)
@@ -170,7 +175,7 @@ function assessUse({ name, sinceMs }: ObservedService, dependency: readonly stri
   const latest = healthyMs.slice(-policy.latestUses)
   const gapMs = longestGapMs(latest)
   const longestPauseMs = policy.jitterFactor * gapMs
-  // A use that was not going on when the fault began belongs to the startup.
+  // Ignore a dependency that was no longer in use when the fault began, because the service needed it only at startup.
   if (latest.length <= 1 || disturbed.fromMs - latest.at(-1)! > longestPauseMs) return null
 
   const counts = used.map(({ count }) => count)
@@ -185,7 +190,7 @@ function assessUse({ name, sinceMs }: ObservedService, dependency: readonly stri
   const pauseMs = readUntilMs - Math.max(usesIn(observed).at(-1)?.endMs ?? 0, disturbed.toMs)
   if (pauseMs <= dueMs - disturbed.toMs + gapMs) return { state: 'open', needsTime: true }
   if (pauseMs >= neededAbsenceMs(healthyMs, observed.fromMs + intervalMs)) return { state: 'failed' }
-  // Another replica may have the work in a fresh world.
+  // Count the traffic of all replicas, because in a fresh world a different replica may be doing this work.
   const fresh = usesInFreshWorld(scene, { callers: map.peersOf(name), callees: dependency, counter, residual })
   if (fresh !== undefined && pauseMs >= neededAbsenceMs(fresh, -Infinity)) return { state: 'failed' }
   const needsTime = pauseMs < policy.minRounds * gapMs

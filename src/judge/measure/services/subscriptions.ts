@@ -22,7 +22,7 @@ export function findLostSubscriptions({ name }: ObservedService, scene: Scene): 
     if (isLost || loaded.length === 0 || ignore.dependencies.includes(`${name} -> ${store}`)) return []
     const later = lists.filter(({ atMs }) => atMs >= disturbed.toMs && atMs <= observed.toMs)
     const isOverdue = later.length >= policy.minFailures && later.at(-1)!.atMs > dueMs
-    // A pool's session resembles a listener only now and then.
+    // An ordinary pooled session looks like a possible listener only occasionally, so require this in each recent list.
     const mayListen = later.slice(Math.floor(later.length / 2)).every((list) => isListed(list, possibleSubscription))
     const overdue: Assessment = mayListen
       ? {

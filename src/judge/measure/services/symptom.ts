@@ -1,4 +1,5 @@
-// The terms that the symptoms of a service share (contributing/measuring.md#the-recovery-of-each-service).
+// The types and the assessment logic that all symptoms of a service share
+// (contributing/measuring.md#the-recovery-of-each-service).
 import { availableNsOf } from '#schema/journal/journal.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import type { HealthyPeriod, IgnoreSettings, ServiceEvidence } from '#schema/record/service-recovery.ts'
@@ -55,7 +56,7 @@ export interface Assessment {
    * `fading`: it has not recurred since the heal, but may do so.
    */
   readonly state: 'failed' | 'lasting' | 'open' | 'fading'
-  /** Set if the symptom outlasted the limit, but not the drill. */
+  /** Set if the symptom lasted beyond the recovery limit, but ended before the drill did. */
   readonly hasEnded?: boolean
   /** Set if a longer observation could decide the symptom. */
   readonly needsTime?: boolean
@@ -69,7 +70,7 @@ export interface Symptom extends Assessment {
   readonly service: string
 }
 
-/** The times of a subject's bad observations. */
+/** The times at which a symptom was observed, such as one error message or the exits of a service. */
 export interface BadSeries {
   /** The times, including those before the first fault. */
   readonly timesMs: readonly number[]
@@ -80,8 +81,8 @@ export interface BadSeries {
 }
 
 /**
- * Whether the bad observations also occur without a fault. Before the load, only a series that is still going on
- * counts. Others belong to the startup or to an earlier case.
+ * Whether the symptom also occurs without a fault. Occurrences before the load count only if they were still recurring
+ * when the fault began; otherwise they are due to startup or to an earlier case.
  */
 function isNormal({ timesMs, healthyFromMs }: BadSeries, { disturbed }: Scene, own: readonly number[]): boolean {
   const earlier = timesMs.filter((atMs) => atMs < disturbed.fromMs - policy.logClockErrorMs)
@@ -92,9 +93,10 @@ function isNormal({ timesMs, healthyFromMs }: BadSeries, { disturbed }: Scene, o
 }
 
 function hasEndedBy({ observed, disturbed }: Scene, timesMs: readonly number[]): boolean {
-  // The time between two faults is no gap of a loop.
+  // Use only the observations since the last fault began, or the time between two faults would look like a retry
+  // interval.
   const duringMs = silenceMs(timesMs.filter((atMs) => atMs >= disturbed.lastFromMs))
-  // No fault explains a gap after the heal, so a single one counts.
+  // After the heal, even a single long gap is taken as the retry interval, because no fault explains it.
   const sinceHeal = timesMs.slice(
     Math.max(
       0,
@@ -129,7 +131,8 @@ export function assessRecurrence(series: BadSeries, scene: Scene): Assessment | 
   const fresh = series.isInFreshWorld === undefined ? undefined : freshWorld?.observed
   const healthyMs = Math.max(disturbed.fromMs - series.healthyFromMs, fresh ? fresh.toMs - fresh.fromMs : 0)
   if (healthyMs >= neededMs) return { state: 'failed', hasEnded }
-  // Each further round shortens the healthy period that is needed, and a fresh world is observed only once.
+  // Keep observing, because each further recurrence shortens the healthy period that is needed for comparison, and a
+  // fresh world can be observed only once.
   const needsTime = !hasEnded && (freshWorld !== undefined || countRounds(timesMs) < policy.minRounds)
   const doubt = isProvable
     ? undefined

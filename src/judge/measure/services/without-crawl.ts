@@ -1,4 +1,5 @@
-// Removes the crawl of an app's pages from the healthy period (contributing/measuring.md#the-recovery-of-each-service).
+// Removes from the evidence the period in which firedrill crawled the app's pages, so that the crawl's errors and
+// traffic do not count as normal (contributing/measuring.md#the-recovery-of-each-service).
 import type { Evidence } from '#schema/record/evidence.ts'
 import type { LoggedError, ObservedService } from '#schema/record/service-recovery.ts'
 import type { CallerTraffic } from '#schema/record/traffic.ts'
@@ -13,13 +14,13 @@ function wasRecurring({ bursts }: LoggedError): boolean {
 }
 
 /**
- * The evidence as if the pages had not been collected. The earlier times move up to the end of the crawl, because a
- * hole would look like a long gap between the rounds of a periodic job.
+ * Returns the evidence as if the pages had not been crawled. Times before the crawl are shifted forward to close the
+ * hole, which would otherwise look like a long gap between the runs of a periodic job.
  */
 export function withoutCrawl(evidence: Evidence): Evidence {
   const { services, traffic = [], appState } = evidence
   if (services === undefined || appState?.collectedMs === undefined) return evidence
-  // The interval in which the crawl ends is counted later.
+  // Also remove the counting interval in which the crawl ends, because its traffic is reported at the interval's end.
   const untilMs = appState.collectedMs + intervalMs
   const shiftMs = Math.min(untilMs, services.observed.fromMs)
   const isKept = (atMs: number): boolean => atMs <= 0 || atMs >= untilMs

@@ -19,7 +19,7 @@ export function findDefect(reading: PageReading): PageDefect | null {
   if (keptRatio === undefined) return Math.abs(sizeRatio - 1) > policy.maxFileSizeChangeRatio ? 'content' : null
   if (reading.error !== undefined && keptRatio < policy.keptTextWithErrorRatio) return 'error'
   if (keptRatio >= policy.keptTextRatio) return null
-  // New rows displace the old entries of a list, and the text of an empty one.
+  // Changed text alone is no defect: the load's new rows displace a list's old entries, or its "no entries" message.
   const hasShrunk = !reading.hasNewRows && sizeRatio < policy.shrunkPageRatio
   return isElsewhere || hasShrunk ? 'content' : null
 }

@@ -1,4 +1,4 @@
-// The setting with which a generated second region would also carry some further state.
+// Builds the `second-region` setting that would also replicate or copy the state that was left behind.
 import type { StateItem } from '#schema/record/app-state.ts'
 import type { SecondRegion } from '#schema/topology/second-region.ts'
 import { isCarried } from './state.ts'
@@ -9,8 +9,8 @@ const replicable = new Set(['postgres', 'mysql', 'redis'])
 const quote = (text: string): string => (/^[\w./:@+-]+$/.test(text) ? text : JSON.stringify(text))
 
 /**
- * The setting that would also carry these items. It repeats the present entries, so that it can replace them. Undefined
- * if no entry would help.
+ * The `second-region` setting that would also replicate or copy these items. It includes the existing entries, so the
+ * user can paste it over the current setting. Undefined if no entry would help.
  */
 export function planWith(plan: SecondRegion | undefined, items: readonly StateItem[]): string | undefined {
   if (plan === undefined) return undefined

@@ -1,4 +1,5 @@
-// Determines what an app has lost in each move, and which of the state that stayed behind explains it.
+// Determines what an app has lost in each move (a failover, failback or restore), and which of the state that was left
+// behind explains the loss.
 import { type ComparedPage, locationOf, type StateComparison, type StateItem } from '#schema/record/app-state.ts'
 import { loadClients } from '#schema/record/traffic.ts'
 import type { SecondRegion } from '#schema/topology/second-region.ts'
@@ -8,7 +9,9 @@ import { edgesOf } from '#judge/measure/services/dependencies.ts'
 import { findDefect } from './pages.ts'
 
 export interface Move extends StateComparison {
-  /** False if the workload itself failed, and no missing file explains that. An outage then breaks any page. */
+  /**
+   * False if the workload itself was failing and no missing file explains that, because an outage breaks every page.
+   */
   readonly isConclusive: boolean
   /** The pages that do not work even with a new login, the most telling first. */
   readonly broken: readonly ComparedPage[]
@@ -44,19 +47,23 @@ export function hasSessions(item: StateItem): boolean {
 
 export const lostFilesOf = ({ files }: StateItem): number => (files ? files.missing + files.different : 0)
 
-/** Whether the plan of a generated region carries the item. */
+/** Whether the generated second region is configured to replicate or copy the item. */
 export function isCarried(item: StateItem, plan: SecondRegion | undefined): boolean {
   if (item.kind === 'store' && plan?.replicated.includes(item.service)) return true
   return plan?.copies.some(({ service, path }) => service === item.service && path === item.path) ?? false
 }
 
-/** Whether the successor has written most of these files itself, as it would in a cache. */
+/**
+ * Whether the container that took over has recreated most of these files itself, which suggests that they are a cache.
+ */
 function isRebuilt({ kind, files }: StateItem): boolean {
   if (kind === 'derived') return true
   return files !== undefined && files.total >= policy.minRebuiltFiles && files.missing < files.total / 2
 }
 
-/** Whether an item looks like settings: a hidden folder, or files of which the successor has its own version. */
+/**
+ * Whether an item looks like settings: a hidden folder, or files that the replacement container has its own version of.
+ */
 const isLikeSettings = ({ path = '', files }: StateItem): boolean => /\/\.[^/]+$/.test(path) || files?.missing === 0
 
 const firstNonEmpty = (...choices: (readonly StateItem[])[]) => choices.find(({ length }) => length > 0) ?? []
@@ -101,7 +108,7 @@ function measureMove(comparison: StateComparison, { record, lostMarkers, effects
 
   const namedBy = ({ namedFolders }: ComparedPage): readonly StateItem[] => {
     const named = items.filter((item) => namedFolders?.includes(locationOf(item)))
-    // A search index often has the name of a page, too.
+    // Prefer folders that the app does not rebuild, because a search index often contains the page's name too.
     return firstNonEmpty(
       named.filter((item) => !isRebuilt(item)),
       named,
@@ -117,13 +124,13 @@ function measureMove(comparison: StateComparison, { record, lostMarkers, effects
   const likely = [
     ...(hasServerError ? firstNonEmpty(called, absent) : []),
     ...lostOf('files').filter((item) => !isRebuilt(item) && (needed.length === 0 || !isLikeSettings(item))),
-    // An app that cannot decrypt a value may show none.
+    // Lost keys may explain a failed login or missing text, because an app may omit a value that it cannot decrypt.
     ...(comparison.loginError !== undefined || unexplained.some(({ reading }) => reading.lackedText) ? lostKeys : []),
     ...generalStores,
     ...tables,
   ]
   const unlikely = [...lostOf('files', 'derived', 'keys'), ...stores.filter((store) => !hasPurpose(store, 'cache'))]
-  // A database that has lost its earlier rows explains any page.
+  // Suspect no other state if the database has lost its earlier rows, which alone explains any broken page.
   const hasDoubt = (unexplained.length > 0 || !isConclusive) && lostMarkers.length === 0
   const suspected = hasDoubt ? firstNonEmpty(likely, needed, unlikely).filter((item) => !needed.includes(item)) : []
 

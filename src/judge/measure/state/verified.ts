@@ -1,4 +1,4 @@
-// Decides whether there is evidence that a part of an app's state has reached its successor.
+// Decides whether there is evidence that a part of an app's state has reached the container that took over.
 import type { StateItem } from '#schema/record/app-state.ts'
 import { maxDataAgeMs } from '#schema/topology/second-region.ts'
 import type { Drill } from '../measure.ts'
@@ -11,6 +11,6 @@ export function isVerified(item: StateItem, { context: { record, lostMarkers }, 
   if (item.kind === 'store') return plan?.replicated.includes(item.service) === true && plan.pattern !== 'backup'
   if (!item.files?.arrived) return false
   if (plan === undefined) return lostFilesOf(item) === 0
-  // Without a copy, both regions have merely written the same files.
+  // Unless the plan copies the item, identical files only mean that both regions have written the same content.
   return isCarried(item, plan) && (item.files.oldestLostMs ?? 0) <= maxDataAgeMs(plan)
 }

@@ -14,8 +14,8 @@ export interface Observation extends Span {
 }
 
 /**
- * The bounds of a client's recovery, in ms from t0. Both are Infinity if it did not recover, and only `highMs` if that
- * is unknown.
+ * The bounds of a client's recovery time, in ms from t0. Both are Infinity if the client did not recover. Only `highMs`
+ * is Infinity if it is unknown whether the client recovered.
  */
 export type Bounds = Readonly<Record<'lowMs' | 'highMs', number>>
 

@@ -20,7 +20,7 @@ import { predictUniform, summarize, unknownTime } from './curve.ts'
 type Context = MeasurementContext & { readonly settings: SteeringSettings; readonly areas: readonly Area[] }
 /** `ms` is the time from t0. */
 type AgentEvent = TimelineEvent & { readonly ms: number }
-/** The time at which the DNS answers changed; null if no prediction follows from it. */
+/** The times at which the DNS answers changed, for reads and for writes; null if no recovery curve can be predicted. */
 type AnswerChanges = Readonly<Record<'reads' | 'writes', SteeringTime | null>>
 
 function observeFault({ record, causes, load, operations, thresholds: { p99Ms } }: Context, cause: Cause): Observation {
@@ -37,12 +37,13 @@ function observeFault({ record, causes, load, operations, thresholds: { p99Ms } 
   )
   const next = causes.find(({ kind, t0Ms }) => t0Ms > fromMs && (kind === 'fault' || kind === 'outside'))
   const toMs = Math.min(next?.t0Ms ?? load.toMs, ...own.map((span) => span.toMs))
-  // A success counts only if it can have been served neither before the fault nor after the heal.
+  // Count a success only if it began after the fault and ended before the heal, so that it was served during the fault.
   const isInside = (operation: ClientOperation): boolean =>
     operation.outcome === 'ok'
       ? operation.intendedMs >= fromMs && operation.doneMs < toMs
       : outcomeTimeMs(operation, p99Ms) >= fromMs && outcomeTimeMs(operation, p99Ms) < toMs
-  // A proxy names the region in its response, so a request without one is attributed to the area's route before t0.
+  // Only a proxy's response names the region, so attribute a request without a response to the region that served its
+  // area before t0.
   const earlier = operations.filter(({ doneMs, group }) => doneMs < fromMs && group === undefined)
   const routes = new Map(earlier.map(({ area, kind, region }) => [`${area} ${kind}`, region]))
   const regionOf = ({ area, kind, region }: ClientOperation) => region ?? routes.get(`${area} ${kind}`)
@@ -73,7 +74,8 @@ function agentReactions(context: Context, observation: Observation, isFault: boo
     .map((event) => ({ ...event, ms: sinceMs(record.originNs, event.atNs) - fromMs }))
     .filter(({ source, ms, clockErrorMs = 0 }) => source === 'steering' && ms >= -clockErrorMs && ms < toMs - fromMs)
     .map((event) => ({ ...event, ms: Math.max(0, event.ms) }))
-  // An agent in a region that is cut off considers all other regions down, but no client reaches it.
+  // Ignore what an agent in a cut-off region reports about other regions: it considers them all down, but no client can
+  // reach it.
   const ofKind = (wanted: string): readonly AgentEvent[] =>
     events.filter(
       ({ kind, site, detail }) => kind === wanted && (!isFault || !failing.has(site) || detail?.['region'] === site),
@@ -102,7 +104,8 @@ function agentReactions(context: Context, observation: Observation, isFault: boo
   const brokenConnections = routeMoved?.status === 'measured' && !Number.isNaN(broken) ? broken : null
   const isBack = ofKind('region-up').some(({ detail }) => lost.has(String(detail?.['region'])))
   const reads = isFault ? detection : timeOf(ofKind('traffic-changed'), servers)
-  // Weights and shifts send only some of an area's groups to a region, and those do not expire at even intervals.
+  // Weighted routing and partial shifts move only some of an area's client groups. The DNS caches of those groups do
+  // not expire at even intervals, so no recovery curve can be predicted.
   const isUneven =
     settings.policy === 'weighted' ||
     record.steps.some(

@@ -1,4 +1,5 @@
-// Detects outages that the drill itself ended. They could have lasted any longer, so their times are lower bounds.
+// Detects outages that the drill itself ended, for example by a heal. They might otherwise have lasted indefinitely, so
+// their durations are only lower bounds.
 import type { AwaitedEvent } from '#schema/runbook/runbook.ts'
 import { allLeaves, methodLeaves, rollbackLeaves } from '#schema/runbook/runbook-steps.ts'
 import { formatMs } from '#schema/values.ts'
@@ -21,7 +22,10 @@ export interface CutOff {
   readonly isByCleanup: boolean
 }
 
-/** Times of the rollback's commands and scripts, and of heals of active faults that no step of the method performed. */
+/**
+ * The times at which cleanup intervened: the rollback's commands and scripts, and the heals of faults that were still
+ * active and that no `heal` step of the method had ended.
+ */
 function cleanupTimes(record: DrillRecord): readonly number[] {
   const { runbook, steps, originNs } = record
   const done = new Set(steps.filter(({ failed }) => failed === null).map(({ at }) => at))
@@ -79,7 +83,8 @@ export function findCutOff(context: MeasurementContext, incident: PlainIncident,
   const cleanupMs = Math.min(...cleanupTimes(record).filter((atMs) => atMs > t0Ms))
   const relief = firstRelief(record, t0Ms)
   const isTimed = timedFaultOf(record, incident.cause) !== undefined
-  // After the return of a fault's targets, only requests can confirm a recovery.
+  // If the fault's targets return on schedule, the end of the load also cuts the outage off, because only further
+  // requests could confirm a recovery.
   const endMs = Math.min(cleanupMs, relief?.atMs ?? Infinity, isTimed ? context.load.toMs : Infinity)
   const hasResumed = firstAck !== null && firstAck.doneMs < endMs
   // A request that hangs until the heal is still good if it meets the latency bound, so service can seem restored before the heal.

@@ -44,12 +44,13 @@ export function findDrillTime(
   const blackout = faults.findLast((fault) => fault.isBlackout && isWaitedOut(fault) && !specOf(record, fault)!.flap)
   if (blackout !== undefined) {
     const heal = waitedOut.find(({ fault }) => fault === blackout) ?? { fromMs: load.toMs, toMs: load.toMs }
-    // The heal may wait for the system, as for a member that others depend on, so only the time until its start is
-    // certainly the drill's.
+    // Only the time until the heal starts is certainly imposed by the drill. The heal itself may wait for the system,
+    // for example for a member that others depend on.
     return { heldMs: heal.fromMs - t0Ms, overrunMs: heal.toMs - heal.fromMs }
   }
 
-  // An outage that may have waited for a heal, an expiry or a command would have been shorter if that had been on time.
+  // If the outage lasted until a heal, an expiry or a command, any delay of that event by the drill may have prolonged
+  // it.
   const wasAwaited = (ms: number): boolean => ms > lastMs && ms <= t0Ms + restored.highMs
   const overruns = waitedOut
     .filter(({ fromMs }) => wasAwaited(fromMs))
@@ -73,7 +74,10 @@ export function findDrillTime(
   return { heldMs: 0, overrunMs: Math.max(0, Math.min(widthMs, Math.min(...firstBadMs) - t0Ms), ...overruns) }
 }
 
-/** The part of a time since t0 that a limit applies to. */
+/**
+ * The part of a time since t0 that the system is responsible for, without the time that the drill imposed. Limits apply
+ * to this part.
+ */
 export function systemTime(timing: Timing, { heldMs, overrunMs }: DrillTime): Timing {
   const less = (ms: number): number => Math.max(0, ms - heldMs)
   const lowered = widenLowerBound(timing, heldMs + overrunMs)

@@ -1,4 +1,5 @@
-// Decides whether measured run-queue delay can explain a miss. See contributing/measuring.md#cpu-starvation.
+// Decides whether the measured time spent waiting for a CPU (run-queue delay) can explain a missed limit. See
+// contributing/measuring.md#cpu-starvation.
 import type { CpuWaitInterval } from '#schema/record/cpu-wait.ts'
 import type { CpuWait } from '#schema/journal/journal.ts'
 import { formatMs } from '#schema/values.ts'
@@ -46,7 +47,7 @@ export class Starvation {
 
   constructor(record: Observations) {
     const batches = record.samples.flatMap(({ cpuWait = {} }) => Object.entries(cpuWait))
-    // Any miss after a crash may be its consequence.
+    // Excuse nothing after a container has exited, because the crash may be the real cause of any later missed limit.
     const crashMs = Math.min(...exitsOf(record).map(({ atNs }) => sinceMs(record.originNs, atNs)))
     const toInterval = (recorded: CpuWaitInterval): Interval => {
       const span = spanSince(record.originNs, recorded)
@@ -74,7 +75,7 @@ export class Starvation {
     return `${wait.host} waited ${formatMs(wait.ms)} for ${cpuOf(wait)} in that time: ${reduceLoadHint}`
   }
 
-  /** Whether delay can explain why an operation was slow, or why it failed. */
+  /** Whether waiting for a CPU can explain why an operation was slow, or why it failed. */
   explains({ outcome, intendedMs, doneMs }: ClientOperation): boolean {
     const excessMs = doneMs - intendedMs - this.#p99Ms
     if (outcome === 'ok' && this.#outsideMs({ fromMs: intendedMs, toMs: doneMs }) >= excessMs) return true

@@ -76,7 +76,10 @@ function disturbance({ stalled, disturbed }: MeasurementContext, span: Span, lat
   }
 }
 
-/** Reduces a timing's lower bound by the disturbance. After a stall, an outage that did not end proves nothing. */
+/**
+ * Reduces a timing's lower bound by the length of the disturbance. If there was a long stall and the outage never
+ * ended, the timing becomes unknown, because the stall may have caused the outage.
+ */
 function allowFor({ ms, hasStall, wasBlind }: Disturbance, timing: Timing): Timing {
   if (ms === 0 || timing.unknown !== null) return timing
   if (wasBlind) return unknownTiming(`this machine was asleep or offline for up to ${formatMs(ms)} of that time`)
@@ -85,7 +88,11 @@ function allowFor({ ms, hasStall, wasBlind }: Disturbance, timing: Timing): Timi
   return { ...widenLowerBound(timing, hasStall ? timing.lowMs : ms), doubt: timing.doubt ?? doubt }
 }
 
-/** @param ofIncident the delay that may have been added to an ack; a gap uses its own interval */
+/**
+ * Adjusts a time for uncollected operations, stalls and late clients.
+ * @param ofIncident the disturbance that applies to the time until an ack; for a gap, it is computed from the gap's own
+ * span
+ */
 function adjust(context: MeasurementContext, time: PlainTime, ofIncident: Disturbance, area?: Area): Timing {
   const { basis, timing, toMs } = time
   // An uncollected earlier write may have been acked during a gap.
@@ -105,8 +112,8 @@ function beyondPauses({ pauses }: MeasurementContext, timing: Timing, observed: 
 }
 
 /**
- * Marks a timing as unverified without a final read. The acks that ended the outage may then have been lost, which
- * could only lengthen it.
+ * Marks a timing as unverified if no reliable final read exists. The writes that ended the outage may then have been
+ * lost, in which case the real outage was longer.
  */
 function unlessUnverified(context: MeasurementContext, timing: Timing): Timing {
   const { lost, lossDoubt, stack, causes } = context
@@ -176,7 +183,10 @@ function returnsOf(context: MeasurementContext): readonly RegionReturn[] {
   })
 }
 
-/** The return of several regions that were all down. The default limit would only repeat a stated RTO. */
+/**
+ * The return of each area after a blackout, in which all of several regions were down. Empty if the runbook sets `rto`
+ * but not `region-return`, because the default limit would judge the same recovery twice.
+ */
 function returnsFromBlackout({ record }: MeasurementContext, incident: MeasuredIncident): readonly RegionReturn[] {
   const { objectives, topology } = record.runbook
   const { cause, areas, heldMs, cutOff } = incident

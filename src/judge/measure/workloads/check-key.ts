@@ -51,8 +51,8 @@ export function checkKey(history: KeyHistory, model: Model, unreadable: string |
   const findings = [...distinct.values(), ...sessionViolations(samples)]
   const staleAgesMs: number[] = []
   for (const { read, lacked } of samples) {
-    // Without this condition, one lost write would make all later reads stale, with ages that reveal nothing about
-    // replication lag.
+    // Ignore writes that were lost for good. Otherwise one lost write would make all later reads stale, with ages that
+    // reveal nothing about replication lag.
     const oldest = lacked.find((write) => precedes(write, read) && (unreadable !== null || inFinals(write) !== 'no'))
     if (oldest === undefined) continue
     const ageMs = read.sentMs - oldest.doneMs

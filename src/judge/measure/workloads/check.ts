@@ -35,7 +35,7 @@ export interface ConsistencyResult {
   readonly anomalies: readonly Anomaly[]
   /** Writes that are on no replica, sorted by `doneMs`; null if the final reads cannot decide. */
   readonly lost: readonly ClientOperation[] | null
-  /** Puts that lost against another put, sorted by `doneMs`. */
+  /** Puts that were discarded in a conflict with another put, sorted by `doneMs`. */
   readonly conflicts: readonly ClientOperation[]
 }
 

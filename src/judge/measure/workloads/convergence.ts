@@ -1,5 +1,5 @@
-// Brackets the time to converge between the last read that lacked a write from before a heal, and the reads that show
-// that every area has caught up with every replica.
+// Measures how long replicas take to converge after a heal. The lower bound is the last read that lacked a write from
+// before the heal. The upper bound is when reads show that every area has caught up with every replica.
 import type { Consistency } from '#schema/journal/consistency.ts'
 import { policy } from '../../policy.ts'
 import type { Sample } from './check-key.ts'

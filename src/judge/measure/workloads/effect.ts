@@ -28,19 +28,23 @@ export interface EffectResult extends Pick<EffectEvidence, 'backlog' | 'doubt'> 
   readonly undecided: number
   /** The number of effects that were in time only because the limit started again after an outage. */
   readonly postponed: number
-  /** The number of effects that are missing at the end, as are those of all later writes. */
+  /**
+   * The number of effects that are missing at the end, when no later write has its effect either: the worker is behind.
+   */
   readonly outstanding: number
   /**
-   * The number of effects that are missing at the end, although they or later ones had appeared. A broker may still
-   * deliver their jobs again.
+   * The number of effects that are missing at the end, although they had appeared earlier or a later write has its
+   * effect. A broker may still redeliver their jobs.
    */
   readonly skipped: number
   /**
-   * The number of skipped effects that the backlog cannot account for. It is exact if it equals the number of missing
-   * effects.
+   * The number of skipped effects that the jobs still in the queue cannot account for. This is a lower bound, which is
+   * exact if it equals the number of missing effects.
    */
   readonly lost: number
-  /** The skipped writes whose jobs a stepped worker had dropped before it was killed. */
+  /**
+   * The skipped writes whose jobs timed out before the kill, while firedrill was holding back the worker's messages.
+   */
   readonly timedOut: readonly AckedWrite[]
   /**
    * The number of last writes before the loss of a region whose jobs had not yet reached the queue's replica. They do
@@ -72,8 +76,8 @@ export function findRegionLosses({ runbook, steps, faults }: DrillRecord): reado
 }
 
 /**
- * The jobs that may not have reached the queue's replica. Without a backlog, they could be all that a queue without a
- * replica has lost.
+ * The missing jobs that replication lag explains: those of the last writes before a region was lost. Empty unless the
+ * drill had built up a backlog, because a queue that is not replicated at all would otherwise lose the same jobs.
  */
 function findUnreplicated(record: DrillRecord, waits: readonly Wait[]): readonly Wait[] {
   const [loss] = findRegionLosses(record)
@@ -125,8 +129,9 @@ function drainTimeOf(record: DrillRecord, waits: readonly Wait[]): EffectResult[
 }
 
 /**
- * The jobs that timed out while their worker was stepped. Later jobs overtake such a job before the kill, unlike one
- * that dies with the worker.
+ * The jobs that timed out while firedrill was stepping their worker, that is, holding back its messages to time the
+ * kill. Later jobs finish ahead of such a job before the kill, which distinguishes it from a job that dies with the
+ * worker.
  */
 function findTimedOut({ faults, originNs }: DrillRecord, waits: readonly Wait[], skipped: readonly Wait[]) {
   const newestDoneBy = (ns: string): number =>
@@ -189,8 +194,8 @@ export function hasAcceptedWrites({ operations }: DrillRecord): boolean {
 }
 
 /**
- * Returns the missing writes that a worker may still store. That needs a sign that the read depends on one, and no
- * client may have found the key before.
+ * Returns the missing writes that a background worker may still store. This requires evidence that the app stores its
+ * writes in the background. Writes that a client has already read are excluded.
  */
 export function findUnprocessed(
   record: DrillRecord,
@@ -202,7 +207,7 @@ export function findUnprocessed(
   const hasStopped = missing.at(-1) === acks.at(-1)
   const isInBackground = finalReads.isDeferred ? isAccepted || hasStopped : isAccepted && stack.isReadIndirectly
   if (!stack.effect?.isRead && !isInBackground) return []
-  // With `verify`, the read may find a write whose effect the query awaits.
+  // With `verify`, ignore the clients' reads, which may find a write before the effect that the query looks for exists.
   const reads = stack.isReadIndirectly ? operations.filter(({ kind }) => kind === 'read') : []
   const found = new Set(reads.flatMap(({ outcome, stale, key }) => (outcome === 'ok' && !stale ? key : [])))
   return missing.filter(({ key }) => !found.has(key) && !evidence.effects?.byKey[key]?.foundNs)

@@ -26,8 +26,8 @@ export interface VerifiedTable {
   /** The normal number of rows for each key; undefined if it varies. */
   readonly rowsPerKey: number | undefined
   /**
-   * True if the duplicates are so evenly and thinly spread that the time before the fault may have lacked one by
-   * chance.
+   * True if the duplicates may be normal: they also occur after the recovery, and so rarely that the writes before the
+   * fault may have had none by chance.
    */
   readonly mayVary: boolean
   readonly role: Role
@@ -63,10 +63,10 @@ interface Table extends Pick<TableRows, 'store' | 'expires'> {
   readonly after: Rows
 }
 
-/** The acknowledged writes in the order of their completion, and the parts of them that no fault has disturbed. */
+/** The acknowledged writes in order of completion, and the subsets of them that no fault has disturbed. */
 interface Acks {
   readonly all: readonly ClientOperation[]
-  /** The writes that were acknowledged before the first search. */
+  /** The writes that were acknowledged before the tables were first searched. */
   readonly early: readonly ClientOperation[]
   /** The writes that were sent after the last fault's target had returned. */
   readonly resumed: readonly ClientOperation[]
@@ -110,7 +110,9 @@ function divideAcks(source: TableSource, acks: readonly ClientOperation[], { bef
   return { all, early: all.filter(({ doneMs }) => doneMs < beforeMs), resumed, late: resumed.slice(resumed.length / 2) }
 }
 
-/** The writes that precede the latest one in a table, which must have them if it is filled in order. */
+/**
+ * The writes that are clearly older than the newest write in the table. A table that is filled in order must have them.
+ */
 function writesOvertaken(writes: readonly ClientOperation[], rows: Rows): readonly ClientOperation[] {
   const newestMs = writes.findLast(({ key }) => key in rows)?.doneMs ?? -Infinity
   return writes.filter(({ doneMs }) => doneMs < newestMs - policy.maxReorderingMs)
@@ -132,7 +134,10 @@ function wasEmptied(
   return faults.some(isDestructive) && newest !== undefined && !(newest.key in after) && keepsNext
 }
 
-/** Whether a table has deleted no row, and has every key since the fault, which may have lost its first batch. */
+/**
+ * Whether a table has deleted no row, and has all the recent keys since the fault. Such a table is complete even if it
+ * lacks the earliest keys, because the fault may have lost its first batch.
+ */
 function holdsLaterKeys({ before, after }: Table, { resumed, late }: Acks, held: ReadonlySet<string>): boolean {
   const overtaken = writesOvertaken(late, after).filter(({ key }) => held.has(key))
   return (
@@ -142,7 +147,10 @@ function holdsLaterKeys({ before, after }: Table, { resumed, late }: Acks, held:
   )
 }
 
-/** @param held the keys that any table has had */
+/**
+ * Whether the table normally has a row for every write, and keeps it.
+ * @param held the keys that any table has had
+ */
 function holdsEveryKey(table: Table, acks: Acks, faults: readonly FaultRecord[], held: ReadonlySet<string>): boolean {
   const { before, after } = table
   // A write that was lost altogether reveals nothing about this table.
@@ -157,8 +165,8 @@ function holdsEveryKey(table: Table, acks: Acks, faults: readonly FaultRecord[],
 }
 
 /**
- * The normal number of rows for each key. A worker may add rows later, so the number before the fault counts only if
- * the latest keys have it too.
+ * The normal number of rows for each key; undefined if it varies. A worker may add rows later, so the number seen
+ * before the fault is trusted only if the most recent keys have the same number.
  */
 function findRowsPerKey({ before, after }: Table, { early, late }: Acks): number | undefined {
   const countsOf = (writes: readonly ClientOperation[], rows: Rows) => [
@@ -260,8 +268,8 @@ export function checkTables(
 }
 
 /**
- * Classifies the tables that have more rows than usual for some key. A repeated job is harmless if its effect is
- * counted.
+ * Classifies the tables that have more rows than usual for some key. Duplicate rows in a queue table are harmless if
+ * the job's effects are counted, because that count shows whether the job was really repeated.
  */
 export function classifyRepeats({ stack: { effect } }: DrillRecord, tables: TableResult | undefined) {
   const verified = tables?.verified ?? []

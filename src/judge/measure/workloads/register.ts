@@ -81,7 +81,9 @@ export class RegisterModel implements Model {
     return this.#loss('concurrent-write-won', put, first)
   }
 
-  /** The later states of the put's replica that lack it, and then the final state. */
+  /**
+   * The states that replaced a put: the later states of its replica that lack its value, followed by the final state.
+   */
   #winnersOver(put: Write): readonly Winner[] {
     const { writes, reads, finals } = this.#history
     const value = Number(put.value)

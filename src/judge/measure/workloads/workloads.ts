@@ -55,8 +55,9 @@ function healsOf(record: DrillRecord): ConsistencyInput['heals'] {
 }
 
 /**
- * A rollback also discards the puts that a lost put had overwritten. On a key with a loss, only the ancestors of the
- * final value survived. Returns the other puts, or null if the ancestry has a gap.
+ * Finds all puts that a database rollback discarded, including those that a lost put had overwritten. On a key with a
+ * loss, only the final value and the values that it replaced have survived. Returns the other puts, or null if that
+ * chain of replaced values has a gap.
  */
 function rolledBack({ operations, replicas }: Evidence, lost: readonly ClientOperation[]) {
   const keys = new Set(lost.map(({ key }) => key))
@@ -154,7 +155,8 @@ export function checkWorkload(
   // Conflicts are normal without a primary. With one, they show that it lost a put.
   if (workload !== 'register' || !record.stack.hasPrimary) return result(lost, null)
   const proven = [...lost, ...conflicts]
-  // If no two puts replaced the same value, they fit one log in which unknown puts overwrote the undecided ones.
+  // If no two puts replaced the same value, the history fits a single log. Puts with an unknown outcome then explain
+  // any value that is missing, so nothing was lost.
   const predecessors = new Set(acks.flatMap(({ key, replaced }) => (replaced ? `${key} ${replaced.join()}` : [])))
   if (proven.length === 0 && predecessors.size === acks.length) return result([], null)
   const others = rolledBack(evidence, proven)

@@ -131,7 +131,8 @@ function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
     details.unshift('the app went down again')
     outages.push('down')
   }
-  // A late recovery has no defect name, so a plan cannot accept it as known.
+  // Only requests that never recover get a defect name. A recovery that is merely late has none, so a saved map cannot
+  // accept it as a known defect.
   let defectNames: readonly string[] | undefined
   if (isLate) {
     const down = findDownRequests(drill, recovery)
@@ -146,15 +147,16 @@ function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
   const reason = comparison === 'within' ? `${details.join('; ')}, although ${time}` : parts.join('; ')
   if (misses.length > 0) {
     const failure = { ...fail(reason, misses), impacts: outages, defects: defectNames, isDecisive: isHopeless }
-    // At first the excess over the limit is so small that any wait for a CPU would excuse it.
+    // While the outage lasts, keep waiting: just after the limit, the excess is so small that any wait for a CPU would
+    // excuse the failure.
     return timing.ongoingOutageMs === null ? failure : whileDown(fault, failure)
   }
   return judgeEvidence(drill, recovery)
 }
 
 /**
- * Makes an outcome wait in the right period. An emulated failover is awaited while it is active, by `hold` with
- * `until`.
+ * Marks an outcome as provisional, so that the drill keeps waiting for the app to recover. This is unnecessary for an
+ * emulated failover, where a `hold` step with `until` does the waiting.
  */
 function whileDown({ returnsBeforeHeal }: FaultRecord, outcome: Outcome): Outcome {
   return returnsBeforeHeal ? outcome : provisional(outcome, 'requests have not succeeded for long enough')
@@ -186,8 +188,8 @@ function judgeEvidence(drill: Drill, recovery: AppRecovery): Outcome {
 }
 
 /**
- * The clause about the recovery that every result of the rule has. An optional store has no limit, because it must
- * cause no outage at all.
+ * Describes the recovery time, for the reason of every result of this rule. For an optional store no limit is
+ * mentioned, because it must cause no outage at all.
  */
 function describeRecovery({ context: { record } }: Drill, { timing, lateErrors, fault }: AppRecovery): string {
   if (lateErrors !== undefined) {
@@ -214,8 +216,9 @@ function findDownRequests({ context }: Drill, { backMs, incident }: AppRecovery)
 }
 
 /**
- * Describes a crash or missing data, which counts even if requests succeeded in time; null if there is none. Any other
- * fault than a dependency's failover or crash may itself end processes and lose writes.
+ * Describes an app's crash or missing data, which fails the rule even if requests recovered in time; null if there is
+ * none. Exits and lost writes count only after a dependency's failover or crash, because other faults may kill
+ * processes and lose writes directly.
  */
 function findDefect(drill: Drill, recovery: AppRecovery): Defect | null {
   const { record, lostByCause } = drill.context
@@ -245,7 +248,8 @@ function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecove
   if (disruption !== null) return disruption
   const doubt = findTrafficDoubt(drill, fault)
   if (doubt !== null) return unknown(doubt)
-  // A later request is in time even if it waits for the store's return.
+  // Count only the requests sent well before the store's return. A later one would be fast enough even if it had waited
+  // for the store, and so proves nothing.
   const patienceMs = Math.min(thresholds.p99Ms, record.runbook.load.timeout)
   const requests = operations.filter(({ intendedMs, shed }) => !shed && isWithin(intendedMs, down))
   const needed = Math.min(policy.cellSamples, (record.runbook.load.rate * policy.windowMs) / 1000)
@@ -257,8 +261,8 @@ function judgeOptionalStore(drill: Drill, { fault, incident, backMs }: AppRecove
 }
 
 /**
- * Describes why the fault may not have tested the app. Failed requests prove that it did, but none need fail if a
- * worker or a fallback takes the dependency's place.
+ * Describes why the fault may not have tested the app; null if it did. Failed requests prove that it did. Otherwise the
+ * traffic is checked, because no request fails if only a worker uses the dependency, or if the app has a fallback.
  */
 function findUseDoubt(drill: Drill, fault: FaultRecord): string | null {
   // The packets that a link's fault has matched are judged by `fault-tested`, or by the cells of a map.

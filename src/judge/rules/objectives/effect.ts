@@ -56,8 +56,8 @@ function describeQueues({ moves }: Drill): string {
 }
 
 /**
- * The kills whose only targets were busy workers. No request waits for them, so only an effect shows the damage.
- * A change of address tests a service's callers instead.
+ * The kills whose only targets were busy workers. No request waits for a worker, so only the workload's `effect` can
+ * show the damage. Kills that change a service's address are excluded, because they test its callers.
  */
 function findWorkerKills({ context: { record, stack } }: Drill): readonly FaultRecord[] {
   if (stack.writeHosts === undefined) return []
@@ -81,8 +81,8 @@ export function findUntestedWorkers(drill: Drill): readonly string[] {
 }
 
 /**
- * The outcome of a kill that was not aimed at a job. A restart, a game day and random faults test more than a worker's
- * jobs, so they only list those as a gap.
+ * Returns `unknown` if a worker was killed at an arbitrary moment, and so may have been between two jobs. Graceful
+ * restarts, game days and random faults test more than the jobs, so for them this is only a warning of another rule.
  */
 function findUnaimedKill(drill: Drill): Outcome | null {
   const { runbook } = drill.context.record
@@ -101,8 +101,8 @@ function findUnaimedKill(drill: Drill): Outcome | null {
 }
 
 /**
- * Reports a kill that hit no unfinished job. If a worker is the target, it must also have taken that job from the
- * queue.
+ * Returns `unknown` if a kill interrupted no unfinished job. If the target is a worker, it must also be certain that
+ * the worker had already taken that job from the queue.
  */
 function findIdleKill({ context: { record } }: Drill, { waits }: EffectResult): Outcome | null {
   const at = (ns: string): number => sinceMs(record.originNs, ns)
@@ -110,7 +110,7 @@ function findIdleKill({ context: { record } }: Drill, { waits }: EffectResult): 
     const { backlog, crash, lastNs } = fault
     if (backlog === undefined || crash !== undefined || backlog.wasBeforeEffect === true) continue
     const isOfWorker = backlog.workers.some((worker) => hasTarget(fault, worker))
-    // A stepped worker can work off the backlog of its pause.
+    // A worker may drain its backlog while firedrill times the kill, so count the jobs that were queued up to the kill.
     const queued = waits.filter(({ write }) => write.doneMs < at(isOfWorker ? lastNs : backlog.resumedNs))
     if (queued.every(({ absentMs }) => absentMs < at(lastNs) + policy.heldUpJobMs))
       return unknown(
@@ -124,7 +124,10 @@ function findIdleKill({ context: { record } }: Drill, { waits }: EffectResult): 
   return null
 }
 
-/** Reports the loss of a region that hit no unfinished job. A game day does not aim at the queue. */
+/**
+ * Returns `unknown` if no job was unfinished when a region was lost. A game day is exempt, because it is not meant to
+ * test the queue.
+ */
 function findIdleRegion({ context: { record } }: Drill, { waits }: EffectResult): Outcome | null {
   if (record.runbook.hasOpenMethod) return null
   for (const { fault } of findRegionLosses(record)) {
@@ -140,7 +143,10 @@ function findIdleRegion({ context: { record } }: Drill, { waits }: EffectResult)
   return null
 }
 
-/** Jobs queue up while a worker is stepped, which can delay later ones by up to that time. */
+/**
+ * Returns `unknown` if firedrill itself may have made the jobs late. To time a kill, it holds back the worker's
+ * messages ("stepping"), which can delay later jobs by up to the duration of the stepping.
+ */
 function blameStepping({ context: { record } }: Drill, { late, outstanding }: EffectResult, reason: string) {
   const steppedMs = record.faults
     .map(({ backlog, lastNs }) =>
@@ -161,8 +167,8 @@ function defectsOf({ skipped, outstanding, late, repeated }: EffectResult): read
 }
 
 /**
- * Gives an outcome about loss the defects of the jobs, if only their writes are missing. Without its job, a write that
- * a worker stores is missing too.
+ * Attaches the jobs' defect names to an outcome about lost writes, if failed jobs explain the whole loss. When a worker
+ * stores the writes, a lost job also shows as a lost write.
  */
 export function withJobDefects({ context: { stack, effects, acks } }: Drill, outcome: Outcome): Outcome {
   const lacksOnlyJobs =

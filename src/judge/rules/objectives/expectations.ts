@@ -136,7 +136,10 @@ function holdSpan(record: DrillRecord, leaves: readonly LeafStep[], leaf: LeafSt
   }
 }
 
-/** Starts when the previous step ends, because a command's own start omits its preparation, such as scaling up. */
+/**
+ * The period to which an operator command's `expect` applies. It starts when the previous step ends, because the
+ * command's recorded start omits its preparation, such as scaling up.
+ */
 function actionSpan(record: DrillRecord, leaves: readonly LeafStep[], leaf: LeafStep): HoldSpan | null {
   const startOf = ({ at }: LeafStep): number | undefined => {
     const index = record.steps.findIndex((step) => step.at === at)

@@ -130,7 +130,8 @@ function judgeTime(drill: Drill, { timings, cutOff, misses, heldMs = 0 }: Time, 
   if (heldMs > 0) text += `, not counting ${formatMs(heldMs)} before the heal`
 
   if (above.length > 0) {
-    // The outage of a returning area is an incident only until the area is back, and then belongs to `region-return`.
+    // Do not stop the drill while an isolated area has yet to return. Once it is back, its outage no longer counts as
+    // an incident, and is judged by `region-return` instead.
     const awaitsReturn = drill.returns.some(({ afterHeal, isUnawaited }) => afterHeal.ms === null && !isUnawaited)
     return { ...fail(text, misses), isDecisive: !awaitsReturn && isHopelessOutage(drill, worst, limitMs) }
   }
@@ -161,8 +162,8 @@ function judgeTimes(
 }
 
 /**
- * Judges a time of each incident. A rejected command would meet any limit trivially, so it never passes. An outage
- * after it still counts, because the response may have been lost, or the primary may already have been fenced.
+ * Judges each incident with `judge`. A rejected command would meet any limit trivially, so its passes are dropped. Its
+ * failures still count, because the command's response may have been lost, or the primary may already have been fenced.
  */
 function judgeIncidents(
   incidents: readonly MeasuredIncident[],

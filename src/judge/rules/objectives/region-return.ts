@@ -12,7 +12,8 @@ import { atMostMs } from './objective.ts'
 const unawaited = 'the drill did not wait for the clients after the heal'
 
 /**
- * This objective has a limit even if the runbook sets none, so that a longer outage is never better than a shorter one.
+ * This objective has a default limit. Without one, an area that stayed down after the heal could pass, while one that
+ * was served briefly and then failed again would miss the RTO.
  */
 export const regionReturn = {
   id: 'region-return',
