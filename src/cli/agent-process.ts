@@ -5,11 +5,11 @@ import { extname, join } from 'node:path'
 const file = join(import.meta.dirname, `host-agent${extname(import.meta.filename)}`)
 const idle: ChildProcess[] = []
 
-/** The agent has its own session, and does nothing until it receives its settings. */
+/** Starts an agent in advance. It runs detached, in its own session, and is idle until it receives its settings. */
 export function preloadAgent(): void {
-  // A small heap, whose collection in several threads would only cost CPU time.
+  // Keep the heap small, and collect garbage in one thread: for a small heap, more threads only waste CPU time.
   const execArgv = ['--max-semi-space-size=4', '--heap-growing-percent=30', '--single-threaded-gc', '--v8-pool-size=1']
-  // Sending to an agent that has died emits an error, which its requests report too.
+  // Ignore the error that sending to a dead agent emits. The requests to that agent fail and report it anyway.
   idle.push(fork(file, { execArgv, detached: true, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] }).on('error', () => {}))
 }
 

@@ -133,11 +133,11 @@ export async function runExperiment(plan: Plan, options: ExperimentOptions): Pro
     await writeFile(join(folder, 'report.md'), renderMarkdown(result, options))
     await writeSummaries(result, options)
   }
-  // The same command gets the same name, and so removes the world that a killed attempt has left.
+  // The world's name is derived from the command, so repeating it removes the world that a killed attempt left.
   const world = `${options.world.slice(0, 22)}-${hash('sha256', options.out + plan.id).slice(0, 8)}`
   const execution = { plan, options, world, folder, interrupted, save, seed: options.seed ?? randomInt(2 ** 31) }
   await withTemporaryWorld({ name: world, doing: 'an experiment', interrupted, isOwnName: true }, async (manager) => {
-    // Finished variants are verified too, or their old runs could pass a stack that has since been broken.
+    // Check the inputs of finished variants too. Otherwise their old runs could give a changed stack a pass.
     for (const trial of trials) if (trial.series.runs.length > 0) await verifyInputs(trial, manager)
     await save()
   })

@@ -26,7 +26,7 @@ export async function sendStep({ world, json }: StepOptions, step: StepSource): 
   if (reply.fault !== undefined) print(`to heal it: ${firedrill} fault heal ${reply.fault}${formatWorldFlag(world)}`)
 }
 
-/** Whether a step goes to a game day. A script that passes `--json` expects one, so its step must fail without it. */
+/** Whether to send a step to a game day. `--json` implies one, so that a script gets an error if none is running. */
 export async function isForGameDay({ world, json }: StepOptions): Promise<boolean> {
   return json === true || (await findGameDay(world)) !== null
 }

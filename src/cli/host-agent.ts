@@ -33,7 +33,7 @@ export interface AgentSettings extends HostWorldSettings {
 }
 export type AgentReply = Readonly<{ port: number } | { problem: string }>
 
-/** The command fetches the operations every few seconds. */
+/** The most operations that the agent keeps in memory. This suffices, as the command fetches them every few seconds. */
 const maxRetained = 30_000
 /** The time allowed for the cleanup. It is long, because a failover may be in progress when the command dies. */
 const cleanupWithinMs = 300_000
@@ -45,7 +45,7 @@ async function listen({ driver, secrets, topology, token, folder }: AgentSetting
   const ledger = new Ledger(join(folder, 'ledger.json'))
   requestLimit.maxRate = topology.external!.maxRate
   const settings = { driver, secrets: [...secrets], members: [], replicas: [] }
-  // The default observer would write parts of the app's tokens to a file.
+  // Pass an empty token observer (`{}`), because the default one would write parts of the app's tokens to a file.
   const client = await configuredClient(settings, localArea, 1, log, {})
   const server = createClientListener(client, { site: localArea, topology, token, locate: null, maxRetained, log })
   const links = () => ({ atNs: `${monotonicNs()}`, sinceNs: '0', ended: [], layers: [], fenced: [], effective: [] })
@@ -81,7 +81,8 @@ async function serve(settings: AgentSettings): Promise<void> {
 }
 
 process.title = 'firedrill agent'
-// A CI job or a service manager signals every process, but the command still needs this one for the final reads.
+// Ignore these signals. A CI job or a service manager sends them to every process, but the parent command still needs
+// the agent for its final reads.
 for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => {})
 process.stderr.on('error', () => {})
 const [settings] = (await once(process, 'message')) as [AgentSettings]

@@ -5,7 +5,7 @@ import { preloadAgent } from './agent-process.ts'
 // A watch must start quickly, so its agent starts before the other modules are loaded.
 if (process.argv[2] === 'watch') {
   preloadAgent()
-  // This command also runs for hours, in which V8 would let garbage double the memory.
+  // A watch also runs for hours, so limit heap growth. By default, V8 would let garbage double the memory use.
   setFlagsFromString('--semi-space-growth-factor=1 --heap-growing-percent=30')
 }
 const { checkout } = await import('#world/host/checkout.ts')

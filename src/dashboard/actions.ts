@@ -1,4 +1,5 @@
-// The dashboard never changes a world itself. It passes steps to the game day, and answers to a drill's questions.
+// The dashboard's actions. It never changes a world itself, but only forwards steps to the game day, and forwards the
+// user's approvals to a waiting drill.
 import { mkdir, rename, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { z } from 'zod'

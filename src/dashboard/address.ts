@@ -41,8 +41,8 @@ export async function ensureDashboard(
   let exitCode: number | null = 0
   const poll = async (): Promise<DashboardAddress | null> => {
     const found = await running(world)
-    // The process exits with 0 if another dashboard has the lock. That dashboard may be ending, because its world was
-    // removed.
+    // Start the process if it has not been started, or if it exited with 0 because another dashboard had the lock. That
+    // other dashboard may have been shutting down after its world was removed.
     if (found === null && exitCode === 0) {
       exitCode = null
       void startDetached({ program, cwd: process.cwd(), logFile, environment }).ended.then((code) => (exitCode = code))

@@ -1,4 +1,5 @@
-// The experience of all load clients in one drill, in bounded memory. Times are in ms on the world's monotonic clock.
+// Tracks the requests and outages of all load clients in one drill, in bounded memory. Times are in ms on the world's
+// monotonic clock.
 import type { Operation } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import { formatMs } from '#schema/values.ts'
@@ -6,9 +7,9 @@ import { LoadSeries } from './load-series.ts'
 import type { ClientsState, OutageState } from './model/state.ts'
 import { type ClientOutage, OutageTracker } from './outage-tracker.ts'
 
-/** A client whose operations were last read longer ago is in an unknown state. */
+/** A client's state counts as unknown if its operations have not been read for this long. */
 const staleAfterMs = 4000
-/** The operations of this period decide how an outage is described. */
+/** The length of the recent period whose operations determine whether a client is shown as down, slow or recovering. */
 const recentMs = 1000
 const ratePoints = 3
 const unread: ClientsState = { condition: 'unknown', sinceMs: null, detail: 'Waiting for the load clients' }
@@ -94,8 +95,8 @@ export class ClientHistory {
   }
 
   /**
-   * The outages that have ended. Each lasts until the last client was served again, and is known before a drill
-   * attributes it to a cause.
+   * The outages that have ended, estimated from the clients alone, before the drill assigns them a cause. Overlapping
+   * outages are merged, and end when the last client is served again.
    */
   endedOutages(): readonly OutageState[] {
     const all = [...this.#clients.values()].flatMap(({ outages }) => outages.outages)

@@ -11,13 +11,13 @@ export function concealState(state: DashboardState): DashboardState {
     clients,
     series,
     busyWith,
-    // The game day publishes only the team's own steps.
+    // The drill is safe to show, because a blind game day publishes only the team's own steps.
     drill,
     stack: null,
     warnings: [],
     regions: state.regions.map(({ id, name }) => ({ id, name, role: 'unknown', caption: '', facts: [] })),
     services: state.services.map(concealService),
-    // Even the appearance of a link can show a failover.
+    // Hide the links entirely, because a new link could reveal a failover.
     links: [],
     faults: [],
     outages: state.outages.map(({ sinceMs, durationMs, isEstimate }) => {

@@ -8,7 +8,7 @@ import type { LedgerEntry } from '#schema/world/wan.ts'
 import type { FaultState, LinkState } from './model/state.ts'
 import { toWallMs, type WorldObservations } from './observed.ts'
 
-/** The active faults, and the healed ones of the drill in the plots. */
+/** The active faults, and the healed faults of the drill that the plots show. */
 export function faultsOf(observed: WorldObservations, links: readonly LinkState[]): readonly FaultState[] {
   const { ledger, topology, clients } = observed
   const describe = (entry: LedgerEntry, state: FaultState['state'], goneNs?: string): FaultState => {
@@ -31,8 +31,8 @@ export function faultsOf(observed: WorldObservations, links: readonly LinkState[
 }
 
 /**
- * Ends a failover with its step, when the database is back. The ledger keeps the fault for longer, because of the old
- * connections.
+ * Shows a database failover as healed once its step has ended, because the database is then back. The ledger keeps the
+ * fault for longer, because it still affects the old connections.
  */
 function endWithStep({ drill }: WorldObservations, fault: FaultState): FaultState {
   const step = drill?.steps.findLast(
@@ -48,7 +48,7 @@ function subjectsIn(topology: Topology, target: string, links: readonly LinkStat
   if (parsed.form === 'region' || parsed.form === 'other') return [target]
   const named = linkEndpointsOf(parsed)
   const directions = endpointSetsOf(topology, target, 'cut')
-  // A site stands for its services that the target does not name.
+  // A service that the target does not name is matched by its site instead.
   const endpointOf = (name: string): string => (named.includes(name) ? name : siteOfEndpoint(name))
   const isAffected = (id: string): boolean => {
     const [one = '', other = ''] = linkEndpointsOf(parseFaultTarget(id)).map(endpointOf)

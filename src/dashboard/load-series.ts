@@ -3,7 +3,10 @@ import type { Series } from './model/state.ts'
 
 export const maxPoints = 600
 const secondMs = 1000
-/** The ratio between neighboring latency classes. Unlike percentiles, their counts can be merged. */
+/**
+ * Latencies are counted in histogram buckets ("classes"), each this many times wider than the last. Unlike percentiles,
+ * such counts can be merged.
+ */
 const classRatio = 1.05
 
 class Bucket {
@@ -49,7 +52,7 @@ export class LoadSeries {
     if (this.#cached !== null && doneMs < this.#cached.endMs) this.#cached = null
   }
 
-  /** Continues the series while every request hangs. */
+  /** Extends the series to `atMs`, so that it advances even while no request completes. */
   extendTo(atMs: number): void {
     this.#lastMs = Math.max(this.#lastMs, atMs)
     while (this.#lastMs - this.#firstMs > (maxPoints - 2) * this.#stepMs) {

@@ -7,7 +7,10 @@ import { policy } from '#judge/policy.ts'
 import { maxLiveOutages } from '#schema/world/live-drill.ts'
 import { describeFailure, type Operation } from '#schema/load/operation.ts'
 
-/** Earlier operations are not judged again. At a low rate, the period is as long as this many windows take to fill. */
+/**
+ * Only the operations of this many recent windows are judged again. At a low rate, the period is extended until it has
+ * the minimum number of operations for that many windows.
+ */
 const judgedWindows = 4
 const maxErrorLength = 140
 
@@ -32,7 +35,7 @@ export class OutageTracker {
   /** The scheduled time of the earliest operation in flight that may still be good. */
   waitingSinceMs = Infinity
   readonly #bySeq = new Map<number, Observed>()
-  /** For each operation in flight, a time by which it had been scheduled. */
+  /** For each operation in flight, by sequence number: an upper bound on the time at which it was scheduled. */
   readonly #inFlight = new Map<number, number>()
   #firstSeq = 0
   #endSeq = 0
@@ -102,7 +105,7 @@ export class OutageTracker {
         this.operations.at(-count * policy.minWindowOperations)?.intendedMs ?? -Infinity,
       )
     this.#fromMs = Math.max(this.#fromMs, windowsBack(judgedWindows))
-    // Whether an error is sporadic depends on the window before it.
+    // Keep one extra window, because the judge needs the preceding window to tell a sporadic error from an outage.
     const keptMs = windowsBack(judgedWindows + 1)
     const timeOf = (seq: number): number => this.#bySeq.get(seq)?.intendedMs ?? this.#inFlight.get(seq) ?? Infinity
     for (; timeOf(this.#firstSeq) < keptMs; this.#firstSeq += 1) {

@@ -1,5 +1,6 @@
-// The dashboard's page, as one response. Chromium aborts its pending requests whenever Docker changes a network
-// interface. It then loads a page again, but not a script, so a page with a separate script could stay blank.
+// Renders the dashboard's page as one response, with its script and style inline. Chromium aborts pending requests
+// whenever Docker changes a network interface. It then retries the page but not a script, so a page with a separate
+// script could stay blank.
 import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

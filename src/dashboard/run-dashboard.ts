@@ -42,7 +42,8 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
   await using _lock = attempt.lock
   const live = new StateBroadcaster()
   const publish = async (): Promise<void> => {
-    // `observed.drill` would not do, because a first viewer can get the containers' state before it.
+    // Read this from disk. `observed.drill` may not be loaded yet when the first viewer gets the containers' state,
+    // which would reveal the hidden fault.
     const isHidden = await isFaultHidden(world)
     const state = composeState(observed, Date.now())
     live.publish(isHidden ? concealState(state) : state)

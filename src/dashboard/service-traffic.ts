@@ -13,14 +13,20 @@ export interface ServiceFlow {
 
 const tailLines = 3
 
-/** The first interval has the totals since the pod started, so that a link which is silent now is still found. */
+/**
+ * Parses a pod's traffic counters. An empty first sample is added, so that the first interval has the totals since the
+ * pod started. A link that is idle now is thus still found.
+ */
 function parseLog(text: string): TrafficLog {
   const log = new TrafficLog()
   for (const line of ['traffic', ...text.split('\n')]) log.add(0, line)
   return log
 }
 
-/** The proof of a fault connects to the load clients, and those ask the databases for their roles. */
+/**
+ * Whether this traffic is firedrill's own probing, which the picture hides. Verifying a fault connects to the load
+ * clients, and the load clients query the databases for their roles.
+ */
 function isProbe(caller: Service, callee: Service): boolean {
   if (callee.kind === 'client') return true
   if (caller.kind !== 'client') return false

@@ -7,7 +7,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { probeTimeoutMs } from './probes.ts'
 import { stackContainersIn, type WorldObservations } from './observed.ts'
 
-/** A probe that takes longer is represented by its previous result. */
+/** If a probe takes longer than this, its previous result is used instead. */
 const probeWaitMs = 200
 
 /** Runs at most one probe of each name at a time, and remembers its latest result. */

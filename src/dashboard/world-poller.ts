@@ -28,7 +28,7 @@ import { cachingProbe, pollProblems, pollStackState } from './stack-status.ts'
 const presenceMs = 2000
 /** The world counts as removed after this many consecutive polls that do not find it. */
 const maxAbsentPolls = 2
-/** The headline must change within a second. */
+/** How often to poll the clients' operations. It is short, so that the headline shows an outage within a second. */
 const operationsMs = 200
 const routeMs = 1500
 const maxEvents = 100
@@ -60,7 +60,7 @@ export class WorldPoller {
 
   addViewer(): void {
     this.#viewers += 1
-    // Replaces the headline that was published before the polls paused.
+    // Publish at once, to replace the stale headline from before polling was paused.
     this.changed()
     this.#idling.abort()
   }
@@ -90,7 +90,7 @@ export class WorldPoller {
     let absent = 0
     while (!signal.aborted && absent < maxAbsentPolls) {
       absent = this.#docker === null || (await this.#isThere(this.#docker)) ? 0 : absent + 1
-      // Probes resume only now, because they depend on whether the world is locked.
+      // Wake the probes only after `#isThere` has updated `busyWith`, because a health check must not run in a drill.
       if (this.#viewers > 0) this.#wake()
       await sleep(this.#viewers > 0 ? presenceMs / 2 : presenceMs, undefined, { signal }).catch(() => {})
       if (this.#viewers === 0 && this.#world !== null && !this.#mustReopen && !signal.aborted) await this.#idle()
@@ -259,7 +259,7 @@ function traffic(before: WanObservation | null, now: WanObservation): ReadonlyMa
   )
 }
 
-/** Identifies the sites, containers and data sets, for which the dashboard starts its polls only once. */
+/** A key for the world's sites, containers and data sets. Their polls are set up only once, so it must not change. */
 function layoutOf(topology: Topology): string {
   const { stack, areas, hosts, steering } = topology
   const dataSets = dataSetsOf(topology).map((dataSet) => [dataSet.name, dataSet.topology.regions])

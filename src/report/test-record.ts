@@ -8,7 +8,10 @@ import type { Fact, ReportTable, Section } from './content/content.ts'
 import { type Headline, rpoHeadline, rtoHeadline, scopeOf } from './content/headlines.ts'
 import { findingFacts, passedChecksFacts, resultFacts } from './content/rules.ts'
 
-/** Formats an offset on the drill's monotonic clock as `2026-12-30 12:00:00`, in UTC. That clock stops during a suspend. */
+/**
+ * Converts an offset on the drill's monotonic clock to a UTC time such as `2026-12-30 12:00:00`. It adds the time for
+ * which the machine was suspended, because the monotonic clock stops then.
+ */
 function wallTime({ startedAt, originNs = '0', stalls }: Journal, offsetMs: number): string {
   const sleptMs = stalls
     .filter(({ kind, toNs }) => kind === 'suspend' && sinceMs(BigInt(originNs), toNs) <= offsetMs)
@@ -58,7 +61,7 @@ export function recordedResults(journal: Journal): readonly Fact[] {
   ]
 }
 
-/** @param results for a record that is printed and filed without the rest of its report */
+/** @param results the results of the rules, for a test record that is printed without the rest of the report */
 export function testRecord(journal: Journal, integrity: IntegrityResult, results: readonly Fact[] = []): Section {
   const { verdict, environment, stack } = journal
   const scope = scopeOf(journal)

@@ -29,12 +29,12 @@ export async function writeReport(
   await writeFile(join(folder, 'junit.xml'), renderJunit(raw.journal, raw.integrity.changed, options))
 }
 
-/** Completes a folder whose NDJSON files are closed. */
+/** Writes a drill's record, journal, manifest and reports. Its NDJSON files must already be closed. */
 export async function saveResults(folder: string, record: DrillRecord, journal: Journal, world: RunningWorld) {
   await writeRecord(folder, record, journal)
   await writeWorldFiles(folder, world)
   await writeManifest(folder)
-  // The report of the whole map has all there is to say about its cases.
+  // A map's case needs no report of its own, because the report of the whole map covers it.
   if (record.runbook.map !== undefined) return
   await writeReport(folder, { ...record, journal, integrity: await checkManifest(folder) }, () => record.operations)
 }

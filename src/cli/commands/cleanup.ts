@@ -31,7 +31,10 @@ export function registerCleanup(program: Command): void {
     .action(cleanUp)
 }
 
-/** Decides whether to remove a run's data. Only this user's ledger can show that the run no longer needs it. */
+/**
+ * Decides whether to remove a run's test data. Unless `--run` names the run, its data is removed only if this user's
+ * local ledger shows that the run has ended.
+ */
 async function decide(name: string, isNamed: boolean): Promise<Decision> {
   if (await isRunning(name)) return { name, isRemoved: false, reason: 'it is running' }
   if (isNamed) return { name, isRemoved: true, reason: '--run names it' }

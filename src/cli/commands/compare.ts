@@ -50,8 +50,8 @@ async function compare(experiment: string, options: Options): Promise<void> {
 }
 
 /**
- * Loads an experiment. In an app's project, `patterns` compares the patterns of its generated second region, instead of
- * the reference stack's.
+ * Loads an experiment. In an app's project, the name `patterns` selects a variant that compares the disaster recovery
+ * patterns of the app's generated second region, instead of those of the reference stack.
  */
 async function loadForProject(experiment: string): Promise<Definition> {
   const topology = findTopology(undefined)

@@ -53,7 +53,10 @@ export function registerConnect(program: Command): void {
     })
 }
 
-/** Omits the program's arguments, which may contain a password that firedrill does not know. */
+/**
+ * Records the `connect` as a repair step if a blind game day is running. The program's arguments are omitted, because
+ * they may contain a password that firedrill cannot redact.
+ */
 async function reportToBlindGameDay(world: string, target: string, [program = '']: readonly string[]): Promise<void> {
   const step = { repair: `firedrill connect ${target} ${program}`.trim() }
   if (await isFaultHidden(world)) await sendToGameDay(world, { id: randomUUID(), step })

@@ -20,7 +20,7 @@ export function registerDoctor(program: Command): void {
       let findings = [...(await checkPrerequisites(hostConfig(), topology))]
       if (topology.hosts !== undefined)
         findings.push(...(await checkHosts(hostConfig(), topology, createInterruptSignal('removing the probe'))))
-      // The smoke test builds the image that probes the kernel.
+      // Run the smoke test before the kernel checks, because it builds the image that they need.
       if (options.smoke === true) findings.push(...(await smokeFindings()))
       findings.push(...(await kernelFindings(hostConfig())))
       if (options.smoke === true) findings = anonymize([finding('ok', `firedrill ${program.version()}`), ...findings])

@@ -96,8 +96,9 @@ async function heal(fault: string | undefined, options: HealOptions, command: Co
   await using world = await openWorldOn(docker, options.world)
   const { healed, left } = await healWorld(world)
   for (const line of healed) printEntry(`healed: ${line}`)
-  // Check readiness even if nothing needed healing, because an earlier heal may have been interrupted. A lost disk is
-  // known only now, so the stack must assess it even if a fault remains.
+  // Check readiness even if nothing needed healing, because an earlier heal may have been interrupted. If a container
+  // was recreated with an empty disk, check even if a fault remains: only this command knows of the lost disk, and the
+  // stack must assess it.
   const hasLostDisk = remade.some(({ isEmpty }) => isEmpty)
   const problems = left.length === 0 || hasLostDisk ? await findReadinessProblems(world, remade) : []
   for (const line of [...left, ...problems]) printEntry(`unresolved: ${world.redact(line)}`)
@@ -109,10 +110,10 @@ async function heal(fault: string | undefined, options: HealOptions, command: Co
 async function healInGameDay(fault: string | undefined, options: StepOptions): Promise<void> {
   const { drill, gameDay } = await readGameDay(options.world)
   if (gameDay.isBlind) return sendStep(options, { heal: hiddenFaultId })
-  // `status` lists the IDs of the ledger, which begin with the drill's name.
+  // `status` shows ledger IDs, which begin with the drill's name. The game day expects IDs without that prefix.
   const ids = fault === undefined ? gameDay.activeFaults.map(({ id }) => id) : [fault.replace(`${drill}.`, '')]
   if (ids.length === 0) printNotice('the game day has no fault to heal')
-  // One heal may wait for another.
+  // Send all heals concurrently, because one heal may not finish until another fault is healed too.
   await settleAllOrThrow(ids.toReversed().map((id) => sendStep(options, { heal: id })))
 }
 

@@ -16,11 +16,11 @@ import type { OutputOptions } from '../options/output-options.ts'
 import { print, printEntry, printNotice, worldOption } from '../shared.ts'
 import { printResult } from './run.ts'
 
-/** The wait for a game day that a script has just started in the background, and that must first start Docker. */
+/** How long `gameday wait` waits for a game day to start. One started in the background may first start Docker. */
 const startsWithinMs = 180_000
 
 export function registerControls(parent: Command): void {
-  // The parent has these options too, and Commander gives their values to it.
+  // Read the options from the parent command. It defines the same options, so Commander stores the values there.
   const options = (): StepOptions & OutputOptions => parent.opts()
   const add = (name: string, description: string): Command =>
     parent.command(name).description(description).addOption(worldOption()).option('--json', 'print JSON')

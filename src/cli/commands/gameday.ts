@@ -39,7 +39,7 @@ interface GameDayOptions extends RunSettings, OutputOptions, RecreateOptions {
 }
 
 const hourMs = 3_600_000
-/** The drill keeps every operation in memory until its verdict. */
+/** The range of `--for`. It has a maximum because the drill keeps every operation in memory until its verdict. */
 const timeLimit = { minMs: 10_000, maxMs: 8 * hourMs }
 
 export function registerGameDay(program: Command): void {
@@ -100,7 +100,7 @@ async function conduct(
   settings: GameDaySettings,
   options: GameDayOptions,
 ): Promise<DrillResult> {
-  // The subcommands need neither the drill nor a server.
+  // Import these modules only here, because subcommands such as `gameday status` do not need them.
   const { GameDay } = await import('#run/game-day/session.ts')
   const { BlindExercise } = await import('#run/game-day/blind.ts')
   const { listenForSteps } = await import('#run/game-day/listener.ts')
@@ -134,7 +134,10 @@ async function conduct(
   return result
 }
 
-/** The saved runbook has the rate, and `run` would refuse an objective that its steps do not exercise. */
+/**
+ * The options for the `run` command that replays a game day. It drops `--rate`, because the saved runbook states the
+ * rate. It also drops each `--set` of an objective that the steps did not exercise, which `run` would refuse.
+ */
 function replaySettings({ rate: _rate, ...options }: RunSettings, { objectiveSources = [] }: Runbook): RunSettings {
   const unused = objectiveSources.filter(({ status }) => status === 'not-applicable')
   const isUsed = (setting: string): boolean => unused.every(({ name }) => !setting.startsWith(`objectives.${name}=`))

@@ -25,8 +25,8 @@ interface InitOptions {
 }
 
 /**
- * The project gets a copy of the schema, because the path of firedrill's own differs between machines, and it has no
- * public URL.
+ * The name of the project's own copy of the JSON Schema. Editors need a copy, because firedrill's installation path
+ * differs between machines, and the schema has no public URL.
  */
 const schemaName = '.firedrill.schema.json'
 
@@ -93,8 +93,8 @@ then: ${firedrill} map${option}, to see which requests break when each dependenc
 }
 
 /**
- * Warns about an image that contains the topology or the reports. It changes with every edit and drill, which needs a
- * new world.
+ * Warns if a Dockerfile copies the whole project folder, including the topology and the reports. Such an image changes
+ * with every edit and every drill, so the world would have to be recreated each time.
  */
 function findBuildWarnings({ services }: Outline, folder: string): readonly string[] {
   if (tryReadFile(join(folder, '.dockerignore'))?.includes('firedrill')) return []

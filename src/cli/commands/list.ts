@@ -19,7 +19,7 @@ import { matchRunbooks, type RunbookMatch } from '../target/match-runbooks.ts'
 
 const categories = ['runbooks', 'topologies', 'faults', 'rules'] as const
 
-/** The groups of runbooks. All but the first and the last are folders below runbooks/. */
+/** The heading of each group of runbooks. Each key except `project` and `misfit` is a folder below runbooks/. */
 const runbookHeadings = {
   project: 'In this project',
   app: 'For an app and its containers',
@@ -33,7 +33,7 @@ type Group = keyof typeof runbookHeadings
 const groupsOfApp: readonly Group[] = ['project', 'app', 'second-region', 'cluster', 'reference', 'misfit']
 const groupsOfCluster: readonly Group[] = ['project', 'cluster', 'app', 'reference', 'misfit']
 
-/** The runbooks to try first, which lead their groups. */
+/** The runbooks that a new user should try first. They are listed at the top of their groups. */
 const starters = new Set(['database-failover', 'region-loss'])
 
 interface ListOptions {
@@ -103,7 +103,8 @@ async function printRunbooks(options: ListOptions): Promise<void> {
     print(sections.map(({ heading, entries }) => [heading, ...entries.flatMap(linesOf)].join('\n')).join('\n\n'))
     printNotice(`for the steps and the advice of a runbook, run ${firedrill} run NAME --dry-run`)
   }
-  // No other topology would help here: the app needs a change, such as a write in its workload.
+  // Explain why the second-region runbooks cannot run. The fix is not another topology but a change to this one, such
+  // as adding a write to the workload.
   const obstacle = hidden.find(({ folder }) => folder === 'second-region')?.misfit
   if (obstacle !== undefined) printNotice(`the runbooks for the loss of your region cannot run yet: ${obstacle}`)
   if (hidden.length > 0) printNotice(`${hidden.length} more runbooks do not fit this topology; --all lists them`)

@@ -26,10 +26,10 @@ export function registerLogs(program: Command): void {
       await ensureWatchdog(engine, options.world)
       const { id, host } = await findContainer(engine.docker, options.world, target)
       const docker = dockerAt(engine.docker, host)
-      // The log is read first, so that the redactor knows the latest tokens in it.
+      // Read the log before loading the secrets to redact, so that they include any token that is in the log.
       const output = options.follow ? null : await readContainerOutput(docker.getContainer(id))
       const redactStored = await readRedactor(engine.docker, options.world)
-      // A runbook's command on the host may have sent a variable to a service.
+      // Also redact secrets from this shell's variables, which a runbook's host command may have sent to a service.
       const redactShell = redactor(findShellSecrets(topology))
       const redact = (text: string): string => redactShell(redactStored(text))
       if (output === null) await followLogs(docker, id, redact, createInterruptSignal('stopping'))

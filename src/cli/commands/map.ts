@@ -71,7 +71,7 @@ async function map(options: MapOptions, command: Command): Promise<void> {
   const interrupted = createInterruptSignal('healing the fault, and keeping the finished cases')
   await using manager = await WorldManager.open({ ...options, interrupted, doing: 'map', purpose: 'drill' })
   const world = await manager.ready(provisional.topology, provisional)
-  // The search for requests may have edited the file.
+  // Reload the topology, because starting the world may have discovered requests and written them to the file.
   settings.topology = await loadMappableTopology(options.topology)
   const planMap = async () => {
     const discovery = earlier?.runbook.map!.discovery ?? (await findDependencies(world, manager.signal))
@@ -91,7 +91,7 @@ async function map(options: MapOptions, command: Command): Promise<void> {
 
   const result = await manager.drill({
     loaded,
-    // The requests are sent in turn and evenly spaced.
+    // A fixed seed suffices, because a map's load is not random: requests are sent in turn and evenly spaced.
     seed: 1,
     command: [
       launcher,

@@ -45,7 +45,10 @@ interface RecordOptions extends RecreateOptions {
   readonly har?: string
 }
 
-/** Validates the marker. A short text, or one that an encoding changes, could match other parts of a request. */
+/**
+ * Validates `--marker`, the word that identifies the user's write among the recorded requests. It must be long enough
+ * not to match by chance, and have no characters that an encoding would change.
+ */
 function parseMarker(text: string): string {
   if (/^[\w-]{6,}$/.test(text)) return text
   throw new EnvironmentError('--marker must be one word of at least 6 letters or digits that appears nowhere else')
@@ -107,7 +110,7 @@ async function record(command: readonly string[], options: RecordOptions): Promi
       ? recordingOf(archive, options.service === undefined ? frontends : [frontends[0]])
       : visit.record(world, frontends, manager.signal))
     requireMarker(recording)
-    // The workload must not depend on anything that the user created by hand.
+    // Restore the world before the replay, so that the workload cannot depend on data created during the visit.
     if (archive === undefined) world = await restore()
     const whileFrozen = <Result>(services: readonly string[], work: () => Promise<Result>) =>
       freeze(world, services, work)
@@ -141,8 +144,8 @@ async function loadRecordable(file: string | undefined): Promise<Definition> {
 }
 
 /**
- * Asks whether to replace the workload. It asks before the visit, so that a refusal does not waste one. @throws
- * EnvironmentError
+ * Asks whether to replace the existing workload. It asks before the recording, so that a refusal wastes no work.
+ * @throws EnvironmentError
  */
 async function confirmReplacement(
   { file, settings }: Definition,
@@ -173,7 +176,7 @@ async function freeze<Result>(
   return await work()
 }
 
-/** The time in which a person or a program uses the app through the proxy. */
+/** A recording session, in which a person or a program uses the app through the recording proxy. */
 class Visit {
   readonly #command: readonly string[]
   readonly #marker: string

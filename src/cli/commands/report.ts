@@ -122,7 +122,7 @@ async function showDrill(drill: string | undefined, options: ReportOptions): Pro
   if (options.recompute === true) return recompute(drill, options)
   const past = await reportDrill(options.out, drill, options)
   const { journal, folder, integrity } = past
-  // The recorded command has its own selection of cases, which a further one would only extend.
+  // Suggest no retry if the recorded command selected cases, because a second `--case` would only add to them.
   const rerun = journal.cases?.some(({ status }) => status === 'not-selected')
     ? undefined
     : (journal.command ?? undefined)

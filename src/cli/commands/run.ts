@@ -99,7 +99,7 @@ export function registerRun(program: Command): void {
   addGateOptions(addExperimentOptions(command.optionsGroup('Experiments:'))).action(run)
 }
 
-/** Adds hints for options such as `--rto`. `watch` has them, so users try them here too. */
+/** Adds hidden options such as `--rto` that only print a hint. `watch` has such options, so users try them here. */
 function addObjectiveHints(command: Command): void {
   for (const name of Object.keys(objectives.shape)) {
     const refuse = (): never => {
@@ -256,7 +256,7 @@ async function listCompatibleRunbooks(selection: TopologySelection): Promise<rea
   if (all.every(({ misfit }) => misfit !== undefined)) return ['region-loss']
   const names: string[] = []
   for (const { name, projectFile, runbook, misfit } of all) {
-    // Skipping an invalid runbook of the project would pass without its objectives. Loading it reports the problem.
+    // Do not skip an invalid project runbook, or the suite could pass without it. Loading it reports the problem.
     if (projectFile !== undefined && runbook === undefined) names.push(name)
     else if (misfit !== undefined) printNotice(`skipping ${name}: ${misfit}`)
     else if (runbook?.tags.includes('expected-to-fail')) printNotice(`skipping ${name}: it is expected to fail`)
@@ -290,7 +290,7 @@ async function drillIn(
       options.interrupted.throwIfAborted(),
     )
   const result = await (manager?.drill({ ...drill, earlier }) ?? drillExternal(drill, options))
-  // The drill has written its summaries without the logs.
+  // The drill wrote its Markdown and JUnit files without log quotations, so regenerate them for `--quote-logs`.
   if (options.quoteLogs) await reportDrill(options.out, result.folder, options)
   if (await manager?.isDueForReset())
     printNotice(`the next drill will reset world ${options.world} and delete its data`)
@@ -306,7 +306,7 @@ export async function printResult(
   if (options.junit !== undefined) await writeFile(options.junit, renderJunit(journal, [], options))
   if (options.json === true) print(JSON.stringify(journal, null, 2))
   else {
-    // The drill has written its summaries without the logs.
+    // The drill wrote its Markdown and JUnit files without log quotations, so regenerate them for `--quote-logs`.
     const past = await (options.quoteLogs
       ? reportDrill(options.out, folder, options)
       : readFinishedDrill(options.out, folder))

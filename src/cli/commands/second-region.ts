@@ -16,7 +16,7 @@ export function registerSecondRegion(program: Command): void {
   addTopologyOptions(command).action(printSecondRegion)
 }
 
-/** Omits empty values. The compose model has one for each key that a service lacks. */
+/** A JSON replacer that omits empty values. The parsed compose model fills in an empty value for each absent key. */
 function omitEmpty(key: string, value: unknown): unknown {
   const isDefaulted =
     /^(aliases|config|depends_on|deploy|driver_opts|environment|ipam|labels|links|networks|profiles|sysctls|volumes(_from)?|configs|secrets)$/

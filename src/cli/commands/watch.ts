@@ -55,7 +55,7 @@ interface Options extends OutOptions {
   readonly quoteLogs?: true
 }
 
-/** Notices an outage within 50 ms. */
+/** The default rate in operations per second, at which an outage is noticed within 50 ms. */
 const defaultRate = 20
 /** After Ctrl-C, the load continues for at most this long to confirm a recovery. */
 const steadyWithinMs = 10_000
@@ -163,7 +163,7 @@ async function lockFolder(folder: string): Promise<ProcessLock> {
   throw new EnvironmentError(`process ${attempt.holder.pid} is still writing to ${folder}; end it with Ctrl-C`)
 }
 
-/** Loads the stack. This happens late, because the first write does not need it. */
+/** Loads the external stack. It is imported late, so that the watch can make its first write sooner. */
 async function loadStack(): Promise<void> {
   registerStack((await import('#stacks/external/stack.ts')).externalStack)
 }
@@ -221,7 +221,7 @@ async function watch(url: string, options: Options): Promise<void> {
   await conclude(run, result, options)
 }
 
-/** Whether the test data is no longer needed. */
+/** Whether the final read is complete, or the watch wrote nothing. The test data is then no longer needed. */
 function isVerified(journal: Journal): boolean {
   return journal.stack.isAvailabilityOnly ?? resultOf(journal, 'stores-read').status === 'pass'
 }
@@ -256,7 +256,7 @@ async function resume(url: string, stated: string, options: Options): Promise<vo
   await using run = await ExternalRun.connect(definition, world)
   const { readJournal } = await import('#report/stored/past-drill.ts')
   const earlier = existsSync(join(folder, 'manifest.json')) ? await readJournal(folder) : null
-  // The keys may have been removed since.
+  // Reuse an earlier verified result. Its test data may be gone by now, so a new read would report false losses.
   if (earlier !== null && isVerified(earlier)) return await conclude(run, { journal: earlier, folder }, options)
 
   const { reportRecord, resumeRecord } = await import('#run/checkpoints.ts')

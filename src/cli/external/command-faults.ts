@@ -31,7 +31,7 @@ export interface HealSelection {
   readonly markHealed?: true
 }
 
-/** The faults of a running drill are healed only if they are named. */
+/** Whether the selection covers this fault. A running drill's fault is covered only if its ID or job is given. */
 function isSelected({ entry, owner }: LedgerCommand, { fault, job }: HealSelection): boolean {
   if (fault !== undefined) return entry.id === fault
   return job === undefined ? owner === null : entry.job === job

@@ -133,7 +133,7 @@ export class ExternalRun implements AsyncDisposable {
     options.interrupted.throwIfAborted()
     if (run.#hasTestData) run.#lock = await registerRun(run.world.name)
     run.removeDataAtEnd()
-    // `watch` does not load the registry of stacks.
+    // Read the timeout from the topology, not from `describeStack`, because `watch` has not registered its stack yet.
     const call = trialCall({ withSetup: true }, (definition.topology as ExternalTopology).defaults.timeout)
     const { problem } = await run.world.gateway.control(localClient, { ...call, timeoutMs: inspectionTimeoutMs })
     if (problem !== null)
@@ -159,14 +159,14 @@ export class ExternalRun implements AsyncDisposable {
   }
 
   /**
-   * Removes the run's data on disposal, and if this process dies. This is in effect after `start`, but not after
-   * `connect`.
+   * Arranges for the run's test data to be removed on disposal, or if this process dies. `start` does this
+   * automatically, but `connect` does not.
    */
   removeDataAtEnd(): void {
     this.#setRemoval({})
   }
 
-  /** Keeps the data, also from `firedrill cleanup`, until the watch in `folder` is finished. */
+  /** Keeps the test data until the watch in `folder` is finished. `firedrill cleanup` then skips it too. */
   keepDataFor(folder: string): void {
     this.#setRemoval({ unfinishedIn: folder })
   }
@@ -182,7 +182,10 @@ export class ExternalRun implements AsyncDisposable {
     writeRunEntry(this.world.name, entry)
   }
 
-  /** Removes the data of runs, and prints what remains by design. Returns the reason why their data may remain, or null. */
+  /**
+   * Removes the test data of the requested runs, and prints anything that is kept on purpose.
+   * @returns the reason why the removal may have failed, or null
+   */
   async tearDown(request: TeardownRequest): Promise<string | null> {
     const call = { method: 'POST', path: '/teardown', reply: teardownReply, timeoutMs: 2 * teardownTimeoutMs } as const
     const { problem, kept } = await this.world.gateway

@@ -1,5 +1,5 @@
-// The ledger of this user's runs that may have data in an external system. `firedrill cleanup` spares every run that
-// it does not list, so a state folder that cannot be written does no harm, and is no reason to stop a run.
+// The ledger of this user's runs that may have test data in an external system. A failure to write it does not stop a
+// run: `firedrill cleanup` keeps the data of any run that is not listed, so a missing entry is safe.
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -12,7 +12,7 @@ import { shellQuote } from '#util/shell-quote.ts'
 const runEntry = z.object({
   /** The folder of a watch that needs its data for the final read. */
   unfinishedIn: z.string().optional(),
-  /** The data of such a watch was removed on request, so a final read would report false losses. */
+  /** Set if `cleanup` removed the data of an unfinished watch. A final read would then report false losses. */
   isRemoved: z.literal(true).optional(),
 })
 export type RunEntry = z.infer<typeof runEntry>
@@ -52,7 +52,7 @@ export function writeRunEntry(run: string, entry: RunEntry): void {
     writeFileSync(`${fileOf(run)}.new`, JSON.stringify(entry))
     renameSync(`${fileOf(run)}.new`, fileOf(run))
   } catch {
-    // An outdated entry could expose an unfinished watch to the cleanup.
+    // Remove the outdated entry, which could make `firedrill cleanup` delete the data of an unfinished watch.
     removeRunEntry(run)
   }
 }

@@ -1,4 +1,4 @@
-// Collects the evidence about each container of a compose file.
+// Classifies each container of a compose file for `init`, for example as a database, a proxy or a one-off job.
 import { type ComposeService, otherNames, statedPorts } from '#stacks/compose/compose-model.ts'
 import { findReplicationSource } from '#stacks/compose/database/roles.ts'
 import type { Outline } from '#stacks/compose/outline.ts'

@@ -27,7 +27,7 @@ function findNamedPorts(caller: Candidate, { source, settings }: Candidate): rea
     .map(({ port }) => Number(port))
 }
 
-/** Prefers a port that the other services name, because a product may have several. */
+/** The port of a store. A product may listen on several, so prefer one that appears in other services' settings. */
 function portOf({ all }: Context, store: Candidate): number {
   const own = Number(addressOf(store).split(':')[1] ?? standardPortOf(store))
   const named = all.filter((other) => other !== store).flatMap((other) => findNamedPorts(other, store))
@@ -53,8 +53,8 @@ function findStores({ all }: Context): Group {
 }
 
 /**
- * Drafts a store's entry. A database is worth a question to the user, because its URL finds lost writes. Any other
- * store with an unknown login gets a port.
+ * Drafts a store's entry under `dependencies`. A database always gets a URL, even if the user must supply the login,
+ * because firedrill needs the URL to find lost writes. Any other store gets only a port if its login is unknown.
  */
 function draftStore(context: Context, candidate: Candidate): DraftedDependency {
   const database = findScheme(candidate.kind)?.database
@@ -68,8 +68,9 @@ function draftStore(context: Context, candidate: Candidate): DraftedDependency {
 }
 
 /**
- * A service of no known product is a dependency if another program calls it. One that only a proxy calls is the app
- * itself. So is one that receives requests from outside, although its workers may know its address.
+ * Drafts the entry of a service that is not a known product. It counts as a dependency if another service calls it.
+ * Calls from a proxy do not count, because they indicate the app itself. Nor do calls from an internal service, such as
+ * a worker, to a service that is exposed to users.
  */
 function draftService({ all }: Context, candidate: Candidate): DraftedDependency | undefined {
   const isExposed = (service: Candidate): boolean =>

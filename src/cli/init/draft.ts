@@ -1,4 +1,5 @@
-// Drafts a topology for a compose file. A value without evidence is left open, under its question.
+// Drafts a topology for a compose file. A value that cannot be inferred is left open, below a comment with a question
+// for the user.
 import { globSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
@@ -24,7 +25,7 @@ import { type DraftedDependency, findDependencies, standardPortOf } from './depe
 import { findOmissions, findPermissions, warnAboutDockerHost } from './isolation.ts'
 import { addressOf, type Answer, type Context, databaseUrl, draftHints, sentinelUrl } from './urls.ts'
 
-/** Shows the settings that users most often change, with their default values. */
+/** The settings that the draft lists for each drill: those that users most often change, with their default values. */
 const drills = {
   'database-failover': ['objectives: { app-recovery: 10s }'],
   'region-loss': ['objectives: { rto: 120s }'],
@@ -79,7 +80,11 @@ function listStoreKinds(): Kinds {
   ]
 }
 
-/** @param key with its indentation @param comment the origin of an established value */
+/**
+ * Formats a YAML entry below a comment, or below a question if its value is left open.
+ * @param key the key, with its indentation
+ * @param comment explains where a known value came from
+ */
 function entry(key: string, { value, question }: Answer, comment = ''): string {
   const comments = question === undefined ? comment.split('\n') : [question, `For example: ${value}`]
   const indent = ' '.repeat(key.search(/\S/))
@@ -98,7 +103,7 @@ function checkWorkload(url: Answer): string {
   return [checkComment, 'workload:\n  check:', entry('    get', { ...url, value: flow(url.value) }, comment)].join('\n')
 }
 
-/** The search for requests needs a managed database. */
+/** Asks the user for the app's URL. firedrill can search for requests only if the database is under `dependencies`. */
 function askForUrl(apps: Group): Answer {
   const copies = apps.filter((app) => stemOf(app) === stemOf(apps[0]!))
   const question = "Which URL of your app queries the database? Use the service's name and its container port."
@@ -207,15 +212,15 @@ function clusterWorkload(
 }
 
 /**
- * Whether the services certainly form one cluster. A client may share the servers' image, and an unrelated database
- * their product.
+ * Whether the services certainly form one cluster. The same image or product is not enough evidence: a client may use
+ * the servers' image, and an unrelated database may be the same product.
  */
 function areCertainMembers(group: Group): boolean {
   const { kind } = group[0]!
   if (group.every((member) => areShards([member]))) return true
   if (kind === undefined || draftHints(kind).hasArbiters) return false
   if (new Set(group.map(stemOf)).size === 1) return true
-  // Shards have one primary each.
+  // Several sets of numbered services may be separate shards, each with its own primary.
   if (similar(group).length > 1) return false
   const programs = group.flatMap(({ settings }) => /^[^-\s]\S*/.exec(commandLine(settings['command'])) ?? [])
   const replicating = group.filter(({ service, text }) => replication.test(`${service} ${text}`))
@@ -246,12 +251,14 @@ function findWeaknesses(group: Group, regionCount: number): readonly string[] {
   return warnings
 }
 
-/** The first of the independent clusters that the servers' settings name, or else all servers. */
+/**
+ * If the servers' settings name several clusters, returns the first that has several members; otherwise all servers.
+ */
 function firstCluster(servers: Group): Group {
   const { clusterName } = draftHints(servers[0]!.kind)
   if (clusterName === undefined || areShards(servers)) return servers
   const clusters = Map.groupBy(servers, ({ text }) => [...new Set(text.match(clusterName))].toSorted().join())
-  // A server may have the name in its image or a file.
+  // Do not split the servers if one names no cluster, because its cluster name may be in its image or in a file.
   return clusters.has('') ? servers : (clusters.values().find(({ length }) => length > 1) ?? servers)
 }
 
@@ -330,14 +337,14 @@ function omitEntry(omitted: readonly string[]): string {
 }
 
 /**
- * Whether something can promote a replica. A coordinator that the servers use reveals such a program, even if their
- * image does not name it.
+ * Whether the stack has a failover manager that can promote a replica. If the servers use a coordinator such as etcd,
+ * one is assumed, even if their image does not name it.
  */
 function canPromote({ all }: Context, servers: Group): boolean {
   const { promoter } = draftHints(servers[0]!.kind)
   const coordinators = all.filter(({ kind }) => kind === 'coordinator' || isCoordinator(kind))
   if (promoter === undefined || servers.some((server) => uses(server, coordinators))) return true
-  // An app's settings may describe production instead.
+  // Ignore an app's settings, which may mention a failover manager that exists only in production.
   const helpers = all.filter(
     (other) => other.kind !== undefined || promoter.test(`${other.service} ${other.settings.image}`),
   )
@@ -360,7 +367,7 @@ function choosePlan(context: Context, file: string, url: string | undefined): Pl
   const unknownCluster = similar(unknown)
     .filter(([first]) => standardPortOf(first!) === undefined || quorumImage.test(first!.settings.image ?? ''))
     .find((group) => !isProxied || group[0]!.source !== group[1]!.source)
-  // A coordinator may only serve a system that we do not know.
+  // If the only known stores are coordinators such as etcd, drill the unrecognized cluster that they probably serve.
   if (unknownCluster !== undefined && stores.every(({ kind }) => isCoordinator(kind)))
     return planCluster(context, unknownCluster, url)
   const cluster = replicated.find((group) => canPromote(context, group))

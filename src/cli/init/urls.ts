@@ -13,7 +13,7 @@ export interface Context {
   readonly redact: Redact
 }
 
-/** With a question, the value is only a suggestion and the key is left open. */
+/** A drafted value. If `question` is set, the key is left open for the user, and `value` is only an example. */
 export interface Answer {
   readonly value: string
   readonly question?: string | undefined
@@ -72,7 +72,7 @@ export function databaseUrl(context: Context, members: Group, hosts = members.ma
     return /^[\w-]+$/.test(value) && context.redact(value) === value ? value : `\${${name}}`
   }
   const password = passwordReference(context, members)
-  // A single server's failover is emulated, which takes an administrator.
+  // Prefer the administrator's login for a single server, because emulating its failover needs those privileges.
   const admin = members.length === 1 || password === null ? findAdminVariable(context, members) : undefined
   const user = nameFrom(hints.variables?.user) ?? hints.defaultUser ?? ''
   const login = admin === undefined ? user + (password ?? ':${DB_PASSWORD}') : `${hints.defaultUser}:\${${admin}}`

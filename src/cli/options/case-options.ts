@@ -61,7 +61,7 @@ export async function applyCaseOptions(
   return runbooks.flatMap((loaded) => {
     const { cases = [] } = loaded.runbook
     if (!cases.some((candidate) => matchesSelection(candidate, options))) return []
-    // The other names belong to other runbooks.
+    // Pass only the names that this runbook has. The other names in the options belong to other runbooks.
     return withCases(loaded, {
       case: options.case?.filter((name) => cases.some((candidate) => matchesSelection(candidate, { case: [name] }))),
       service: options.service?.filter((name) => cases.some(({ services }) => services?.includes(name))),
@@ -90,7 +90,7 @@ const resultIn = ({ cases }: Journal, name: string): CaseResult | undefined =>
   cases?.find((result) => result.name === name && result.status !== 'not-selected')
 
 /**
- * The cases whose latest result is not a pass, and those that may have caused it.
+ * The cases whose latest result is not a pass, and each preceding case that may have caused such a result.
  * @param journals the latest first
  */
 export function findFailedCases(journals: readonly Journal[], names: readonly string[]): readonly string[] {
@@ -102,7 +102,7 @@ export function findFailedCases(journals: readonly Journal[], names: readonly st
   return names.filter((name) => failed.includes(name))
 }
 
-/** The latest finished drills of the runbook on the same topology file, back to when each case last ran. */
+/** Reads the runbook's finished drills with this topology file, newest first, until each case has a result. */
 async function readLatestJournals(drillsFolder: string, { name, runbook }: LoadedRunbook): Promise<readonly Journal[]> {
   const journals: Journal[] = []
   for (const folder of await listDrillFolders(drillsFolder, name)) {

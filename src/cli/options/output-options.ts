@@ -23,7 +23,10 @@ export function addOutputOptions(command: Command): Command {
     .addHelpText('after', '\nExit codes: 0 pass, 1 fail, 2 unknown, 3 usage or environment error.')
 }
 
-/** Detects an unwritable output before an hour of drills. @throws EnvironmentError */
+/**
+ * Checks that the outputs are writable before the drills start, not after.
+ * @throws EnvironmentError
+ */
 export async function prepareOutput(options: Pick<OutputOptions, 'junit' | 'out'>): Promise<void> {
   // This error remains in the file if the process is killed.
   if (options.junit !== undefined) await writeJunitError(options.junit, 'firedrill did not finish')

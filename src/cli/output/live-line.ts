@@ -1,7 +1,7 @@
 // The text of the live line during a runbook's step.
 import type { StepStatus } from '#plugins/progress.ts'
 
-/** After this long without an acknowledged write, a success rate would reflect only reads and the past. */
+/** After this long without an acknowledged write, the line shows the stall instead of a misleading success rate. */
 const stalledAfterMs = 1000
 
 /** Returns the parts of the line, the most important first, because a narrow terminal cuts off its end. */

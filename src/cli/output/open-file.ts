@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { pathToFileURL } from 'node:url'
 import { hostConfig, printNotice } from '../shared.ts'
 
-/** Prints the URL as well, because a server has no browser, and an opener can fail unnoticed. */
+/** Opens a file in the browser. It also prints the URL, because there may be no browser, or it may fail silently. */
 export async function openInBrowser(file: string): Promise<void> {
   const url = pathToFileURL(file).href
   const opener = hostConfig().environment['BROWSER'] || (process.platform === 'darwin' ? 'open' : 'xdg-open')

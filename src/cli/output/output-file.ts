@@ -8,7 +8,7 @@ import type { SummaryOptions } from '#report/terminal/summary-options.ts'
 /** Writes the file that an option names. @throws EnvironmentError */
 export async function writeOutput(option: string, file: string, text: string): Promise<void> {
   try {
-    // `run --junit runbook.yaml` lacks the file name, and must not destroy the runbook.
+    // In `run --junit runbook.yaml`, the user forgot the JUnit file's name. Do not overwrite the runbook.
     if (/\.ya?ml$/.test(file)) throw new Error('it is named like a runbook')
     makeFolder(dirname(file))
     await writeFile(file, text)

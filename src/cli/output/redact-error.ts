@@ -1,5 +1,5 @@
-// Removes passwords from errors, which quote the user's input. A password in it may contain any character, and the
-// message may have escaped, split or truncated it, so these rules remove more than those for logs.
+// Removes passwords from error messages that quote the user's input. Such a password may contain any character, and the
+// message may have escaped, split or truncated it, so these rules redact more than the rules for logs.
 import { normalize } from 'node:path'
 import { toPrintable } from '#schema/names.ts'
 import { secrecyOf } from '#util/secret-patterns.ts'
@@ -25,7 +25,10 @@ function commonLength(left: string, right: string): number {
   return length
 }
 
-/** Removes a password, or its beginning, only after its prefix, because it may be an ordinary word. */
+/**
+ * Redacts a password, or a truncated start of it. Only text after the password's prefix is replaced, because the
+ * password may be an ordinary word that also occurs elsewhere.
+ */
 function removePassword(text: string, { prefix, value }: Password): string {
   const forms = [value, JSON.stringify(value).slice(1, -1), normalize(value)].flatMap((raw) => [raw, toPrintable(raw)])
   const [first, ...parts] = text.split(prefix)
@@ -39,7 +42,10 @@ function removePassword(text: string, { prefix, value }: Password): string {
 
 /** Matches text that is no password: a port, a variable, or a placeholder in a hint. */
 const notPassword = String.raw`\d+(?:[/,;?)"'.:][^\s@]*)?(?:\s|$)|\$\{|\*{3}[@…]|(?:port|PORT)\b`
-/** The group is the text before the password. A URL that was taken for a path has lost a slash. */
+/**
+ * Patterns for passwords in URLs. Group 1 is the text before the password. The second slash of `://` is optional,
+ * because path normalization removes it if a URL was mistaken for a path.
+ */
 const urlPasswords = [
   new RegExp(String.raw`(\w://?[^\s:/"[]{0,100}:)(?!${notPassword})(?:(?:(?!://).){1,1000}(?=[@…])|[^\s"]+)`, 'g'),
   /([?&]\w{0,20}(?:password|pwd|secret|token)=)(?!\*{3}|\$\{).+?(?=&\w+=|(?<!\\)"(?:[\s,.)]|$)|$)/gim,

@@ -1,4 +1,5 @@
-// Shows a watch on standard error, and reads the user's notes. Its outages are those that the judge has measured.
+// Displays a running watch on standard error, and reads the notes that the user types. It does not detect outages
+// itself, but shows those that the judge has measured.
 import { clearScreenDown, createInterface, cursorTo, type Interface } from 'node:readline'
 import type { LoadDisplay, Progress } from '#plugins/progress.ts'
 import { findUnsteadyAreas, isHanging } from '#judge/measure/incidents/steady-state.ts'
@@ -14,7 +15,7 @@ import { printNotice } from '../shared.ts'
 import { drillProgress } from './drill-progress.ts'
 import { canPrompt } from './prompt.ts'
 
-/** The most errors that are shown for one outage. Some errors differ every time. */
+/** The most distinct errors to show for one outage. A limit is needed because some messages differ every time. */
 const maxReasons = 10
 const fenceAdvice =
   'FENCE THE OLD PRIMARY: stop it, or block its clients. This watch now follows the name. The writes that only the old primary has are lost, and the report adds their time to an outage just before them'
@@ -31,7 +32,7 @@ export class WatchScreen implements LoadDisplay {
   #terminal: Interface | null = null
   /** Null if the latest operation succeeded. */
   #latestError: string | null = null
-  /** Acknowledged writes before this time are lost. Only the final reads show which. */
+  /** When a second primary was detected. Some earlier writes are then lost, but only the final reads show which. */
   #lossEndNs = 0n
   #downSinceNs: bigint | null = null
   /** The outages before this time have been shown. */

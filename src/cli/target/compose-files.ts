@@ -8,7 +8,7 @@ import { hostConfig } from '../shared.ts'
 /** The names of compose files, in Compose's order of preference. */
 const composeNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml']
 
-/** Ignores the compose file of any clone of firedrill, which is the reference stack. */
+/** Finds the nearest compose file, but ignores the one in a clone of firedrill, which defines the reference stack. */
 export function findComposeFile(folder: string): string | undefined {
   const found = findUpwards(folder, composeNames)
   return found !== undefined && existsSync(join(dirname(found), 'runbooks/runbook.schema.json')) ? undefined : found

@@ -23,9 +23,9 @@ export async function composeText(topology: Topology): Promise<string> {
   const file = worldComposeFile(topology, { ...stack, secrets: [] }, defaultAllocation(stack.networkCount))
   const redact = redactor(stack.secrets.flatMap((secret) => [secret, escapeDollars(secret)]))
   const json = JSON.stringify(file, (key, value: unknown) => {
-    // A password such as `replica` must not damage firedrill's own labels, which never contain one.
+    // Do not redact firedrill's own labels. They hold no password, but a password such as `replica` could match them.
     if (typeof value !== 'string' || /^(firedrill\.|failover_role$|FIREDRILL_TOPOLOGY$)/.test(key)) return value
-    // Only the key distinguishes a host's name from a password with the same text.
+    // A host name may have the same text as a password, so keep the value if its key shows that it is a host name.
     const isName = /host(name)?$/i.test(key) && redact(`${key}=${value}`) === `${key}=${value}`
     return isName ? value : redact(value)
   })

@@ -1,4 +1,5 @@
-// Keeps a user who has not run `init` from mistaking a drill of a shipped stack for one of their own.
+// Catches a user who has a compose file but has not run `init`. Their drill would test firedrill's own example stack,
+// and they could mistake it for a drill of their app.
 import { relative } from 'node:path'
 import { isShippedRunbook, type LoadedRunbook } from '#plan/runbook/validate.ts'
 import type { Topology } from '#schema/topology/topology.ts'
@@ -9,7 +10,8 @@ import { printNotice } from '../shared.ts'
 import { findComposeFile } from './compose-files.ts'
 
 /**
- * @param world the topology of the running world, if the runbooks inherit it. A user who has one only gets a notice.
+ * @param world the topology of the running world, if the runbooks inherit it. If it is set, this function prints a
+ * notice instead of throwing.
  * @throws EnvironmentError
  */
 export function checkIntendedStack(

@@ -31,12 +31,12 @@ export interface RunbookMatch {
 
 export async function matchRunbooks(selection: TopologySelection): Promise<readonly RunbookMatch[]> {
   const { topology, world } = selection
-  // An invalid setting of the runbook itself must cause an error later, not skip the runbook.
+  // Apply only the topology's settings. An invalid runbook setting must cause an error later, not a skip here.
   const set = selection.set.filter(setsTopology)
   const stack =
     set.findLast((setting) => setting.startsWith('topology.stack='))?.split('=')[1] ?? selectedStack(topology ?? world)
   const { regions } = world ?? standardLayout
-  // Only a world with the default regions may be replaced for a runbook that defines its own.
+  // A runbook that defines its own regions fits only if the user has not chosen a topology or other regions.
   const keepsRegions = topology !== undefined || regions.join() !== standardLayout.regions.join()
   const setsRegions = set.some((setting) => setting.startsWith('topology.regions='))
   const wanted = [topology?.['regions'] ?? regions].flat().map(String).join()
@@ -64,7 +64,10 @@ export async function matchRunbooks(selection: TopologySelection): Promise<reado
   )
 }
 
-/** Explains why the stack cannot survive a cluster's runbook, although the runbook is valid and can be run by name. */
+/**
+ * For a runbook in runbooks/cluster/, explains why this stack has nothing to fail over to; undefined if it has. The
+ * runbook is still valid, and can be run by name.
+ */
 function whyNothingTakesOver(runbook: Runbook): string | undefined {
   const { topology } = runbook
   const faults = methodLeaves(runbook).flatMap(({ step }) => step.fault ?? [])

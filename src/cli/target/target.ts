@@ -6,7 +6,7 @@ import { readInventory, requireInventory, targetsOf } from '#world/docker/world-
 import { topologyFromOptions } from '../options/topology-options.ts'
 import { plugins } from '../plugins.ts'
 
-/** Returns the default topology, if there is one, when the world does not exist, so that arguments are still validated. */
+/** The world's topology. If the world does not exist, returns the default one, so that arguments can be validated. */
 export async function worldTopology({ docker }: Engine, world: string): Promise<Topology> {
   if (plugins.length === 0) return (await requireInventory(docker, world)).topology
   return (await readInventory(docker, world)).topology ?? topologyFromOptions({ set: [] })

@@ -1,5 +1,5 @@
-// Starts a command's world on demand. Its data is discarded only if this command created it, the user agreed, or an
-// earlier drill announced it.
+// Starts a command's world on demand. The world's data is discarded only if this command created the world, the user
+// agreed, or an earlier drill announced that the next drill would reset it.
 import type { Command } from 'commander'
 import { leftoverReason } from '#run/reset/leftover-state.ts'
 import { prepareWorld } from '#run/reset/ready-world.ts'
@@ -55,15 +55,18 @@ export interface WorldManagerOptions extends RecreateOptions {
   readonly dashboard?: boolean
   /** The caller removes the world, even if its start fails. */
   readonly isTemporary?: true
-  /** See `ReadyOptions`. */
+  /** Set if the world must not search for the workload's requests or try them. See `ReadyOptions`. */
   readonly withoutWorkload?: true
 }
 
-/** The world may have found its requests since the runbook was loaded. @throws EnvironmentError after another change */
+/**
+ * Updates a runbook with the requests that the world discovered after the runbook was loaded.
+ * @throws EnvironmentError if the workload was changed in another way
+ */
 function withCompletedWorkload(runbook: Runbook, actual: Topology): Runbook {
   const { topology } = runbook
   const { isAvailabilityOnly } = describeStack(topology)
-  // With a write, `load.reads` follows from the number of requests.
+  // If the workload writes, `load.reads` was derived from the number of requests, so that number must not change.
   const isOfSameKind =
     isAvailabilityOnly === describeStack(actual).isAvailabilityOnly &&
     (isAvailabilityOnly || topology.requests?.length === actual.requests?.length)
@@ -147,7 +150,7 @@ export class WorldManager implements AsyncDisposable {
 
   /** Prepares the world for a drill: healthy, no faults, primary in the home region, enough free space for the load. */
   async ready(topology: Topology, runbook?: Runbook): Promise<DockerWorld> {
-    // Check first, because a world that the last drill broke would not start.
+    // Check for a due reset before starting, because a world that the last drill broke would fail to start.
     const isDue = runbook !== undefined && (await this.isDueForReset())
     this.#mayDelete ||= isDue
     const options = { wantsSnapshot: runbook !== undefined }
@@ -175,7 +178,7 @@ export class WorldManager implements AsyncDisposable {
   /** Prepares the world and runs one drill in it. */
   async drill({ earlier, ...options }: DrillRequest, progress = drillProgress): Promise<DrillResult> {
     const { runbook } = options.loaded
-    // Dry runs and invalid runbooks do not need the database clients.
+    // Import run-cases.ts only now, because it loads the database clients, which a dry run does not need.
     const [world, { runCases }] = await Promise.all([
       this.ready(runbook.topology, runbook),
       import('#run/run-cases.ts'),
@@ -191,7 +194,7 @@ export class WorldManager implements AsyncDisposable {
       finished: earlier?.finished,
       world,
       resetWorld,
-      // All cases must run the same code, although the user may already be fixing it.
+      // Reuse the prepared images and files, so that all cases run the same code even if the user is editing it.
       discardData: (whyDiscard) =>
         this.#discardData(runbook.topology, { whyDiscard, wantsSnapshot: true, prepared: this.#prepared }),
       canRestore: () => this.#canRestore(),
@@ -293,7 +296,7 @@ interface TemporaryWorld {
   readonly name: string
   readonly doing: string
   readonly interrupted: AbortSignal
-  /** The command generated the name, so an unlocked world that has it was left by a killed attempt. */
+  /** Set if the command generated the name. An existing world of that name is then left over from a killed attempt. */
   readonly isOwnName?: true
 }
 

@@ -1,4 +1,5 @@
-// A command that injects faults needs a watchdog that runs the same code and uses the same Docker endpoint.
+// Computes a watchdog's identity. A command that injects faults needs a watchdog that runs the same code and uses the
+// same Docker endpoint.
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, relative } from 'node:path'
@@ -15,7 +16,7 @@ export const watchdogSourcePaths = [
 /** Identifies a watchdog by Docker endpoint and source hash, independently of the install location. */
 export function watchdogIdentity(engine: Engine): string {
   const hash = createHash('sha256')
-  // In an installed package, this file names the bundle by its hash.
+  // In an installed package, hashing this entry point suffices, because it refers to the bundle by its hash.
   const bundled = relative(checkout, entryPoint('src/cli/watchdog-process.ts'))
   for (const file of isInstalled ? [bundled] : watchdogSourcePaths.flatMap(listSourceFiles))
     hash

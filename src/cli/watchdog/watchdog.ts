@@ -72,7 +72,8 @@ async function startOrReplaceWatchdog(
   const lives = state === 'held'
   if (lives && intent === null) return
   const identity = watchdogIdentity(engine)
-  // A drill needs a watchdog on its own machine, which renews its lease while it is busy.
+  // Keep the running watchdog if it has the same code. For a drill, it must also run on the same machine, so that it
+  // can renew the drill's lease while the drill's process is busy.
   if (lives && holder.doing === identity && (intent?.injects === null || ownerProcessState(holder) === 'lives')) return
   if (lives) {
     if (intent?.injects === null) checkNoDrillRunning(world, locks)

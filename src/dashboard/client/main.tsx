@@ -16,7 +16,9 @@ const tickMs = 1000
 let latest: DashboardState | null = null
 /** The reason why no states arrive; null while they do. */
 let disconnection: string | null = 'Connecting…'
-/** This clock stops while the page is disconnected, so that an outage does not seem to go on. */
+/**
+ * The page's current time. It stops while the page is disconnected, so that an outage's timer does not keep running.
+ */
 let nowMs = Date.now()
 
 function Dashboard({ state }: { readonly state: DashboardState }): ComponentChild {
@@ -78,7 +80,7 @@ function refresh(): void {
   render(page, document.getElementById('page')!)
 }
 
-/** The first click can open or close a menu, so the second would hit whatever is then under the pointer. */
+/** Ignores the second click of a double click. The first may open or close a menu, and move another button there. */
 function ignoreSecondClick(event: MouseEvent): void {
   if (event.detail > 1) event.stopPropagation()
 }

@@ -18,7 +18,7 @@ export function Plots({ state: { series, faults, drill } }: View): ComponentChil
   const endS = series.ok.length * stepS
   const secondsOf = (ms: number | null): number => (ms === null ? endS : (ms - series.startMs) / 1000)
   function lineOf(label: string, color: string, values: readonly (number | null)[]): Line {
-    // Without its second point, a step before a gap would have no width.
+    // Give each value a point at both ends of its interval. With only one, a value before a gap would be invisible.
     const points = values.flatMap((value, index) => [index, index + 0.99].map((step) => [step * stepS, value] as const))
     return { label, color, points, isStepped: true, isFilled: true }
   }

@@ -4,7 +4,7 @@ import { useRef } from 'preact/hooks'
 interface Properties {
   readonly label: string
   readonly button: string
-  /** Resolves to false if the text was not recorded. It then returns to the field. */
+  /** Resolves to false if the text was not recorded. The form then puts the text back into the field. */
   readonly send: (text: string) => Promise<boolean>
 }
 

@@ -13,21 +13,21 @@ export interface Line {
 }
 
 const byNotability: readonly LinkState['condition'][] = ['down', 'degraded', 'active', 'idle']
-/** Labels change all the time, so the layout reserves the space of this one. */
+/** The layout reserves space for a label of this size, because the real labels change all the time. */
 const typicalLabel = '1000/s'
 
-/** The only region of a stack needs no frame. */
+/** The regions to draw with a frame. A stack with a single region has none. */
 export const framedRegions = ({ regions }: Parts): readonly RegionView[] => (regions.length > 1 ? regions : [])
 
-/** Returns the ID of the framed region that is or contains a part. */
+/** Returns the ID of the framed region that contains this service, or the ID itself if it names such a region. */
 function frameOf(parts: Parts, id: string): string | undefined {
   const name = parts.services.find((service) => service.id === id)?.region
   return framedRegions(parts).find((region) => region.id === id || region.name === name)?.id
 }
 
 /**
- * The line that shows a link. It ends at a region's frame, because lines between all members of a cluster would hide
- * each other.
+ * The line that represents a link, or null if the link is not drawn. A link from outside a region ends at its frame,
+ * because separate lines to all members of a cluster would overlap.
  */
 function lineOf(parts: Parts, link: LinkState): Line | null {
   const { from, to } = link
@@ -51,7 +51,7 @@ export function linesOf(parts: Parts): readonly Line[] {
   return [...byEnds.keys()].sort().map((ends) => byEnds.get(ends)![0]!)
 }
 
-/** Omits all that a fault or the load can change, so that the picture keeps its layout. */
+/** The input for the picture's layout. It omits all that a fault or the load can change, so that nothing moves. */
 export function outlineOf(parts: Parts): RegionOutline {
   // Keeps an area's load balancer next to its clients.
   const bySite = Map.groupBy(parts.services, ({ id }) => id.split('.').at(-1))

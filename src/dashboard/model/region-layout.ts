@@ -17,7 +17,7 @@ export interface RegionOutline extends Outline {
   readonly regions: readonly { readonly id: string; readonly members: readonly string[] }[]
 }
 
-/** In pixels. `row` limits a row of services without connections. */
+/** Sizes in pixels. `row` is the maximum width of a row of services that have no connections. */
 const spacings = {
   wide: { row: 480, arrows: 130, bracket: 58, region: 380 },
   narrow: { row: 240, arrows: 40, bracket: 40, region: 240 },

@@ -14,7 +14,10 @@ export interface ClientsState {
   readonly detail: string
 }
 
-/** The whole drill in at most 600 points, so `stepMs` grows. Point N begins at `startMs + N * stepMs`. */
+/**
+ * The plotted data of the whole drill. `stepMs` grows as the drill goes on, to keep at most 600 points. Point N begins
+ * at `startMs + N * stepMs`.
+ */
 export interface Series {
   readonly startMs: number
   readonly stepMs: number
@@ -63,7 +66,7 @@ export interface LinkState {
 }
 
 export interface FaultState {
-  /** The step `{ heal: id }` ends it. */
+  /** The fault's ID. Sending the step `{ heal: id }` ends the fault. */
   readonly id: string
   /** Such as `db went down`. */
   readonly title: string
@@ -79,7 +82,7 @@ export interface FaultState {
 export interface OutageState {
   readonly sinceMs: number
   readonly durationMs: number
-  /** False once a game day has measured and explained it as the report will, which takes a few seconds of service. */
+  /** True until a game day has measured the outage exactly, which needs a few seconds of normal service after it. */
   readonly isEstimate: boolean
   /** The title of its incident, which names the fault or command; null for an estimate. */
   readonly cause: string | null

@@ -1,4 +1,5 @@
-// Replaces `cases: built-in` with the cases that `run` selects. It edits the syntax tree, so that parameters apply to them.
+// Replaces `cases: built-in` in a runbook with the built-in cases that the `run` command selects. The replacement is
+// made in the YAML syntax tree, so that the runbook's parameters are substituted in those cases too.
 import type { Document } from 'yaml'
 import type { Problem } from '#schema/problem.ts'
 import { builtInCases } from '#schema/runbook/runbook.ts'
@@ -27,7 +28,7 @@ export function listDrillCases(topology: Topology): readonly DrillCase[] {
 
 export const hasBuiltInCases = (document: Document): boolean => document.get('cases') === builtInCases
 
-/** @param topology null for a stack that the runbook configures, which has none of a user's services */
+/** @param topology null if the runbook's own `topology` block configures the stack, which then has no user services */
 export function expandBuiltInCases(document: Document, topology: Topology | null): Problem | null {
   if (!hasBuiltInCases(document)) return null
   const cases = topology === null ? [] : listDrillCases(topology)

@@ -3,7 +3,7 @@ import type { Runbook } from '#schema/runbook/runbook.ts'
 import { formatCount } from '#schema/values.ts'
 import { findCase } from './table.ts'
 
-/** The operations of each request that a map's case needs. At a low rate, they determine its duration. */
+/** The number of times that a map's case must send each request. At a low rate, this determines the case's duration. */
 const operationsPerCell = 15
 const longDrillMs = 10 * 60_000
 

@@ -5,15 +5,15 @@ import { targetName } from '#schema/topology/service.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { listServices } from '#world/registry.ts'
 
-/** A service with all of its callers, or with one of them. */
+/** The subject of a case: the service that its fault affects, either for all callers or for a single caller. */
 export interface Subject {
-  /** The name in the case's name, and for `--service`. */
+  /** The service's name, as it appears in the name of the case and as `--service` selects it. */
   readonly service: string
   /** The subject's containers as the target of a fault, such as `worker-1.local,worker-2.local`. */
   readonly target: string
-  /** The containers of the only caller that is affected, in the same form. */
+  /** If only one caller is affected, that caller's containers, in the same format as `target`. */
   readonly callers?: string | undefined
-  /** Set if a fault of the link must spare the calls in the other direction. */
+  /** Limits a link fault to this port, so that calls from the service back to its caller are not affected. */
   readonly port?: number | undefined
   readonly isOptional?: boolean
   readonly isInMap?: boolean
@@ -36,7 +36,8 @@ export function requiredDependencies(topology: Topology): readonly Subject[] {
 }
 
 /**
- * Each possible worker with its replicas, which are numbered. `run` drops the services that turn out not to be workers.
+ * Returns one subject for each service that may be a background worker. Numbered replicas, such as `worker-1` and
+ * `worker-2`, form one subject. `run` later drops the services that turn out not to be workers.
  */
 export function possibleWorkers(topology: Topology): readonly Subject[] {
   const services = listServices(topology).filter(({ service }) => topology.possibleWorkers?.includes(service))
@@ -46,14 +47,14 @@ export function possibleWorkers(topology: Topology): readonly Subject[] {
   }))
 }
 
-/** The declared dependencies, and the workers that a request keeps busy. */
+/** The services that a map's `crash` case kills: the declared dependencies, and the workers that requests trigger. */
 export function crashingServices({ requests }: Discovery, topology: Topology): readonly Ends[] {
   const workers = requests.flatMap(({ uses }) => uses.filter(isOfWorker).map(({ caller }) => caller))
   const names = new Set([...dependencies(topology).map(({ service }) => service), ...workers])
   return [...names].map((callee) => ({ caller: null, callee }))
 }
 
-/** The edges that the most requests use come first. */
+/** Lists each distinct pair of caller and callee. The pairs that the most requests use come first. */
 export function edges(discovery: Discovery): readonly Ends[] {
   const pairs = new Map(discovery.edges.map((edge) => [formatDependency(edge), edge]))
   return [...pairs.keys()]
@@ -70,7 +71,10 @@ export function replicatedServices({ services }: Discovery): readonly Ends[] {
   return services.flatMap(({ name, replicas }) => (replicas.length > 1 ? { caller: null, callee: name } : []))
 }
 
-/** Returns a name such as `app-db-reset`, and makes it unique: those of `a -> b-c` and `a-b -> c` would collide. */
+/**
+ * Returns a case name such as `app-db-reset`, with a number if the name is taken. For example, the connections
+ * `a -> b-c` and `a-b -> c` would otherwise get the same name.
+ */
 export function uniqueCaseName(services: readonly string[], kind: string, taken: readonly { name: string }[]): string {
   const words = services
     .join(' ')

@@ -22,9 +22,12 @@ interface CaseBase {
   readonly summary: string
   /** The subjects for which `run` selects the case, the most important first. */
   readonly inRun?: (topology: Topology) => readonly Subject[]
-  /** Set if a game day offers the case's fault, for the subjects of `run` and for any link that the fault accepts. */
+  /**
+   * Set if a game day's menus offer the case's fault. It is offered for the subjects that `inRun` returns, and for any
+   * link that is a valid target of the fault.
+   */
   readonly isInGameDay?: true
-  /** Set if a map has the case only if `--case` or the saved map names it. */
+  /** Set if a map omits the case by default, and includes it only if `--case` or the saved map names it. */
   readonly isOnRequestInMap?: true
   readonly steps: (subject: Subject) => CaseSteps
   /** The case's duration for an app that recovers at once, without a fixed downtime, as measured on two cores. */
@@ -42,11 +45,14 @@ export type Case = MappedCase | (CaseBase & { readonly name: string; readonly in
 /** The parameters that the steps use. A runbook with `cases: built-in` declares them. */
 export const caseParameters = ['downtime', 'long-downtime']
 
-/** A map ends this hold or downtime once its cells are measured, so the duration is only an upper bound. */
+/**
+ * The duration of a hold or a downtime in a map's case. It is only an upper bound, because the map continues as soon as
+ * it has measured the fault's effect on each request.
+ */
 const untilMeasured = '2m'
 const holdForRecovery = { hold: '20s', until: 'recovered' }
 
-/** Holds a fault until the requests under it are measured. */
+/** Returns steps that inject a fault, keep it until its effect on the requests is measured, and then heal it. */
 function heldFault(id: string, fault: FaultSettings): CaseSteps {
   return [{ fault: { id, ...fault, 'wait-out': true } }, { hold: untilMeasured }, { heal: id }]
 }
@@ -104,7 +110,7 @@ export const caseTable: readonly Case[] = [
     steps: (subject) => ifSupported(failover('new-address', 'new-address', subject)),
     typicalMs: 22_000,
   },
-  // The other cases are short, so that timeouts and DNS caches do not expire.
+  // Only this case has a long outage. The others are short, so that the app's timeouts and DNS caches do not expire.
   {
     name: 'long-outage',
     summary: "A reset that lasts as long as a provider's failover",
@@ -112,7 +118,7 @@ export const caseTable: readonly Case[] = [
     steps: (subject) => failover('long-outage', 'reset', subject, 'long-downtime'),
     typicalMs: 22_000,
   },
-  // A server that loses its data can make the later cases need a new world.
+  // This case comes late: a killed server may lose its data, and the later cases would then need a new world.
   {
     name: 'crash',
     summary: 'The dependency or worker is killed while it has work, and starts again',

@@ -1,5 +1,5 @@
-// Finds the objectives that a runbook's steps and load do not exercise. A runbook that states one is refused. One that
-// the topology states for all runbooks is reported as not applicable.
+// Finds the objectives that a runbook's steps and load do not exercise. If the runbook itself states such an objective,
+// the runbook is refused. If the topology states it for all runbooks, the objective is reported as not applicable.
 import { isBlackout, isolatedAreas } from '#chaos/affected-regions.ts'
 import { faultOf } from '#chaos/library.ts'
 import { describeStack, monitoredServicesOf } from '#plugins/registry.ts'
@@ -49,7 +49,7 @@ export function disturbs(leaf: LeafStep): boolean {
   )
 }
 
-/** Whether the step takes all of several regions down, and expects no failover. */
+/** Whether the step takes down every region of a multi-region stack, and waits for recovery instead of a failover. */
 export function waitsOutBlackout({ topology }: Runbook, { fault }: LeafStep['step']): boolean {
   if (fault?.['wait-out'] !== true || fault.flap || topology.regions.length === 1) return false
   try {
@@ -63,8 +63,8 @@ export function waitsOutBlackout({ topology }: Runbook, { fault }: LeafStep['ste
 }
 
 /**
- * Whether a step's fault may affect a region that then returns. A target may name a role, so the region is not known
- * before the drill.
+ * Whether the step's fault may stop or cut off a region that later comes back. The answer is only "may", because a
+ * target can be a role, whose region is not known before the drill.
  */
 function mayReturn({ topology }: Runbook, { fault }: LeafStep['step']): boolean {
   if (fault === undefined || fault['permanent'] === true || topology.regions.length === 1) return false
@@ -125,7 +125,10 @@ function* unexercisedByWorkload({ load: { workload, reads }, objectives, topolog
       yield { path: ['objectives', 'anomalies', kind], reason: 'needs reads', remedy: 'Raise load.reads' }
 }
 
-/** Finds the objectives that do not apply. The workload's reasons come first, because no step would help. */
+/**
+ * Finds the objectives that the runbook cannot measure. Reasons that concern the workload are listed before those that
+ * concern the steps, because adding a step would not fix them.
+ */
 export function findInapplicable(runbook: Runbook): readonly Inapplicable[] {
   return [...unexercisedByWorkload(runbook), ...unexercisedBySteps(runbook)]
 }

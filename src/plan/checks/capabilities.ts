@@ -39,7 +39,7 @@ const isReadOnlyFailover = (fault?: FaultSpec): boolean =>
   fault?.kind === 'database-failover' && fault['mode'] === 'read-only'
 
 export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupported | null {
-  // The WAN has no routes for a store's spare address.
+  // This mode moves the store to a spare IP address, for which the WAN has no routes between regions.
   if (fault.kind === 'database-failover' && fault['mode'] === 'new-address' && topology.regions.length > 1)
     return { path: ['mode'], message: 'the new-address mode needs a topology with one region' }
   const message = unsupportedBySteering(topology, fault.kind)
@@ -104,7 +104,7 @@ function entryRegionsOf(topology: Topology): readonly Region[] {
   return topology.regions.filter((region) => entryPoints.some(({ site }) => site === region))
 }
 
-/** Returns why the command cannot follow the overrides `before`, or null if it can. */
+/** Returns why the traffic command is invalid, or null. `before` has the drains and shifts that are already active. */
 export function commandProblem(topology: Topology, before: Overrides, command: TrafficCommand): string | null {
   const { from, to, percent = 0 } = command
   const entryRegions = entryRegionsOf(topology)
@@ -121,7 +121,10 @@ export function commandProblem(topology: Topology, before: Overrides, command: T
   return `draining ${from} would leave no region to serve clients. Undrain another region first`
 }
 
-/** Applies the traffic steps in file order. A role matches no region here, and is checked when its step runs. */
+/**
+ * Simulates the traffic steps in file order to find invalid ones. A role such as `primary` cannot be resolved to a
+ * region yet, so it is checked when its step runs.
+ */
 function* trafficProblems(runbook: Runbook): Generator<Problem> {
   const { topology } = runbook
   let overrides = noOverrides

@@ -10,7 +10,10 @@ import type { Problem } from '#schema/problem.ts'
 import { durationOf, watchedMs } from '../runbook/duration.ts'
 import { disturbs } from './applicability.ts'
 
-/** A target must span this many mean gaps between operations, which limits the uncertainty to a third of the target. */
+/**
+ * An objective's target must be at least this many times the mean interval between operations. This limits the
+ * measurement's uncertainty to a third of the target.
+ */
 const minGapsPerTarget = 3
 /** Limits the probability that random arrivals alone exceed a `longest-gap` target to e^-3, or about 5 %. */
 const randomGapMargin = 3
@@ -126,7 +129,10 @@ export function meanGaps({ load }: Pick<Runbook, 'load'>): { readonly ofAreaMs: 
   return { ofAreaMs: (1000 * load.from.length) / load.rate, ofWritesMs: 1000 / (load.rate * (1 - load.reads)) }
 }
 
-/** The smallest measurable target. For `longest-gap` it grows with the drill's length, as the longest random gap does. */
+/**
+ * The smallest target that can be measured. For `longest-gap` it grows with the drill's length, because a longer drill
+ * has longer random gaps between writes.
+ */
 function minTargetMs(name: Name, gapMs: number, lengthMs: number): number {
   const randomGapFactor = name === 'longest-gap' ? Math.log(Math.max(1, lengthMs / gapMs)) + randomGapMargin : 0
   return gapMs * Math.max(minGapsPerTarget, randomGapFactor)
@@ -141,7 +147,7 @@ function gapProblems(runbook: Runbook, totalLoad: Runbook['load'], rateName: str
     path: at(name),
     targetMs: objectives[name],
   }))
-  // Random gaps between writes must not abort a healthy drill.
+  // Check `no-acks-for` like `longest-gap`, so that a random gap between writes does not abort a healthy drill.
   const noAcks = { name: 'longest-gap' as const, path: ['abort-when', 'no-acks-for'] }
   const all = [...targets, { ...noAcks, targetMs: runbook['abort-when']?.['no-acks-for'] }]
   return all.flatMap(({ name, path, targetMs }) => {
@@ -218,7 +224,7 @@ function rareOperationProblems(runbook: Runbook): readonly Problem[] {
   ]
 }
 
-/** Rejects a rate at which some request of a mix would not occur in every window. */
+/** Rejects a rate that is too low to send each of the workload's requests every 2 s from each client area. */
 function rareRequestProblems({ load, topology: { requests = [] } }: Runbook): readonly Problem[] {
   const minRate = Math.ceil((requests.length * load.from.length) / 2)
   if (!isMix(requests) || load.rate >= minRate) return []

@@ -11,7 +11,7 @@ import { dormantServicesOf, listServices } from '#world/registry.ts'
 import type { Problem } from '#schema/problem.ts'
 import { nominalRoles, nominalTarget } from '../runbook/role-targets.ts'
 
-/** The members whose data none of the steps' faults destroys. */
+/** The database members whose data survives all the faults in these steps. */
 function intactMembers(topology: Topology, leaves: readonly LeafStep[]): readonly string[] {
   const claims = leaves
     .flatMap(({ step }) => step.fault ?? [])
@@ -39,7 +39,7 @@ function execProblem(runbook: Runbook, leaves: readonly LeafStep[], leaf: LeafSt
     return 'a restore is verified with unique keys. Use the set workload, with requests that write.'
   if (objectives.rpo === undefined)
     return 'a restore needs an rpo objective, or a stale backup would pass. Add one, such as "objectives: { rpo: 30s }".'
-  // A script may have deleted the data.
+  // Accept a restore after any `exec` or `http` step, because that step may have deleted the data.
   if (intact.length === 0 || earlier.some(({ step }) => (step.exec ?? step.http) !== undefined)) return null
   return `the data of ${intact.join(', ')} still exists, so the backup would not be tested. First add a disk-loss or a permanent power-loss.`
 }

@@ -54,7 +54,8 @@ export function semanticProblems(runbook: Runbook, options: Options): readonly P
         path: runbookCase.pathInWhole(problem.path),
       })),
     )
-  // An objective is valid if any case exercises it. The cases share the problems of the load and the rollback.
+  // An objective is valid if any case exercises it. All cases have the same load and rollback, and report the same
+  // problems for them, so duplicates are removed.
   const problems = [...allSkippedProblems(runbook), ...applicabilityProblems(runbook), ...ofCases]
   return [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()]
 }
@@ -131,7 +132,7 @@ function stepProblems({ path, step }: LeafStep, topology: Topology, permissions:
     problems.push(...faultProblems(topology, [...path, 'fault'], nominalTarget(topology, step.fault)))
     const fault = faultOf(topology, step.fault.kind)
     const setting = fault.missingSetting?.(topology) ?? null
-    // validate.ts adds an implied setting.
+    // If the fault has an `impliedSetting`, validate.ts adds it to the topology, so its absence is not an error.
     if (setting !== null && fault.impliedSetting === undefined)
       problems.push({
         path: [...path, 'fault', 'kind'],
@@ -228,7 +229,7 @@ function* idProblems(leaves: readonly LeafStep[]): Generator<Problem> {
     }
     if (injection.step.fault !== undefined && isPermanent(injection.step.fault))
       yield { path, message: `${heal} is permanent, so its region does not return. Remove this step or "permanent".` }
-    // A rollback may find a fault healed already.
+    // A rollback may heal a fault that the method has already healed.
     if (healed.has(heal) && path[0] !== 'rollback')
       yield { path, message: `${heal} is already healed. Remove this step.` }
     healed.add(heal)
@@ -245,7 +246,8 @@ function* misfitProblems(leaves: readonly LeafStep[], topology: Topology): Gener
   const claims = new Map(standbyClaims(topology))
   // A stack without epochs may fail over between the members of one region.
   const canFailOver = topology.regions.length > 1 || !describeStack(topology).hasEpochs
-  // After a mere crash, the only region can start a new epoch itself.
+  // The IDs of the active faults that keep their target down. Other faults, such as a process crash, are not tracked,
+  // because even a single region can start a new epoch after them.
   const outages = new Set<string>()
   let hasMoved = false
   for (const { path, step } of leaves) {

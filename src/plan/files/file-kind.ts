@@ -1,4 +1,5 @@
-// Recognizes a file that was given in place of another kind, which would otherwise cause an error for each key.
+// Detects a file of the wrong kind, such as a compose file given as a runbook. Without this check, the user would get a
+// schema error for each of its keys.
 import type { Document } from 'yaml'
 import { shellQuote } from '#util/shell-quote.ts'
 import { firedrill } from '#world/host/checkout.ts'

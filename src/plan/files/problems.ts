@@ -64,7 +64,7 @@ function formatValue(value: unknown): string {
   return truncate(text)
 }
 
-/** Peels defaults, optionals and transforms off a schema. */
+/** Unwraps defaults, optionals and transforms, and returns the underlying schema. */
 function inner(schema: z.core.$ZodType): z.core.$ZodType {
   const def = schema._zod.def as { readonly innerType?: z.core.$ZodType; readonly in?: z.core.$ZodType }
   const next = def.innerType ?? def.in
@@ -111,7 +111,7 @@ const typeNames: Readonly<Record<string, string>> = {
   boolean: 'true or false',
 }
 
-/** The message of an issue for which the schema has none of its own. */
+/** Returns the default message for a validation issue. It is used if the schema defines no custom message. */
 function expectedOf(issue: z.core.$ZodRawIssue): string {
   // For an invalid key, the nested issue has the specific message.
   const [ofKey] = issue.code === 'invalid_key' ? issue.issues : []
@@ -132,7 +132,9 @@ function expectedOf(issue: z.core.$ZodRawIssue): string {
   return 'expected another value'
 }
 
-/** The most keys that are listed before a suggestion, which a longer list would bury. */
+/**
+ * A "did you mean" hint would be hard to see after a long list, so more valid keys than this are not listed with it.
+ */
 const maxKeysBeforeHint = 6
 const maxListedKeys = 15
 
@@ -190,8 +192,8 @@ export function problemsOf(schema: z.core.$ZodType, root: unknown): readonly Sch
 }
 
 /**
- * Finds a key that is indented too little. It shows as an unknown key after an invalid empty block, and also explains
- * the other problems.
+ * Finds a key that is indented too little. The schema sees that mistake as an empty block followed by an unknown key.
+ * If such a key exists, it probably causes the other problems too, so it is the only one reported.
  */
 function findMisplacedKey(root: unknown, problems: readonly SchemaProblem[]): SchemaProblem | undefined {
   const empty = problems.find(({ path, atKey }) => atKey !== true && valueAt(root, path) === null)

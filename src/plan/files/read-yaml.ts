@@ -26,7 +26,7 @@ import { RunbookInvalid } from './problems.ts'
 
 const tooDeep = 'the YAML is nested too deeply'
 const maxFileBytes = 256 * 1024
-/** Added for each YAML node, so that empty values count too. */
+/** The size that each YAML node adds to the expanded length, so that empty values count towards the limit too. */
 const nodeOverhead = 4
 const readTimeoutMs = 10_000
 const writerTimeoutMs = 1000
@@ -39,7 +39,7 @@ export interface YamlKind {
   /** Whether unknown YAML tags are accepted. */
   readonly allowsCustomTags: boolean
 }
-/** The alias limit is the YAML library's default. */
+/** The parsing limits of a runbook. `maxAliases` has the YAML library's default value. */
 const runbookKind: YamlKind = { label: 'a runbook', maxAliases: 100, allowsCustomTags: false }
 /** Maximum syntax tree depth. Each nested mapping counts twice: once for the mapping and once for its entry. */
 const maxDepth = 100
@@ -111,7 +111,10 @@ export function isMapping(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** The library's alias limit ignores the size of the anchored value, and does not count empty collections at all. */
+/**
+ * Estimates a node's size after its aliases are expanded. The YAML library's own alias limit is not enough: it ignores
+ * the size of the anchored value, and does not count empty collections at all.
+ */
 function expandedLength(node: unknown, anchors: Map<string, { length: number }>): number {
   if (isAlias(node)) return anchors.get(node.source)?.length ?? 0
   if (isPair(node)) return expandedLength(node.key, anchors) + expandedLength(node.value, anchors)

@@ -1,4 +1,5 @@
-// Reads a stack's own YAML files in a way that allows errors to name a file and a line, or a `--set` option.
+// Reads a stack's compose and topology files. It keeps the origin of each value, so that an error can name the file and
+// the line, or the `--set` option.
 import { resolve } from 'node:path'
 import { LineCounter, parse } from 'yaml'
 import type { z } from 'zod'

@@ -1,7 +1,10 @@
 // Suggests the right word for a misspelling, and for a term that other tools use.
 import { didYouMean } from '#util/did-you-mean.ts'
 
-/** The synonyms of each of our words. A synonym of several words gets the first one that is valid in its place. */
+/**
+ * Maps each firedrill term to its synonyms. If a synonym is listed under several terms, the first term that is valid at
+ * that place in the file is suggested.
+ */
 const synonyms: Readonly<Record<string, string>> = {
   // Fault kinds.
   'link-degrade':

@@ -1,4 +1,5 @@
-// The runbook of a game day. It is validated like a built-in one, before the start and again with each new step.
+// Generates the runbook of a game day. It is validated like a built-in runbook, before the game day starts and again
+// whenever a step is added.
 import { stringify } from 'yaml'
 import { isRateLowered } from '#schema/runbook/calibration.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
@@ -26,8 +27,9 @@ const common = { title: 'Game day', objectives: { 'from-topology': true } }
 const finalHold = { minSeconds: 3, operationsPerArea: 10 }
 
 /**
- * Loads the runbook of a game day. Its method never runs: it stands for any steps, so that the world and the load are
- * prepared for them. @throws RunbookInvalid
+ * Loads the initial runbook of a game day. Its steps never run: they are placeholders, which let the world and the load
+ * be prepared before the real steps are known.
+ * @throws RunbookInvalid
  */
 export async function loadGameDay(settings: GameDaySettings): Promise<LoadedRunbook> {
   const method = [{ manual: 'Any step' }, { hold: `${settings.durationMs}ms` }]
@@ -36,7 +38,10 @@ export async function loadGameDay(settings: GameDaySettings): Promise<LoadedRunb
   return { ...loaded, runbook: { ...loaded.runbook, hasOpenMethod: true } }
 }
 
-/** The load settings in use. The file states them, because the load of a runbook file is not fitted to the app. */
+/**
+ * Returns the load settings in use, for the saved runbook. That file must state them, because firedrill adjusts the
+ * load to the app's speed only for built-in runbooks.
+ */
 function loadSettingsOf(runbook: Runbook): object {
   const { rate, sample, timeout } = runbook.load
   if (!isRateLowered(runbook)) return { load: { rate: `${rate}/s` } }
@@ -61,7 +66,7 @@ export function renderGameDay(running: Runbook, steps: readonly StepSource[]): s
 export function parseGameDay(running: Runbook, steps: readonly StepSource[], settings: GameDaySettings): Runbook {
   let { topology, set } = settings
   if (isWholeTopology(topology)) {
-    // The running topology has the overrides, and any requests that were found when the world started.
+    // The running topology already includes the `--set` options, and the requests discovered when the world started.
     topology = running.topology
     set = set.filter((option) => !setsTopology(option))
   }

@@ -1,4 +1,5 @@
-// The ready-made steps that fit a service, a link or a region. Each built-in case and each fault of the library is tried and validated.
+// Builds a game day's menu of ready-made steps for a service, a link or a region. Each built-in case and each fault of
+// the library is validated against that subject, and is offered if it is valid.
 import type { Fault } from '#chaos/fault.ts'
 import { supportedFaults, supportsFault } from '#chaos/library.ts'
 import { supportedCommands } from '#plugins/registry.ts'
@@ -24,11 +25,15 @@ export function offersFor(topology: Topology, subject: string, { mayLoseData = f
   const region = topology.regions.find((name) => subject === `region ${name}`)
   if (region === undefined || topology.regions.length === 1) return offers
   const commands = commandOffers(topology, region, { mayLoseData })
-  // In a generated region, only the commands may move the users, because a standby cannot serve them.
+  // With a generated second region, offer no traffic steps. A standby cannot serve users, so only a failover, a
+  // switchover or a failback may move them.
   return [...offers, ...commands, ...(topology.secondRegion ? [] : trafficOffers(topology, region))]
 }
 
-/** The ways to name the subject in a fault, the best first. A network fault of a service affects all of its links. */
+/**
+ * Returns the fault targets that can express the subject, in order of preference. For a network fault on a service, the
+ * target covers the service's links to all sites.
+ */
 function targetsOf(topology: Topology, subject: string): readonly string[] {
   const parsed = parseFaultTarget(subject)
   if ('from' in parsed) return [`${parsed.from.join()}|${parsed.to.join()}`, subject]
@@ -63,12 +68,15 @@ function subjectOfCase(topology: Topology, { inRun, inMap }: Case, name: string)
   return inMap && isBetweenServices ? { service: target, target, callers: parsed.from.join() } : undefined
 }
 
-/** The offers for a built-in case. They have only its fault, because the team decides what follows, and when. */
+/**
+ * Returns the menu entries for a built-in case. An entry only injects the case's fault, without the later steps,
+ * because the team decides what happens next, and when.
+ */
 function caseOffers(topology: Topology, own: Case, name: string): readonly Offer[] {
   const subject = own.isInGameDay && subjectOfCase(topology, own, name)
   if (subject === undefined) return []
   const { id: _id, downtime: _downtime, 'wait-out': _waitsOut, ...settings } = own.steps(subject)[0].fault
-  // A case that affects all callers has no form for one link.
+  // If the subject is one link, do not offer a case whose fault would affect all of the service's callers.
   if (!settings.target?.includes(subject.callers ?? '')) return []
   return validOffer(topology, { label: `Case: ${own.name}`, summary: own.summary }, settings)
 }
@@ -82,7 +90,7 @@ function commandOffers(topology: Topology, to: Region, { mayLoseData }: { mayLos
       : { label: 'Switch over to here', summary, step: { action: { kind: 'switchover', to } } },
     { label: 'Fail over to here', summary: `Promote region ${to} now`, step: { action: { kind: 'failover', to } } },
   ]
-  // Region a has no current data once it has lost the primary, so only a failback can return to it.
+  // After a failover to a generated region, the home region's data is stale, so offer only a failback to it.
   if (topology.secondRegion !== undefined && to === topology.home) return offers.slice(0, 1)
   if (mayLoseData)
     offers.push({

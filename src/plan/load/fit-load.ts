@@ -8,21 +8,30 @@ import { runbooksToRun } from '../runbook/cases.ts'
 import { measurabilityProblems } from '../checks/measurability.ts'
 import type { LimitContext } from '../runbook/objectives.ts'
 
-/** The app's capacity, as a multiple of the rate. Probes add half of the rate, and the rest clears an outage's backlog. */
+/**
+ * The app's capacity must be this many times the load's rate. Probe writes add half of the rate, and the remaining
+ * capacity lets the app clear the backlog after an outage.
+ */
 const headroom = 4
 /**
- * The headroom after a heal. The backlog is then only that of the lighter load before it, and such a plan sends no
- * probes.
+ * The app's capacity must be this many times the higher rate that a map uses after a heal. This is less than
+ * `headroom`, because the backlog comes from the lower rate before the heal, and a map sends no probe writes.
  */
 const headroomAfterHeal = 2
-/** A kept load stays while this fraction of its headroom remains, because two measurements never agree. */
+/**
+ * A load that was fitted earlier is reused as long as the app still has this fraction of the required headroom. The
+ * tolerance is needed because two measurements of an app's speed always differ.
+ */
 const keptHeadroom = 0.6
 /** The rates to choose from. Coarse steps give most runs the same rate. */
 const rates = [1, 2, 3, 5, 10, 20, 30, 40]
 /** The latency limit, as a multiple of the mean latency. */
 const p99Factor = 5
 
-/** Marks the settings of an HTTP workload that the user has left open. */
+/**
+ * Sets `adjustable` on a runbook with an HTTP workload. It names the load settings that the user has not stated, and
+ * that may therefore be fitted to the app's speed.
+ */
 export function withAdjustableLoad(runbook: Runbook, context: LimitContext): Runbook {
   const { topology, load } = runbook
   const { isAvailabilityOnly, defaults } = describeStack(topology)
@@ -72,8 +81,8 @@ function chooseRate(runbook: Runbook, maxRate: number, builtInRate: number): num
 }
 
 /**
- * Chooses a smaller sample for a low rate, at which a full one would take 30 s. Fifty requests still use each
- * connection of a pool in turn.
+ * Chooses a smaller `load.sample` for a low rate, at which sending the default number of requests would take 30 s. The
+ * minimum of 50 requests is still enough to use every connection of the app's pool.
  */
 function chooseSample(rate: number): number | undefined {
   return rate > 1 && rate < 20 ? Math.max(50, 12 * rate) : undefined

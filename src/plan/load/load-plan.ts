@@ -7,7 +7,7 @@ import { divideRates } from '#schema/runbook/runbook-load.ts'
 import { describeStack, loadTargetOf } from '#plugins/registry.ts'
 import { sendsProbes } from '#judge/measure/load-sample.ts'
 
-/** The longest load, which lets any step reach its own timeout first. */
+/** The load's maximum duration. It is long enough that any step reaches its own timeout before the load ends. */
 const longestLoadMs = 24 * 3_600_000
 const minInFlight = 1000
 /** The number of sockets that a client can open to one address, less a safety margin. */
@@ -18,7 +18,7 @@ function inFlightLimit(ratePerSecond: number, timeoutMs: number): number {
   return Math.min(maxInFlight, Math.max(minInFlight, Math.ceil((ratePerSecond * timeoutMs * 1.5) / 1000)))
 }
 
-/** A user states a lower rate than this, in requests per second, because the app cannot carry more. */
+/** If a user states a rate below this, in requests per second, assume that the app cannot handle more. */
 const lowRate = 5
 
 function hasLittleCapacity(runbook: Runbook): boolean {
@@ -39,7 +39,7 @@ export function createLoadPlan(runbook: Runbook, drill: string, seed: number, st
     seed,
     ...rates,
     ...(isEven && { isEven }),
-    // A map must find out what happens once hung requests have used up the app's workers.
+    // Do not spare a slow app in a map, which must observe what happens when hung requests occupy all its workers.
     ...(hasLittleCapacity(runbook) && !runbook.map && { isEven: true, sparesApp: true }),
     reads: runbook.load.reads,
     startNs: startNs.toString(),

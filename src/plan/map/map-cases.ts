@@ -26,7 +26,8 @@ export function listMapCases(discovery: Discovery, topology: Topology, named: re
 }
 
 /**
- * Checks a selection before the dependencies are known, when only the kind at the end of each name can be checked.
+ * Checks `--case` before the dependencies have been discovered. The full case names are not known yet, so only the kind
+ * at the end of each name, such as `reset`, is checked.
  * @throws RunbookInvalid
  */
 export function requireMappedKinds(selection: CaseSelection): void {

@@ -11,13 +11,13 @@ import { stepsOfMapCase, whyImpossible } from './map-steps.ts'
 
 export const mapRunbookName = 'map'
 /**
- * The load in requests per second: enough to judge a request within 3 s, and too little to saturate a few workers under
- * the fault `slow`.
+ * A map's load, in requests per second. It is high enough to judge each request within 3 s, and low enough not to
+ * saturate an app with few workers during the `slow` case.
  */
 const rate = { perRequest: 4, min: 10 }
 /**
- * The requests per second after a heal, as in `database-failover`. This rate is lowered for a slow app, and does not
- * replace one that the user states.
+ * A map's load after a heal, in requests per second. It equals the rate of the `database-failover` runbook. It is
+ * lowered for a slow app, and is not used if the user states a rate.
  */
 const rateAfterHeal = 40
 
@@ -45,7 +45,8 @@ function load(content: object, totalRate: number, settings: MapSettings): Promis
 }
 
 /**
- * Stands in for the map until its cases are known, so that invalid settings are refused before a world starts. It never runs.
+ * Loads a placeholder for the map's runbook, whose cases are not known yet. The placeholder never runs, but lets
+ * invalid settings be refused before a world starts.
  * @throws RunbookInvalid
  */
 export async function loadProvisionalMap(settings: MapSettings): Promise<Runbook> {
@@ -89,7 +90,7 @@ function lastsUntilMeasured({ hold, until, fault }: Step): boolean {
   return until === undefined && (hold ?? fault?.['downtime']) !== undefined
 }
 
-/** Adds what the syntax of a runbook file cannot state. */
+/** Adds the settings of a map that cannot be expressed in a runbook file. */
 export function planMap(runbook: Runbook, map: MapPlan): Runbook {
   const planned: Runbook = {
     ...runbook,

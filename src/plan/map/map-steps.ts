@@ -26,8 +26,8 @@ export function whyImpossible(topology: Topology, discovery: Discovery, { caller
 }
 
 /**
- * The port to which a link fault is limited. Such a fault does not know who opened a connection, so if the callee also
- * calls back, a port spares those calls.
+ * Returns the callee's port if a link fault must be limited to it. A link fault affects connections in both directions,
+ * so if the callee also calls the caller, the port keeps those calls unaffected.
  */
 function portOf({ edges }: Discovery, { caller, callee }: MapCase): number | undefined {
   const callsBack = edges.some((edge) => edge.caller === callee && edge.callee === caller)

@@ -1,4 +1,5 @@
-// The cases of a runbook. A complete runbook's method has the steps of all of them, in order.
+// Splits a runbook into its cases, and selects among them. After loading, a runbook's `method` has the steps of all its
+// cases, in order.
 import type { ProviderChoice } from '#schema/faults/database-failover.ts'
 import { allLeaves, formatPath, type LeafStep, type Path } from '#schema/runbook/runbook-steps.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
@@ -71,7 +72,7 @@ export function locationsInCase({ runbook, pathInWhole }: RunbookCase, locations
 
 export const caseNamesOf = ({ cases = [] }: Runbook): readonly string[] => cases.map(({ name }) => name)
 
-/** A case must match each list that is stated. */
+/** The `--case` and `--service` options. If both are given, a case must match both. */
 export interface CaseSelection {
   /** The names of cases, or of their kinds. */
   readonly case?: readonly string[] | undefined
@@ -117,7 +118,8 @@ export function requireMatch(cases: readonly CaseLabels[], selection: CaseSelect
 }
 
 /**
- * `case` replaces any earlier selection, and `service` alone narrows it.
+ * Applies `--case` and `--service`. `--case` replaces any earlier selection of cases, whereas `--service` without
+ * `--case` only narrows that selection.
  * @param runbookName for error messages
  * @throws RunbookInvalid if a name is unknown, or the stack can run none of the cases that it selects
  */

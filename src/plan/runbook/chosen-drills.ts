@@ -77,7 +77,8 @@ export function isOneRegionApp(topology: SourceFile | undefined): boolean {
 }
 
 /**
- * Reads the file each time, because a running world and its dashboard outlive edits.
+ * Returns the `drills` of a topology file. The file is read on each call, because the user may edit it while a world
+ * and its dashboard are running.
  * @throws RunbookInvalid
  */
 export async function readChosenDrills(topologyFile: string | undefined): Promise<readonly ChosenDrill[]> {
@@ -101,8 +102,8 @@ export async function readChosenDrills(topologyFile: string | undefined): Promis
 }
 
 /**
- * Splits a value into its leaves. Mappings are merged key by key, so that a drill removes none of its runbook's
- * objectives.
+ * Flattens a value into its leaves, each with its path. A drill's settings are applied leaf by leaf, so that stating
+ * one objective does not remove the runbook's other objectives.
  */
 function leavesOf(path: Path, value: unknown): readonly (readonly [Path, unknown])[] {
   if (!isMapping(value)) return [[path, value]]
@@ -154,7 +155,8 @@ export function withCasesOf(drill: ChosenDrill | undefined, runbook: Runbook): R
 }
 
 /**
- * Locates a problem of the runbook at the drill's setting that caused it, or else at the drill.
+ * Formats a problem of a built-in runbook so that it points into the user's topology file: at the drill's setting that
+ * caused it, or else at the drill's name.
  * @param template the value at the problem's path before parameters were substituted
  * @param inRunbook the problem with its location in the runbook's file
  */

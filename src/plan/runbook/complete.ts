@@ -137,7 +137,7 @@ function unroll(
   })
 }
 
-/** Skips the waits after a skipped fault, which leaves no recovery to wait for. */
+/** If a fault is skipped, also skips the `until` hold directly after it, because there is no recovery to wait for. */
 function skipFollowUps(method: readonly Step[]): Step[] {
   return method.map((step, index) => {
     const { skipped, fault } = method[index - 1] ?? {}
@@ -146,7 +146,7 @@ function skipFollowUps(method: readonly Step[]): Step[] {
 }
 
 /**
- * @param stated the defaults of a topology file that `describeStack` does not know
+ * @param stated the topology file's defaults, which apply if `describeStack` does not return them
  * @returns the runbook, and a function that maps a path in it to a path in the file
  */
 export function completeRunbook(

@@ -36,7 +36,10 @@ export function watchedMs(steps: readonly Step[]): number {
   return totalMs(steps, (step) => step.hold ?? step['wait-for']?.within ?? 0)
 }
 
-/** The wait before the first step. A backup that still lacks the marker keys afterwards is too old. */
+/**
+ * How long to wait before the first step, so that a backup can capture the marker keys. A backup that still lacks them
+ * after this time counts as too old.
+ */
 export function backupWaitMs(runbook: Runbook): number {
   const { secondRegion } = runbook.topology
   if (secondRegion && (secondRegion.pattern === 'backup' || secondRegion.copies.length > 0))

@@ -28,7 +28,7 @@ function copyFor(template: YAMLMap, group: readonly Service[]): YAMLMap {
   return copy
 }
 
-/** @param topology null for a stack that the runbook configures, which has none of a user's services */
+/** @param topology null if the runbook's own `topology` block configures the stack, which then has no user services */
 export function expandEachTarget(document: Document, topology: Topology | null): Problem | null {
   const cases = document.get('cases', true)
   if (!isSeq(cases)) return null

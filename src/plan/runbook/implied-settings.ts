@@ -1,4 +1,5 @@
-// The settings that a runbook adds to a topology from another file, as `--set` options.
+// Finds the settings that a runbook needs in a separate topology file, such as a second region. They are applied to
+// that topology like `--set` options.
 import { isDeepStrictEqual } from 'node:util'
 import type { Document } from 'yaml'
 import { faultOf } from '#chaos/library.ts'
@@ -12,19 +13,22 @@ export const activateSecondRegion = 'topology.second-region.active=true'
 /** The `topology` block of a runbook that needs a second region. */
 export const secondRegionBlock = { 'second-region': { active: true } }
 
-/** Whether a runbook's `topology` block has only a setting that `findAddedSettings` applies. */
+/**
+ * Whether a runbook's `topology` block can be combined with a separate topology file. This is so if the block only sets
+ * `disks` or activates the second region, which `findAddedSettings` passes on.
+ */
 export function fitsAnyTopology(block: unknown): boolean {
   return Object.keys(block ?? {}).join() === 'disks' || isDeepStrictEqual(block, secondRegionBlock)
 }
 
-/** The settings in the runbook's `topology` block. */
+/** Returns the `disks` or `second-region` setting of the runbook's `topology` block, as a `--set` option. */
 export function findAddedSettings(runbook: Document, topology: Topology): readonly string[] {
   if (runbook.getIn(['topology', 'second-region', 'active']) === true) return [activateSecondRegion]
   const disks = runbook.getIn(['topology', 'disks']) as string | undefined
   return disks === undefined || topology.disks !== undefined ? [] : [`topology.disks=${disks}`]
 }
 
-/** A setting that one of the faults needs, without the prefix `topology.`. */
+/** Finds a setting that a fault of the runbook needs and the topology lacks. It has no `topology.` prefix. */
 export function findImpliedSetting(runbook: Runbook): string | undefined {
   const { topology } = runbook
   const faults = allLeaves(runbook).flatMap(({ step }) => (step.fault ? faultOf(topology, step.fault.kind) : []))

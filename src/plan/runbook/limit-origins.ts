@@ -47,7 +47,7 @@ export class LimitOrigins {
   readonly #replaced: ObjectiveSource[] = []
   #written: ReturnType<typeof flattenLimits>
 
-  /** @param topology null unless it is a whole topology */
+  /** @param topology null if the runbook's own `topology` block configures the stack */
   constructor(document: Document, runbook: RunbookOrigin, topology: Topology | null) {
     this.#document = document
     this.#runbook = runbook
@@ -76,7 +76,7 @@ export class LimitOrigins {
     }
   }
 
-  /** Call it after each `--set`, or each setting of a chosen drill, has edited the document. */
+  /** Records the origin of a changed value. Call it after each `--set` or drill setting has edited the document. */
   noteSetting(changedPath: string, changedBy = byOption): void {
     const current = this.#readLimits()
     const values = new Map(current.map(([path, value]) => [formatPath(path), value]))

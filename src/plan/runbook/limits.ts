@@ -7,7 +7,7 @@ import type { StatedLimits } from '#schema/runbook/runbook.ts'
 import { formatExactMs } from '#schema/values.ts'
 import type { Problem } from '#schema/problem.ts'
 
-/** The sources of a limit, in rising precedence. Among statements of the same kind, the stricter applies. */
+/** The sources of a limit, from lowest to highest precedence. At equal precedence, the stricter limit applies. */
 const precedence = ['default', 'built-in', 'file', 'option'] as const
 
 export interface Origin {

@@ -1,4 +1,5 @@
-// Gives a runbook its objectives and its steady-state hypothesis, and records the fate of each limit that a user stated.
+// Gives a runbook its objectives and its steady-state hypothesis. For each limit that a user stated, it records whether
+// the limit was applied, overridden or not applicable.
 import { describeStack } from '#plugins/registry.ts'
 import type { ObjectiveSource } from '#schema/runbook/objective-source.ts'
 import { allLeaves, emulatedFailovers, formatPath, type Path } from '#schema/runbook/runbook-steps.ts'
@@ -26,7 +27,7 @@ export interface LimitContext {
   readonly originInTopology: (path: Path) => Origin
   /** The limits that `--set` replaced or removed in a file. */
   readonly replaced: readonly ObjectiveSource[]
-  /** If set, only the runbook's own objectives apply, for this reason. */
+  /** If set, the topology's objectives apply only if the runbook has them too. The value is the reason to report. */
   readonly exemption: string | undefined
   /** True if the runbook's steps are not known in advance, so that none of its objectives needs to be exercised. */
   readonly hasOpenMethod: boolean
@@ -36,7 +37,8 @@ function runbookStatements(file: RunbookFile, { topology }: Runbook, context: Li
   const ofStack = statementsIn({ objectives: file.stacks[topology.stack]?.objectives }, (path) =>
     context.originInRunbook(['stacks', topology.stack, ...path]),
   )
-  // In a built-in runbook, the objectives stand for the stack's defaults, so `--set objectives={}` removes those too.
+  // The objectives under `stacks` in a built-in runbook act as that stack's defaults. They therefore apply only with
+  // `from-topology`, and `--set objectives={}` removes them too.
   const wanted = file.objectives['from-topology'] ? ofStack : ofStack.filter(isByUser)
   return [...statementsIn(file, context.originInRunbook), ...wanted]
 }
@@ -48,13 +50,19 @@ function defaultStatements(file: RunbookFile, { topology }: Runbook): readonly S
 
 const failoverLimits: ReadonlySet<unknown> = new Set(['rto', 'rto-first-write', 'longest-gap'])
 
-/** Whether the runbook only waits out the loss of all of several regions, whose return has its own limit. */
+/**
+ * Whether every disruptive step takes all regions down and waits for them to come back. Such a runbook has no failover,
+ * and its recovery is limited by the `region-return` objective.
+ */
 function isAboutColdStart(runbook: Runbook): boolean {
   const steps = allLeaves(runbook).filter((leaf) => leaf.step.skipped === undefined && disturbs(leaf))
   return steps.length > 0 && steps.every(({ step }) => waitsOutBlackout(runbook, step))
 }
 
-/** Returns why a statement does not apply; undefined if it does, or if the runbook must be refused instead. */
+/**
+ * Returns a function that gives the reason why a stated limit does not apply to this runbook. That function returns
+ * undefined if the limit applies, or if a later check must refuse the runbook because of it.
+ */
 function exemptionsOf(
   runbook: Runbook,
   own: readonly Statement[],
@@ -81,7 +89,8 @@ function exemptionsOf(
 }
 
 /**
- * The sources to record for a limit. Omits a built-in hypothesis, and a built-in limit that a stricter one replaces.
+ * Lists the applied and the overridden values of one limit, for the report. It omits a steady-state limit that the user
+ * did not state, and a built-in limit that a stricter one replaces.
  */
 function sourcesOf({ applied, overridden }: Choice): readonly ObjectiveSource[] {
   if (!isObjective(applied) && !isByUser(applied)) return []
@@ -90,7 +99,7 @@ function sourcesOf({ applied, overridden }: Choice): readonly ObjectiveSource[] 
   return [sourceOf(applied, 'applied'), ...listed.map((other) => sourceOf(other, 'overridden'))]
 }
 
-/** The sources of the default limits. Every database failover is judged, even without a stated limit. */
+/** Lists the default `app-recovery` limit, which applies to a database failover if the user states no limit. */
 function implicitSources(runbook: Runbook): readonly ObjectiveSource[] {
   const limit = appRecoveryLimitMs(runbook.objectives)
   const hasFailover = emulatedFailovers(runbook).some(({ skipped }) => skipped === undefined)

@@ -14,7 +14,7 @@ export function findUpwards(start: string, names: readonly string[]): string | u
   return found ?? (dirname(folder) === folder ? undefined : findUpwards(dirname(folder), names))
 }
 
-/** @param stated the value of `--topology` */
+/** Returns the path of the topology: `stated`, which is the value of `--topology`, or the nearest firedrill.yaml. */
 export function findTopology(stated: string | undefined): string | undefined {
   if (stated !== undefined) return orShipped(stated)
   const found = findUpwards('.', [topologyName])
@@ -34,8 +34,8 @@ export async function defaultRunbooks(topology = ''): Promise<readonly string[]>
 }
 
 /**
- * Finds the folder of runbooks in the topology's project. If the topology is in no project, it searches that of the
- * working directory.
+ * Finds the runbook folder of the project that contains the topology file. If that file is in no project, the search
+ * continues in the project of the working directory.
  */
 function findRunbookFolder(topologyFile: string | undefined): string | undefined {
   const folderIn = (parent: string): string | undefined =>
@@ -48,7 +48,10 @@ function findRunbookFolder(topologyFile: string | undefined): string | undefined
   return undefined
 }
 
-/** The files of the project's runbooks, by name. @param topologyFile absent if the topology does not remember its file */
+/**
+ * The files of the project's runbooks, by name.
+ * @param topologyFile undefined if the topology's file is not known
+ */
 export function projectRunbooks(topologyFile: string | undefined): ReadonlyMap<string, string> {
   const folder = findRunbookFolder(topologyFile)
   const named = new Map<string, string>()

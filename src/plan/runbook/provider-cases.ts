@@ -6,8 +6,8 @@ import type { Runbook } from '#schema/runbook/runbook.ts'
 import { findStore } from './store-cases.ts'
 
 /**
- * The only fault that gets the provider's downtime. The others stay short: a real failover may be quick, and a long one
- * lets timeouts and DNS caches expire.
+ * The ID of the only fault that uses the downtime that the provider documents. The other faults stay short: a real
+ * failover may be quick, and a long outage would hide problems by letting timeouts and DNS caches expire.
  */
 const longFaultId = 'long-outage'
 
@@ -26,12 +26,14 @@ export function applyProviders(runbook: Runbook, isBuiltIn: (path: Path) => bool
     const { fault } = step
     const store = findStore(topology, fault.target)
     const stated = store && providers[topology.providers?.[store.service] ?? '']
-    // An optional store is judged while it is down, and any provider's server can hang until its failure is detected.
+    // Ignore the provider of an optional store. Such a store is judged by how the app behaves while it is down, and
+    // with any provider, a server can hang until its failure is detected.
     if (stated === undefined || store?.isOptional) return runbookCase
 
     const { label, modes, downtimeMs } = stated
     const mode = fault['mode'] as FailoverMode
-    // Without this substitute, no case would test connections that stop responding.
+    // If the provider's `new-address` mode cannot be emulated here, run the `silent` case instead. Otherwise no case
+    // would test connections that stop responding.
     const isSubstitute = mode === 'silent' && modes.includes('new-address') && !canChangeAddress(fault.target)
     const provider: ProviderChoice = { label, selects: modes.includes(mode) || isSubstitute }
     if (fault.id === longFaultId && downtimeMs !== undefined) {

@@ -20,8 +20,8 @@ export function requestsOf(runbook: Runbook): readonly (Request & { readonly pat
 }
 
 /**
- * Explains why a request is risky. Another host may change its state even on a GET, or return credentials, as a cloud's
- * metadata service does.
+ * Explains why a request is risky, or returns null. Even a GET is risky if its host is not in the topology: that host
+ * may change its state, or return credentials, as a cloud's metadata service does.
  */
 function explainRisk({ hosts }: ExternalSystem, request: Request): string | null {
   const { host } = new URL(request.url)

@@ -32,7 +32,8 @@ export const chooseFirst: Chooser = (candidates) => candidates
 
 /** Returns a function that creates the chooser of each step of one drill. `random` returns a number in [0, 1). */
 export function createChoosers(targetChoice?: number): (random: () => number) => Chooser {
-  // A fault can make another standby synchronous, which must not swap `standby` and `second-standby` in later steps.
+  // Remembers the order chosen for each set of candidates. A fault can make another standby synchronous, which must not
+  // swap the meanings of `standby` and `second-standby` in later steps.
   const orders = new Map<string, readonly string[]>()
   return (random) => (candidates, isRandom) => {
     if (isRandom && targetChoice === undefined) return candidates.slice(Math.floor(random() * candidates.length))
@@ -77,7 +78,8 @@ function rankOf({ role, replication }: Member): number {
 }
 
 /**
- * The running members, by role and then in the topology's order, so that a position means the same role in every world.
+ * The running members: the primary, then synchronous standbys, then the others, each group in the topology's order. A
+ * position in the list thus means the same role in every world.
  */
 function runningMembers({ topology, roles }: Scope): readonly Member[] {
   const running = roles.members
@@ -113,8 +115,8 @@ function standbysOf(scope: Scope): readonly Member[] {
 }
 
 /**
- * The region of a standby. Regions that also have a primary are skipped. A stack may keep all its standbys stopped
- * until they are needed.
+ * Returns the region of a standby, skipping regions that also have a primary. If no standby is running, it chooses
+ * among all regions but the primary's, because a stack may keep its standbys stopped until they are needed.
  */
 function standbyRegion(scope: Scope, index = 0): Region {
   const standbys = standbysOf(scope)
@@ -129,7 +131,10 @@ function standbyRegion(scope: Scope, index = 0): Region {
   )
 }
 
-/** Chooses a member. The only member of a region counts as the same candidate as its region. */
+/**
+ * Chooses a member. If a member is the only one in its region, it is passed to the chooser under the region's name, so
+ * that a step that targets the member and a step that targets the region make the same choice.
+ */
 function chooseMember(scope: Scope, members: readonly Member[], isRandom: boolean): Member | undefined {
   const nameOf = (member: Member): string =>
     members.some((other) => other !== member && other.site === member.site) ? targetName(member) : member.site

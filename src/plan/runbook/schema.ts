@@ -42,7 +42,7 @@ export function runbookSchema(): string {
   const topologies = [...configurableStacks().values()]
   const topology = z.union(topologies).optional().meta({ description: runbookFile.shape.topology.description })
   const steps = stepsShape(faultSchema())
-  // The loader has replaced this word before it applies the schema.
+  // Allow `cases: built-in` here. The loader expands that value before validation, so its own schema lacks it.
   const cases = z
     .union([steps.cases.unwrap(), z.literal(builtInCases)])
     .optional()

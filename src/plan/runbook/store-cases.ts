@@ -26,8 +26,9 @@ function storesIn(runbook: Runbook) {
 }
 
 /**
- * Whether the drill needs idle traffic to compare with. Only traffic shows whether the workload reaches a dependency,
- * unless that is a database and nothing else is required.
+ * Whether the drill must first measure the traffic without load. Comparing that with the traffic under load is the only
+ * way to see whether the workload uses a dependency. The check is unnecessary if the dependency is the database and the
+ * app requires no other.
  */
 export function needsIdleStart(runbook: Runbook): boolean {
   const stores = runbook.hasOpenMethod ? (runbook.topology.dependencies ?? []) : storesIn(runbook)

@@ -74,7 +74,7 @@ export interface ValidateOptions {
   readonly topology?: TopologySettings | undefined
   /** `--set parameter=value` or `--set path=value`, in order. */
   readonly set: readonly string[]
-  /** The value of `--rate`, which `set` has too. Messages then name that option instead of `load.rate`. */
+  /** The value of `--rate`. It is also in `set`, and is repeated so that errors name `--rate`, not `load.rate`. */
   readonly rate?: number | undefined
   /** False: a `manual` step is refused (no terminal, and neither `--skip-manual` nor `--approve-in-dashboard`). */
   readonly canApprove: boolean
@@ -84,9 +84,9 @@ export interface ValidateOptions {
   readonly selection?: CaseSelection | undefined
   /** The command that generated the runbook. */
   readonly generatedBy?: string
-  /** The reason why the topology's objectives apply only if the runbook has them too. */
+  /** If set, the topology's objectives apply only if the runbook has them too. The value is the reason to report. */
   readonly exemption?: string
-  /** Set if the steps come from a person, one at a time, and have no place in a file. */
+  /** Set for a game day, in which a person enters the steps one at a time, so errors cannot name a line of a file. */
   readonly hasOpenMethod?: true
 }
 
@@ -174,9 +174,9 @@ interface Source extends LocatedRunbook {
   readonly shown: string
   readonly text: string
   readonly isShipped?: boolean
-  /** Locates the problems of the topology's limits. */
+  /** The topology file, so that an error in one of its limits can name the line. */
   readonly topologySource?: SourceFile | undefined
-  /** Precedes the problems of command-line options, to show which of several runbooks they concern. */
+  /** A prefix for errors in command-line options. If several runbooks are loaded, it names the one concerned. */
   readonly optionPrefix?: string
 }
 

@@ -1,4 +1,5 @@
-// Published median round trips between cloud regions, in ms. Each row lists the times to the regions above it, in order.
+// Published median round-trip times between cloud regions, in ms. Each row lists the times from its region to the
+// regions of the preceding rows, in order.
 type RoundTrips = Readonly<Record<string, readonly number[]>>
 
 /**

@@ -3,7 +3,10 @@ import { hasImplicitRegion, remoteAreasOf, standardLayout } from '#schema/topolo
 import type { Topology } from '#schema/topology/topology.ts'
 import { formatSettingValue } from '#schema/topology/topology-difference.ts'
 
-/** Omits the default sites. @param summary the stack's settings, as a journal stores them */
+/**
+ * Describes the topology, omitting site settings that have their default value.
+ * @param summary the stack's settings, as a journal stores them
+ */
 export function describeTopology(topology: Topology, summary: string): string {
   if (topology.external) return summary
   const sites = (['regions', 'areas', 'witness'] as const)

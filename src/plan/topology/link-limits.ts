@@ -4,9 +4,12 @@ import { roundTripMs, siteEntries } from '#schema/topology/layout.ts'
 import { parseLinkName } from '#schema/topology/links.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 
-/** About halfway around the earth. The timeouts of health checks and the control plane assume this maximum. */
+/** The longest one-way delay, about halfway around the earth. Health check and control plane timeouts assume it. */
 const maxDelayMs = 150
-/** Maximum one-way delay to an area's nearest region, whose loss the load balancer must detect soonest (src/containers/steering). */
+/**
+ * The longest one-way delay from a client area to its nearest region. It is lower than `maxDelayMs`, because the load
+ * balancer must detect the loss of that region fastest (see src/containers/steering).
+ */
 const reachMs = 100
 
 /** Assumes that `resolveLinks` found no problem. Problem paths are relative to the topology. */

@@ -17,7 +17,7 @@ const policyOfKey = { geo: 'geo', weights: 'weighted', order: 'failover' }
 const asMapping = (stated: unknown): Record<string, unknown> =>
   typeof stated === 'string' ? { mode: stated } : { ...(stated as object) }
 
-/** The modes that have the key, if `mode` is not one of them. */
+/** If `key` is not a setting of the steering mode `mode`, returns the modes that do have it. Otherwise empty. */
 function otherOwners(key: string, mode: unknown): readonly string[] {
   const owners = steeringModes.filter((steeringMode) => key in ownKeys[steeringMode])
   return owners.some((owner) => owner === mode) ? [] : owners

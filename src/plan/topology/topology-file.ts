@@ -1,4 +1,5 @@
-// Topology files for `--topology`. Unless a stack claims the file, it has the keys of a runbook's `topology` block.
+// Loads the topology files for `--topology`. If a file has a stack's name as a key, such as `compose`, that stack loads
+// it. Any other file has the same keys as a runbook's `topology` block.
 import { dirname } from 'node:path'
 import { LineCounter } from 'yaml'
 import { z } from 'zod'
@@ -32,7 +33,7 @@ export function isWholeTopology(settings: unknown): settings is Topology {
   return registeredStacks().some((stack) => stack.name === name && stack.schema === undefined)
 }
 
-/** The path of a topology's file, which only a whole topology remembers. */
+/** The path of the topology's file. Undefined for partial settings, which do not record their file. */
 export function fileOfTopology(settings: unknown): string | undefined {
   return isWholeTopology(settings) ? settings.file : undefined
 }
@@ -130,7 +131,7 @@ export function withResolvedLinks(parsed: Topology, draft: TopologyDraft | null)
   return parsed.links === undefined ? parsed : { ...parsed, links: draft?.topology.links }
 }
 
-/** Removes the defaults for runbooks, which are not part of a world. */
+/** Removes the keys that only give runbooks their defaults, such as objectives, and do not configure a world. */
 export function withoutRunbookDefaults(settings: TopologySettings): TopologySettings {
   return Object.fromEntries(Object.entries(settings).filter(([key]) => !Object.hasOwn(runbookDefaultsShape, key)))
 }
@@ -205,7 +206,10 @@ function checkSettings(stated: unknown, folder = '.'): CheckedTopology {
   return { topology: withResolvedLinks(withoutRunbookDefaults(parsed.data.topology) as Topology, draft), problems }
 }
 
-/** @param own the runbook's `topology` block */
+/**
+ * Returns the topology settings that a runbook inherits from a running world.
+ * @param own the runbook's `topology` block
+ */
 export function inheritSettings(own: TopologySettings, world: Topology): TopologySettings {
   const settings = stackOf(world).inherit?.(own, world)
   if (settings === undefined) return world

@@ -10,7 +10,7 @@ import { overrideSteering } from './steering-setting.ts'
 /** Whether a `--set` for a runbook changes its topology. */
 export const setsTopology = (option: string): boolean => /^(topology|environment)\./.test(option)
 
-/** @throws RunbookInvalid without the value, which may be a password */
+/** @throws RunbookInvalid if the override is malformed. The message omits the value, which may be a password. */
 export function parseOverride(override: string): { readonly path: readonly string[]; readonly text: string } {
   const [, key, text = ''] = /^([\w-]+(?:\.[\w-]+(?: <?-> [\w-]+)?){0,9})=(.*)$/s.exec(override) ?? []
   if (key !== undefined && key !== 'environment') return { path: key.split('.'), text }
@@ -47,7 +47,10 @@ export function applyOverride(settings: TopologySettings, override: string): Top
   return { ...settings, [key]: setIn(settings[key], below, value) }
 }
 
-/** Drops the overrides that a later one replaces. A steering mode replaces nothing, because it keeps earlier settings. */
+/**
+ * Drops each override that a later one replaces. A `steering` override never replaces an earlier one, because changing
+ * the steering mode keeps the other steering settings.
+ */
 export function effectiveOverrides(overrides: readonly string[]): readonly string[] {
   const replaces = (later: string, earlier: string): boolean =>
     !/^steering[.=]/.test(later) &&

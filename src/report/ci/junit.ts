@@ -1,5 +1,5 @@
-// Renders junit.xml: one suite per drill, with a test case for each of its cases. Without cases, there is one for each
-// rule that applies (also per incident) and each skipped step.
+// Renders junit.xml, with one suite per drill and one test case for each of the drill's cases. A drill without cases
+// gets a test case for each rule that applies (also per incident), and for each skipped step.
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import type { RuleResult } from '#schema/journal/rules.ts'
 import { plainScreen } from '#world/host/terminal.ts'

@@ -133,7 +133,7 @@ function recoveryPlanLines(journal: Journal, sections: readonly Section[]): read
 export function renderMarkdown(whole: Journal, integrity?: IntegrityResult, options: SummaryOptions = {}): string {
   const journal = journalForSummary(whole, options)
   const sections = [...sectionsOf(journal, integrity?.changed ?? [])]
-  // The steps of a map's many cases would bury its table.
+  // Omit the test record of a map: it lists the steps of every case, and would be far longer than the map's table.
   if (integrity !== undefined && journal.map === undefined) sections.push(testRecord(journal, integrity))
   const status = statusOf(journal)
   const result = status === 'warning' ? `${countWeaknesses(journal.map!)} found` : status

@@ -40,7 +40,10 @@ export function describeCase({ status, reason, provider, journal }: CaseResult):
   return results.map((result) => `${result.id}: ${result.reason}`).join('; ')
 }
 
-/** The case that passed just before this one, if this one lost earlier data or went wrong before any fault of its own. */
+/**
+ * Names the previous case if it passed, but may have caused this case's problem. That is possible if this case lost
+ * data from before its start, or went wrong before it injected a fault.
+ */
 export function suspectOf(result: CaseResult, cases: readonly CaseResult[]): string | undefined {
   const { status, journal } = result
   if (status !== 'fail' && status !== 'unknown') return undefined
@@ -55,10 +58,10 @@ export function suspectOf(result: CaseResult, cases: readonly CaseResult[]): str
   return mayDepend && previous?.status === 'pass' ? previous.name : undefined
 }
 
-/** The ID of a case in report.html, or of a part of it. No name contains a slash. */
+/** The HTML ID of a case in report.html, or of a part of that case. Names contain no slash, so IDs are unique. */
 export const caseAnchor = (...names: readonly string[]): string => ['case', ...names].join('/')
 
-/** The command that repeats only this case. A second `--case` would extend the recorded selection. */
+/** The command that reruns only this case. It replaces the original `--case`, because a second one would add to it. */
 export function caseCommand({ command, case: name }: Journal): string | null {
   return command === null ? null : `${command.replace(/ --case \S+/, '')} --case ${name}`
 }

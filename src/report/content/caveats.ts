@@ -1,5 +1,6 @@
-// Divides what a drill leaves open into three kinds. A doubt concerns this result. A gap is a part of this stack that
-// the user can add to the drill. A caveat applies to every such drill, so only the full reports state it.
+// Describes the limits of a drill's result, which are of three kinds. A *doubt* is a reason to distrust this result. A
+// *gap* is an untested part of this stack, which the user can add to the drill. A *caveat* applies to every drill of
+// this kind, so only the full reports state it.
 import { nameOfStore } from '#schema/faults/database-failover.ts'
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import { effectColumn, isOfWorker } from '#schema/journal/map.ts'
@@ -26,8 +27,8 @@ export const gapFindings = [
 ]
 export const caveatFindings = ['emulated', 'own-client', 'kept-dns-names', 'kept-addresses', 'backup-age']
 /**
- * The findings that the gaps and caveats below state once for the whole drill, because one case may suffice to test
- * them.
+ * The findings that are not reported for each case. This file reports them once for the whole drill, as a gap or a
+ * caveat, because something that one case leaves untested may be tested by another.
  */
 export const combinedFindings = [
   'writes-untested',
@@ -62,7 +63,7 @@ export function doubtsOf(journal: Journal): readonly RuleResult[] {
   return qualifiersOf(journal).filter((finding) => !isRedundant(finding, journal))
 }
 
-/** Whether the drill ended before its first fault. Its results are then only further symptoms of that. */
+/** Whether the drill was interrupted before its first fault. Its other results then only reflect that interruption. */
 export function hasNotBegun({ verdict, interruption, faults, topology }: Journal): boolean {
   return verdict === 'unknown' && interruption !== null && faults.length === 0 && !topology.external
 }
@@ -82,7 +83,7 @@ function nameSome(names: readonly string[]): string {
 
 const nameCases = (names: readonly string[]): string => `the case${names.length === 1 ? '' : 's'} ${nameSome(names)}`
 
-/** Advises how to add a request. Only the requests of an app in a world can be recorded. */
+/** Completes the advice "Add a request …". It suggests `firedrill record` only for an app that firedrill runs. */
 function howToAdd({ stack, topology }: Journal): string {
   return stack.hasOwnClient || topology.external ? 'to the workload' : `with \`${firedrill} record\``
 }
@@ -267,7 +268,8 @@ function failoverCaveats(journal: Journal, journals: readonly Journal[]): readon
     caveats.push(
       `At most ${formatCount(errors, 'request')} failed in an outage of ${store}. If each error leaks a connection, a pool with more connections than that would still pass.`,
     )
-  // The finding `rate-dependent` misses a pool whose requests overlap so often that it replaces nearly every connection.
+  // Add this caveat even though the finding `rate-dependent` is absent. That finding misses a pool that was busy enough
+  // to replace nearly all of its read-only connections.
   if (fault.demotedConnections && !hasFinding(journal, 'rate-dependent'))
     caveats.push('At a lower request rate, a pool may keep its read-only connections for longer.')
   return caveats

@@ -96,7 +96,7 @@ export function summarizeConsistency({ consistency }: Journal): readonly string[
   return [`The history is ${isLinearizable ? '' : 'not '}linearizable. ${anomalies}`]
 }
 
-/** A suffix for the RPO, which does not count conflicts in a stack without a primary. */
+/** A note to append to the RPO. In a stack without a primary, the RPO excludes updates lost in write conflicts. */
 export function conflictCaveat({ consistency, rpo }: Journal): string {
   const excluded = (consistency?.lostUpdates.count ?? 0) - (Object.values(rpo)[0]?.lostCount ?? Infinity)
   return excluded > 0 ? ` (excludes ${excluded} updates lost in conflicts)` : ''

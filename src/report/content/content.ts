@@ -29,14 +29,14 @@ export const verdictLabels = {
 } as const
 export type ShownVerdict = keyof typeof verdictLabels
 
-/** The verdict as every report shows it. A map with weaknesses passes, but must not look like one without. */
+/** The verdict as every report shows it. A map that passes but has weaknesses is shown as a warning. */
 export function statusOf({ verdict, map }: Journal): Exclude<ShownVerdict, 'error'> {
   return verdict === 'pass' && map?.weaknesses.length ? 'warning' : verdict
 }
 
 /**
- * Matches the first words that may be capitalized. Any other may be the name of a service, a request or a fault, which
- * keeps its case.
+ * Matches the first letter of a clause that starts with a common English word, which is safe to capitalize. Any other
+ * first word may be the name of a service, a request or a fault, and must keep its case.
  */
 const ordinaryStart =
   /^(?=(?:the|there|no|not|every|all|only|too|two|requests|reads|writes|clients|service|earlier|in|killing|calls|container|region|external|could) )./
@@ -95,7 +95,10 @@ export function textOf(value: Value): string {
 
 const hasDetail = (value: Value) => typeof value === 'object' && 'detail' in value
 
-/** Renders a table as indented plain text, after an empty line. Columns beyond `width` and details continue below it. */
+/**
+ * Renders a table as indented plain text, after an empty line. Columns that do not fit in `width` continue in a second
+ * table below, and the details of cells are listed at the end.
+ */
 export function tableLines({ title, note, columns, rows }: ReportTable, width = Infinity): readonly string[] {
   if (rows.length === 0) return []
   const cells = rows.map((row) => row.map((value) => (hasDetail(value) ? value.text : textOf(value))))

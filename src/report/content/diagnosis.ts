@@ -13,7 +13,7 @@ import { formatMs } from '#schema/values.ts'
 
 const maxWaits = 3
 const maxMainDiagnoses = 4
-/** The topic of each rule that does not concern an outage, as the other objectives and liveness rules do. */
+/** The diagnosis topic that explains a failure of each rule. Unlisted safety rules have `loss`, others `outage`. */
 const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
   rpo: 'loss',
   'region-return': 'return',
@@ -26,7 +26,7 @@ const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
   'service-recovery': 'service',
 }
 
-/** The rules that neither an outage nor the database's loss explains. */
+/** The rules about an app's files and sessions. No diagnosis of an outage or of lost writes explains their failure. */
 const rulesOfFiles = ['pages-survive', 'sessions', 'copy-rpo']
 
 interface DiagnosisRow {
@@ -64,8 +64,8 @@ const hasCause = ({ causes }: Diagnosis, topic: DiagnosisTopic): boolean =>
   causes.some((cause) => cause.topic === topic)
 
 /**
- * The label for time that no log line divides into phases. That time is not unexplained if the outage as a whole has a
- * cause.
+ * The label for the part of an outage that the logs assign to no phase. It is "unexplained" only if no cause is known
+ * for the outage as a whole.
  */
 const restLabel = (diagnosis: Diagnosis): string => (hasCause(diagnosis, 'outage') ? 'remainder' : 'unexplained')
 
@@ -80,17 +80,18 @@ const quote = (evidence: Evidence | null): string =>
 export const totalMs = (phases: readonly Phase[]): number =>
   phases.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)
 
-/** Adds up the phases of one name. Only the longest waits without a name get a row. */
+/** Returns a row for each phase name, with its total duration. Of the unnamed waits, only the longest get a row. */
 function rowsOf(diagnosis: Diagnosis): DiagnosisRow[] {
   const { phases, errors } = diagnosis
-  // A single unnamed row would only repeat the heading, above the sentences that answer it.
+  // If the outage has no phases, a single row would only repeat the duration that is in the heading.
   const isUndivided = phases.every(({ name, evidence }) => name === null && evidence === null)
   if (isUndivided && (hasCause(diagnosis, 'outage') || errors.length > 0)) return []
   const waits = phases.filter(({ name, evidence }) => name === null && evidence !== null)
   const shortWaits = waits.toSorted((left, right) => totalMs([right]) - totalMs([left])).slice(maxWaits)
   const shown = phases.map((phase) => (shortWaits.includes(phase) ? { ...phase, evidence: null } : phase))
   const groups = [...Map.groupBy(shown, (phase) => phase.name ?? phase.evidence).values()]
-  // The short gaps between log lines must not add up to displace a wait.
+  // Unattributed time is the sum of many short gaps between log lines, so mark it as the longest phase only if it is at
+  // least a quarter of the outage.
   const weightOf = (group: readonly Phase[]): number =>
     group[0]!.evidence === null && totalMs(group) < totalMs(phases) / 4 ? 0 : totalMs(group)
   const [longest] = groups.toSorted((left, right) => weightOf(right) - weightOf(left))
@@ -153,7 +154,7 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
   // outage.
   if (missed.includes('outage') && !hasCause(diagnosis, 'outage') && diagnosis.errors.length === 0) missed.push('loss')
   const headings = {
-    // Users are served during most of a failback between generated regions.
+    // A failback from a generated second region is not called an outage, because users are served during most of it.
     outage: journal.regions && incident.cause === 'failback' ? 'How long did the failback take?' : headingOf(incident),
     loss: 'Why were writes lost?',
     corruption: 'Why is the data wrong?',
@@ -191,8 +192,9 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
 }
 
 /**
- * The main diagnoses are all that explain a missed objective. Those of the incident behind the RTO follow, and then
- * those of the first incidents that have a cause or that no step intended, such as an outage during a heal.
+ * Splits the diagnoses into the main ones and the others. The main ones are, in this order: all that explain a missed
+ * objective, those of the incident that determines the RTO, and those of the first few incidents that have a known
+ * cause or were not planned, such as an outage during a heal.
  */
 export function diagnosesOf(journal: Journal): Record<'main' | 'others', readonly DiagnosisSummary[]> {
   const { incidents, rto } = journal

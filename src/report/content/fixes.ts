@@ -79,8 +79,8 @@ function describeRequirement({ name, minimum, installed }: Requirement): string 
 }
 
 /**
- * A note for an app that bypasses its wrapper. A library that was only found installed may be unused, but a snippet for
- * the lower one would compete with its own.
+ * Returns a note for the case that the app uses a driver directly, not through the library that wraps it, such as an
+ * ORM. The wrapper may be installed but unused. The driver's snippet is not shown too, because the two would conflict.
  */
 function describeBypass({ library }: Advice, all: readonly Advice[]): readonly string[] {
   const lower = new Set(all.flatMap((other) => (other.wrapper === library && other.remedy ? other.library! : [])))
@@ -109,8 +109,9 @@ function fixForClient(entry: Advice, all: readonly Advice[]): Fix {
 const snippetKey = ({ library, remedy }: Advice): string => `${library} ${remedy?.snippet}`
 
 /**
- * The fixes for the client libraries. Cases differ in their evidence, so this combines it, and a snippet has the same
- * heading in each of them. @param drill the journals of all cases
+ * The fixes for the client libraries. The evidence of all cases is combined, so that a snippet has the same heading in
+ * every case.
+ * @param drill the journals of all cases
  */
 export function fixesForClients(advice: readonly Advice[], drill: readonly Journal[]): readonly Fix[] {
   const all = drill.flatMap((journal) => journal.advice ?? [])
@@ -200,12 +201,12 @@ function fixForOutage(journal: Journal): string | undefined {
   return `${start}. The report has every service's log on a timeline.`
 }
 
-/** A fix that the diagnosis of a crash names replaces the remedies of these rules. */
+/** If the diagnosis of a crash suggests a specific fix, that fix replaces the generic remedy of these rules. */
 const crashRules = ['app-recovery', 'rpo', 'effect', 'earlier-data-survives', 'no-partial-writes']
 
 function fixFor(journal: Journal, { id, defects }: RuleResult): string | undefined {
   if (['pages-survive', 'sessions', 'effect'].includes(id) && journal.state?.fixes.length) return undefined
-  // Writes whose loss has defects are missing only because their jobs are.
+  // If the RPO result lists defects, the writes are missing only because their jobs were lost, which has its own fix.
   if (id === 'rpo' && defects !== undefined) return undefined
   if (crashRules.includes(id) && diagnosedFixes(journal, 'outage', 'loss', 'corruption', 'jobs').length > 0)
     return undefined
@@ -219,11 +220,11 @@ function fixFor(journal: Journal, { id, defects }: RuleResult): string | undefin
   if (id === 'effect' && emptied.length > 0)
     return `The failover emptied ${emptied.join(', ')}. Keep jobs and their effects in durable tables.`
   const rules = [...coreRules, ...registeredStacks().flatMap((stack) => stack.rules ?? [])]
-  // The ID of a part with its own limit continues with its subject.
+  // A part of a rule that has its own limit has the ID `RULE SUBJECT`, so match on the prefix too.
   return rules.find((rule) => id === rule.id || id.startsWith(`${rule.id} `))?.remedy
 }
 
-/** The advice for the team of a blind game day, which has something to teach even if it passes. */
+/** The advice for the team of a blind game day. It is given even if the drill passes. */
 function fixesForTeam({ exercise }: Journal): readonly Fix[] {
   const kinds = exercise?.timeline.map(({ kind }) => kind) ?? []
   if (!kinds.includes('impact')) return []
@@ -238,8 +239,8 @@ function fixesForTeam({ exercise }: Journal): readonly Fix[] {
 const dataObjectives = ['rpo', 'effect']
 
 /**
- * The fixes for the data, followed by those for the clients and one for the other objectives. An undecided objective
- * has its fix in its reason.
+ * Lists the fixes for lost or damaged data, then those for client libraries, and then one for the other objectives. An
+ * objective with the status `unknown` gets no fix here, because its reason already says what to do.
  */
 export function fixesOf(journal: Journal, drill: readonly Journal[] = [journal]): readonly Fix[] {
   const problems = rootProblemsOf(journal)
@@ -248,7 +249,7 @@ export function fixesOf(journal: Journal, drill: readonly Journal[] = [journal])
   const data = failed.filter(({ id }) => dataObjectives.includes(id) && !(safety && id === 'rpo'))
   const objective = failed.find(({ kind, id }) => kind === 'objective' && !dataObjectives.includes(id))
   const main = [safety ?? [], data, objective ?? []].flat()
-  // After an interruption, the other doubts follow from it.
+  // Suggest no fix for a validity rule after an interruption, because the interruption is then the cause.
   const doubt = problems.find(({ kind }) => kind === 'validity' && journal.interruption === null)
   // Lost data needs a fix even if the drill could not tell whether an objective allows it.
   const hasLoss = storeLosses(journal).some(({ lostCount, windowRange }) => lostCount || windowRange?.highMs === null)

@@ -19,7 +19,7 @@ function impactsOfCase({ rules, faults }: Journal): readonly Impact[] {
   if (faults.every(({ mode }) => mode === undefined)) return []
   const failed = rules.filter(({ status }) => status === 'fail')
   const all = failed.flatMap((rule) => rule.impacts ?? [])
-  // During an outage, broken connections are its cause and no further impact.
+  // During an outage, a failed `pool-recovery` rule describes the outage's cause, so it is not a further impact.
   const found = failed.flatMap(({ id, impacts: own = [] }) => (id === 'pool-recovery' && all.some(isOutage) ? [] : own))
   if (failed.some(({ id }) => id === 'no-partial-writes')) found.push('missing-data')
   if (failed.some(({ id }) => id === 'no-duplicate-rows')) found.push('duplicates')

@@ -16,7 +16,10 @@ import {
 } from '../format/format-metrics.ts'
 import type { ReportTable, Value } from './content.ts'
 
-/** Restates the outage from the start of its command or manual step. Empty for other incidents. */
+/**
+ * For an incident that a command or a manual step caused, states the delay until its first effect, and the recovery
+ * time counted from that command or step. Empty for other incidents.
+ */
 export function describeRequest(incident: Incident | undefined): string {
   if (incident?.requestedNs === undefined) return ''
   const { cause, requestedNs, t0, restoredMs, restoredRange } = incident

@@ -38,11 +38,11 @@ const failoverManners: Readonly<Record<FailoverMode, string>> = {
   'new-address': 'to a new address',
 }
 
-/** Removes the region of a stack without regions, which its user never named. */
+/** Removes the suffix of the implicit region from names. A stack without regions gets that region internally. */
 export const withoutImplicitRegion = (text: string): string =>
   text.replaceAll(new RegExp(`\\.${implicitRegion}(?![\\w.:-])`, 'g'), '')
 
-/** The name of a container in the logs, which has its site only if it would be ambiguous. */
+/** A container's name as the logs show it. It includes the site only if it would otherwise be ambiguous. */
 export function shortName({ logSources }: Journal, name: string): string {
   return logSources.find(({ service, site }) => `${service}.${site}` === name)?.service ?? withoutImplicitRegion(name)
 }
@@ -103,7 +103,7 @@ function describeEvents(journal: Journal): string {
   return worst.length === 0 ? count : `In a series of ${count}, ${listOf(clausesOf(worst))}`
 }
 
-/** A statement as a clause of the lead, without the ID of an incident. */
+/** Converts a statement to a clause of the report's opening sentence, which names no incident ID. */
 function clauseOf(journal: Journal, { id, status, text }: Statement): string {
   const { rto, dataSets, incidents } = journal
   const isOutage = id === 'rto' && status !== 'unknown' && (rto.restoredMs || rto.ongoingOutageMs)
@@ -112,14 +112,14 @@ function clauseOf(journal: Journal, { id, status, text }: Statement): string {
   return describeDowntime(journal) + (outages.length > 1 ? ' in the longest outage' : '')
 }
 
-/** The reason for the verdict comes first, followed by the downtime and any loss. */
+/** The results for the report's opening sentence: the reason for the verdict, then the downtime and any data loss. */
 export function mainResultsOf(journal: Journal): readonly string[] {
   if (journal.verdict === 'unknown' && journal.interruption !== null) return [`no verdict (${journal.interruption})`]
   const { problems, others } = statementsOf(journal)
   const hasLoss = storeLosses(journal).some(({ lostCount }) => lostCount)
   const ids = [isAppDrill(journal) ? 'app-recovery' : 'rto']
   if (hasLoss || problems.length === 0) ids.push('rpo')
-  // The long reason of a further doubt would bury the first.
+  // Do not append further `unknown` results, whose long reasons would distract from the first result.
   const isWorthAdding = (status: Statement['status'], id: string): boolean =>
     status !== 'not-applicable' && (status !== 'unknown' || (id === 'rpo' && hasLoss))
   const always = [...problems, ...others].filter(({ id, status }) => ids.includes(id) && isWorthAdding(status, id))

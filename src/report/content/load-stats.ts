@@ -14,7 +14,7 @@ import type { Range } from '../html/ui/plot.tsx'
 import type { ErrorSeries } from '../html/ui/timeline.tsx'
 import type { Outcome, RequestCounts } from './request-counts.ts'
 
-/** Lanes and errors have a finer resolution than rates and percentiles, which need several operations. */
+/** Request states and errors are counted per tick. Rates and percentiles need more operations, so they use slices. */
 const ticksPerSlice = 4
 const maxReasons = 30
 const minBinMs = 100
@@ -27,7 +27,7 @@ interface TimeSlice {
   readonly p99Ms: number | null
 }
 
-/** `mixed` has both successes and failures. */
+/** The outcome of the requests in one tick. `mixed` means that some succeeded and some failed. */
 type RequestState = 'ok' | 'slow' | 'mixed' | 'failed'
 
 /** The reads, the writes or one named request of one area. */
@@ -48,7 +48,10 @@ interface Throughput {
   readonly byRegion: Readonly<Record<Region, number>> | null
 }
 
-/** The background work of one write, at the time of its ack. A late one lasts until it was found. */
+/**
+ * The wait for the background job of one write. `range` starts at the write's ack. For a late job it ends when the
+ * job's result was found, and otherwise it has no length.
+ */
 interface EffectWait {
   readonly state: 'in time' | 'late' | 'missing'
   readonly range: Range
@@ -157,7 +160,7 @@ export class LoadTally {
   readonly #effectOf: ReturnType<typeof effectTest>
   readonly #effects: EffectWait[] = []
   readonly #tallies = new Map<string, Tally>()
-  /** The first reason with each template. */
+  /** Maps each error template (a message without its variable parts) to the first message that matched it. */
   readonly #reasons = new Map<string, string>()
 
   /** Divides the load into about 240 slices, none shorter than a second. */

@@ -69,7 +69,7 @@ export function fixesOfWeakness(whole: Journal, { cases, fix, symptom }: Weaknes
   return [{ text: fix }, ...fixesForClients(specific, drill)]
 }
 
-/** The fixes of a weakness, without the snippets that a worse weakness already has. */
+/** The fixes of a weakness, without the code snippets that are already shown for a more severe weakness. */
 export function newFixesOfWeakness(whole: Journal, weakness: Weakness): readonly Fix[] {
   const { weaknesses } = whole.map!
   const shown = weaknesses.slice(0, weaknesses.indexOf(weakness)).flatMap((worse) => fixesOfWeakness(whole, worse))
@@ -116,7 +116,8 @@ export function verdictFacts(whole: Journal): readonly Fact[] {
     const where = id === 'same-dependencies' ? '' : `In ${nameCases(same.map(({ name }) => name))}, `
     return { level: status, label: id, text: toSentence(where + withoutImplicitRegion(reason)) }
   })
-  // A missed recovery, a late job and a lost write are also weaknesses, whose fixes fit their causes.
+  // Omit the generic remedy for a missed recovery, a late job or a lost write. The map also lists these as weaknesses,
+  // with fixes that are specific to their causes.
   const remedies = problems.flatMap(({ id, status }) =>
     (status === 'fail' && !['app-recovery', 'service-recovery', 'effect', 'rpo'].includes(id)) ||
     id === 'same-dependencies'
@@ -131,7 +132,7 @@ export function verdictFacts(whole: Journal): readonly Fact[] {
   ]
 }
 
-/** Explains why a map with weaknesses has the exit code 0, and what to do about a change for the better. */
+/** Explains why a map with weaknesses exits with code 0, and suggests `--save` if a case beat the saved map. */
 export function remarkFacts(whole: Journal): readonly Fact[] {
   const facts: Fact[] = []
   if (statusOf(whole) === 'warning') {

@@ -1,4 +1,4 @@
-// The words for a map's rows and cells, which all reports share.
+// The text of a map's rows and cells, which all reports share.
 import {
   effectColumn,
   hasNoResult,
@@ -37,11 +37,14 @@ export function appearanceOf(cell: MapCell): MapCell['behavior'] {
   return hasNoResult(cell) ? 'fails' : 'slow'
 }
 
-/** The app's own words in the responses of a cell; undefined if it gave none. */
+/** The error text that the app returned in the responses of a cell; undefined if there was none. */
 export const quotationOf = ({ errorText, change }: MapCell): string | undefined =>
   errorText ?? (change?.text || undefined)
 
-/** A sentence for each distinct error that the app showed. If it showed none in a case, its log may have one. */
+/**
+ * A sentence for each distinct error in the app's responses. For a `reset` case in which all requests succeeded, it
+ * quotes the error that the caller logged, if any.
+ */
 export function describeAppErrors({ rows }: ResilienceMap): readonly string[] {
   const shown = rows.flatMap((row) =>
     row.cells.flatMap((cell) => {
@@ -87,7 +90,10 @@ export function countWeaknesses({ weaknesses: { length } }: ResilienceMap): stri
   return length === 1 ? '1 weakness' : `${length || 'no'} weaknesses`
 }
 
-/** The recovery of the slowest request. An effect counts only if the fault delayed it, because it always takes time. */
+/**
+ * The recovery time of the row's slowest request, in ms. Background work counts only if the fault affected it, because
+ * it takes some time even without a fault.
+ */
 export function recoveryOf({ cells }: MapRow): number | 'never' | 'unknown' {
   if (cells.some(({ flags }) => flags.includes('not-recovered'))) return 'never'
   if (cells.some(({ recoveryMs }) => recoveryMs === null)) return 'unknown'
@@ -95,7 +101,7 @@ export function recoveryOf({ cells }: MapRow): number | 'never' | 'unknown' {
   return Math.max(0, ...counted.map(({ recoveryMs }) => recoveryMs!))
 }
 
-/** Names the services that took longer than the requests. */
+/** Formats a row's recovery time. If services took longer to recover than the requests, it names them. */
 export function formatRecovery(row: MapRow): string {
   const recovery = recoveryOf(row)
   if (recovery !== 'never' && row.serviceRecovery !== undefined) {
@@ -111,7 +117,7 @@ export function formatRemoteLatency(latencyMs: number, { roundTrips }: Use): str
   return formatMs(latencyMs + roundTrips * slowRoundTripMs)
 }
 
-/** The one reason why the row shows nothing; undefined if it does. */
+/** The reason why none of the row's cells has a meaningful result; undefined if some do, or if their reasons differ. */
 export function whyUnmeasured({ cells, caller, hasUnobservedJobs }: MapRow): string | undefined {
   if (hasUnobservedJobs && cells.every(({ behavior }) => behavior === 'ok'))
     return `requests work, but the jobs of ${caller} were not observed`

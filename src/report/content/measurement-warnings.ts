@@ -130,7 +130,7 @@ export function describeContainerExits(journal: Journal): readonly { text: strin
   })
 }
 
-/** Describes a stall. One of the WAN cannot be observed directly, only as a lack of responses. */
+/** Describes a stall. A stall of the WAN cannot be observed directly, so it is described as a lack of responses. */
 function describeStall({ part, kind }: Stall): string {
   const name = part === 'wan' ? 'WAN' : part.replace(/^harness$/, 'firedrill process')
   if (kind === 'stall') return part === 'wan' ? `${name} did not respond for` : `${name} stalled for`
@@ -151,14 +151,14 @@ function describeStalls(journal: Journal): readonly string[] {
   ]
 }
 
-/** Background for the full reports. Anything that must be read with the verdict is a finding instead. */
+/** Informational notes for the full reports. Anything that affects how to read the verdict is a finding instead. */
 export function describeNotes(journal: Journal): readonly string[] {
   const faults = caseJournals(journal).flatMap((caseJournal) => caseJournal.faults)
   const isolated = [...new Set(journal.faults.flatMap(({ isolatedAreas }) => isolatedAreas))].join(', ')
   const commits = sum(faults.map(({ commitsInDoubt = 0 }) => commitsInDoubt))
   const transactions = sum(faults.map(({ transactionsCut = 0 }) => transactionsCut))
   const notes: string[] = []
-  // The users of a generated region are outside both regions.
+  // With a generated second region, the clients stand for users outside both regions, so the note does not apply.
   if (isolated !== '' && journal.topology.secondRegion === undefined)
     notes.push(
       `The clients in ${isolated} were isolated with their region. They count towards the RPO, but not towards the RTO while other clients are connected.`,

@@ -21,7 +21,10 @@ const kindLabels: Readonly<Record<PlanStep['kind'], string>> = {
 const stepsOfKind = ({ steps }: RegionMove, kind: PlanStep['kind']) => steps.filter((step) => step.kind === kind)
 const durationOf = (steps: readonly PlanStep[]): number => sum(steps.map(({ fromMs, toMs }) => toMs - fromMs))
 
-/** Divides the outage that a failover ended. Undefined if it had no part before the command. */
+/**
+ * Splits a failover's outage into the recovery itself and the rest: the time to decide, the wait for the command, and
+ * firedrill's overhead. Undefined if there is nothing to split.
+ */
 export function describeShares({ regions, incidents }: Journal, incidentId: string | null): string | undefined {
   const move = regions?.moves.find(({ incident }) => incident === incidentId)
   const outageMs = incidents.find(({ id }) => id === incidentId)?.restoredMs
@@ -110,7 +113,7 @@ export function sideEffectFacts(results: RegionResults | undefined): readonly Fa
   return facts
 }
 
-/** The facts about a failback. The RTO describes every other move. */
+/** Describes each failback. Failovers and switchovers are left out, because the RTO already describes them. */
 export function failbackFacts(journal: Journal): readonly Fact[] {
   const failbacks = journal.regions?.moves.filter(({ command }) => command === 'failback') ?? []
   return failbacks.map((move) => ({ label: 'Failback', text: describePlannedMove(journal, move) }))

@@ -5,7 +5,7 @@ import type { Fact, ReportTable } from './content.ts'
 
 type Results = Pick<Journal, 'rules'>
 
-/** One result for each limit that is set. The `id` of a part with its own limit also has its subject. */
+/** One result for each objective that has a limit. A part with its own limit gets the `id` `RULE SUBJECT`. */
 export function objectivesOf({ rules }: Results): readonly RuleResult[] {
   return rules.flatMap((result): RuleResult | readonly RuleResult[] => {
     const { id, kind, parts = [] } = result

@@ -40,7 +40,7 @@ export function brokenPagesTable({ state }: Journal): ReportTable {
   }
 }
 
-/** The label of a rule in a summary, which names the parts of an app's state instead of the rules that judge them. */
+/** The label of a rule in a summary. A rule about the app's state is labeled with what it checks, such as `files`. */
 export function labelOfRule({ state, rules }: Journal, id: string): string {
   if (id === 'rpo' && state?.takeover !== undefined) return 'database'
   if (id === 'generated-keys') return 'keys'

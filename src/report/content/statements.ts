@@ -1,4 +1,4 @@
-// States the results of one drill or case in plain words, each outage with one duration.
+// States the results of one drill or case in plain words. Each outage is given as a single duration.
 import { formatLossWindow } from '#judge/measure/format.ts'
 import { countsTowardsRto } from '#judge/measure/incidents/causes.ts'
 import { policy } from '#judge/policy.ts'
@@ -22,7 +22,7 @@ export interface Statement {
   readonly limit?: string | undefined
 }
 
-/** These rules fail whenever an outage does not end, and would only repeat it with other numbers. */
+/** These rules always fail if an outage never ends. The summary then omits them, because they add no information. */
 const endlessOutageRules = new Set([
   'outage-ended',
   'service-recovery',
@@ -42,7 +42,7 @@ const rulesAfterLostState = new Set([
 const noOutage = 'there was no outage'
 export const noWriteLost = 'no acknowledged write was lost'
 
-/** The objectives whose reason is a whole clause. That of any other is only a value. */
+/** The objectives whose `reason` is a complete clause. For any other objective, it is only a value such as `2.00 s`. */
 const selfDescribing = new Set(['app-recovery', 'copy-rpo', 'effect', 'sessions'])
 /** The name of each measurement. Each completes the sentence "… was 2.00 s". */
 const measures: Readonly<Record<string, string>> = {
@@ -57,7 +57,7 @@ const measures: Readonly<Record<string, string>> = {
   'drain-time': 'the time to drain the backlog',
 }
 
-/** Whether the drill judges an app's recovery, which counts from the database's return and replaces the RTO. */
+/** Whether the drill has an `app-recovery` objective and no `rto`. App recovery counts from the database's return. */
 export function isAppDrill(journal: Journal): boolean {
   const ids = new Set(objectivesOf(journal).map(({ id }) => id))
   return ids.has('app-recovery') && !ids.has('rto')
@@ -108,7 +108,7 @@ function describeLoss(journal: Journal): string {
   return `${takeover}${parts.join('; ') || intact}${isUnverified ? ' (unverified)' : ''}${conflictCaveat(journal)}`
 }
 
-/** States how little a result without a loss proves, if the writes were far apart. */
+/** Describes the RPO. If nothing was lost but writes were far apart, it adds that a short loss could go unnoticed. */
 function describeRpo(journal: Journal, { status, target }: RuleResult): string {
   const losses = storeLosses(journal)
   const resolutionMs = Math.max(...losses.map(({ windowRange }) => windowRange?.highMs ?? Infinity))
@@ -128,7 +128,7 @@ function limitOf({ objectiveSources }: Journal, { id, kind, target, status }: Ru
   return target === undefined || (id === 'region-return' && status === 'pass') ? undefined : `(objective: ${target})`
 }
 
-/** Describes a result. For an undecided rule it uses the reason, which has the range or the excuse. */
+/** Describes a result. An `unknown` result uses its reason, which gives the measured range or the outside cause. */
 function describeResult(journal: Journal, result: RuleResult): string {
   const { id, kind, status, reason } = result
   if (status === 'not-applicable') return `the objective ${id} does not apply: ${reason}`
@@ -142,7 +142,7 @@ function describeResult(journal: Journal, result: RuleResult): string {
   return id in measures ? `${measures[id]} was ${reason}` : `the result of ${id} is: ${reason}`
 }
 
-/** The statements of the RTO and the RPO, which are results even without a limit. */
+/** States the RTO and the RPO if they have no objective, because they are worth reporting even without a limit. */
 function withoutLimit(journal: Journal): readonly Statement[] {
   const ids = new Set(objectivesOf(journal).map(({ id }) => id))
   const own = dataSetJournals(journal)
@@ -178,7 +178,7 @@ export function rootProblemsOf(journal: Journal): readonly RuleResult[] {
     if (id === 'drill-complete') return journal.interruption !== null
     if (hasBacklog && id === recovery?.id && status === 'unknown' && journal.unverified?.['rto.restoredMs']) return true
     if (recovery === undefined || (status === 'fail' && recovery.status !== 'fail')) return false
-    // The drill ended before the connections had reached their limit.
+    // If the recovery failed, an `unknown` pool result only means that the drill ended before the pool's time limit.
     if (id === 'pool-recovery') return status === 'unknown' && recovery.status === 'fail'
     return journal.rto.ongoingOutageMs !== null && endlessOutageRules.has(id)
   }

@@ -18,7 +18,7 @@ function formatSteeringTime(time: SteeringTime | null): string {
 const withReason = (time: SteeringTime | null): string =>
   time?.status === 'unknown' ? `unknown (${time.reason})` : formatSteeringTime(time)
 
-/** The limits that must accompany the results of a topology's steering mode. */
+/** The caveats to show with the results of the topology's steering mode. */
 export function steeringCaveats(topology: Pick<Topology, 'steering'>): readonly string[] {
   const settings = steeringOf(topology)
   if (settings?.mode.startsWith('anycast'))
@@ -89,7 +89,7 @@ export function steeringTables({ steering, topology }: Journal): readonly (Resul
   })
 }
 
-/** At most one line, about the first change. Under the load balancer, the RTO already describes a fault. */
+/** At most one line, about the first steering change. Faults are skipped in `glb` mode, where the RTO covers them. */
 export function summarizeSteering({ steering }: Journal): readonly string[] {
   const change = steering?.changes.find(
     ({ kind, recovery }) => recovery.length > 0 && (kind !== 'fault' || steering.mode !== 'glb'),

@@ -1,4 +1,4 @@
-// The results of one drill in whole sentences, as a report opens with them.
+// The results of one drill in whole sentences, for the summary at the top of a report.
 import type { Journal } from '#schema/journal/journal.ts'
 import type { Fact } from './content.ts'
 import { withoutImplicitRegion } from './lead.ts'

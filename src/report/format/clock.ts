@@ -7,7 +7,7 @@ export interface ReportClock {
   readonly zeroNs: bigint
   /** Name of the origin, such as `the start of the load`. */
   readonly zero: string
-  /** Seconds from zero until `laterMs` after a time, rounded to milliseconds. */
+  /** Converts a timestamp plus `laterMs` to seconds since the report's time origin, rounded to milliseconds. */
   readonly secondsOf: (ns: string, laterMs?: number) => number
   /** Formats an interval, such as `from 1.00 s to 2.50 s`. */
   readonly span: (fromNs: string, toNs: string) => string

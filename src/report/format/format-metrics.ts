@@ -93,7 +93,10 @@ export function recoveredWithoutFailover({ diagnosis, firstWriteMs, longestGapMs
   return firstWriteMs !== null && isGap && !diagnosis?.newPrimary
 }
 
-/** If `firstWriteMs` is null, `ms` is a lower bound that `formatMetric` already marks as one. */
+/**
+ * Formats the time to the first write. If `firstWriteMs` is null, `ms` is a lower bound. It gets no "at least" here,
+ * because `formatMetric` adds that.
+ */
 export function formatFirstWriteTime(ms: number, times: Incident | Journal['rto']): string {
   const { firstWriteMs, firstWriteResolutionMs, firstWriteRange: range } = times
   if (firstWriteMs !== null && range?.highMs === null) return `at least ${formatMs(range.lowMs)}`

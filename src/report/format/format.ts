@@ -29,14 +29,15 @@ export function describeBusyMachine(journal: Journal): string | null {
   const symptoms: string[] = []
   if (cpuWait && wasStarved(journal))
     symptoms.push(`${cpuWait.host} waited for ${cpuOf(cpuWait)} ${formatPercent(cpuWait.ratio)} of the time`)
-  // The load clients measure the times, so a late harness can only have missed evidence.
+  // The load clients measure the times, so lag in firedrill's own process cannot distort them. It can only cause
+  // missing evidence, which matters if the verdict is `unknown`.
   if (journal.verdict === 'unknown' && maxEventLoopLagMs && maxEventLoopLagMs >= lateHarnessMs)
     symptoms.push(`firedrill's own event loop lagged by up to ${Math.round(maxEventLoopLagMs)} ms`)
   if (symptoms.length === 0) return null
   return `The machine was busy: ${symptoms.join(', and ')}. Latency and recovery times may be inflated; before comparing results, ${reduceLoadHint}.`
 }
 
-/** The impacts that a wait for a CPU cannot cause. */
+/** The impacts that a lack of CPU time cannot cause, so that they count as failures even on a busy machine. */
 const certainImpacts = new Set<Impact>(['crash', 'missing-data', 'duplicates', 'hung'])
 
 /**

@@ -30,7 +30,8 @@ export function bundle(entry: BrowserEntry): string {
   if (cached !== undefined) return cached
   const { buildSync, stop } = loadEsbuild()
   const { text } = buildSync({ ...browserOptions, entryPoints: [entry] }).outputFiles[0]!
-  // Ctrl-C would kill an idle esbuild process, and the interrupted drill would then get no report.
+  // Stop esbuild's idle helper process. If Ctrl-C killed it, the next build would fail, and the interrupted drill would
+  // get no report.
   void stop()
   bundles.set(entry, text)
   return text

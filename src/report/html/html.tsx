@@ -18,7 +18,10 @@ import { headerView, type Panel, panelsView } from './ui/layout.tsx'
 import { describeMap, mapCasePanel, mapView } from './ui/map.tsx'
 import { inlineJson } from './ui/timeline.tsx'
 
-/** Holds the timeline's data, until browser/panels.ts draws the logs here. A map has too many cases for plain JSON. */
+/**
+ * Embeds the timeline's data in the element in which browser/panels.ts later draws the logs. A drill with cases has too
+ * much data for plain JSON, so its data is compressed.
+ */
 function logsView(whole: Journal, { timeline }: CaseReport): ComponentChild {
   const json = inlineJson(timeline)
   const isPlain = whole.cases === undefined

@@ -1,4 +1,4 @@
-// A lane for each service that mattered: its roles, when it was down, and what went wrong in it.
+// Builds a timeline lane for each relevant service, with its roles, its downtime and its errors.
 import { exitsOf } from '#judge/measure/history/exits.ts'
 import type { Evidence, RoleChange } from '#schema/journal/diagnosis.ts'
 import {
@@ -24,7 +24,7 @@ interface Service {
   readonly site: string
 }
 
-/** The faults that stop their targets at once, which a role probe notices only later. */
+/** The label for each fault that stops its targets at once. A role probe would notice the stop only later. */
 const stoppedStates: Readonly<Record<string, string>> = {
   'power-loss': 'no power',
   'host-loss': 'host lost',
@@ -57,7 +57,7 @@ function isTarget(own: Service, { targets }: FaultRecord): boolean {
   return targets.some((target) => hasName(own, targetName(target)))
 }
 
-/** The containers that a fault names. Omits a whole site of several containers, because each would get a lane. */
+/** The containers that a fault names. A fault on a whole site is left out, or each container there would get a lane. */
 function namedContainers({ logSources }: Journal, { targets, links = [] }: FaultRecord): readonly string[] {
   const isWholeSite = (names: readonly string[], site: string | null): boolean =>
     logSources.every(
@@ -69,13 +69,13 @@ function namedContainers({ logSources }: Journal, { targets, links = [] }: Fault
   })
 }
 
-/** The log lines that the diagnosis quotes, except for the topic `logs`, whose errors need not explain anything. */
+/** The log lines that the diagnosis quotes. The topic `logs` is left out, because its errors may be irrelevant. */
 function quotedLines({ diagnosis }: Incident): readonly Evidence[] {
   const causes = diagnosis?.causes.filter(({ topic }) => topic !== 'logs') ?? []
   return [...causes, ...(diagnosis?.phases ?? [])].flatMap(({ evidence }) => evidence ?? [])
 }
 
-/** The names of the services that mattered, the most important first. */
+/** The names of the services that get a lane, the most important first. */
 function namesThatMattered({ journal, events }: ReportInput): readonly string[] {
   const { faults, roles, advice = [], incidents, logSources, unexercised = [] } = journal
   const exercised = logSources.map(({ service }) => service).filter((name) => !unexercised.includes(name))
@@ -89,7 +89,7 @@ function namesThatMattered({ journal, events }: ReportInput): readonly string[] 
   ]
 }
 
-/** The time of a change of role. The diagnosis has the exact time of a promotion, whereas a sample does not. */
+/** The time of a change of role. For a promotion, the diagnosis's exact time is preferred to the sampled time. */
 function timeOfChange(journal: Journal, { atNs, service, role }: RoleChange): number {
   const { secondsOf } = clockOf(journal)
   const sampledS = secondsOf(atNs)
@@ -129,7 +129,10 @@ function stoppedBars(journal: Journal, own: Service, endS: number): Bar[] {
 const observationsOf = ({ evidence }: ReportInput, service: Service) =>
   evidence?.services?.services.find(({ name }) => hasName(service, name))
 
-/** The bars for a service's exits. Only the latest restart is recorded, but a log line shows an earlier one. */
+/**
+ * A bar from each exit of a service until it ran again. Only the latest restart time is recorded, so an earlier restart
+ * is inferred from the service's next log line.
+ */
 function exitBars(input: ReportInput, own: Service, endS: number): Bar[] {
   const { journal, logs } = input
   const { secondsOf } = clockOf(journal)
@@ -146,7 +149,7 @@ function exitBars(input: ReportInput, own: Service, endS: number): Bar[] {
     }))
 }
 
-/** A bar for each run of counts in which the service had hung connections. */
+/** A bar for each period in which consecutive samples showed hung connections of the service. */
 function hungBars({ journal, evidence }: ReportInput, own: Service): Bar[] {
   const { secondsOf } = clockOf(journal)
   const bars: Bar[] = []
@@ -162,7 +165,7 @@ function hungBars({ journal, evidence }: ReportInput, own: Service): Bar[] {
   return bars
 }
 
-/** The lines that the diagnosis quotes, and the errors that were not logged before the fault. */
+/** Tick marks for the log lines that the diagnosis quotes, and for errors that first appeared after the fault. */
 function lineTicks(input: ReportInput, own: Service): Bar[] {
   const { incidents, originNs = '0' } = input.journal
   const { secondsOf } = clockOf(input.journal)
@@ -180,7 +183,7 @@ function lineTicks(input: ReportInput, own: Service): Bar[] {
   return [...errors.filter((_, index) => index % stride === 0), ...quoted]
 }
 
-/** Adds a bar, and removes what it covers. */
+/** Adds the bar `top`, and cuts the time that it covers out of the other bars. */
 function cover(bars: readonly Bar[], top: Bar): Bar[] {
   const rests = bars.flatMap((bar): Bar[] => [
     { ...bar, range: [bar.range[0], Math.min(bar.range[1], top.range[0])] },

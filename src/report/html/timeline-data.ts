@@ -15,7 +15,7 @@ import { marksOf, phasesOf } from './timeline-marks.ts'
 import type { Line, Plot, Range } from './ui/plot.tsx'
 import { type Bar, type Entry, inlineJson, type TimelineData } from './ui/timeline.tsx'
 
-/** The size limit of the entries. It leaves room for the lanes and plots in a report of 5 MB. */
+/** The size limit of the log lines and events. It leaves room for the lanes and plots in a report of 5 MB. */
 const maxEntryBytes = 2e6
 /** The size limit for all cases together, before compression. */
 const maxCaseEntryBytes = 6e6
@@ -24,7 +24,7 @@ const maxCaseEntryBytes = 6e6
 const minPoints = 10
 const notableLatencyMs = 100
 
-/** Whether a line rose to twice its low values, and by more than `minRise`. */
+/** Whether a line's maximum exceeds twice its 10th percentile plus `minRise`. */
 function hasRise(lines: readonly Line[], minRise: number): boolean {
   return lines.some(({ points }) => {
     const values = points.flatMap(([, y]) => y ?? [])
@@ -32,7 +32,7 @@ function hasRise(lines: readonly Line[], minRise: number): boolean {
   })
 }
 
-/** Only the plots in which something happened that the chart does not show. */
+/** Selects the extra plots (latency, traffic, replication lag, CPU). Each is shown only if it has something notable. */
 function plotsOf({ journal, load, samples }: ReportInput): Plot[] {
   const { secondsOf } = clockOf(journal)
   const latency = load.series.map((series): Line => ({
@@ -76,7 +76,10 @@ function eventEntries({ journal, events, logs }: ReportInput): Entry[] {
   })
 }
 
-/** Fits the entries into the size limit. The services take turns, each starting with the entries nearest to `focus`. */
+/**
+ * Drops log lines and events to fit the size limit. It keeps one entry of each service in turn, starting with the
+ * entries nearest to the time range `focus`.
+ */
 function limitEntries(entries: readonly Entry[], focus: Range, maxBytes: number): Entry[] {
   const distance = ([atS]: Entry): number => Math.max(0, focus[0] - atS, atS - focus[1])
   const ranked = [...Map.groupBy(entries, ([, service]) => service).values()]
@@ -131,7 +134,7 @@ export function timelineData(input: ReportInput, caseCount = 1): TimelineData {
   const bounds = [journal.loadNs?.from, journal.loadNs?.to, events[0]?.atNs, events.at(-1)?.atNs]
   const times = bounds.flatMap((ns) => (ns === undefined ? [] : secondsOf(ns)))
   const whole: Range = [Math.floor(Math.min(0, ...times)), Math.ceil(Math.max(1, ...times))]
-  // A map's case is short, and concerns only the user's services.
+  // For a map's case, do not zoom in on the outage, because the case is short, and hide the testbed's own logs.
   const isMapCase = journal.mapRow !== undefined
   const outage = isMapCase ? null : outageRange(input)
   const hidden = journal.logSources.flatMap(({ service, isTestbed }) => (isMapCase && isTestbed ? service : []))

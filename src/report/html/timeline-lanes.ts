@@ -56,7 +56,7 @@ function effectBars({ load }: ReportInput): Bar[] {
   )
 }
 
-/** Marks the lost writes at the times of their acks, where the chart shows successes. */
+/** Marks each lost write at the time of its ack. The chart of requests shows these writes as successes. */
 function lostWriteBars({ journal, lostWrites }: ReportInput): Bar[] {
   const { secondsOf } = clockOf(journal)
   const times = [...lostWrites.values()].map(({ doneNs }) => secondsOf(doneNs)).sort((a, b) => a - b)

@@ -31,8 +31,8 @@ function faultMarks(journal: Journal, fault: FaultRecord): Bar[] {
 }
 
 /**
- * The recovery marks of a map's case. A map has its own limits, so the marks of the incidents could contradict its
- * cells.
+ * The recovery marks of a map's case. They come from the map's cells, because a map has its own latency limits, and a
+ * mark derived from the incidents could contradict those cells.
  */
 function mapRecoveryMarks(journal: Journal, row: MapRow): Bar[] {
   const recovery = recoveryOf(row)
@@ -48,8 +48,9 @@ const failbackOf = ({ regions }: Journal, incidentId: string): RegionMove | unde
   regions?.moves.find(({ command, incident }) => command === 'failback' && incident === incidentId)
 
 /**
- * Marks each recovery. A mark has no duration if the text counts from another moment: for an app from the return of its
- * dependency, and for a failback from the start of its interruption, not from its command.
+ * Marks each recovery. The label omits the duration if the report measures it from a different moment than the chart
+ * does. An app's recovery counts from the return of its dependency. A failback counts from the start of its
+ * interruption, not from its command.
  */
 function recoveryMarks(journal: Journal): Bar[] {
   const { secondsOf } = clockOf(journal)
@@ -59,7 +60,7 @@ function recoveryMarks(journal: Journal): Bar[] {
     if (!restoredMs) return []
     const hasOtherOrigin = isAppDrill(journal) || failbackOf(journal, id) !== undefined
     const duration = hasOtherOrigin || restoredRange?.highMs === null ? '' : ` after ${formatMs(restoredMs)}`
-    // Requests that began before the database's return can succeed by waiting for it.
+    // Never place the mark before the database's return. Requests sent earlier can succeed, but only by waiting.
     const backNs = journal.faults.find(
       (fault) => fault.id === id && fault.mode && !fault.store?.isOptional,
     )?.availableNs
@@ -68,7 +69,7 @@ function recoveryMarks(journal: Journal): Bar[] {
   })
 }
 
-/** All marks. The first ones keep their labels if there is no room for all. */
+/** All marks of the chart, in order of priority: if not all labels fit, the later marks lose theirs. */
 export function marksOf(input: ReportInput): Bar[] {
   const { journal } = input
   const { secondsOf } = clockOf(journal)
@@ -82,7 +83,7 @@ export function marksOf(input: ReportInput): Bar[] {
   const repairs = (journal.exercise?.timeline ?? [])
     .filter(({ kind, text }) => kind === 'repair' && steps.every((step) => step.text !== text))
     .map(({ atNs, text }) => markAt(secondsOf(atNs), 'step', withoutImplicitRegion(text)))
-  // Overlapping incidents end together, and the first is the longest.
+  // Overlapping incidents recover at the same moment. Keep only the mark of the first, which is the longest.
   const recoveries = recoveryMarks(journal).filter(({ range }, index, all) =>
     all.slice(0, index).every((earlier) => Math.abs(earlier.range[0] - range[0]) > 0.05),
   )
@@ -91,7 +92,7 @@ export function marksOf(input: ReportInput): Bar[] {
   return marks.sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind))
 }
 
-/** The phases of each outage. An app has none, because its marks already show the same. */
+/** The phases of each outage. A map or an app drill shows none, because the chart's marks give the same information. */
 export function phasesOf(journal: Journal): Bar[] {
   if (journal.mapRow !== undefined || isAppDrill(journal)) return []
   const { secondsOf } = clockOf(journal)

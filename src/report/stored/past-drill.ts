@@ -91,8 +91,8 @@ export async function readJournal(folder: string): Promise<Journal> {
 }
 
 /**
- * Reads record.json if possible. The manifest reports a missing or damaged one, which costs the timeline only some
- * detail.
+ * Reads a drill's observations, and record.json if possible. A missing or damaged record.json is not an error here: the
+ * manifest check reports it, and the timeline only loses some detail.
  */
 async function readRecorded(folder: string) {
   const record = parseJson(await readFile(join(folder, 'record.json'), 'utf8').catch(() => ''))
@@ -112,13 +112,13 @@ async function readCases(folder: string, { cases = [] }: Journal, integrity: Int
   return reports
 }
 
-/** Reads a drill that has just written its reports. */
+/** Reads a drill whose reports have just been written, so it does not regenerate them. */
 export async function readFinishedDrill(drillsFolder: string, drill: string): Promise<PastDrill> {
   const folder = await findDrill(drillsFolder, drill)
   return { journal: await readJournal(folder), folder, integrity: await checkManifest(folder) }
 }
 
-/** Writes the reports again. That of a drill with cases describes the worst case, and embeds them all. */
+/** Regenerates the reports. For a drill with cases, the report describes the worst case and embeds all cases. */
 async function rewriteReports(folder: string, journal: Journal, options: SummaryOptions): Promise<IntegrityResult> {
   const integrity = await checkManifest(folder)
   const source = journal.cases === undefined ? folder : caseFolder(folder, journal.case!)
@@ -128,7 +128,7 @@ async function rewriteReports(folder: string, journal: Journal, options: Summary
   return integrity
 }
 
-/** Completes the folder of a drill whose cases have been saved. */
+/** Writes the combined journal, manifest and reports of a drill whose cases have already been saved. */
 export async function saveCombinedResults(folder: string, journal: Journal): Promise<void> {
   await writeFile(join(folder, 'journal.json'), journalText(journal))
   await writeManifest(folder)

@@ -10,7 +10,10 @@ export interface SummaryOptions {
 
 const pointer = 'see report.html'
 
-/** Applies the options to the output that is quoted within messages. @param instead where to find the output */
+/**
+ * Unless `quoteLogs` is set, replaces the service or command output that is quoted in messages.
+ * @param instead the replacement text, which says where to find the output
+ */
 export function forSummary<Value>(value: Value, { quoteLogs }: SummaryOptions, instead = pointer): Value {
   return quoteLogs ? value : replaceOutput(value, `(${instead})`)
 }

@@ -49,9 +49,9 @@ const maxPhases = 3
 const maxLogLines = 3
 const recoveryObjectives = new Set(['app-recovery', 'rto'])
 const recoveryRules = recoveryObjectives.union(new Set(['pool-recovery', 'service-recovery']))
-/** The objectives that get their own row. Any other is only named if it passed. */
+/** The objectives that always get their own row. If several other objectives pass, one row just lists their names. */
 const mainObjectives = new Set([...recoveryObjectives, 'rpo', 'effect', 'region-return', 'pages-survive', 'sessions'])
-/** The rules whose results can be understood without the rule's name in a list of cases. */
+/** The rules whose result text is clear by itself. In a list of cases, other results get the rule's name appended. */
 const plainRules = new Set([
   ...mainObjectives,
   'pool-recovery',
@@ -122,7 +122,7 @@ function shareRows(journal: Journal): readonly Row[] {
   return text === undefined ? [] : [{ label: '', text, style: 'dim' }]
 }
 
-/** The rows for the fault's own outage, which would otherwise not be shown if a heal caused the worst one. */
+/** If a heal caused the worst outage, the RTO row shows only that one. These rows add the outage of each fault. */
 function faultRtoRows(journal: Journal): readonly Row[] {
   const { incidents, rto } = journal
   if (incidents.find(({ id }) => id === rto.incident)?.cause !== 'heal') return []
@@ -134,7 +134,10 @@ function faultRtoRows(journal: Journal): readonly Row[] {
   })
 }
 
-/** Gives details of the first exit only, which often causes the others. A failed app's diagnosis already has them. */
+/**
+ * Shows log lines for the first container exit only, because it often causes the other exits. A failed app drill gets
+ * no rows, because its diagnosis already describes the exits.
+ */
 function exitRows(journal: Journal): readonly Row[] {
   const [first] = describeContainerExits(journal)
   if (first === undefined || (isAppDrill(journal) && journal.verdict === 'fail')) return []
@@ -164,7 +167,7 @@ function problemRows(journal: Journal): readonly Row[] {
   return journal.verdict === 'fail' ? [...rows, early] : [early, ...rows]
 }
 
-/** Describes the faults, except that of a blind game day, which a timeline reveals. */
+/** Describes the faults. Empty for a blind game day, whose fault is shown in its own timeline instead. */
 function describeFaults(journal: Journal): readonly string[] {
   return plannedFaults(journal).length === 0 || journal.exercise ? [] : [toSentence(leadOf(journal).event)]
 }
@@ -205,7 +208,8 @@ function drillRows(journal: Journal): readonly Row[] {
 }
 
 /**
- * The rows of the fixes. One that an earlier result has is only referred to, and snippets follow the list of results.
+ * The rows of a result's fixes. A fix that an earlier result already shows is replaced by a reference to it. Fixes with
+ * code snippets are left out, because they are printed after the list of results.
  */
 function fixRows(journal: Journal, earlier: readonly NamedResult[]): readonly Row[] {
   const sentences = fixesOf(journal).filter(({ instructions }) => instructions === undefined)
@@ -228,7 +232,7 @@ function snippetRows(results: readonly NamedResult[]): readonly Row[] {
 
 const inlineStyles: Partial<Record<Level, Style>> = { pass: 'none', fail: 'red' }
 
-/** Makes a row of a drill continue that of its case. */
+/** Removes a row's label, so that it appears as a continuation line below the name of its case. */
 function inline(row: Row): Row {
   const style = row.style ?? inlineStyles[row.level ?? 'pass'] ?? 'yellow'
   const text = row.label === 'ended early' ? `The drill ended early: ${row.text}` : row.text
@@ -249,7 +253,10 @@ function resultRows(journal: Journal): readonly Row[] {
   return [...problems, ...others.map(rowOf).map(inline)]
 }
 
-/** The rows of one result. The first row is a summary of its own. @param shownOnce warnings to omit */
+/**
+ * The rows of one result. The first row can stand alone as a one-line summary.
+ * @param shownOnce warnings to omit, because they are printed once after the list
+ */
 function namedRows(
   result: NamedResult,
   shownOnce: readonly Row[] = [],
@@ -272,7 +279,10 @@ function namedRows(
   return [...rows, ...doubts.map(inline)]
 }
 
-/** States once that no write was lost, unless another problem than a slow recovery could make that misleading. */
+/**
+ * A single row that states in which cases no write was lost. A case with any problem other than a slow recovery is left
+ * out, because the statement could be misleading there.
+ */
 function intactWritesRows(results: readonly NamedResult[]): readonly Row[] {
   const ran = results.flatMap(({ name, journal }) => (journal ? { name, journal } : []))
   const isAboutRecovery = ({ id, status }: Statement): boolean => status === 'fail' && recoveryRules.has(id)
@@ -292,7 +302,7 @@ function intactWritesRows(results: readonly NamedResult[]): readonly Row[] {
 function listRows(results: readonly NamedResult[]): readonly Row[] {
   const selected = results.filter(({ status }) => status !== 'not-selected')
   const [first = [], ...others] = selected.flatMap(({ journal }) => (journal ? [doubtRows(journal)] : []))
-  // This finding describes the app's code, whichever fault exposed it.
+  // Show this finding only once: it describes a flaw in the app's code, no matter which fault exposed it.
   const ofCode = [first, ...others].flat().filter(({ label }) => label === unackedPartialWrites.id)
   const shared = first.filter(
     (row) => row.level && others.length > 0 && others.every((other) => includesRow(other, row)),

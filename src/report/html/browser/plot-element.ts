@@ -4,7 +4,7 @@ import { colors, formatElapsed, type Line, type Plot } from '../ui/plot.tsx'
 
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 4 })
 const clockStepsS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600]
-/** The labels of marks stand above the plot. */
+/** Space for the labels of marks above the plot: the number of rows, and each row's height in pixels. */
 const labelRows = { count: 2, height: 15 }
 
 function axisOf(unit: string, size: number, space: number): uPlot.Axis {
@@ -77,7 +77,7 @@ function draw(element: PlotElement): uPlot {
   const xAxis = axisOf(' s', 24, 60)
   const yAxis = axisOf('', 42, 24)
   const options: uPlot.Options = {
-    // A folded section has no width, but can be printed.
+    // In a collapsed section the element's width is 0, but the plot can still be printed, so use a default.
     width: element.clientWidth || 700,
     height: plot.height ?? 140,
     scales: { x, y },
@@ -109,7 +109,7 @@ class PlotElement extends HTMLElement {
     this.plot = JSON.parse(json) as Plot
     if (previous !== undefined && this.plot.isLive) {
       previous.setData(dataOf(this.plot))
-      // uPlot makes room for the first label only if a scale or the size changes.
+      // Force a new layout. uPlot recomputes the padding for labels only if a scale or the size changes.
       return previous.setSize({ width: previous.width, height: previous.height })
     }
     this.#chart = draw(this)

@@ -29,7 +29,7 @@ function SelectableLanes({ data, view, select, trackPx }: Selection & { readonly
     onPointerMove: (event: PointerEvent) => drag && setDrag([drag[0], timeOf(event)]),
     onPointerCancel: () => setDrag(null),
     onPointerUp() {
-      // A shorter movement is a click.
+      // A movement of less than 1/200 of the visible range counts as a click, and selects nothing.
       if (drag && Math.abs(drag[1] - drag[0]) > lengthS / 200) select(ordered(drag))
       setDrag(null)
     },
@@ -66,7 +66,8 @@ function controlsView({ data, view: [from, to], select }: Selection): ComponentC
 }
 
 /**
- * Mounts the chart and the evidence, which share one time range. The cause and the fix stand between the two elements.
+ * Mounts the chart and the evidence (errors, logs and plots), which share one time range. They are separate elements,
+ * because the page shows the diagnosis and the fix between them.
  */
 export function mountTimeline(data: TimelineData, chart: Element, evidence: Element): void {
   let view = data.opening
@@ -83,7 +84,7 @@ export function mountTimeline(data: TimelineData, chart: Element, evidence: Elem
   }
   chart.replaceChildren()
   evidence.replaceChildren()
-  // A track can be measured only once it has been drawn.
+  // Draw twice, because the width of the timeline's track can be measured only after it has been drawn.
   draw(printedTrackPx)
   draw()
   for (const event of ['resize', 'hashchange', 'afterprint'])

@@ -1,4 +1,4 @@
-// One drill, or one of its cases: what happened, the chart, why, what to change, and then the evidence.
+// Renders the HTML panel of a drill or a case: the summary, the chart, the diagnosis, the fixes and the evidence.
 import type { ComponentChild } from 'preact'
 import type { Journal } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -53,7 +53,10 @@ function adviceOf(whole: Journal, journal: Journal): readonly Fix[] {
   return [{ text: `No objective requires a change.${hint}` }]
 }
 
-/** Identifies an incident by its place on the chart. A lower bound gets no second duration. */
+/**
+ * The heading of a diagnosis. If there are several incidents, it adds this incident's time on the chart. It omits an
+ * outage duration that is only a lower bound.
+ */
 function headingOf(journal: Journal, { topic, question, incidentId }: DiagnosisSummary): string {
   const { t0, restoredMs, restoredRange } = journal.incidents.find(({ id }) => id === incidentId)!
   const isLowerBound = topic === 'outage' && Boolean(restoredMs) && restoredRange?.highMs === null
@@ -66,8 +69,8 @@ function headingOf(journal: Journal, { topic, question, incidentId }: DiagnosisS
 }
 
 /**
- * The diagnoses to show. An app's recovery counts from the database's return, so the heading and the phases would give
- * a second duration.
+ * The diagnoses to show. For an app drill, the outage's duration and phases are omitted: the report counts the app's
+ * recovery from the database's return, and a second duration, counted from the fault, would be confusing.
  */
 function explanationsOf(journal: Journal): readonly DiagnosisSummary[] {
   return diagnosesOf(journal).main.map((summary) => {
@@ -80,7 +83,8 @@ function explanationsOf(journal: Journal): readonly DiagnosisSummary[] {
 }
 
 /**
- * Lists the notes, because the chart has no room for long ones. Omits those that the reveal of a blind game day lists.
+ * Lists the notes in full, because the chart has no room for long ones. It omits the notes that are already shown in
+ * the section that reveals a blind game day's hidden fault.
  */
 function notesView({ exercise }: Journal, { marks }: TimelineData): ComponentChild {
   const notes = marks.filter(

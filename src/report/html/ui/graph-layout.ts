@@ -1,4 +1,4 @@
-// Places services from left to right, each before those that it calls.
+// Lays out a graph of services from left to right, with each caller to the left of the services that it calls.
 import { Graph, layout } from '@dagrejs/dagre'
 
 export interface OutlineNode {
@@ -45,7 +45,10 @@ export interface Placement extends Size {
   readonly routes: readonly Route[]
 }
 
-/** The host cannot measure text. These widths in pixels are those of a wide font, at the sizes in service-graph.css. */
+/**
+ * Estimated character widths in pixels, for a wide font at the sizes in service-graph.css. The layout is computed in
+ * Node, which cannot measure text.
+ */
 const characterWidth = { node: 8.4, edge: 6.4 }
 const captionWidth = 92
 export const arrowLength = 7
@@ -58,7 +61,7 @@ export function nodeSize({ label, caption }: OutlineNode): Size {
 
 export const labelSize = (label: string): Size => ({ width: 14 + label.length * characterWidth.edge, height: 18 })
 
-/** The result of dagre, whose own declarations do not resolve as ES modules. */
+/** The layout that dagre computes. It is declared here because dagre's own types do not resolve as ES modules. */
 interface Layout {
   graph(): { readonly width: number; readonly height: number }
   node(id: string): Box
@@ -68,13 +71,13 @@ interface Layout {
 
 function arrange({ nodes, edges }: Outline): Layout {
   const graph = new Graph()
-  // Labels have their own columns, which separate the services.
+  // Edges with labels need a smaller `ranksep`, because the labels get columns of their own between the services.
   const spacing = edges.some(({ label }) => label !== '')
     ? { nodesep: 16, edgesep: 10, ranksep: 70 }
     : { nodesep: 8, edgesep: 4, ranksep: 110 }
   graph.setGraph({ ...spacing, rankdir: 'LR', marginx: 4, marginy: 4 })
   for (const node of nodes) graph.setNode(node.id, nodeSize(node))
-  // dagre starts from this order, and leaves fewer crossings if the shared services are next to each other.
+  // Add the edges grouped by target. dagre starts from this order, and then produces fewer crossings.
   const byTarget = [...Map.groupBy(edges, ({ to }) => to).values()].sort((left, right) => right.length - left.length)
   for (const { from, to, label } of byTarget.flat()) {
     const box = { ...labelSize(label), labelpos: 'c' } as const
@@ -84,7 +87,7 @@ function arrange({ nodes, edges }: Outline): Layout {
   return graph
 }
 
-/** Crosses each column of the layout horizontally and bends only between columns, so that it touches no other box. */
+/** Routes an edge. It runs horizontally through each column and bends only between columns, to avoid other boxes. */
 function routeOf(graph: Layout, { from, to }: OutlineEdge, columnWidths: ReadonlyMap<number, number>): Point[] {
   const [source, target] = [graph.node(from), graph.node(to)]
   const direction = Math.sign(target.x - source.x)

@@ -16,7 +16,7 @@ const maxLabelPx = 340
 /** Estimates a label's width generously, because the font depends on the reader's machine. */
 export const estimateWidthPx = (text: string): number => 6.9 * text.length + 14
 
-/** Places the labels in rows. One for which no row has room appears only in its line's tooltip. */
+/** Places the labels in rows. A label that fits in no row appears only as the tooltip of its marker line. */
 export function labelsView(labels: readonly Label[], view: Range, trackPx: number): ComponentChild {
   const rows = Array.from({ length: maxRows }, (): Range[] => [])
   const freeRow = (span: Range): number =>

@@ -1,4 +1,4 @@
-// The picture of a map: its services, and each dependency with the need that was measured.
+// Draws a map's services as a graph, and labels each dependency with how much its caller needs it.
 import type { ComponentChild } from 'preact'
 import { type Dependency, isSameDependency, isThirdParty, type ResilienceMap } from '#schema/journal/map.ts'
 import { type GraphEdge, type GraphNode, serviceGraphView, type Tone, toneView } from './service-graph.tsx'
@@ -17,7 +17,7 @@ export const needs: Readonly<Record<Need, { label: string; tone: Tone; meaning: 
   unknown: { label: 'unknown', tone: 'doubt', meaning: 'its cases did not run, or were undecided' },
 }
 
-/** The most labels in a picture. With more, only its legend explains the lines. */
+/** With more dependencies than this, the edges get no labels, and only the legend explains them. */
 const maxLabels = 12
 
 /** The node of the load clients. Its ID cannot be the name of a service. */
@@ -48,7 +48,7 @@ function edgesOf(map: ResilienceMap): GraphEdge[] {
     const title = requests.map(({ label }) => label).join(', ')
     return { from: clients.id, to, tone: 'plain', label: '', title }
   })
-  // No fault separates the replicas of one service.
+  // Omit calls between the replicas of one service, which no fault of a map can cut.
   const betweenServices = map.dependencies.filter(({ caller, callee }) => caller !== callee)
   const dependencies = betweenServices.map((dependency): GraphEdge => {
     const { caller: from, callee: to, need } = dependency

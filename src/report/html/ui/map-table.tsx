@@ -57,7 +57,7 @@ function cellView(row: MapRow, cell: MapCell): ComponentChild {
   )
 }
 
-/** One cell across the row, if all have the same reason for lacking a result. */
+/** Renders a row's cells, or one cell that spans the row if all of them lack a result for the same reason. */
 function cellsView(row: MapRow): ComponentChild {
   const reason = whyUnmeasured(row)
   if (reason === undefined) return row.cells.map((cell) => cellView(row, cell))
@@ -69,7 +69,7 @@ function cellsView(row: MapRow): ComponentChild {
   )
 }
 
-/** Describes a dependency with the request that has the most round trips. A further table has all requests. */
+/** Describes a dependency, and the request that makes the most round trips to it. Another table lists all requests. */
 function describeDependency(map: ResilienceMap, dependency: ResilienceMap['dependencies'][number]): string {
   const basics = `${needs[dependency.need].label} · ${describePorts(map, dependency)}`
   const [most] = usesOf(map.discovery, dependency)

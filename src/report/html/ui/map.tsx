@@ -49,7 +49,10 @@ function weaknessView(journal: Journal, weakness: Weakness): ComponentChild {
   )
 }
 
-/** The chart of one case. It has no column for background work, which therefore keeps its lane if it went wrong. */
+/**
+ * A preview of one case's chart. Its only lane is the background work, if that was late or missing, because the chart
+ * of requests does not show such work.
+ */
 function previewView({ journal, timeline }: CaseReport): ComponentChild {
   const lanes = timeline.lanes.filter(({ name, bars }) => name === effectColumn && bars.some(({ text }) => text !== ''))
   return (
@@ -67,7 +70,7 @@ function previewView({ journal, timeline }: CaseReport): ComponentChild {
 
 const describeRecovery = (row: MapRow): string => `recovery after the heal: ${formatRecovery(row)}`
 
-/** The panel of one case. The browser's script draws its timeline, because a map can have hundreds. */
+/** The panel of one case. Its timeline is drawn on demand in the browser, because a map can have hundreds of cases. */
 export function mapCasePanel(whole: Journal, own: Journal, logs: ComponentChild): Panel {
   const row = whole.map!.rows.find(({ name }) => name === own.case)!
   const weaknesses = whole.map!.weaknesses.filter(({ cases }) => cases.includes(row.name))
@@ -90,7 +93,7 @@ export function mapCasePanel(whole: Journal, own: Journal, logs: ComponentChild)
   return { id: caseAnchor(row.name), name: formatCase(row), status, content }
 }
 
-/** Explains why a map with weaknesses can pass. */
+/** Summarizes a map for the report's header. For a pass it adds the reason, because a map with weaknesses can pass. */
 export function describeMap(journal: Journal, map: ResilienceMap): string {
   const count = `${map.rows.length} of ${formatCount(journal.cases!.length, 'case')} · ${countWeaknesses(map)} found`
   if (journal.verdict !== 'pass') return count

@@ -38,7 +38,7 @@ export interface ServiceGraph {
   readonly nodes: readonly GraphNode[]
   /** At most one edge from any node to another. */
   readonly edges: readonly GraphEdge[]
-  /** Frames around nodes. They need a placement that has their boxes. */
+  /** Frames that are drawn around groups of nodes. The caller must pass a `Placement` that has a box for each frame. */
   readonly regions?: readonly GraphNode[]
 }
 

@@ -47,11 +47,11 @@ export interface TimelineData {
   readonly omissions: readonly string[]
 }
 
-/** The width of a track on paper, which also suits a page without scripts. */
+/** The width of the timeline's track in print, in pixels. It is also used if scripts are disabled. */
 export const printedTrackPx = 460
 /** Lanes beyond this number are folded, to leave room for the cause and the fix on the first screen. */
 const maxLanes = 9
-/** A narrower bar shows its text in full or not at all. */
+/** A bar's text is truncated only if the bar is at least this wide. A narrower bar shows all of its text or none. */
 const minTruncatedPx = 160
 
 function rowView(kind: string, name: string, content: ComponentChild): ComponentChild {
