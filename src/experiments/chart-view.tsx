@@ -26,7 +26,7 @@ function scaleOf(chart: Chart, axis: keyof Point, [fromPixel, toPixel]: Range): 
   return { at, ticks: ticksOf([0, end], maxTicks).map((tick) => ({ position: at(tick), text: format(tick) })) }
 }
 
-/** Moves ascending positions apart until each has a row of its own, and none is beyond `limit`. */
+/** Moves the labels' y positions, given in ascending order, apart so that no labels overlap or lie below `limit`. */
 function spreadOut(wanted: readonly number[], limit: number): readonly number[] {
   let previous = -Infinity
   return wanted.map((position, index) => {
@@ -65,7 +65,7 @@ function axesView(chart: Chart, { x, y }: Scales, bottom: number): VNode {
   )
 }
 
-/** Draws a point's mark. A point without ranges is part of a curve, and has none. */
+/** Draws a point as a dot with error bars. A point without ranges is only part of a curve, so it is not drawn. */
 function pointView(point: Point, { x, y }: Scales): VNode | null {
   if (point.x.range === undefined || point.y.range === undefined) return null
   const [cx, cy] = [x.at(point.x.value), y.at(point.y.value)]

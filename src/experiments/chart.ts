@@ -6,7 +6,7 @@ import { formatMeasurement, medianOf, type Unit, valueOf } from './measurement.t
 import { metrics } from './metrics.ts'
 import type { Result, Series } from './result.ts'
 
-/** `range` has the lowest and the highest run. */
+/** A position on one axis. `range` is the lowest and the highest value among the runs. */
 export interface Coordinate {
   readonly value: number
   readonly range?: Range
@@ -29,7 +29,10 @@ export interface Chart {
   readonly lines: readonly ChartLine[]
 }
 
-/** Undefined unless every run was measured, because a position would hide a run that never recovered. */
+/**
+ * Returns the median and the range of a metric. Returns undefined unless every run was measured, because the plotted
+ * point would hide a run that never recovered.
+ */
 function coordinateOf({ runs }: Series, metric: string): Coordinate | undefined {
   const measurements = runs.map((run) => measurementOf(run, metric))
   const median = medianOf(measurements)
@@ -45,7 +48,10 @@ function labelOf(name: string, { runs }: Series, metric: string | undefined): st
   return `${name}: ${title} ${median === undefined ? 'unknown' : formatMeasurement(median, unit)}`
 }
 
-/** The values of `vary` for one variant form a line. Undefined without `scatter`, or if there is nothing to plot. */
+/**
+ * Builds the scatter chart. If `vary` runs a variant with several values of a setting, a line joins the resulting
+ * points. Returns undefined if the experiment has no `scatter` key, or if there is nothing to plot.
+ */
 export function scatterOf(result: Result): Chart | undefined {
   const { scatter } = result
   if (scatter === undefined) return undefined

@@ -51,14 +51,17 @@ export function judgeGate({ metric, margin }: Gate, series: readonly Series[]): 
   return undecided(`${change}, margin ${limit}. ${needed} runs a side are needed, or a wider margin.`)
 }
 
-/** The series that decide the verdict. A gate's baseline need not pass, so that a fix can. */
+/**
+ * The series whose verdicts decide the experiment's verdict. In a regression gate, the baseline (the first series)
+ * counts only if it could not run, so that a candidate that fixes a failing baseline can pass.
+ */
 export function judgedSeries({ gate, series }: Result): readonly Series[] {
   return series.filter((row, index) => gate === undefined || index > 0 || verdictOfSeries(row) === 'error')
 }
 
 /**
- * Names the targets that no run has tried. Each world assigns its own roles, so two choices of `target=each` can select
- * the same member.
+ * Warns if `target=each` has not tried every possible target of a fault. Each run has a new world with its own
+ * assignment of roles, so two variants that should target different members can target the same one.
  */
 export function describeUntriedTargets({ series }: Result): readonly string[] {
   const grouped = series.filter(({ targetGroup }) => targetGroup !== undefined)
@@ -77,10 +80,16 @@ export function verdictOfExperiment(result: Result): Run['verdict'] {
   return worstVerdict([...judgedSeries(result).map(verdictOfSeries), gate, coverage])
 }
 
-/** The one-sided level that gives 5 % for two-sided tests of all pairs together (Bonferroni). */
+/**
+ * The significance level of each one-sided test. It is reduced (Bonferroni correction) so that the comparisons of all
+ * pairs of variants together have a 5 % chance of a false result.
+ */
 const levelFor = (rows: readonly Series[]): number => alpha / (rows.length * (rows.length - 1))
 
-/** Returns statements such as `a and b < c`, without those that follow from the others. */
+/**
+ * Returns the statistically significant differences between variants, as statements such as `a and b < c`. It omits a
+ * statement that follows from the others, such as `a < c` from `a < b` and `b < c`.
+ */
 export function establishedOrder(rows: readonly Series[], metric: string): readonly string[] {
   const noMargin = { kind: 'absolute', value: 0 } as const
   const isBelow = (lower: Series, higher: Series): boolean =>

@@ -21,7 +21,9 @@ import { formatMeasurement, formats, medianOf, ranked, summarize, tally, valueOf
 import { metrics } from './metrics.ts'
 import type { Result, Series } from './result.ts'
 
-/** A plot of runs. Positions are fractions of the axis, and a run without an upper bound is open. */
+/**
+ * A plot with one dot per run. Positions are fractions of the axis. `isOpen` marks a value that is only a lower bound.
+ */
 export interface DotPlot {
   readonly caption: string
   /** The value at the end of the axis. */
@@ -83,7 +85,7 @@ function dotPlot(rows: readonly Series[], metric: string): DotPlot | undefined {
   return { caption: `${title} of each run, from 0 to ${formats[unit](max)}`, max, rows: lines }
 }
 
-/** @param footnotes receives the caveats of the cells */
+/** @param footnotes the list to which the caveats about cells are appended. A cell refers to its caveat by number. */
 export function tableOf(result: Result, table: Table, footnotes: string[]): ReportTable {
   const cell = ({ runs }: Series, metric: string): string => {
     const values = runs.map((run) => measurementOf(run, metric))
@@ -138,7 +140,9 @@ function factsOf({ series }: Result): readonly Section[] {
   return [{ table, curves: [], conclusions: [] }]
 }
 
-/** Quotes the first message on each subject. */
+/**
+ * Lists the problems of a series' runs. If several runs have the same kind of problem, only the first message is shown.
+ */
 export function problemsOf({ runs }: Series): readonly string[] {
   const all = runs.flatMap(({ problems }, index) =>
     Object.entries(problems).map(([subject, message]) => ({ subject, message, run: index + 1 })),
@@ -155,7 +159,9 @@ interface Note {
   readonly row: Series
 }
 
-/** The findings that the series share. One example stands for those that differ only in their numbers. */
+/**
+ * Lists the findings of the series that passed. Findings that differ only in their numbers are shown as one example.
+ */
 function sharedFindings(passed: readonly Series[]): readonly Note[] {
   const all = passed.flatMap((row) =>
     row.runs.flatMap(({ problems }) => Object.values(problems).map((note) => ({ note, row }))),
@@ -170,7 +176,10 @@ function sharedFindings(passed: readonly Series[]): readonly Note[] {
   })
 }
 
-/** The shortest name that covers `row` and only series among `owners`. */
+/**
+ * Names `row` in a note that applies to the series in `owners`. It uses the name of the row's whole sweep or variant,
+ * unless that name would include a series to which the note does not apply.
+ */
 function nameAmong(owners: ReadonlySet<Series>, row: Series, all: readonly Series[]): string {
   const isWhole = (key: 'sweep' | 'variant'): boolean =>
     all.every((other) => other[key] !== row[key] || owners.has(other))

@@ -24,7 +24,7 @@ const variant = z.strictObject({
   topology: z.string().optional(),
   set: settings,
   note: z.string().optional(),
-  /** Columns that are stated instead of measured. */
+  /** Values that the author assumes, by column name. The report shows them in a separate table of assumptions. */
   facts: z.record(z.string(), settingValue).optional(),
   'write-path': z
     .strictObject({ coordinator: z.enum(['nearest', 'leader']), 'quorum-rounds': z.int().min(0) })
@@ -35,14 +35,19 @@ export type Variant = z.infer<typeof variant>
 export const table = z.strictObject({
   title: lineOfText.optional(),
   runbook: z.string(),
-  /** By default, all variants. */
+  /** The variants that the table shows. By default, it shows all. */
   variants: z.array(z.string()).min(1).optional(),
-  /** The first is plotted and tested. */
+  /**
+   * The metrics to show. The first one is also plotted, and tested for significant differences between the variants.
+   */
   columns: z.array(metricName).min(1).default(defaultColumns),
 })
 export type Table = z.infer<typeof table>
 
-/** Metrics of the first table's runs. The median of `label` follows each variant's name. */
+/**
+ * The axes of a scatter chart of the first table's runs. If `label` names a metric, its median is shown after each
+ * variant's name.
+ */
 export const scatter = z.strictObject({ x: metricName, y: metricName, label: metricName.optional() })
 
 export const experimentFile = z.strictObject({

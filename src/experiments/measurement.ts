@@ -7,7 +7,10 @@ import type { Journal } from '#schema/journal/journal.ts'
 import type { Bounds } from './statistics.ts'
 
 export const measurement = z.object({
-  /** `at least`: the drill cut the value off. `n/a`: the metric does not apply, or its value is only `text`. */
+  /**
+   * `at least`: the drill ended before the final value was known, so `low` is a lower bound. `n/a`: the metric does not
+   * apply, or its value is the string in `text`.
+   */
   status: z.enum(['measured', 'at least', 'not recovered', 'unknown', 'n/a']),
   /** Bounds in the metric's unit. `high` is absent unless the value was measured. */
   low: z.number(),
@@ -44,7 +47,9 @@ export function byRank(left: Measurement, right: Measurement): number {
   return severity.indexOf(left.status) - severity.indexOf(right.status) || valueOf(left) - valueOf(right)
 }
 
-/** The bounds of the largest value, which may come from different measurements. */
+/**
+ * Returns the worst measurement. If it was measured, its `low` and `high` are each the maximum over all measurements.
+ */
 export function worstOf(all: readonly Measurement[]): Measurement {
   const worst = all.toSorted(byRank).at(-1) ?? notApplicable
   if (worst.status !== 'measured') return worst
@@ -105,7 +110,10 @@ export function summarize(runs: readonly Measurement[], unit: Unit): string {
   return others === '' ? spread : `${spread}; ${others}`
 }
 
-/** The region that commits a client's write, and the round trips that it needs to its nearest majority. */
+/**
+ * How a variant commits a write: the region that coordinates it, and the number of round trips that the coordinator
+ * needs to the nearest majority of regions.
+ */
 export interface WritePath {
   readonly coordinator: 'nearest' | 'leader'
   readonly 'quorum-rounds': number
@@ -116,7 +124,7 @@ export type Measure = (journal: Journal, writePath?: WritePath) => Measurement
 export interface Metric {
   readonly title: string
   readonly unit: Unit
-  /** Whether variants can be ranked and gated by it: it is a time or a rate, and less is better. */
+  /** Whether the metric can rank variants and be used in a regression gate. Lower values must then be better. */
   readonly isTestable: boolean
   readonly measure: Measure
 }
@@ -134,7 +142,10 @@ export const descriptive = (title: string, unit: Unit, measure: Measure): Metric
   isTestable: false,
 })
 
-/** Wraps a metric that depends on the length of the fault. */
+/**
+ * Wraps a metric that depends on the fault's duration. The result is unknown if the drill was interrupted before the
+ * heal, or if the fault ended prematurely.
+ */
 export function ifFaultLasted(measure: Measure): Measure {
   return (journal) => {
     const isHealed = journal.steps.some(({ kind, failed }) => kind === 'heal' && failed === null)

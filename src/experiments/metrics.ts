@@ -31,7 +31,10 @@ function fromCheckers(measure: (results: readonly Consistency[]) => Measurement)
   })
 }
 
-/** @param outOf the successful operations of which the result is a ratio. Without them it is a count. */
+/**
+ * Returns a metric that counts consistency anomalies of the given kinds.
+ * @param outOf the kinds of successful operations by whose number the count is divided. If omitted, it is not divided.
+ */
 function anomalies(
   kinds: ('lost-updates' | 'stale-reads' | 'diverged-keys')[],
   outOf?: ('reads' | 'writes')[],
@@ -65,8 +68,8 @@ function convergenceOf({ convergence }: Consistency): Measurement {
 }
 
 /**
- * Whether the runs were linearizable. Porcupine checks only registers, but one stale read disproves it for any
- * workload.
+ * Whether the history was linearizable. The checker, Porcupine, supports only the `register` workload, but a single
+ * stale read disproves linearizability for any workload.
  */
 function linearizable(results: readonly Consistency[]): Measurement {
   if (
@@ -79,7 +82,9 @@ function linearizable(results: readonly Consistency[]): Measurement {
   return open ? unknown(open.linearizability?.reason ?? 'only the register workload is checked') : textual('yes')
 }
 
-/** The first change is the fault, or the drain that precedes it. */
+/**
+ * Returns a metric of the drill's first traffic change, which is caused by the fault or by a drain before the fault.
+ */
 function fromSteering(measure: (change: SteeringChange) => Measurement): Measure {
   return ifFaultLasted(({ steering }) => (steering?.changes[0] ? measure(steering.changes[0]) : notApplicable))
 }
@@ -97,7 +102,7 @@ function clientsRecovered(population: Recovery['population']): Measure {
     const own = change.recovery.find((entry) => entry.population === population && entry.requests === 'all')
     if (own === undefined) return notApplicable
     if (own.all === null) return textual('unaffected')
-    // The prediction for a sole population applies to all clients.
+    // If all clients are of one type (population), the recovery predicted for that type also applies to `all`.
     const { prediction } = change.recovery.length === 2 ? change.recovery[1]! : own
     const result = { ...steeringTime(change, own.all), recovery: { curve: own.curve, prediction } }
     if (result.status !== 'not recovered') return result

@@ -110,7 +110,10 @@ function countPassed(rows: readonly Series[]): string {
   return `${passed.length} of ${formatCount(sum(rows.map(({ planned }) => planned)), 'run')} passed`
 }
 
-/** States the extremes, and leaves it to the conclusions whether they differ by more than chance. */
+/**
+ * Describes the lowest and the highest median among the variants. It does not test whether the difference is
+ * significant.
+ */
 function describeMedians(rows: readonly Series[], metric: string): readonly string[] {
   const { title, unit } = metrics[metric]!
   const medians = rows.flatMap(({ variant, runs }) => {
@@ -124,7 +127,7 @@ function describeMedians(rows: readonly Series[], metric: string): readonly stri
   return [`the median ${title} ranged from ${lowest.text} (${lowest.variant}) to ${highest.text} (${highest.variant})`]
 }
 
-/** The first reason for a series' verdict. A run lists these reasons before its findings. */
+/** The first reason for a series' verdict. In a run's `problems`, the reasons for the verdict precede the findings. */
 function reasonForVerdict(series: Series): string {
   const run = series.runs.find(({ verdict }) => verdict === verdictOfSeries(series))
   return run === undefined ? 'Runs are missing.' : (Object.values(run.problems)[0] ?? '')

@@ -22,7 +22,7 @@ import type { Gate, Result, Series } from './result.ts'
 
 const maxVariants = 100
 
-/** A series, and the drill that fills it. */
+/** One variant with one runbook: the drill to run, and the series that collects the results of its runs. */
 export interface Trial {
   readonly variant: Variant
   readonly loaded: LoadedRunbook
@@ -94,8 +94,8 @@ function conditionsOf({
 }
 
 /**
- * The parts of a runbook that two experiments must share. Omits wait limits, objectives and the clients' timeout, which
- * belong to the topology.
+ * Hashes the parts of a runbook that must be equal for two results to be comparable. It omits the limits of waits, the
+ * objectives and the clients' timeout, because they may differ with the topology.
  */
 function procedureOf({ method, rollback, load, 'steady-state-hypothesis': hypothesis }: Runbook): string {
   return digest([method, rollback, { ...load, from: null }, hypothesis], ['within', 'notes', 'timeout'])
@@ -140,7 +140,8 @@ async function trialsOf(
   if (!isEachTarget('target', definition.vary['target']))
     return [trial(variant.name || describeStack(loaded.runbook.topology).label)]
   const choices = countTargetChoices(loaded.runbook)
-  // The journal records only a fault's target, so only then can the coverage be verified.
+  // Only if the varied target is that of a fault can we verify later that every target was tried, because the journal
+  // records the targets of no other steps.
   const faults = allLeaves(loaded.runbook).flatMap(({ step }) => (step.fault ? step : []))
   const variesFault = countTargetChoices({ ...loaded.runbook, method: faults, rollback: [] }) > 1
   if (choices < 2)
@@ -152,11 +153,15 @@ async function trialsOf(
   )
 }
 
-/** Omits the optional prefixes of compose variables and parameters. */
+/** Returns the key of a `KEY=VALUE` setting, without the optional prefix of a compose variable or a parameter. */
 const keyOf = (setting: string): string =>
   setting.replace(/=.*/s, '').replace(/^(topology\.(?=environment\.)|parameters\.)/, '')
 
-/** Refuses a later setting that would silently erase the difference between two variants. @throws UserError */
+/**
+ * Refuses a `--set` or `vary` key that overrides a setting in which the variants differ, because the variants would
+ * silently become identical.
+ * @throws UserError
+ */
 function refuseConflicts({ variants, vary }: Definition, set: readonly string[]): void {
   const distinguishing = variants.flatMap((variant) => variant.set).map(keyOf)
   const varied = Object.keys(vary)
@@ -241,7 +246,7 @@ export function withGate(plan: Plan, gate: Gate, stored?: Result): Plan {
     throw new UserError(
       'the baseline has another runbook: its steps, load or steady-state hypothesis differ, so the results are not comparable. Use the same ones on both sides',
     )
-  // A resumed experiment must not change its test after the results are known.
+  // The gate is part of the ID, so that `--resume` cannot change the metric or the margin after results are known.
   const id = digest([plan.id, gate, stored?.startedAt])
   return { ...plan, id, result: { ...result, gate, series, tables: [{ ...table, variants: undefined }] } }
 }

@@ -33,7 +33,7 @@ import {
 type Side = 'near' | 'others'
 type Kind = Operation['kind']
 
-/** The region that the first fault names first, or else the home region. */
+/** The region of the first fault's first target. If that target is in no region, the home region is used. */
 function targetRegion({ faults, topology }: Journal): Region {
   const fault = faults.find(({ outside, background }) => !outside && !background)
   const site = (fault?.targets[0] ?? fault?.links?.[0]?.callers[0] ?? fault?.links?.[0]?.callees[0])?.site
@@ -99,7 +99,8 @@ function recoveries(journal: Journal, select: (incident: Incident) => boolean, s
     const areas = areasOn(journal, side).filter((area) => area in incident.areas)
     return areas.map((area) => {
       const own = incident.areas[area]!
-      // The journal marks only the incident as cut off, not its areas.
+      // A null `highMs` means that the measurement ended before the outage was known to be over. The journal sets that
+      // only on the incident, so it is copied to the area here.
       const isCutOff = own.restoredRange !== null && incident.restoredRange?.highMs === null
       const restoredRange = isCutOff ? { lowMs: own.restoredRange!.lowMs, highMs: null } : own.restoredRange
       return restored(journal, `incidents[${index}].areas.${area}`, { ...own, restoredRange })
@@ -146,7 +147,9 @@ function clientsIn(journal: Journal, areas: readonly Area[], kind: Kind) {
   return dataSetJournals(journal).flatMap(({ clients }) => areas.flatMap((area) => clients[area]?.[kind] ?? []))
 }
 
-/** @param index the position of the area, nearest first. By default, the median area. */
+/**
+ * @param index selects one client area; 0 is an area nearest to the fault. If omitted, the median of all areas is used.
+ */
 function latency(kind: Kind, index?: number): Measure {
   return (journal) => {
     const areas = nearFirst(journal).filter((_area, position) => position === (index ?? position))
@@ -163,7 +166,7 @@ function availability(side: Side, kind: Kind): Measure {
   })
 }
 
-/** The network's part of a write's latency, for each area. */
+/** The lowest write latency that the network's round trips allow, for each client area. */
 function physicalMinimum(journal: Journal, writePath?: WritePath): Measurement {
   if (writePath === undefined) return notApplicable
   const { topology } = journal

@@ -13,7 +13,7 @@ import type { Result } from './result.ts'
 
 const plotWidths = { min: 20, max: 60 }
 
-/** The indentation makes it a code block in Markdown. */
+/** Draws a dot plot as text. The lines are indented by four spaces, so that Markdown shows them as a code block. */
 function plotLines(plot: DotPlot | undefined, width = Infinity): readonly string[] {
   if (plot === undefined) return []
   const labelWidth = Math.max(...plot.rows.map(({ name }) => `    ${name}  `.length))
@@ -32,7 +32,7 @@ function plotLines(plot: DotPlot | undefined, width = Infinity): readonly string
   return ['', ...lines.flatMap((line) => wrapLine(`    ${line}`, width, 4))]
 }
 
-/** @param width the terminal's, in characters */
+/** @param width the width of the terminal, in characters */
 export function renderText(result: Result, width = Infinity): string {
   const { heading, lead, sections, notes } = contentOf(result)
   const wrap = (prefix: string, lines: readonly string[]): readonly string[] =>

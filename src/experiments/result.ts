@@ -1,4 +1,4 @@
-// experiment.json, the result of an experiment. It is rewritten after each run, and every output renders it alone.
+// experiment.json, the result of an experiment. It is rewritten after each run, and is the only input of every report.
 import { existsSync, globSync, statSync } from 'node:fs'
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -43,7 +43,7 @@ const run = z.object({
   environment: z.string().optional(),
   /** A hash of the stack's files, variables and images. */
   inputs: z.string().optional(),
-  /** The measurement from which the rate was derived. */
+  /** The app's measured latency and capacity, from which the rate of the load was derived. */
   speed: appSpeed.optional(),
   /** Messages by subject: the reasons for a verdict other than `pass`, and the findings. */
   problems: z.record(z.string(), z.string()),
@@ -57,13 +57,15 @@ export type Run = z.infer<typeof run>
 const series = z.object({
   variant: z.string(),
   runbook: z.string(),
-  /** A hash of the steps, the load and the steady-state hypothesis. A gate requires equal ones. */
+  /**
+   * A hash of the steps, the load and the steady-state hypothesis. It must be equal on both sides of a regression gate.
+   */
   procedure: z.string().optional(),
   /** A hash of the settings that a run's `inputs` do not cover. */
   configuration: z.string().optional(),
   /** With `target=each`, the name that the series for all targets of one variant share. */
   targetGroup: z.string().optional(),
-  /** With `vary`, the name of the variant whose settings were varied. */
+  /** If `vary` has expanded one variant into several series, the name of that original variant. */
   sweep: z.string().optional(),
   notes: z.array(z.string()),
   facts: z.record(z.string(), z.string()).optional(),
@@ -85,7 +87,7 @@ const result = z
     tables: z.array(table).min(1),
     scatter: scatter.optional(),
     notes: z.array(z.string()),
-    /** Compares the second series with the first. */
+    /** The regression gate, which compares the second series (the candidate) with the first (the baseline). */
     gate: gate.optional(),
     series: z.array(series).min(1),
   })

@@ -6,7 +6,10 @@ import { createRandom } from '#util/random.ts'
 import type { Plan, Trial } from './plan.ts'
 import type { Result, Run } from './result.ts'
 
-/** The fault is delayed by up to this time, so that it does not always meet a stack's timers in the same phase. */
+/**
+ * Each run delays its fault by a random time up to this limit, so that the fault does not always occur at the same
+ * point in the stack's periodic timers, such as heartbeats.
+ */
 const maxLeadInMs = 2000
 /** A typical time for starting a world, waiting for recovery and removing the world. */
 const overheadMs = 90_000
@@ -44,7 +47,7 @@ export function remainingMs({ trials }: Plan): number {
 /** Keeps every finished run of an earlier attempt, whatever its verdict. Runs that could not start are repeated. */
 export function adoptRuns({ trials, result }: Plan, earlier: Result): void {
   result.startedAt = earlier.startedAt
-  // A stored baseline precedes the series of the trials.
+  // A gate may list a stored baseline first. It has no trial, so only the last series are matched with the trials.
   for (const [index, { runs }] of earlier.series.slice(-trials.length).entries()) {
     const { series } = trials[index]!
     series.runs = runs.filter(hasRun)
@@ -52,7 +55,10 @@ export function adoptRuns({ trials, result }: Plan, earlier: Result): void {
   }
 }
 
-/** The first measurement of an app sets the rate of all its runs and variants, and of both sides of a gate. */
+/**
+ * Returns the app's speed as the first run measured it. All runs and variants of that app, and both sides of a gate,
+ * reuse this measurement, so that they get the same load.
+ */
 export function findSpeed({ trials, result }: Plan, { loaded, series }: Trial): Run['speed'] {
   const ofSameApp = trials.filter((other) => other.loaded.runbook.topology.file === loaded.runbook.topology.file)
   const compared = result.gate === undefined ? ofSameApp.map((trial) => trial.series) : result.series

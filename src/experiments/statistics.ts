@@ -35,7 +35,10 @@ export function criticalRank(m: number, n: number, level: number): number {
   })
 }
 
-/** The shift from each baseline value to each candidate value, ascending. Two infinite values give `undecided`. */
+/**
+ * Returns the relative or absolute difference of every pair of a baseline value and a candidate value, in ascending
+ * order. If both values are infinite, the pair's difference is the value of `undecided`.
+ */
 function pairwiseShifts(
   baseline: number[],
   candidate: number[],
@@ -51,11 +54,16 @@ function pairwiseShifts(
 
 export interface RankTest {
   readonly outcome: 'worse' | 'within' | 'undecided'
-  /** The Hodges-Lehmann estimate, of the margin's kind. NaN without runs. */
+  /**
+   * The median of the pairwise differences (Hodges-Lehmann), relative or absolute like the margin. NaN without runs.
+   */
   readonly shift: number
   /** The confidence interval. Each end is a one-sided bound (Bauer 1972), and infinite if there are too few runs. */
   readonly interval: Bounds
-  /** The runs per side that would decide with a power of 80 %, if the observed effect is real (Noether 1987). */
+  /**
+   * The number of runs on each side that would give the test a power of 80 %, if the observed effect is real (Noether
+   * 1987).
+   */
   readonly runsNeeded: number
 }
 

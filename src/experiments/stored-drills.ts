@@ -11,15 +11,15 @@ import { type Result, type Run, runOf } from './result.ts'
 
 const maxListed = 20
 
-/** Identifies a drill's stack and layout, because results are comparable only within one. */
+/** Names a drill's stack and sites. Only drills that agree in both have comparable results. */
 function systemOf({ stack, topology: { regions, witness } }: Journal): string {
   const sites = (witness === null ? regions : [...regions, `witness ${witness}`]).join(', ')
   return sites === standardLayout.regions.join(', ') ? stack.label : `${stack.label} in ${sites}`
 }
 
 /**
- * Describes the runs over time. A drill that did not recover, or whose outage was cut off, counts with the time that
- * was observed.
+ * Reports the mean RTO and lists the latest RTOs. If a drill ended before it had measured the end of its outage, the
+ * part of the outage that it observed counts as a lower bound.
  */
 function describeHistory(runs: readonly Run[]): readonly string[] {
   const rtos = runs.map((run) => measurementOf(run, 'rto'))

@@ -12,15 +12,16 @@ while read -r line; do
   [ -z "$line" ] || argv+=("$line")
 done <<<"$ARGUMENTS"
 
-# A map has no command faults to mark.
+# --job labels the run's `command` faults, so that they can be healed later. A map has no such faults.
 job=(--job "$world")
 [ "${argv[0]}" != map ] || job=()
 
-# The runner cancels a job by signalling only this process. A background process may ignore SIGINT.
+# The runner cancels a job by signalling only this script, so the signal is forwarded to firedrill. It is sent as
+# SIGTERM, because a background process may ignore SIGINT.
 trap 'signalled=true; kill -TERM $! 2>/dev/null || true' INT TERM HUP
 "$GITHUB_ACTION_PATH/firedrill" "${argv[@]}" --yes --no-dashboard \
   --world "$world" "${job[@]}" --out "$results" --junit "$results/junit.xml" </dev/null &
-# A signal also ends the wait.
+# A trapped signal makes `wait` return early, so wait again until firedrill has exited.
 signalled=true
 while $signalled; do
   signalled=false
@@ -28,12 +29,12 @@ while $signalled; do
   wait $! || status=$?
 done
 
-# An experiment's report summarizes its drills.
+# If there is an experiment's report, show only that, because it summarizes the reports of its drills.
 shopt -s nullglob
 reports=("$results"/experiments/*/report.md)
 [ ${#reports[@]} -gt 0 ] || mapfile -t reports < <(find "$results" -name report.md | sort)
 
-# --dry-run and --help succeed without a drill.
+# A run without a report is an error. Otherwise --dry-run and --help would pass although no drill ran.
 [ ${#reports[@]} -gt 0 ] || status=3
 case $status in
   0) verdict=pass ;;

@@ -21,8 +21,9 @@ function write(file: string, text: string): void {
 }
 
 /**
- * Writes one function for load.cjs to call. A module in it runs only when it is imported, as in a clone.
- * @returns the bundled files
+ * Bundles all of the host's programs into one function, which load.cjs calls. Each bundled module runs only when it is
+ * imported, just as it does when firedrill runs from source.
+ * @returns the source files that the bundle includes
  */
 export async function bundleHostCode(root: string): Promise<readonly string[]> {
   const programs = entryPoints.map((source) => ({ source, name: basename(source, '.ts') }))
@@ -33,12 +34,13 @@ export async function bundleHostCode(root: string): Promise<readonly string[]> {
     format: 'esm',
     define: { 'import.meta': 'importMeta' },
     platform: 'node',
-    // Libraries name their errors after their classes.
+    // Class names must be kept, because libraries use them as the names of their errors.
     keepNames: true,
     external: [nativeModule, '#test/*'],
     plugins: [replaceModules],
   })
-  // Every process reads the whole file. Names and short lines are kept for stack traces.
+  // Whitespace is removed, because every process reads the whole bundle at startup. Names are kept and lines stay
+  // short, so that stack traces remain readable.
   const { code } = await transform(text, { minifyWhitespace: true, lineLimit: 200, legalComments: 'none' })
   const script = toAsyncFunction(['require', 'importMeta', 'programName'], code)
   // src/world/host/checkout.ts expects the bundle two levels below the root.
@@ -51,7 +53,7 @@ export async function bundleHostCode(root: string): Promise<readonly string[]> {
   return inputs
 }
 
-/** @returns the bundled files */
+/** @returns the source files that the bundles include */
 export async function bundleBrowserCode(root: string): Promise<readonly string[]> {
   const bundles = browserEntries.map(async (entry) => {
     const { text, inputs } = await bundle({ ...browserOptions, entryPoints: [entry] })

@@ -12,7 +12,7 @@ if (major < 24 || (major === 24 && minor < 4)) {
   process.exit(3)
 }
 
-/** Without a writable home folder, firedrill only starts more slowly. */
+/** Runs a cache operation and ignores its errors. Without the cache, firedrill only starts more slowly. */
 function attempt(work) {
   try {
     return work()
@@ -37,7 +37,10 @@ function save(script, file) {
   renameSync(`${file}.${process.pid}`, file)
 }
 
-/** @param bundle its file name, which contains its hash @param entry the path of the file that Node started */
+/**
+ * @param bundle the bundle's file name, which contains its hash
+ * @param entry the path of the file that Node started
+ */
 module.exports = function load(bundle, entry) {
   const program = path.basename(entry, '.cjs')
   const cacheFile = program === 'main' ? attempt(() => findCacheFile(bundle)) : undefined
@@ -50,7 +53,8 @@ module.exports = function load(bundle, entry) {
   if (cacheFile !== undefined && script.cachedDataRejected !== false)
     process.once('exit', (code) => code === 0 && attempt(() => save(script, cacheFile)))
 
-  // As in a module, an `await` that can never finish must not look like success.
+  // If the event loop empties before the bundle has finished, an `await` can never complete. Exit with 13 instead of 0,
+  // as Node does for an ES module.
   const onStall = () => process.exit(13)
   process.once('beforeExit', onStall)
   return script

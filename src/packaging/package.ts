@@ -8,7 +8,9 @@ import { pluginFolders } from '#databases/registry.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { bundleBrowserCode, bundleHostCode, nativeModule } from './bundle.ts'
 
-/** Images are built from these sources, so they have the same hashes as in a clone. */
+/**
+ * The sources of the Docker images. They are shipped unbundled, so that the images get the same hashes as in a clone.
+ */
 const imageSources = ['src/schema', 'src/util', 'src/containers', 'src/databases', 'services', 'orchestrator']
 const data = [
   '{runbooks,examples,docs,README.md,CHANGELOG.md,LICENSE}',

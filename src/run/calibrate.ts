@@ -18,7 +18,7 @@ const warmUpGain = 1.2
 const moreClients = [4, 16, 64]
 /** At this multiple of a single client's latency, requests queue, and more clients would add no throughput. */
 const saturation = 1.5
-/** The quiet time just before the load, whose traffic counts as that of an idle stack. */
+/** The time without requests just before the load. The traffic between services in that time counts as idle traffic. */
 const quietMs = 2000
 const keptName = 'rates'
 
@@ -69,8 +69,8 @@ async function runRound({ world, loaded, signal }: DrillOptions, clients: number
 }
 
 /**
- * The key under which a measured speed is kept. It omits the app's code and settings, so that a broken app and its fix
- * get the same load.
+ * The key under which a measured speed is saved for later runs. It omits the app's code and settings, so that the app
+ * gets the same load before and after a fix.
  */
 function keyOf(runbook: Runbook): unknown {
   const { topology, load } = runbook
@@ -84,15 +84,16 @@ export async function chooseSpeed(run: Round, runbook: Runbook, kept: AppSpeed |
   const fitted = fitLoad(runbook, kept)
   const quick = await measureSpeed(run, minCapacity(fitted))
   if (quick === null || canCarry(fitted, quick)) return kept
-  // The first requests after a start are slow.
+  // The quick measurement may be too low, because the app is slow just after a start. Confirm it with a full one.
   const full = await measureSpeed(run, sufficientCapacity(runbook))
   if (full === null || canCarry(fitted, full)) return kept
   return isSameLoad(fitted, fitLoad(runbook, full)) ? kept : full
 }
 
 /**
- * Whether the idle traffic must be observed. An app with a write, one database and no worker does not need that,
- * because the stored key proves the database's use.
+ * Whether the traffic of the idle stack must be observed, to distinguish it from the traffic that requests cause. That
+ * is unnecessary if the workload writes and the stack is only an app with one database, because the stored keys then
+ * prove that requests use the database.
  */
 function needsIdleTraffic({ topology }: Runbook): boolean {
   const services = monitoredServicesOf(topology).length
@@ -119,8 +120,8 @@ async function findSpeed(options: DrillOptions): Promise<AppSpeed | null> {
 }
 
 /**
- * Fits the load to the app, but keeps a rate that the user has stated. If requests fail, the drill's own checks report
- * that.
+ * Fits the load to the app's speed, unless the user has stated the rate. If requests fail during the measurement, the
+ * load is left unchanged, and the drill's own checks report the failures.
  */
 export async function calibrate(options: DrillOptions): Promise<LoadedRunbook> {
   const { loaded, progress } = options

@@ -46,7 +46,7 @@ export class Checkpoints implements Disposable {
     const { collector } = this.#run
     const [load] = collector.loads
     const interruptions = ['firedrill was killed, so its last seconds and any later outage were not recorded']
-    // A load without areas has no known end.
+    // The empty `areas` marks the end of the load as unknown. On resuming, `withKnownEnd` then derives it.
     const openLoad = { fromNs: load.fromNs, toNs: load.fromNs, areas: {} }
     const save = () => this.#save({ evidence: {}, interruptions }, openLoad)
     await save()
@@ -56,7 +56,10 @@ export class Checkpoints implements Disposable {
     })
   }
 
-  /** Call it once the load has ended. Saves all but the final reads, and gives the collector its data back. */
+  /**
+   * Call it once the load has ended. Saves a last checkpoint, which lacks only the final reads. Then reloads from disk
+   * the data that the collector has dropped from memory.
+   */
   async finish(result: ExecutionResult): Promise<void> {
     const { collector, folder } = this.#run
     this.#timer?.stop()
@@ -94,7 +97,10 @@ async function readLines(folder: string) {
   return { ...(await readObservations(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
 }
 
-/** Reads a record without its lines and final reads. @throws Error unless the folder is that of a resumable drill */
+/**
+ * Reads record.json, without the operations, events, samples, logs and final reads, which are in other files.
+ * @throws Error unless the folder is that of a resumable drill
+ */
 export async function readCheckpoint(folder: string): Promise<DrillRecord> {
   await requireRegularFiles(folder)
   const text = await readFile(join(folder, 'record.json'), 'utf8')
@@ -110,7 +116,10 @@ async function removeTornLine(path: string): Promise<void> {
   await file.truncate(position + buffer.lastIndexOf('\n') + 1)
 }
 
-/** Gives the load of a killed drill an end: just before the first operation that was not recorded. */
+/**
+ * A killed drill did not record when its load ended. This sets the end just after the last operation up to which the
+ * record has no gaps.
+ */
 function withKnownEnd(record: DrillRecord): DrillRecord {
   const area = record.runbook.load.from[0]!
   if (record.load === null || area in record.load.areas) return record

@@ -26,7 +26,7 @@ import type { AbortMonitor } from './abort/abort-monitor.ts'
 const beginsInNs = 300_000_000n
 const endsInNs = 500_000_000n
 
-/** Supplies the steps of an open method, such as those of a game day. */
+/** Supplies the steps of a drill whose steps are chosen while it runs, such as a game day. */
 export interface StepProvider {
   /** Called before the load begins. Each step is added to the drill's runbook and to its `copies`. */
   attach(run: ExecutionContext, copies: readonly Runbook[]): void
@@ -69,7 +69,8 @@ export async function executeDrill(
   onLoadStarted?: () => Promise<void>,
 ): Promise<ExecutionResult> {
   const { options, collector, abortMonitors, steps, live } = run
-  // The lookups during the load are no final evidence.
+  // `effects` is cleared, so that the interim results of background jobs, looked up during the load, do not enter the
+  // record. Only the lookup after the load counts.
   const evidence: Evidence = { effects: undefined }
   const interruptions: string[] = []
   using effects = monitorEffects({
@@ -102,7 +103,7 @@ export async function executeDrill(
       if (interruptions.length === 0) await steps.survivors.readNow()
       const failover = interruptions.length === 0 ? steps.liveFaults.failover : undefined
       const heal = async (isKept?: (fault: FaultRecord) => boolean): Promise<void> => {
-        // A heal step may have failed with the same error.
+        // Do not repeat an error that a failed `heal` step has already reported.
         for (const error of await steps.liveFaults.healRest(note, isKept))
           if (!interruptions.some((reason) => reason.endsWith(error))) interruptions.push(error)
       }

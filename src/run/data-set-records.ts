@@ -7,7 +7,7 @@ import type { ExecutionContext } from './conduct.ts'
 import type { InspectedState } from './final-state/final-state.ts'
 import type { DataSetBaseline } from './reset/preflight.ts'
 
-/** The members of a record that are known before the load. */
+/** The fields of a record that are known before the load. */
 type RecordHeader = Pick<
   SharedRecord,
   'drill' | 'runbookName' | 'command' | 'targetChoice' | 'world' | 'startedAt' | 'originNs' | 'hadLeftoverState'

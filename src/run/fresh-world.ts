@@ -1,5 +1,6 @@
-// Observes the same stack under the same load without a fault, if a rule needs a longer healthy period than a drill had.
-// A restart would be no control, because it does not undo what a fault has done to the data.
+// Runs the same stack under the same load in a second world without a fault, as a control. This is done if a rule needs
+// a longer healthy period for comparison than the drill had. Restarting the drill's own world would not do, because a
+// restart does not undo what a fault has done to the data.
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -54,7 +55,7 @@ export class FreshWorld implements Observer {
   async observeIfNeeded(record: DrillRecord): Promise<void> {
     const { create, progress, redact } = this.#options
     if (Object.keys(this.evidence).length > 0 || record.interruption !== null) return
-    // Without the evidence that a fresh world yields, there is nothing to compare it with.
+    // A fresh world supplies evidence about the services, which is useless if the drill has none to compare with it.
     if (record.evidence.services === undefined) return
     const { rules, verdict } = computeJournal(record, stackOf(record.runbook.topology), () => [])
     const undecided = rules.filter(({ neededHealthyMs }) => neededHealthyMs !== undefined)
@@ -90,7 +91,7 @@ export class FreshWorld implements Observer {
       rollback: [],
     }
     const { journal, evidence } = await this.#options.runDrill(world, runbook, folder.path)
-    // The errors of an outage would pass for normal ones.
+    // Reject a control run with an outage, because its errors would be mistaken for the stack's normal behavior.
     if (journal.incidents.length > 0) throw new Error('it had an outage without a fault')
     if (journal.interruption !== null || evidence.services === undefined)
       throw new Error(journal.interruption ?? 'its services could not be read')

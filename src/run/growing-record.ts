@@ -17,8 +17,9 @@ import type { CountedAreas } from './steps/isolation.ts'
 import type { StepsContext } from './steps/steps-context.ts'
 
 /**
- * The limits of the judged part. Judging only the latest part bounds the cost in a drill of several hours. The shortest
- * part still has an error-rate sample, and the stable recovery before it.
+ * A running drill is judged only on its latest operations, which bounds the cost in a drill of several hours. That part
+ * covers `operations`, but lasts from `minMs` to `maxMs`. `minMs` is long enough for a stable recovery and the sample
+ * of the error rate that follows it.
  */
 const latestPart = { operations: 20_000, minMs: 70_000, maxMs: 900_000 }
 /** An operation that has not arrived this long after its timeout will not arrive. */
@@ -38,22 +39,24 @@ export interface RecordSource extends Pick<
 const toNs = (ms: number): bigint => BigInt(Math.ceil(ms * 1e6))
 
 /**
- * Returns a record for each data set. Its load ends before the first operation that is still in flight, because the fast operations among hanging ones would
- * look like normal service. It lacks the logs, the stalls and the final reads.
+ * Returns a record for each data set, without the logs, the stalls and the final reads. The recorded load ends before
+ * the first operation that is still in flight. Otherwise, only the fast operations of a period would be seen while
+ * others hang, and the period would look healthy.
  * @param nowNs every operation that ended before this time has been collected
  */
 export function growingRecords(source: RecordSource, evidence: Evidence, nowNs: bigint): readonly DrillRecord[] {
   const { collector, steps } = source
   const inFlightNs = collector.loads.flatMap(({ runbook: { load }, readers }) => {
     const oldestNs = nowNs - toNs(load.timeout + collectionMs)
-    // The operations of an isolated area may all hang, and decide nothing until its fault has ended.
+    // Ignore the areas that a fault isolates. All their operations may hang, and they are not judged until the fault
+    // has ended.
     return steps.countedAreas(load.from).flatMap((area) => readers.get(area)!.firstInFlightNs(oldestNs, nowNs) ?? [])
   })
   const settledNs = inFlightNs.reduce((earliest, ns) => (ns < earliest ? ns : earliest), nowNs)
   return collector.loads.map((load) => recordOf(source, load, evidence, { settledNs, nowNs }))
 }
 
-/** The start of the part that is judged. */
+/** The start of the latest part of the load, which is all that is judged while the drill runs. See `latestPart`. */
 export function judgedSinceNs(load: DataSetLoad, nowNs: bigint): bigint {
   const partMs = Math.min(
     Math.max((1000 * latestPart.operations) / load.runbook.load.rate, latestPart.minMs),
@@ -97,7 +100,10 @@ function recordOf(
   return recordOfDataSet({ ...observed, ...undescribed, ...absent, samples: recent }, own)
 }
 
-/** The collected operations of a period, numbered as if no others had been planned. */
+/**
+ * The collected operations of a period. They are renumbered from 0, so that the judge does not consider earlier or
+ * uncollected operations missing.
+ */
 function operationsIn(load: DataSetLoad, period: Readonly<Record<'fromNs' | 'toNs', bigint>>) {
   const operations: Operation[] = []
   const counts: Record<Area, AreaLoad> = {}

@@ -1,5 +1,5 @@
-// Drops or skips the cases of idle workers. The compose file shows only which services may be workers, so the running
-// world decides.
+// Drops or skips the cases that would kill a worker which gets no jobs. The compose file shows only which services may
+// be workers, so they are checked in the running world.
 import { FaultImpossible } from '#chaos/fault.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
 import { willRun } from '#plan/runbook/cases.ts'
@@ -19,7 +19,8 @@ function victimsOf({ method, topology }: Runbook, { kind, firstStep }: Case): re
 }
 
 /**
- * Removes the cases of services that are no workers, and skips those of workers without jobs.
+ * Removes the cases that kill a service which turned out not to be a worker. Skips the cases of workers that get no
+ * jobs.
  * @throws FaultImpossible if no case is left
  */
 export function keepBusyWorkers(runbook: Runbook, workers: readonly SurveyedWorker[]): Runbook {
@@ -39,8 +40,8 @@ export function keepBusyWorkers(runbook: Runbook, workers: readonly SurveyedWork
 }
 
 /**
- * Applies `keepBusyWorkers`, except to a map, which has found its workers already. @throws FaultImpossible,
- * EnvironmentError
+ * Applies `keepBusyWorkers`, except to a map, which has found its workers already.
+ * @throws FaultImpossible, EnvironmentError
  */
 export async function withoutIdleWorkers({ world, loaded, progress }: DrillOptions): Promise<LoadedRunbook> {
   const { runbook } = loaded

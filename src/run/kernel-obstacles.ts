@@ -15,8 +15,8 @@ async function findObstacle(world: RunningWorld, runbook: Runbook): Promise<stri
 }
 
 /**
- * Returns the reason for each case that the kernel cannot produce.
- * @throws FaultImpossible if nothing else is left to run
+ * Finds the cases with a fault that the host's kernel does not support, and returns the reason by case name.
+ * @throws FaultImpossible if no other case is left to run
  */
 export async function findKernelObstacles({ world, loaded }: DrillOptions): Promise<ReadonlyMap<string, string>> {
   const runbooks = runbooksToRun(loaded.runbook)

@@ -23,7 +23,10 @@ import { policy } from '#judge/policy.ts'
 import { growingRecords, type RecordSource } from './growing-record.ts'
 
 const pollMs = 300
-/** Judging competes with the world for the CPU, so the pause after a judgment is at least this many times as long. */
+/**
+ * Judging competes with the world for the CPU, so each pause lasts at least this many times the last judgment's
+ * duration.
+ */
 const pauseRatio = 4
 const inFlight = 'requests are still in flight'
 
@@ -43,7 +46,9 @@ interface Wait {
 
 interface Judgment extends InterimJudgment {
   readonly drills: readonly Drill[]
-  /** True if the judged load does not reach the last change yet, so that the rules have not seen its effect. */
+  /**
+   * True if the judged operations all precede the last fault, command or heal, so the rules have not seen its effect.
+   */
   readonly isBehind: boolean
 }
 
@@ -73,7 +78,10 @@ export class LiveJudge {
     this.countEffects = () => this.#source.collector.catchUp().then(() => effects.countFound())
   }
 
-  /** Evaluates a condition at the present. It is not met while requests hang, because the record ends before them. */
+  /**
+   * Evaluates a condition on the record so far, and returns what is unmet. The condition never counts as met while
+   * requests hang, because the record ends before the first of them.
+   */
   async check(condition: Condition): Promise<readonly string[]> {
     const drills = await this.measure()
     const unmet = drills.flatMap(({ context }) => condition(context))
@@ -81,7 +89,7 @@ export class LiveJudge {
     return unmet.length === 0 && isBehind ? [inFlight] : unmet
   }
 
-  /** The failures after which nothing is worth waiting for. */
+  /** Returns the rule failures that already decide the verdict, so that waiting longer is pointless. */
   async findDecisiveFailures(): Promise<readonly string[]> {
     return (await this.#judge('fault')).decisive
   }
@@ -111,7 +119,11 @@ export class LiveJudge {
     return waitUntil(poll, withinMs, signal, note, intervalMs, isOver)
   }
 
-  /** The wait at the end of the load. The rules that are still pending afterwards are unknown. @throws Interrupted */
+  /**
+   * Keeps the load running after the last step until no rule is pending. A rule that is still pending at the time limit
+   * becomes unknown.
+   * @throws Interrupted
+   */
   async waitForVerdict(wait: Wait): Promise<void> {
     const { collector, steps } = this.#source
     const [{ runbook }] = collector.loads
@@ -138,7 +150,10 @@ export class LiveJudge {
     if (!this.#hasReadAll) await this.#read(this.#observations, await this.#catchUp())
   }
 
-  /** The record so far, with fresh readings of the costly observers. No judgment uses them, because they would age. */
+  /**
+   * The record so far, with new readings of the observers that are costly to read. These readings are not kept for
+   * later judgments, because they would be out of date by then.
+   */
   async previewRecord(): Promise<DrillRecord> {
     const record = growingRecords(this.#source, this.evidence, await this.#catchUp())[0]!
     const costly = this.#observations.filter(({ isCostly }) => isCostly)
@@ -187,7 +202,7 @@ export class LiveJudge {
       judgment = this.#applyRules(period, nowNs)
     }
     if (judgment.decisive.length === 0) return judgment
-    // The latest CPU waits may still excuse the failure.
+    // Before a failure is final, judge again with the latest CPU measurements. An overloaded host makes it unknown.
     await collector.sampleCpuWait()
     return this.#applyRules(period, nowNs)
   }

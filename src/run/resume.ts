@@ -1,4 +1,5 @@
-// Finds the cases that an earlier drill or map has finished. It reads only their own folders, so the command may have been killed.
+// Finds the cases that an earlier drill or map has finished. It reads only the folders of the cases, so it also works
+// if the earlier command was killed before it wrote its report.
 import { hash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { caseFolder, checkManifest, listCases } from '#record/drill-manifest.ts'
@@ -52,7 +53,7 @@ export async function findEarlierDrill(drillsFolder: string, name: string, { fil
 export async function hashInputs(runbook: Runbook, fingerprint: string | undefined): Promise<string> {
   const { topology, map, method, load, objectives, 'steady-state-hypothesis': hypothesis } = runbook
   const stack = topology.file === undefined ? topology : [await readFile(topology.file, 'utf8'), topology.overrides]
-  // A map has only the steps of its selection, which follow from the dependencies that it keeps.
+  // A map's steps depend on which cases are selected, so hash the saved map, from which the steps are generated.
   const plan = map === undefined ? method : map.saved
   return hash('sha256', JSON.stringify([fingerprint, stack, plan, load, objectives, hypothesis])).slice(0, 4)
 }

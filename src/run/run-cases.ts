@@ -30,7 +30,10 @@ import { restartApps, staysBroken } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
 import { describeUnreachedStore } from './steps/baseline.ts'
 
-/** The attempts at one case. A repetition may reveal another error page. */
+/**
+ * The maximum number of attempts at one case. A case is repeated if it reveals an error page with status 200, and the
+ * repetition may reveal another one.
+ */
 const maxAttempts = 3
 
 export interface CasesOptions extends DrillOptions {
@@ -40,7 +43,7 @@ export interface CasesOptions extends DrillOptions {
   readonly discardData?: (why: string) => Promise<RunningWorld>
   /** Whether `discardData` is allowed, and takes little longer than a restart of the apps. */
   readonly canRestore?: () => Promise<boolean>
-  /** Lets a rule ask for a longer healthy period. The drill's own world is not touched. */
+  /** Creates a second world, in which the stack is observed without a fault if a rule needs a longer healthy period. */
   readonly withFreshWorld?: WithFreshWorld | undefined
   /** The results of an earlier run, by case. They are copied even if they are not selected, and these cases do not run again. */
   readonly finished?: ReadonlyMap<string, DrillResult> | undefined
@@ -141,7 +144,11 @@ class CaseRunner {
       await cp(folder, caseFolder((await this.#openWhole(0)).folder, journal.case!), { recursive: true })
   }
 
-  /** @param attempt counts from 1. The case is repeated if it has given the workload a condition for its error pages. */
+  /**
+   * Runs one case. If it reveals that error pages counted as successes, the workload gets a condition that rejects
+   * them, and the case is repeated.
+   * @param attempt counts from 1
+   */
   async run(runbookCase: RunbookCase, position: number, count: number, attempt = 1): Promise<CaseResult> {
     const { loaded, progress, signal } = this.#options
     const { name, runbook } = runbookCase
@@ -171,7 +178,7 @@ class CaseRunner {
       this.#needsRestart = needsRestart
       this.#stopReason = wasOverloaded && position === 1 ? 'the app could not carry the load' : findStopReason(journal)
       const hasLearned = evidence.responseChanges?.some(isLearned) ?? false
-      // An app that still shows its error page has seemed to recover.
+      // Restart the apps, because one that still serves its error page was wrongly judged to have recovered.
       this.#needsRestart ||= hasLearned
       if (!hasLearned || attempt === maxAttempts || this.#stopReason !== null || signal.aborted)
         return { name, status: journal.verdict, journal }
@@ -201,7 +208,8 @@ class CaseRunner {
       await recordLeftoverState(world, loaded.runbook)
     }
     this.#world = world
-    // The previous verdict accounts for the crashes until now.
+    // Discard the container exits so far, so that the next case is not blamed for the damage that the previous one has
+    // already reported.
     if (!isFlawless(previous)) exits?.take()
     return restarts
   }
@@ -270,8 +278,8 @@ class CaseRunner {
 }
 
 /**
- * The reason to run no further case. A failed step ends only its own case, unless the system is real. A request to stop
- * the drill ends all cases.
+ * Returns the reason to skip all remaining cases, or null. A failed step ends only its own case, unless the system is
+ * external. A declined manual step or an abort condition ends all cases.
  */
 function findStopReason(journal: Journal): string | null {
   if (journal.interruption === null) return null

@@ -103,9 +103,9 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
   readonly approve: ConfirmPrompt | null
   /** The credentials of an external system, which a `command` fault could print. */
   readonly secrets?: readonly string[]
-  /** Marks the `command` faults for `fault heal --job`. */
+  /** A label for the drill's `command` faults, by which `fault heal --job` finds them. */
   readonly job?: string | undefined
-  /** For the test record. Default: the login name. */
+  /** The person who runs the drill, as recorded in its journal. Default: the login name. */
   readonly operator?: string | undefined
   /** Ctrl-C: the drill heals, stops its load, writes what it has, and resolves with verdict `unknown`. */
   readonly signal: AbortSignal
@@ -116,7 +116,7 @@ export interface DrillOptions extends Pick<RestartContext, 'startup'> {
   readonly cpuMonitor?: SharedCpuMonitor | undefined
   readonly exits?: ExitMonitor
   readonly unreachedStore?: Target | undefined
-  /** An earlier measurement, which gives this drill the same rate. */
+  /** The app's speed as an earlier drill measured it. If set, this drill uses it and so gets the same rate. */
   readonly speed?: AppSpeed | undefined
   readonly stepProvider?: StepProvider
   /** Without a fresh world, a rule that needs a longer healthy period stays unknown. */
@@ -297,7 +297,7 @@ async function getReady(options: DrillOptions) {
   const title = `Check that the ${world.topology.external ? 'system' : 'world'} is healthy`
   const baseline = await progress.step(title, (note) => runPreflight(world, loaded, note, signal))
   const restarts = [...(options.case?.restarts ?? [])]
-  // This comes last, because a health check can take as long as a cached address lasts.
+  // Empty the DNS caches last. The health check can take so long that newly cached addresses would be about to expire.
   restarts.push(...(await emptyDnsCaches(options, loaded.runbook)))
   return { porcupine, restarts, ...baseline }
 }

@@ -28,7 +28,8 @@ export function findSeedMismatches({ load, runbook, drill, seed, operations }: D
     }
     let generated = generate(plan)
     if (runbook.rateAfterHeal !== undefined) {
-      // The seed does not determine when the heal came, so the last operation at the first rate shows it.
+      // The rate rises after the heal, whose time does not follow from the seed. Infer that point from the last
+      // operation that still matches the schedule of the initial rate.
       const unraised = (byArea.get(area) ?? []).filter(
         ({ seq, intendedNs }) => BigInt(intendedNs) - load.fromNs === generated[seq]?.offsetNs,
       )

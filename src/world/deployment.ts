@@ -8,7 +8,9 @@ import type { Region } from '#schema/topology/sites.ts'
 import type { WanSnapshot } from '#schema/world/wan-snapshot.ts'
 import type { ContainerWorld } from './running-world.ts'
 
-/** Returns the Docker client of a remote host, or of the hub for undefined. */
+/**
+ * Returns the Docker client of a remote host. Undefined selects the hub, which is the Docker host that runs the WAN.
+ */
 export type DockerAt = (host: string | undefined) => Dockerode
 
 /** Access to Docker and Docker Compose for a stack that brings its own files and images. */
@@ -53,16 +55,19 @@ export interface StartContext<T extends Topology> {
 
 /** The operations that let a stack's world return to the state after its setup without being recreated. */
 export interface ResetSupport<T extends Topology = Topology> {
-  /** Identifies the inputs of the WAN, the networks, the pods and the load clients, which a reset keeps. */
+  /**
+   * A fingerprint of the settings of the WAN, the networks, the pods and the load clients. A reset keeps all of those,
+   * so the world must be recreated if this changes.
+   */
   readonly testbed: string
-  /** Identifies each step of the setup. See `setupProgress`. */
+  /** One fingerprint for each step of the setup. See `setupProgress`. */
   readonly steps: readonly string[]
   /** Set if the images of some containers may change without affecting the data. */
   readonly code?:
     | {
-        /** Identifies all other inputs. */
+        /** A fingerprint of all inputs except the images below. If it changes, the snapshot is unusable. */
         readonly dataInputs: string
-        /** Identifies those images, by container. */
+        /** A fingerprint of each image that may change, by container. */
         readonly images: Readonly<Record<string, string>>
       }
     | undefined
@@ -72,7 +77,10 @@ export interface ResetSupport<T extends Topology = Topology> {
   readonly maxAgeMs: number
   /** Shuts the stack's own services down, so that they save their data. */
   stop(world: ContainerWorld<T>): Promise<void>
-  /** After `stop`, returns the reason why the files lack a result of the setup; null if they lack none. */
+  /**
+   * Called after `stop`. Detects data of the setup that a service kept only in memory, so that a snapshot of the files
+   * would lack it. Returns a description of the problem, or null.
+   */
   findMemoryState(world: ContainerWorld<T>, hasWritten: (target: Target) => Promise<boolean>): Promise<string | null>
   /** Starts the containers of a restored world, other than its jobs. The pods have just been launched. */
   start(world: ContainerWorld<T>, signal: AbortSignal, note: (text: string) => void): Promise<void>
@@ -89,7 +97,7 @@ export interface PreparedStack<T extends Topology = Topology> {
 
 /** A prepared stack, with the facts that `prepareWithDocker` has collected or derived. */
 export interface PreparedWorld extends PreparedStack {
-  /** Identifies the inputs other than the topology and firedrill's images; empty if there are none. */
+  /** A fingerprint of the world's inputs, except the topology and firedrill's images. Empty if there are no others. */
   readonly fingerprint: string
   readonly secrets: readonly string[]
   readonly networkCount: number
@@ -101,16 +109,17 @@ export interface ReadyOptions {
   readonly startedMs?: number
   /** Set only by `fault heal`: the missing containers that it has just recreated. */
   readonly recreated?: readonly RecreatedContainer[]
-  /** Set while a workload is recorded. The present one is then neither tested nor searched for. */
+  /**
+   * Set while a new workload is being recorded. The stack then neither tests its current workload nor searches for one.
+   */
   readonly withoutWorkload?: true | undefined
   readonly signal: AbortSignal
   /** Receives the unmet conditions while waiting. */
   readonly note?: (text: string) => void
-  /** Prints a message that stays, such as that a file was changed. */
+  /** Prints a permanent message, for example that a file was changed. In contrast, each `note` replaces the last. */
   readonly say?: (text: string) => void
 }
 
-/** The part of `Stack` that src/world/ calls. */
 /** An interval in which the stack itself applies these Docker actions to these containers. */
 export interface PlannedActivity {
   readonly containers: readonly string[]
@@ -120,6 +129,7 @@ export interface PlannedActivity {
   readonly toNs: bigint | null
 }
 
+/** The part of `Stack` that src/world/ calls. */
 export interface Deployment<T extends Topology = Topology> {
   /** The value of `Topology.stack`. */
   readonly name: string
@@ -143,7 +153,10 @@ export interface Deployment<T extends Topology = Topology> {
 
   /** The regions in which `Service.atStandby` applies now. Default: none. */
   standbyRegions?(world: ContainerWorld<T>): Promise<readonly Region[]>
-  /** Replaces `Service.isDormant` if the stack itself starts and stops services: those that it keeps stopped now. */
+  /**
+   * For a stack that starts and stops services itself: the services that it currently keeps stopped. The result
+   * overrides `Service.isDormant`.
+   */
   stoppedServices?(world: ContainerWorld<T>): Promise<readonly string[] | undefined>
   /** Quick checks that run before images are built, and in a dry run. @throws UserError */
   precheck?(topology: T, dockerAt: DockerAt): Promise<unknown>

@@ -54,7 +54,8 @@ export async function removeWorld(hub: Dockerode, world: string, settleMs = 0): 
   const remote = recordedHosts([...networks, ...(await containersOf(hub, world))]).map(async (host) => {
     try {
       const { name, creationId } = host
-      // A host that has rejoined the Swarm has a new node ID, but its containers identify it.
+      // Verify the host's node ID only if it has none of the world's containers. They prove that it is the right host,
+      // even if it has rejoined the Swarm with a new ID.
       const found = await readHost(hub, name, (docker) => containersOf(docker, world, creationId))
       await removePart({ docker: dockerAt(hub, name), world, creationId, keepsOverlays: true }, settleMs, removed)
       if (found.length === 0) await requireHost(hub, host)
@@ -68,7 +69,7 @@ export async function removeWorld(hub: Dockerode, world: string, settleMs = 0): 
   await Promise.all(remote)
   // Swarm removes an overlay from its nodes asynchronously.
   const hubSettleMs = Math.max(settleMs, remote.length > 0 ? 1000 : 0)
-  // The labels of the overlay networks lead a later attempt to the hosts that remain.
+  // If a host could not be cleaned up, keep the overlay networks. A later attempt finds that host in their labels.
   await removePart({ docker: hub, world, keepsOverlays: problems.length > 0 }, hubSettleMs, removed)
   if (problems.length > 0)
     throw new EnvironmentError(
@@ -140,7 +141,8 @@ async function removeOnce(
       await attempt('containers', Names[0] ?? Id, removeContainer(docker.getContainer(Id)))
   }
   // Docker miscounts a network's endpoints when several of its containers exit at once (moby/moby issue 42119). Remove
-  // the WAN first, since it is on every network, and then each site's containers sequentially. Sites with pods share networks.
+  // the WAN first, since it is on every network, and then each site's containers sequentially. With pods, the sites
+  // share networks, so all containers are removed sequentially.
   const hasPods = containers.some(
     ({ Image, HostConfig }) =>
       /^firedrill-(clock-)?pod:/.test(Image) || HostConfig.NetworkMode.startsWith('container:'),
@@ -152,7 +154,8 @@ async function removeOnce(
   try {
     await removeSnapshot(docker, world)
   } catch (error) {
-    // The snapshot's volume must stay, because it leads the next attempt to the snapshot's images.
+    // Do not remove the volumes yet. The next attempt looks for the snapshot's images only if the snapshot's volume
+    // exists.
     return [...left, { name: 'its snapshot', why: messageOf(error), isMiscounted: false }]
   }
   const [networks, volumes] = await Promise.all([ownNetworks(docker, filters), docker.listVolumes({ filters })])
@@ -167,7 +170,7 @@ async function removeOnce(
 
 async function removeContainer(container: Dockerode.Container): Promise<void> {
   await container.remove({ force: true, v: true }).catch(async (error: unknown) => {
-    // Docker is already removing the CPU monitor of a drill that has just ended.
+    // A conflict on a container with AutoRemove, such as the CPU monitor, means that Docker is already removing it.
     if (!hasStatus(error, 409) || !(await container.inspect()).HostConfig.AutoRemove) throw error
     await container.wait({ condition: 'removed' })
   })

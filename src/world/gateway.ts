@@ -47,7 +47,10 @@ export interface SiteRequest extends HttpRequest {
   readonly timeoutMs: number
 }
 
-/** Only firedrill's own services receive a token. Their responses, such as final reads, grow with the drill. */
+/**
+ * The size limit for responses to requests with a token, which go only to firedrill's own services. It is high, because
+ * responses such as the final reads grow with the length of the drill.
+ */
 const maxControlBytes = 256 * 2 ** 20
 
 /** Wraps an error with the request's name, unless its type already includes it. */

@@ -1,4 +1,5 @@
-// Converts the timestamps of remote hosts to the hub's clock. Containers on the hub cost no request.
+// Converts the timestamps of remote hosts to the clock of the hub, the host that runs the WAN. Timestamps from the
+// hub's own containers need no conversion, and so no request for the clock offset.
 import type { HostClock, HostEstimate } from '#schema/topology/hosts.ts'
 import { eventsReply } from '#schema/record/timeline.ts'
 import { EnvironmentError } from '#util/errors.ts'
@@ -12,7 +13,10 @@ type World = Pick<RunningWorld, 'gateway' | 'wan' | 'topology'>
 /** An estimate that is older than this may predate a reboot, which resets the host's monotonic clock. */
 const maxSilentMs = 5000
 const maxEstimates = 3600
-/** A process retains this many events (src/util/event-log.ts), so it cannot repeat an older one. */
+/**
+ * The number of conversions to remember for each stream. A process keeps only this many events (src/util/event-log.ts),
+ * so it cannot send an older timestamp again.
+ */
 const maxTimestamps = 20_000
 
 /** @param container such as `gate.b` @returns undefined for the hub */
@@ -36,7 +40,10 @@ export async function readClockOffset(world: World, container: string) {
   return { offsetNs: BigInt(offsetNs), errorNs: BigInt(Math.ceil(errorMs * 1e6)), wallOffsetMs }
 }
 
-/** Converts streams of timestamps. Although estimates vary, a stream keeps its order, and a repeated timestamp its value. */
+/**
+ * Converts streams of timestamps to the hub's clock. The estimated offset varies over time, but the converted
+ * timestamps of a stream stay in order, and the same input always gives the same result.
+ */
 export class HostClocks {
   readonly #history = new Map<string, readonly (HostEstimate & { atNs: bigint })[]>()
   readonly #worstErrorMs = new Map<string, number>()

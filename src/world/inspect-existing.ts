@@ -15,7 +15,7 @@ import type { WorldInputs } from './prepare.ts'
 
 const answersWithinMs = 5000
 
-/** @param inputs null to accept any */
+/** @param inputs the images and files with which to compare the world; null skips that comparison */
 export async function inspectExistingWorld(
   docker: Dockerode,
   name: string,
@@ -30,7 +30,8 @@ export async function inspectExistingWorld(
     queryWorld(docker, name, containers),
   ])
   const usersOwn = listServices(actual).filter(({ kind, image }) => kind === 'stack' && image === undefined)
-  // The stack itself starts a user's container for the first time, once its dependencies are ready.
+  // A user's container that has never started does not count as stopped. The stack starts it once its dependencies are
+  // ready.
   const isWaiting = (facts: ContainerFacts): boolean => facts.state === 'created' && includesTarget(usersOwn, facts)
   const awake = containers
     .filter((facts) => !isWaiting(facts))
@@ -77,7 +78,7 @@ export function findTestbedDifference(
   topology: Topology,
   inputs: WorldInputs | null,
 ): string | null {
-  // The WAN's image contains the sources of all the others.
+  // Comparing the WAN's image suffices, because it contains the sources of all of firedrill's other images.
   if (inputs?.images.images.every(({ id }) => id !== wan.Image)) return 'its images are older than this checkout'
   const actual = readTopology(wan.Config.Env)
   if (actual === null) return 'its settings are not valid in this version of firedrill'

@@ -62,7 +62,10 @@ export async function prepareWithDocker(topology: Topology, tools: DockerTools):
   return { ...stack, fingerprint: stack.fingerprint + ids.join(',') }
 }
 
-/** Prepares a stack, and uses Docker only if the stack does. The fingerprint therefore omits `Service.userImage`. */
+/**
+ * Prepares a stack, and connects to Docker only if the stack asks for it. Unlike that of `prepareWithDocker`, the
+ * resulting fingerprint omits the IDs of the user's app images (`Service.userImage`), which only Docker knows.
+ */
 export async function prepareDeployment(
   topology: Topology,
   findTools: () => Promise<DockerTools>,
@@ -91,7 +94,8 @@ export function createPrepareContext(tools: DockerTools, secrets: string[], inpu
     async runCompose(argv, options) {
       const base = await composeEnvironment(config.environment, engine.endpoint)
       const environment = { ...base, ...options.environment }
-      // Concurrent builds cache two copies of a layer. If a rebuild uses the other copy, the image seems to have changed.
+      // Builds run one at a time. Concurrent builds would cache two copies of a layer, and a rebuild that used the
+      // other copy would make the image seem to have changed.
       const onWait = ({ pid }: FileLockOwner) => options.onLine?.(`waiting for process ${pid} to finish its build`)
       await using _lock = argv.includes('build')
         ? await waitForLock(join(machineFolder(), 'stack-build.lock'), 'build images', onWait, signal)

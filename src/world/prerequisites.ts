@@ -34,7 +34,7 @@ export function finding(verdict: Finding['verdict'], description: string, fix: s
 const gibibyte = 2 ** 30
 /** The memory for the WAN and the load clients. */
 const testbedMemoryGiB = 1
-/** The memory for a remote host's uplink and a witness. */
+/** The memory for a remote host's uplink, which connects the host to the WAN, and for a witness. */
 const remoteMemoryGiB = 0.5
 /** `building` applies if the images still have to be built. */
 const neededDiskBytes = { building: 5 * gibibyte, running: 1.5 * gibibyte }
@@ -162,7 +162,10 @@ export function faultFindings({ unsupportedFaults }: Engine): readonly Finding[]
   )
 }
 
-/** The first and the last release of each branch that is known to have moby/moby issue 47822. A map probes for it. */
+/**
+ * The ranges of Docker releases (first and last) that do not forward DNS queries from internal networks (moby/moby
+ * issue 47822). `doctor` compares only the version, whereas a map tests the actual behavior.
+ */
 const releasesWithoutForwarding = [
   ['25.0.5', '25.0.5'],
   ['26.0.0', '26.1.2'],

@@ -23,10 +23,12 @@ export async function waitForWorld(world: ContainerWorld, options: ReadyOptions)
   const wait = async (): Promise<void> => {
     const serving = await deployment.waitUntilReady(world, { ...options, signal })
     await waitForSteering(world, serving, { ...options, signal })
-    // A production server's initial files reached its disk long ago.
+    // Flush the initial files to disk, so that a power loss cannot lose them. In production, they would have been
+    // written long before.
     await world.disks.sync(listServices(world.topology))
   }
-  // In an existing world, the stack may be stopping or starting its dormant containers.
+  // Watch for containers that exit, except in an existing world whose stack scales its standbys. Such a stack may be
+  // stopping containers on purpose.
   if (options.isNew || deployment.standbyRegions === undefined)
     repeat({ everyMs: pollIntervalMs, immediate: true, signal }, poll)
   try {

@@ -104,7 +104,7 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
   const absent = services.filter((service) => missing.includes(targetName(service)))
   const isRepair = !(await isUnfinished(world, creationId))
   if (hasPods && !isRepair) throw refusal('was only partly created;')
-  // A container is bound to the ID of its pod.
+  // A pod cannot be recreated, because the containers that share its network refer to it by its container ID.
   if (absent.some(({ kind }) => kind === 'pod'))
     throw refusal(`is missing ${missing.join(', ')}, and a pod cannot be replaced;`)
   say(`world ${world} is missing ${missing.join(', ')}: recreating`)
@@ -135,7 +135,8 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
   const wanted = services.filter((service) => !includesTarget(dormant, service))
   for (const target of absent.filter((service) => hasPods || includesTarget(dormant, service)))
     await up({ services: [composeKey(target)], start: false })
-  // Compose would wait for the health checks of stopped dependencies, but not for the routes of a pod.
+  // With pods, start the containers without Compose. It would wait for the health checks of stopped dependencies, and
+  // it would not wait until each pod has set up its routes.
   if (hasPods) await reached.start(wanted, 'normal')
   else await up({ services: wanted.map(composeKey) })
   const newVolumes = new Set(
@@ -153,7 +154,10 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
   }
 }
 
-/** Compose cannot start a paused container, nor move one into the new network namespace of its owner. */
+/**
+ * Unpauses containers, because Compose cannot start a paused one. Also removes each container that shares the network
+ * of a stopped one, because Compose cannot move it into that container's new network namespace.
+ */
 async function prepareForCompose(docker: Dockerode, topology: Topology, all: readonly ContainerFacts[]): Promise<void> {
   const running = all.filter(({ state }) => state === 'running')
   for (const facts of all) {

@@ -53,7 +53,10 @@ export function scalesStandbys(topology: Topology): boolean {
   return listServices(topology).some(({ atStandby = [] }) => atStandby.length > 0)
 }
 
-/** The claims on dormant services, and in regions at standby size. A conflicting fault is refused, and heals leave these resources alone. */
+/**
+ * The resources that the stack keeps stopped or reduced on purpose: dormant services, and those in scaled-down standby
+ * regions. A fault that conflicts with these claims is refused, and heals leave these resources alone.
+ */
 export function standbyClaims(topology: Topology, standbys = otherRegions(topology, topology.home)): ClaimOwners {
   const services = listServices(topology).filter(({ site }) => standbys.some((region) => region === site))
   const claims = services.flatMap((service) => service.atStandby?.map((type) => claimOn(type)(service)) ?? [])
@@ -73,7 +76,7 @@ export async function readStackClaims(world: RunningWorld): Promise<ClaimOwners>
   const claims = new Map(standbyClaims(topology, (await deploymentOf(topology).standbyRegions?.(world)) ?? []))
   const dormant = dormantServicesOf(topology)
   if (dormant.length === 0) return claims
-  // Docker remembers which containers have never run.
+  // A dormant service is no longer claimed once a step has started it. Until then, Docker reports it as `created`.
   for (const facts of await world.containers())
     if (facts.state !== 'created' && includesTarget(dormant, facts)) claims.delete(claimOn('dead')(facts))
   return claims

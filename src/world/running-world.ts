@@ -51,10 +51,13 @@ export interface EventStream {
   close(): void
 }
 
-/** `spare`: until it listens, a container gets only the CPU time that running ones leave. `normal` is for containers that someone waits for. */
+/**
+ * The CPU priority of a starting container. With `spare`, it gets only the CPU time that running containers leave,
+ * until it listens on its port. Use `normal` if something is waiting for the container.
+ */
 export type StartPriority = 'spare' | 'normal'
 
-/** The program whose stop or start is imitated. Only Compose runs a service's hooks. */
+/** Whether a stop or a start imitates Compose or the Docker daemon. Only Compose runs a service's lifecycle hooks. */
 export type Supervisor = 'compose' | 'docker'
 
 /**
@@ -129,18 +132,19 @@ export interface Containers {
   prepareJob(image: string, signal: AbortSignal): Promise<Job>
   /** Adds to the secrets that are redacted, also by later commands. Call it before a service can log them. */
   storeSecrets(secrets: readonly string[]): Promise<void>
-  /** Makes `topology` describe the workload of `source`, also for later commands. */
+  /** Replaces the workload in this world's `topology` with that of `source`. Later commands see the change too. */
   adoptWorkload(source: Topology): Promise<void>
   /** The TCP ports of the image's EXPOSE, and the health check of the compose file or else of the image. */
   declarationsOf(target: Target): Promise<Readonly<{ ports: readonly number[]; healthCheck: string }>>
   /**
-   * The container's writable volumes and mounted folders, and the time on its host since which it has written to its
-   * own layer.
+   * The mount points of the container's writable volumes and bind mounts, and its creation time on its host's clock.
+   * For a container restored from a snapshot, that is the creation time of the original.
    */
   storageOf(target: Target): Promise<Readonly<{ mounts: readonly string[]; createdMs: number }>>
   /**
-   * Runs the container's health check now. If it passes, `containers` reports that until Docker's own first check.
-   * @returns true also if the container has none
+   * Runs the container's health check now. If it passes, `containers` reports the container as healthy without waiting
+   * for Docker's own first check.
+   * @returns true if the check passes, or if the container has no health check
    */
   runHealthCheck(target: Target): Promise<boolean>
   /** Writes a small file into a container, even a stopped one. The parent folder must exist. */
@@ -165,7 +169,10 @@ export interface Containers {
   /** Changes a container's limits immediately, or at the next start of a stopped one. Omitted limits are unchanged. */
   limit(target: Target, limits: Partial<ContainerLimits>): Promise<void>
   statistics(target: Target): Promise<ContainerStatistics>
-  /** Reports the use of each Docker host's CPUs every second, and omits a host where that fails. The hub is `undefined`. */
+  /**
+   * Reports the CPU usage of each Docker host every second, and omits a host that cannot be monitored. `host` is
+   * undefined for the hub.
+   */
   monitorCpus(onReading: (host: string | undefined, reading: CpuReading) => void): Promise<AsyncDisposable>
   /** The container's output so far, redacted. `tail` limits it to the last lines. */
   logs(target: Target, tail?: number): Promise<string>

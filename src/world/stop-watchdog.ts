@@ -30,7 +30,7 @@ export async function stopWatchdog(docker: Dockerode, world: string, by: LockOwn
 export async function stopWatchdogIn(world: RunningWorld, by: LockOwner): Promise<boolean> {
   const { watchdog } = await readLocks(world)
   if (watchdog.state !== 'held') return false
-  // The ID protects a newer watchdog.
+  // Name the owner's ID, so that a watchdog that has started in the meantime is not stopped.
   const release = { id: watchdog.holder.id, reason: `stop requested by ${describeLockOwner(by)}` }
   await callLease(world.gateway, 'watchdog', 'release', release)
   await pollFor(async () => ownerProcessState(watchdog.holder) !== 'lives', endsWithinMs, pollIntervalMs)

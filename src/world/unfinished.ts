@@ -7,7 +7,8 @@ import { liveDrillFile, worldFolder } from './host/checkout.ts'
 const fileOf = (world: string): string => join(worldFolder(world), 'unfinished')
 
 /**
- * Also deletes the drill state of any earlier world with this name, so that the dashboard does not show it.
+ * Marks the world as unfinished. Also deletes the drill state of any earlier world with this name, so that the
+ * dashboard does not show it.
  */
 export async function markCreationStarted(world: string, creationId: string): Promise<void> {
   await writeFile(fileOf(world), creationId)

@@ -15,13 +15,13 @@ export interface UpOptions {
   readonly lock: WorldLock
   /** Confirms discarding an existing world's data, given a description of the loss. Null if that was not requested. */
   readonly confirmDelete: ((loss: string) => Promise<boolean>) | null
-  /** The reason for discarding the data, unless the user has asked for it. */
+  /** The reason to show for discarding the data. Omit it if the user has asked for that. */
   readonly whyDiscard?: string | undefined
   /** With consent, replaces the whole world, even if it would suffice to reset its data. */
   readonly mustRecreate?: boolean
   /** Takes a snapshot if the world can have one, and has only the data of its setup. */
   readonly wantsSnapshot?: boolean
-  /** An earlier call's inputs. The stack's images are then not built again. */
+  /** The `prepared` result of an earlier `bringUp`. If it is passed, the images are not built again. */
   readonly prepared?: Prepared | undefined
   /** See `ReadyOptions`. */
   readonly withoutWorkload?: true | undefined

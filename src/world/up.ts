@@ -158,7 +158,7 @@ async function tryReset(
     return null
   }
   options.signal.throwIfAborted()
-  // The caller reports a failure when it awaits the watchdog.
+  // An error is ignored here, because the caller reports it later, when it awaits the watchdog's start.
   void options.startWatchdog?.().catch(() => {})
   return removingOnFailure(options, inputs, () => finishReset(options, reset, () => reset.run(plan)))
 }

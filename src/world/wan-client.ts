@@ -84,7 +84,10 @@ export class WanClient {
     return this.#call('GET', '/links', linksReply)
   }
 
-  /** Every change of links that is neither healed nor expired, base excluded. */
+  /**
+   * The link changes that are neither healed nor expired. It omits the layer `base`, which has the links' normal
+   * settings.
+   */
   async linkChanges(): Promise<readonly LinkChange[]> {
     return (await this.readLinksState()).layers.filter((change) => change.id !== 'base')
   }
@@ -129,12 +132,12 @@ export class WanClient {
     return (await this.#call('GET', '/third-parties/hangs', z.object({ ids: z.array(z.string()) }))).ids
   }
 
-  /** Removes a hang of third parties, but leaves its connections hanging. */
+  /** Stops making new connections to third parties hang. The connections that already hang stay open. */
   async removeHang(id: string): Promise<void> {
     await this.#call('DELETE', `/third-parties/hangs/${encodeURIComponent(id)}`, anything)
   }
 
-  /** Resets the connections that removed hangs have left. */
+  /** Resets the connections to third parties that still hang after `removeHang`. */
   async closeHungConnections(): Promise<void> {
     await this.#call('DELETE', '/third-parties/connections', anything)
   }

@@ -1,4 +1,5 @@
-// Coverage of a fuzzing session: how often each fault kind ran, and which kinds overlapped each other or an operator command.
+// Coverage of a fuzzing session: how often each fault kind ran, and which kinds overlapped each other or an operator
+// command.
 import { renderTable } from '#util/text-table.ts'
 import { type FuzzSchedule, overlap } from './schedule.ts'
 
@@ -37,7 +38,10 @@ export function coverageOf(kinds: readonly string[], schedules: readonly FuzzSch
   return { kinds, generated, overlaps, withCommand }
 }
 
-/** Renders one row per fault kind: its count, its overlaps with commands, and its overlaps with the kind of each number. */
+/**
+ * Renders one row per fault kind: its count, and how often it overlapped a command or each other kind. The kinds are
+ * numbered, so the column `+3` counts the overlaps with the kind in row 3.
+ */
 export function renderCoverage({ kinds, generated, overlaps, withCommand }: Coverage): string {
   const pairs = (kinds.length * (kinds.length + 1)) / 2
   const rows = kinds.map((kind, index) => [

@@ -19,9 +19,12 @@ export function claimedContainers(topology: Topology, spec: GeneratedFault['spec
 
 const roles = ['primary', 'a standby', 'region of primary', 'region of a standby', 'region second-standby']
 
-/** Replaces a target with the role that it has while the primary is in the home region, if it has one. */
+/**
+ * Replaces a fault's named target with a role, such as `primary` or `a standby`. It uses the role that the target has
+ * while the primary is in the home region. A target without a role is left unchanged.
+ */
 export function withRoleTarget(topology: Topology, spec: GeneratedFault['spec']): GeneratedFault['spec'] {
-  // The role could move to a member that does not allow a skew.
+  // A clock skew keeps its named target, because a role could later resolve to a member whose clock cannot be skewed.
   if (spec.kind === 'clock-skew') return spec
   const role = roles.find((target) => {
     try {

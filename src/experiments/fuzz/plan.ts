@@ -26,7 +26,7 @@ export interface FuzzPlan extends GeneratedRunbook {
   readonly schedules: readonly FuzzSchedule[]
 }
 
-/** @param runs their numbers, from 1. A run depends only on its number and the settings. */
+/** @param runs the numbers of the runs to generate, from 1. The same number and settings always give the same run. */
 export function planFuzz(runs: readonly number[], settings: GeneratorSettings): FuzzPlan {
   const { seed, stated, topology } = settings
   const schedules = runs.map((run) => generateSchedule({ seed, run, topology }))
@@ -45,7 +45,7 @@ export function generateRunbook(
   { title, ...content }: { readonly title: string },
   { rate, stated, topology }: GeneratorSettings,
 ): GeneratedRunbook {
-  // A whole topology cannot be stated in a runbook.
+  // The `topology` block of a runbook cannot define a complete stack, so such a topology is passed separately.
   const whole = isWholeTopology(topology) ? topology : undefined
   const block = whole === undefined ? withoutRunbookDefaults(stated) : undefined
   const input = { title, topology: block, load: { rate: `${rate}/s`, reads: 0.3 }, ...content }

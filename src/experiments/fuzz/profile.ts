@@ -20,19 +20,20 @@ export const triesPerFault = 100
 export interface CompleteProfile {
   /** The kinds to generate. Changing their order changes what a seed produces. */
   readonly generators: readonly Fault[]
-  /** Set if the primary does not return to the home region between runs. */
+  /** Whether faults target roles instead of names. True if no command can move the primary back home between runs. */
   readonly usesRoles: boolean
   /** Multiplies the times of a schedule, so that some faults outlast the stack's failure detection. */
   readonly timeScale: number
   /** Operator commands to send during faults. A repeated kind is more likely. */
   readonly commands: readonly ActionSpec['kind'][]
-  /** The time in ms within which a run must reach each event. */
+  /** The timeouts, in ms, of the waits for `steady` and `resynced` at the end of each run. */
   readonly within: { readonly steady: number; readonly resynced: number }
 }
 
 function commandsOf(topology: Topology): CompleteProfile['commands'] {
   if (supportedCommands(topology).length === 0) return []
-  // A planned move would wait for a faulty region to scale up, and then stop the targets of later faults.
+  // With scaled-down standbys, only failovers are sent. A switchover or failback would wait for a faulty region to
+  // scale up, and would then stop containers that later faults target.
   return scalesStandbys(topology) ? ['failover'] : ['switchover', 'switchover', 'failback', 'failover']
 }
 
@@ -56,7 +57,7 @@ function canGenerate(fault: Fault, topology: Topology): boolean {
 }
 
 /**
- * Whether a fault erases the only copy of the data. No system survives that, so the resulting loss would be no finding.
+ * Whether a fault erases the only copy of the data. No system survives that, so such a fault would reveal no defect.
  */
 function erasesOnlyCopy(topology: Topology, { kind, target }: GeneratedFault['spec']): boolean {
   if (kind !== 'disk-loss') return false
@@ -68,7 +69,10 @@ function erasesOnlyCopy(topology: Topology, { kind, target }: GeneratedFault['sp
   })
 }
 
-/** The objectives of a generated runbook. Random faults can prolong any outage, so only a limit of no loss remains. */
+/**
+ * The objectives of a generated runbook. Random faults can prolong any outage, so it sets no RTO. It keeps only an RPO
+ * of 0, if the stack has that objective.
+ */
 export function fuzzObjectives(topology: Topology): RunbookInput['objectives'] {
   const { defaults, stores } = describeStack(topology)
   if ((defaults.stated?.objectives?.rpo ?? defaults.objectives.rpo) !== 0) return undefined

@@ -39,12 +39,14 @@ export interface FuzzSchedule {
 }
 
 /**
- * The most faults of these kinds in one run. A region is slow to restart, and a second lost disk could hold the last
- * copy of a write.
+ * The maximum number of faults of each kind in one run. Power losses are limited because a region is slow to restart,
+ * and disk losses because a second one could erase the last copy of a write.
  */
 const maxPerRun: Readonly<Record<string, number>> = { 'power-loss': 2, 'disk-loss': 1 }
 
-/** The time to run one command in a container. */
+/**
+ * The assumed time to inject and to heal a fault that has no estimate. 500 ms suffices for one command in a container.
+ */
 const defaultTakesMs = { inject: 500, heal: 0 }
 
 export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
@@ -63,7 +65,7 @@ function generateFaults(
   profile: CompleteProfile,
 ): readonly PlannedFault[] {
   const { generators, timeScale } = profile
-  // The first fault cycles through all kinds, in another order in each round.
+  // Over consecutive runs, the first fault cycles through all kinds. The order is shuffled anew for each cycle.
   const turn = run - 1
   const round = Math.floor(turn / generators.length)
   const lead = new SeededRandom(seed ^ (round + 1), 0).shuffle(generators)[turn % generators.length]
@@ -94,7 +96,10 @@ function generateFaults(
   return planned
 }
 
-/** A fault starts with the first fault, during the resulting failover (about a second), or at a random later time. */
+/**
+ * Picks the start of an additional fault: together with the run's first fault, during the failover that the first fault
+ * causes (about a second), or at a random later time.
+ */
 function randomStartMs(random: SeededRandom): number {
   return random.pick([0, random.between(50, 2000, 50), random.between(0, 8000, 250), random.between(0, 8000, 250)])
 }
@@ -108,7 +113,10 @@ function lostRegions(topology: Topology, faults: readonly PlannedFault[]): reado
   return losses.map(({ spec }) => regionInTarget(spec.target))
 }
 
-/** Whether links are degraded while each has a region down at one end, so that the fault cannot be verified. */
+/**
+ * Whether a `link-degrade` fault begins while each of its links has a region down at one end. Its effect could then not
+ * be verified.
+ */
 function hasHiddenFault(topology: Topology, faults: readonly PlannedFault[]): boolean {
   return faults.some(({ spec, fromMs }) => {
     if (spec.kind !== 'link-degrade') return false
@@ -130,8 +138,9 @@ function shareContainer(topology: Topology, one: PlannedFault, other: PlannedFau
 }
 
 /**
- * Lets the first fault target a role, because only it is certain to find a primary. The role must not resolve to a
- * container that another fault claims.
+ * Replaces the first fault's target with a role, such as `primary`. Later faults keep their named targets, because
+ * there may be no primary by then. The first fault keeps its name too if its role could resolve to a container that
+ * another fault kills or pauses.
  */
 function withLeadingRole(topology: Topology, [first, ...rest]: readonly PlannedFault[]): readonly PlannedFault[] {
   if (first === undefined) return []

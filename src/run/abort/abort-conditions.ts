@@ -15,7 +15,7 @@ export interface AbortView {
   readonly events: readonly TimelineEvent[]
   /** Client areas whose operations are up to date. */
   readonly areas: readonly Area[]
-  /** Returns the loaded areas, except those that were isolated at any time since `sinceNs`. */
+  /** Returns the client areas that send load, except those that a fault has isolated at any time since `sinceNs`. */
   readonly countedAreas: (sinceNs: bigint) => readonly Area[]
   /** True if `areas` includes every area. `no-acks-for` cannot be evaluated otherwise. */
   readonly isComplete: boolean

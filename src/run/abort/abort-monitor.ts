@@ -74,7 +74,7 @@ export class AbortMonitor {
     return { trigger, probeErrors: [...this.#neverPassed.values()], unmonitoredMs: this.#unmonitoredMs }
   }
 
-  /** Repeats a probe. One that cannot be evaluated also stops the drill, because it no longer protects anything. */
+  /** Polls a probe. A probe that cannot be evaluated also stops the drill, because it could no longer detect harm. */
   #monitorProbe(probe: ProbeSpec, index: number): Promise<void> {
     let failingSinceMs: number | null = null
     this.#neverPassed.set(probe, describeProbe(probe))
@@ -105,7 +105,8 @@ export class AbortMonitor {
       const view = conditions === undefined ? null : await this.#options.view().catch(() => null)
       const reached = conditions === undefined || view === null ? null : findAbortTrigger(conditions, view)
       if (reached !== null) return this.#abort(reached)
-      // Include the time between polls, because this process may have been paused.
+      // Track the longest time without a complete evaluation. It includes the sleep between polls, because this process
+      // may have been paused then.
       this.#unmonitoredMs = Math.max(this.#unmonitoredMs, performance.now() - evaluatedAtMs)
       if (view?.isComplete === true) evaluatedAtMs = performance.now()
       await timers.setTimeout(pollIntervalMs, undefined, { signal }).catch(() => {})

@@ -1,4 +1,5 @@
-// Lets the stack compare the responses of a drill. This follows the final reads, when every write has had its effect.
+// Lets the stack compare the app's responses from before and after the fault, for example to detect error pages. This
+// happens after the final reads, when every write has taken effect.
 import type { Progress } from '#plugins/progress.ts'
 import { stackOf } from '#plugins/registry.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'

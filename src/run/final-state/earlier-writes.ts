@@ -1,4 +1,4 @@
-// Chooses the writes of one case that the next one looks up again, because it could lose them too.
+// Chooses the writes of a finished case that the next case looks up again, because its fault could lose older data too.
 import { canLoseWrites } from '#judge/measure/history/accepted-loss.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { stackOf } from '#plugins/registry.ts'
@@ -7,14 +7,18 @@ import type { Operation } from '#schema/load/operation.ts'
 /** The number of writes to look up again. Reading all of them through an app would take longer with each case. */
 const sampleSize = 40
 
-/** An even sample that includes the latest write. Empty for a stack with its own final read, which covers one drill. */
+/**
+ * Returns an evenly spaced sample of the writes that survived, including the latest one. It is empty if the stack
+ * implements its own final read, because that read finds only the current drill's writes.
+ */
 export function sampleSurvivors(record: DrillRecord): readonly Operation[] {
   const { runbook, markers = [], operations, finalReads, faults } = record
   if (stackOf(runbook.topology).beginDrill !== undefined) return []
   // The next case must not be blamed for rows that are already altered or duplicated.
   const { altered = [], duplicated = [] } = finalReads.badRows ?? {}
   const intact = finalReads.primary?.keys.difference(new Set([...altered, ...duplicated]))
-  // A cache may have answered the final read with a write that its server has lost.
+  // Skip the writes sent before a fault that can lose writes. The final read may have found such a write only in a
+  // cache, although the database has lost it.
   const lossy = faults.findLast(canLoseWrites)
   const isSafe = ({ intendedNs }: Operation): boolean =>
     lossy === undefined || BigInt(intendedNs) > BigInt(lossy.lastNs)

@@ -9,8 +9,8 @@ import type { WorldClock } from '#observe/world-clock.ts'
 const call = { method: 'POST', path: '/deliveries', body: {}, reply: deliveries, timeoutMs: 60_000 } as const
 const intervalMs = 1000
 /**
- * The polls without a new delivery that end the wait. It is longer if a message is missing, which may be in a consumer
- * that has already committed it.
+ * The wait ends after this many consecutive polls without a new delivery. It takes more polls if an acked message is
+ * still missing, because a consumer may have taken it off the queue and still be processing it.
  */
 const quietPolls = { complete: 2, incomplete: 10 }
 

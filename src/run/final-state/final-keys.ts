@@ -18,7 +18,10 @@ import { haveAllMembersExited } from './recovery-wait.ts'
 const intervalMs = 1000
 const batchSize = 500
 const call = { method: 'POST', path: '/final-read', reply: finalReadReply, timeoutMs: 60_000 } as const
-/** The wait for the reads of two primaries. They do not converge, so their reads only need to be stable. */
+/**
+ * The time limit of the final reads in a split brain. It is short, because two primaries never converge, so it is
+ * enough that each returns the same keys twice.
+ */
 const splitWithinMs = 4000
 
 export type KeyContext = Omit<FinalStateContext, 'readKeys' | 'failureOf'>
@@ -31,7 +34,7 @@ interface KeySource {
   readonly members?: readonly Member[]
 }
 
-/** A region's view through its driver, or one of its members. */
+/** Where keys are read: through a region's driver or, if `member` is set, directly from that member. */
 type Place = Readonly<{ region: Region; member?: string }>
 
 interface Side extends Place {
@@ -52,7 +55,8 @@ async function readKeys(
   place: Place,
   context: KeyContext,
 ): Promise<Reading> {
-  // An outage leaves thousands of unknown probe writes, which are slow to read through an app and may be present or absent.
+  // Skip the probe writes whose outcome is unknown. An outage leaves thousands of them, which are slow to read through
+  // an app, and neither their presence nor their absence is an error.
   const writes = context.operations
     .filter(({ probe, outcome }) => !probe || outcome !== 'unknown')
     .map(({ key, id, value }) => ({ key, id, value }))
@@ -209,7 +213,8 @@ export async function readFinalKeys(
   const isExternal = world.topology.external !== undefined
   if (differ(direct)) return stateOf(splitReads(direct, context), [])
   const diverged = views.find((view) => view.diverged.length > 0)?.diverged
-  // An incomplete read keeps the test data in an external system, where each side must be cleaned up.
+  // For an external system, report the read as failed. That keeps firedrill from deleting the test data, which would
+  // have to be deleted on each of the diverged servers.
   if (diverged !== undefined)
     return stateOf(
       splitReads(diverged, context),
@@ -222,7 +227,8 @@ export async function readFinalKeys(
 
   const keySets = views.map(({ keys }) => keys)
   const keys = keySets.reduce((common, next) => common.intersection(next))
-  // An external system has one client, and its members are not read directly.
+  // Regions and standbys cannot be compared in an external system, because a single client reads it, and only through
+  // the driver.
   if (isExternal) return stateOf({ primary: { keys } })
   const regionalKeys = keySets.reduce((any, next) => any.union(next)).size - keys.size
   const standbyLacks = Object.fromEntries(

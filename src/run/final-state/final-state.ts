@@ -45,7 +45,8 @@ export async function inspectFinalState(load: DataSetLoad, context: Inspection):
     readFinalDeliveries(source, load.operations, waitLimitMs(topology, 'resynced', recoveryTimeoutMs)),
   )
   const { finalReads, ...state } = await inspectStores(load, context)
-  // A command's read may not find a message that is still in the backlog.
+  // If the backlog may not have drained, discard the keys that were read. A message that is still queued could be
+  // missing from them, and would count as lost.
   const primary = deliveries.doubt === null ? finalReads.primary : null
   return { ...state, finalReads: { ...finalReads, primary, deliveries } }
 }
@@ -107,7 +108,8 @@ async function readSharedKeys(
   const { workload } = runbook.load
   if (!isSharedWorkload(workload)) return null
   const keys = new Set(operations.flatMap(({ kind, key }) => (kind === 'write' ? key : [])))
-  // A world that has not recovered has already used up the stack's time limit.
+  // If the world has not recovered, the stack's time limit has already been spent waiting for that, so wait only
+  // briefly for the replicas to agree.
   const hasRecovered = dead.length + state.length + left.length === 0
   const withinMs = hasRecovered ? waitLimitMs(dataSet.topology, 'resynced', minAgreementMs) : minAgreementMs
   const dormant: string[] = (await dormantTargets(context.world)).flatMap((target) =>

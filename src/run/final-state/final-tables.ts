@@ -18,7 +18,11 @@ const noLastingTable =
 type Context = Omit<TableSource, 'markers' | 'finalReads'> &
   Pick<FinalStateContext, 'progress' | 'signal' | 'lostRegions'> & { readonly world: RunningWorld }
 
-/** Adds the tables to the final reads. For a workload that only writes, they also complete the stored keys. @throws Interrupted */
+/**
+ * Adds the rows found in the tables to the final reads. If the workload has no request that reads a key back, a key
+ * that is in any table also counts as stored.
+ * @throws Interrupted
+ */
 export async function readFinalTables(
   load: Pick<DataSetLoad, 'markers' | 'operations' | 'tableBaseline'>,
   context: Context,
@@ -28,7 +32,8 @@ export async function readFinalTables(
   const { tableBaseline = { beforeNs: null, before: [] } } = load
   const region = (await readableRegions(world, context.lostRegions))[0]!
   const acks = ackedWrites(load.operations.map((operation) => toClientOperation(operation, originNs)))
-  // A failover to a replica is expected to lose writes, whose jobs have had their time if the load has run for so long.
+  // A failover to a generated second region is expected to lose writes, so only the recent writes are awaited there.
+  // The background job of a write that is older than `maxRedeliveryMs` would have run by now.
   const oldestMs = world.topology.secondRegion ? (acks.at(-1)?.doneMs ?? 0) - policy.maxRedeliveryMs : -Infinity
   const awaited = acks.filter(({ doneMs }) => doneMs > oldestMs)
   let latest = { tables: [] as readonly TableRows[], isOnlyRead: false }
@@ -44,10 +49,11 @@ export async function readFinalTables(
     const { partial, verified } = check()
     const keys = [
       ...partial.flatMap(({ writes }) => writes.map(({ key }) => key)),
-      // Rows that a worker adds later look like duplicates until the latest keys have them too.
+      // While a worker is still adding a second row for each key, the oldest keys look duplicated. Keep waiting until
+      // the newest keys have that row too.
       ...verified.flatMap(({ duplicated }) => (isGrowing(duplicated) ? duplicated : [])),
     ]
-    // The wait for the effects has already covered a key that is nowhere.
+    // Wait for the keys that are in no table, unless the drill has already waited for the writes' background jobs.
     const awaitsAll = latest.isOnlyRead && verified.length > 0 && context.evidence.effects === undefined
     return awaitsAll ? [...keys, ...awaited.map(({ key }) => key).filter((key) => !isStored(key))] : keys
   }

@@ -1,4 +1,4 @@
-// Reads the final values of a shared workload from every replica, through the load clients.
+// Reads the final values from every replica, through the load clients, for a workload whose clients share their keys.
 import type { FinalReads } from '#schema/record/final-reads.ts'
 import { stateOf } from '#judge/measure/workloads/check.ts'
 import { areasOf } from '#schema/topology/layout.ts'

@@ -26,14 +26,17 @@ function historiesOf({ operations, replicas }: Input) {
   const sorted = operations.toSorted((left, right) => left.sentMs - right.sentMs)
   return [...Map.groupBy(sorted, ({ key }) => key)].flatMap(([key, keyOperations]) => {
     const finals = [...(replicas?.values() ?? [])].map((values) => values?.get(key))
-    // One replica of a linearizable store may lag, so only a unanimous value counts as a read.
+    // The final value is added to the history as a read only if all replicas agree on it, because a single replica may
+    // lag even in a linearizable store.
     const final = new Set(finals.map(String)).size === 1 ? finals[0] : undefined
     const observed = new Set(
       [final, ...keyOperations.filter(({ kind }) => kind === 'read').map(({ value }) => value)].flat(),
     )
     const entries = keyOperations.flatMap(({ area, kind, outcome, value, sentMs, doneMs }) => {
       if (outcome === 'ok') return entry(area, kind === 'write' ? 'put' : 'get', value, sentMs, doneMs)
-      // An unknown put never returns. If nobody read it, it can be ordered last, and would only widen the search.
+      // A write whose outcome is unknown may take effect at any later time, so it is modeled as returning after
+      // everything else. If no read saw its value, it is omitted, because it cannot change the result and would only
+      // slow the check.
       const isPending = kind === 'write' && outcome === 'unknown' && observed.has(value)
       return isPending ? entry(area, 'put', value, sentMs, endMs + 3) : []
     })

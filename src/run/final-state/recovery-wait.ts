@@ -8,7 +8,7 @@ import { readPrimaries } from '../steps/primaries.ts'
 
 /** How long two primaries may coexist. Redis Sentinel needs 10 to 20 s to demote a primary that returns. */
 const demotionMs = 25_000
-/** The time that a supervisor gets to start a container that Docker does not restart. */
+/** How long to wait for something other than Docker, such as a supervisor, to restart a member that has exited. */
 const restartMs = 10_000
 /**
  * The interval between health checks. Each makes several requests per region, and competes with the region that is
@@ -50,7 +50,10 @@ export function monitorExitedMembers(world: RunningWorld, dataSet: DataSet) {
   }
 }
 
-/** `waitUntil` for a step. @throws Error if two primaries persist and the step has no time limit of its own */
+/**
+ * Polls like `waitUntil`, for a step that waits for `resynced`.
+ * @throws Error if two primaries persist and the step has no time limit of its own
+ */
 export async function waitForResync(
   world: RunningWorld,
   ...[poll, withinMs, signal, note]: Parameters<typeof waitUntil>

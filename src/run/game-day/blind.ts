@@ -17,7 +17,7 @@ import { refusal, type StepExecutor } from './executor.ts'
 import { planHiddenFault } from './hidden-fault.ts'
 import { type Repair, RepairTracker } from './repairs.ts'
 
-/** Docker's event for the injection may be dated this much after it. */
+/** An `update` event within this time after the injection is attributed to the injection itself, not to the team. */
 const eventToleranceMs = 200
 
 interface Exercise {
@@ -71,7 +71,10 @@ export class BlindExercise {
     if (reply.outcome !== 'done') throw new UserError(run.options.world.redact(reply.message))
   }
 
-  /** Records the team's last commands. Later ones are interference, as in any drill. */
+  /**
+   * Ends the exercise, after recording the team's last Docker commands as steps. Any later Docker command counts as
+   * outside interference, as in any drill.
+   */
   async close(): Promise<void> {
     const { steps, collector } = this.#open!.run
     await collector.note('finish', 'The game day ended')
@@ -79,7 +82,8 @@ export class BlindExercise {
     steps.liveFaults.claimEvent = undefined
     await this.#probing
     this.#open = undefined
-    // If service stays down, the verdict can take as long as the RTO's limit.
+    // Reveal the fault now instead of with the verdict, which can take as long as the RTO objective if service is still
+    // down.
     const fault = steps.faults.find(({ id }) => id === hiddenFaultId)
     if (fault !== undefined) this.announce(`the hidden fault was ${faultName(fault)}`)
   }
@@ -115,8 +119,10 @@ export class BlindExercise {
   }
 
   /**
-   * Claims a change of a container's limits for the team. `cpu-starvation` would otherwise explain every `docker
-   * update` of its target, and the event does not state what was changed.
+   * Records a `docker update` of the target of a hidden `cpu-starvation` as the team's repair attempt. The event would
+   * otherwise be attributed to the fault, which also uses `docker update`. The event does not state what was changed,
+   * so the container is probed to find out whether the fault has ended.
+   * @returns whether the event was attributed to the team
    */
   #claimLimitChange({ name, action, atNs }: ContainerEvent): boolean {
     const { liveFaults, faults } = this.#open!.run.steps
@@ -131,7 +137,9 @@ export class BlindExercise {
     return true
   }
 
-  /** Returns false if a runbook cannot have this step. */
+  /**
+   * Adds one of the team's Docker commands to the transcript. Returns false if it does not make a valid runbook step.
+   */
   #record({ atNs, command, step }: Repair): boolean {
     const { run, executor } = this.#open!
     const entry = this.#parse(step ?? { note: command })

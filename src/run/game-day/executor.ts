@@ -20,7 +20,10 @@ import { wallTimeIn } from '../live-drill.ts'
 import { newFaultId, roleOfTarget, withWaitOut } from './fault-source.ts'
 import type { Entry, Transcript } from './transcript.ts'
 
-/** The longest pauses of a replay while no fault is active. */
+/**
+ * The saved runbook shortens the pauses between steps to these limits, unless a fault is active. `first` applies before
+ * the first fault or command.
+ */
 const maxPauseMs = { first: 5000, later: 30_000 }
 /** The timeout of the checks before a step, which must not delay it if a region does not respond. */
 const checkWithinMs = 1000
@@ -46,7 +49,7 @@ export class StepExecutor {
   #runningCount = 0
   #idleSinceMs = performance.now()
 
-  /** @param members as they were at the start */
+  /** @param members the stack's members, with the roles that they had when the game day began */
   constructor(run: ExecutionContext, transcript: Transcript, members: readonly Member[], finishing: AbortSignal) {
     this.#run = run
     this.#transcript = transcript
@@ -116,19 +119,25 @@ export class StepExecutor {
     onStart?.()
     const reply = await this.perform({ ...entry, source })
     if (fault === undefined || reply.outcome === 'refused') return reply
-    // Part of an unverified fault may be in effect.
+    // Heal a fault whose injection failed, because part of it may be in effect.
     if (reply.outcome === 'failed') await this.heal(fault.id)
     return { ...reply, fault: fault.id }
   }
 
-  /** Lets an emulated failover reach its result, which a heal or another fault would hide. */
+  /**
+   * Waits until the app has recovered from an emulated database failover, because an earlier heal or another fault
+   * would hide whether it does. The failover of an optional store is healed at once instead.
+   */
   async followFailover(): Promise<void> {
     const { failover } = this.#run.steps.liveFaults
     if (failover?.store?.isOptional) await this.heal(failover.id)
     else if (failover !== undefined) await this.perform(untilRecovered)
   }
 
-  /** Gives the stack time to fail over. The drill's cleanup then heals the faults, which proves no recovery. */
+  /**
+   * Ends the game day. If an active fault should cause a failover, it first waits for service to recover, because a
+   * recovery after the cleanup has healed the fault would prove nothing.
+   */
   async finish(): Promise<void> {
     await this.#transcribeEvents()
     const { method } = this.#run.options.loaded.runbook
@@ -170,7 +179,7 @@ export class StepExecutor {
     } catch (error) {
       if (error instanceof Interrupted) throw error
       if (steps.wasTaken(leaf)) {
-        // A command that is not awaited cannot end the replay.
+        // Save the failed command with `wait: false`, so that its failure does not end a replay early.
         if (step.action) this.#transcript.amend(leaf, { source: { action: { ...step.action, wait: false } } })
         return { outcome: 'failed', message: messageOf(error) }
       }
@@ -198,8 +207,9 @@ export class StepExecutor {
   }
 
   /**
-   * Heals the faults that have run their course. A finished failover would be blamed for the next fault's effects, and
-   * a process that has restarted is still claimed.
+   * Before a new fault, heals the faults that no longer have an effect. An emulated failover would otherwise be blamed
+   * for the new fault's effects, and a killed process that has restarted would still block other faults on its
+   * container.
    */
   async #healSpentFaults(): Promise<void> {
     const { failover } = this.#run.steps.liveFaults
@@ -218,7 +228,7 @@ export class StepExecutor {
     try {
       return this.#transcript.parse({ fault: { ...(source!['fault'] as object), target } }).source
     } catch (error) {
-      // This kind of fault accepts only names.
+      // This kind of fault does not accept a role as its target, so the name is kept.
       if (error instanceof RunbookInvalid) return source
       throw error
     }
@@ -233,13 +243,14 @@ export class StepExecutor {
     return primary === undefined || rivals.length > 0 ? undefined : `${primary.service}.${primary.region}`
   }
 
-  /** Records the events that have followed the latest step. */
+  /** Attaches the events that have occurred since the latest step to that step, so that a replay waits for them. */
   async #transcribeEvents(known: readonly AwaitedEvent[] = []): Promise<void> {
     const { steps } = this.#run
     if (this.#latest === undefined || steps.liveFaults.failover !== undefined) return
     const { leaf, primary } = this.#latest
     const { fault } = leaf.step
-    // The length of a fault with `wait-out` decides its RTO, so a replay must not add to it.
+    // Add no waits after a fault with `wait-out`. Its duration determines the RTO, and a wait would prolong it in a
+    // replay.
     if (fault?.['wait-out'] === true || this.#runningCount > 0) return
     const events = [...known]
     const hasFailedOver = fault !== undefined && primary !== undefined && (this.#primary ?? primary) !== primary

@@ -1,4 +1,5 @@
-// Completes the faults that a person requests, and states their targets so that they fit another world. Pure.
+// Adds an ID and defaults to the faults that a person requests, and converts their targets to roles, so that they can
+// be replayed in another world. Pure.
 import { describeStack } from '#plugins/registry.ts'
 import type { StepSource } from '#plan/game-day/game-day-runbook.ts'
 import type { Member } from '#schema/topology/data-set.ts'
@@ -18,7 +19,8 @@ export function newFaultId(kind: unknown, taken: ReadonlySet<unknown>): string {
 }
 
 /**
- * Adds `wait-out` if nothing can take over. Only the heal then ends an outage, and the RTO includes the time until it.
+ * Sets `wait-out` on a fault if the stack has nothing to fail over to. Only the heal can then end the outage, so the
+ * RTO includes the whole duration of the fault.
  */
 export function withWaitOut(fault: StepSource, topology: Topology, members: readonly Member[]): StepSource {
   const canFailOver = topology.regions.length > 1 || members.length > 1 || fault['kind'] === 'database-failover'
@@ -26,8 +28,8 @@ export function withWaitOut(fault: StepSource, topology: Topology, members: read
 }
 
 /**
- * The role of the targeted member or region, because another election may give that role to a different one. Null if it
- * has no role.
+ * Returns the role of the targeted member or region, or null to keep its name. A replay should target the role, because
+ * its world may elect a different primary.
  */
 export function roleOfTarget(target: string, topology: Topology, members: readonly Member[]): string | null {
   const { hasPrimary, hasEpochs } = describeStack(topology)
@@ -35,7 +37,8 @@ export function roleOfTarget(target: string, topology: Topology, members: readon
   if (!hasPrimary || members.length < 2 || primary === undefined || rivals.length > 0) return null
   if (target === targetName(primary)) return 'primary'
   if (target === `region ${primary.site}`) return 'region of primary'
-  // With epochs, the primary starts at home, so a standby's name is more exact than its role.
+  // Keep a standby's name if the stack has epochs. Its primary always starts in the home region, so the name denotes a
+  // standby in a replay too, and is more exact than `a standby`.
   if (hasEpochs || members.some(({ role }) => role === 'down')) return null
   if (members.some((member) => target === targetName(member))) return 'a standby'
   return members.some(({ site }) => target === `region ${site}`) ? 'region of a standby' : null

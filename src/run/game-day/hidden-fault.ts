@@ -15,8 +15,9 @@ const stream = 101
 const maxDelayMs = 90_000
 
 /**
- * The kinds that a team can repair, with options that make them noticeable. Docker undoes the first three, and a restart
- * clears an app's broken connections. Nobody can repair firedrill's network, so only a failover can route around it.
+ * The fault kinds that a team can repair, with options that make them noticeable. A Docker command undoes the first
+ * three. After a database failover, restarting the app clears its broken connections. Network faults are not listed,
+ * because the team cannot repair firedrill's network; a partition is used only if the stack can fail over.
  */
 const repairable: Readonly<Record<string, Settings>> = {
   'container-kill': {},
@@ -31,7 +32,10 @@ export interface HiddenFaultPlan {
   readonly candidates: readonly Settings[]
 }
 
-/** The apps, proxies and stores on which requests depend, and the primary. Without a primary, any member. */
+/**
+ * The containers on which requests depend: the apps, the proxies, the required stores and the primary. If the stack has
+ * no primary, all of its members are included.
+ */
 function servicesInUse(topology: Topology, members: readonly Member[]): readonly string[] {
   const { hasPrimary } = describeStack(topology)
   const isInUse = ({ service, site, isAppOrProxy, isBypassed, isDormant }: Service): boolean =>
@@ -56,7 +60,8 @@ export function planHiddenFault(
   const delayMs = random.between(latestMs / 6, latestMs, 100)
   const faults = servicesInUse(topology, members)
     .flatMap((service) => faultsOf(topology, service))
-    // The recovery from the case `crash` counts from the heal, which would omit the team's time.
+    // Omit the faults with `backlog`, which come from the case `crash`. Their recovery time is measured from the heal,
+    // so it would not include the time that the team takes.
     .filter(({ kind, backlog }) => String(kind) in repairable && backlog === undefined)
   const primary = members.find(({ role }) => role === 'primary')
   if (members.some(({ site }) => primary !== undefined && site !== primary.site))
@@ -64,7 +69,7 @@ export function planHiddenFault(
   // Every kind is equally likely, however many forms it has.
   const kinds = random.shuffle([...Map.groupBy(faults, ({ kind }) => String(kind))])
   const candidates = kinds.flatMap(([kind, forms]) =>
-    // The RTO includes the time that the team takes.
+    // With `wait-out`, the RTO includes the time that the team takes to repair the fault.
     random.shuffle(forms).map((form) => ({ id: hiddenFaultId, ...form, ...repairable[kind], 'wait-out': true })),
   )
   return { delayMs, candidates }

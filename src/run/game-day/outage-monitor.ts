@@ -21,7 +21,7 @@ import type { ExecutionContext } from '../conduct.ts'
 const toNs = (ms: number): bigint => BigInt(Math.ceil(ms * 1e6))
 
 const pollMs = 1000
-/** The logs are read from this long before an outage, which shows the lines of normal operation. */
+/** The logs are read from this long before an outage, so that the diagnosis also sees the lines of normal operation. */
 const leadMs = 40_000
 
 /** Runs until the load ends or the result is disposed. */
@@ -47,7 +47,8 @@ export function announceOutages(run: ExecutionContext, scope: ObserverScope): Di
         const [shownMs, durationMs] = [shown.get(key), incident.restored.ms!]
         if (shownMs !== undefined && durationMs < shownMs + policy.windowMs) continue
         shown.set(key, durationMs)
-        // Only a game day has a page that explains its outages. It also shows those that the fault's duration decided.
+        // A game day explains every outage in the dashboard. Other drills only print its duration, and skip an outage
+        // that lasted until its fault ended as planned.
         if (options.stepProvider !== undefined) await showOutage(run, scope, drill, incident)
         else if (isWaitedOut(drill, incident)) continue
         // The message omits the cause, which a blind game day hides.
@@ -57,7 +58,10 @@ export function announceOutages(run: ExecutionContext, scope: ObserverScope): Di
   })
 }
 
-/** A cheap test that spares a healthy drill the cost of measuring. */
+/**
+ * Whether a recent operation failed, was slow or still hangs. This is cheap, and avoids the costly measurement while
+ * the system is healthy.
+ */
 function hadBadOperation(load: DataSetLoad, nowNs: bigint): boolean {
   const { p99 } = load.runbook['steady-state-hypothesis']
   const sinceNs = nowNs - toNs(load.runbook.load.timeout + 3 * policy.windowMs)
@@ -68,8 +72,8 @@ function hadBadOperation(load: DataSetLoad, nowNs: bigint): boolean {
 }
 
 /**
- * Whether a move to a generated region is in progress. Users are served in the middle of it, and the record has its
- * step only after it has ended.
+ * Whether a failover, switchover or failback is in progress in a stack with a generated second region. Service can look
+ * restored in the middle of such a command. Its step enters the record only when it has ended.
  */
 function isMoving({ runbook, events, steps }: DrillRecord): boolean {
   const sent = events.findLast(({ kind }) => kind === 'command')
@@ -78,17 +82,20 @@ function isMoving({ runbook, events, steps }: DrillRecord): boolean {
 }
 
 function isWorthShowing({ context }: Drill, { cause, restored, failures }: MeasuredIncident): boolean {
-  // A planned move only delays writes, and for much less than its restored time.
+  // Skip a planned move without failed requests. It only delayed writes, and for much less than the measured recovery
+  // time.
   if (failures.length === 0 && ['switchover', 'failback'].includes(cause.kind)) return false
-  // The pauses for a failback's snapshots lie far apart, and users are served between them.
+  // Skip a failback from a generated second region. It pauses service for each of its snapshots, but users are served
+  // in the long gaps between them, so it is not one outage.
   if (cause.kind === 'failback' && context.record.runbook.topology.secondRegion !== undefined) return false
-  // An outage that ended before the judged part of the record was shown when it was whole.
+  // Skip an outage that ended long ago. It has been shown already, and the live judge, which sees only the latest part
+  // of the record, may no longer see all of it.
   return Boolean(restored.ms) && cause.t0Ms + restored.lowMs > context.load.toMs - policy.stableRecoveryMs
 }
 
 /**
- * Whether the plan waits out the incident's fault. The recovery then counts from the target's return, so the outage
- * would give it a second duration.
+ * Whether the incident's fault is an emulated failover or has `wait-out`. Its recovery time is measured from the return
+ * of the target, so announcing the whole outage would show the user two different durations.
  */
 function isWaitedOut({ context: { record } }: Drill, { cause }: MeasuredIncident): boolean {
   const fault = record.faults.find(({ firstNs }) => BigInt(firstNs) === cause.t0Ns)

@@ -1,5 +1,5 @@
-// Translates a team's Docker commands into runbook steps. Stopping or pausing a container is a fault of the drill, and
-// undoing any fault is its heal, so that measuring and replaying need no special case.
+// Translates a team's Docker commands into runbook steps. Stopping or pausing a container becomes a `fault` step, and
+// undoing a fault becomes a `heal` step, so that measuring and replaying need no special case.
 import { stopSignals } from '#chaos/watchdog/interference.ts'
 import type { StepSource } from '#plan/game-day/game-day-runbook.ts'
 import type { ContainerEvent } from '#schema/faults/fault-status.ts'
@@ -7,7 +7,10 @@ import type { FaultRecord } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { type Service, targetName } from '#schema/topology/service.ts'
 
-/** `docker stop` sends the image's own signal, which may be any. Only an exit within this time shows that it was a stop. */
+/**
+ * `docker stop` sends the image's stop signal, which can be any signal. An unusual signal therefore counts as a stop
+ * only if the container exits within this time.
+ */
 const maxStopMs = 15_000
 
 export interface Repair {
@@ -56,7 +59,7 @@ export class RepairTracker {
       return needsOperator ? [{ atNs, command: command(action), step: { start: { service: name } } }] : null
     }
     if (action === 'update') return [{ atNs, command: command(action) }]
-    // One stop causes several events.
+    // The container is already recorded as stopped, so ignore the further events that the same stop causes.
     if (killId !== undefined) return []
     if (action === 'pause')
       return [{ atNs, command: command(action), step: { fault: this.#newFault('container-pause', action, name) } }]

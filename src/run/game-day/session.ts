@@ -47,7 +47,10 @@ const acceptedKinds: readonly string[] = ['fault', 'heal', 'action', ...trafficK
 const maxRequestedSteps = maxSteps - 100
 const publishMs = 250
 
-/** The containers on which a fault would not satisfy the rule `fault-tested`, as far as the baseline shows. */
+/**
+ * The containers that no request has used during the baseline. A fault on one would not satisfy the rule
+ * `fault-tested`.
+ */
 async function findUnusedContainers({ steps: { judge }, options }: ExecutionContext): Promise<string[]> {
   const names = findUnused(await judge.previewRecord()) ?? []
   return monitoredServicesOf(options.world.topology)
@@ -61,10 +64,10 @@ export class GameDay implements StepProvider {
   readonly #opened = Promise.withResolvers<StepExecutor | null>()
   readonly #closed = Promise.withResolvers<GameDayReply>()
   readonly #finishing = new AbortController()
-  /** The requests for faults and commands that have not ended, and those of all injected faults by ID. */
+  /** `#queued` has the unfinished requests for faults and commands. `#injected` has each fault's request, by its ID. */
   readonly #queued = new Set<StepSource>()
   readonly #injected = new Map<string, StepSource>()
-  /** This promise and the next one never reject. */
+  /** `#queue` chains the steps that run in order, and `#overtaking` tracks the notes and heals. Neither rejects. */
   #queue: Promise<unknown> = Promise.resolve()
   #overtaking: Promise<unknown> = Promise.resolve()
   #drill: { readonly run: ExecutionContext; readonly transcript: Transcript } | undefined

@@ -3,7 +3,7 @@ import { type GameDaySettings, parseGameDay, renderGameDay, type StepSource } fr
 import type { AwaitedEvent, Runbook, SingleStep } from '#schema/runbook/runbook.ts'
 import { formatPath, type LeafStep } from '#schema/runbook/runbook-steps.ts'
 
-/** The objectives depend on the steps that exercise them. */
+/** The objectives that apply. They can change with each step, because an objective applies only if a step tests it. */
 type Limits = Pick<Runbook, 'objectives' | 'objectiveSources'>
 
 export interface Entry {
@@ -11,7 +11,10 @@ export interface Entry {
   /** Null if a replay omits the step. */
   readonly source: StepSource | null
   readonly limits?: Limits
-  /** The events that followed before the next step. A replay waits for them, because they may take longer then. */
+  /**
+   * The events that occurred between this step and the next. A replay waits for them, because they may take longer in
+   * the replay.
+   */
   readonly events?: readonly AwaitedEvent[]
 }
 
@@ -60,8 +63,8 @@ export class Transcript {
       this.#settings,
     )
     const step = method[sources.length]!
-    // A note or a heal is not validated with the other steps. It may overtake a step that is then refused, whose
-    // objectives must not remain.
+    // A note or a heal carries no objectives. It may overtake a step that is then refused, and must not keep that
+    // step's objectives in the runbook.
     if ((step.note ?? step.heal) !== undefined) return { step, source }
     return { step, source, limits: { objectives, objectiveSources } }
   }
@@ -71,7 +74,8 @@ export class Transcript {
     const previous = this.#entries.at(-1)?.step ?? null
     this.#entries.push(entry)
     this.#updateRunbooks()
-    // A heal has no planned time, so the surviving regions must be read when it begins.
+    // A heal gets no `before` step. That marks its time as unplanned, so that the surviving regions are checked for
+    // lost writes when the heal begins, and not in advance.
     return { path, at: formatPath(path), step: entry.step, before: entry.step.heal === undefined ? previous : null }
   }
 

@@ -6,11 +6,12 @@ import { listServices } from '#world/registry.ts'
 import { markChanged, readMarks } from '#world/reset/data-state.ts'
 import { faultOf } from '#chaos/library.ts'
 
-/** The reason names no drill, because a recording marks a world as changed too. */
+/** The reason given for resetting a world. It mentions no drill, because recording a workload also changes the data. */
 export const leftoverReason = 'its data has changed since the setup'
 
 function leavesState(runbook: Runbook): boolean {
-  // Only a user's containers need pods. Any fault can move their primary or leave a pool stuck, and nothing resets them.
+  // A stack with pods runs a user's own containers. There, any fault can move the primary or leave a connection pool
+  // stuck, and no heal undoes that.
   const runsUserImages = listServices(runbook.topology).some(({ kind }) => kind === 'pod')
   return allLeaves(runbook).some(({ step: { fault, action, exec, manual, start, http, skipped } }) => {
     if (skipped !== undefined) return false

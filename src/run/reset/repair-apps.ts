@@ -1,5 +1,5 @@
-// Readies the apps for an emulated failover, and repairs them after one. A restart is the surest way, so the others are
-// used only for apps that start slowly.
+// Prepares the apps for an emulated database failover, and repairs them after one. Restarting them is the surest way.
+// For apps that start slowly, it waits for their DNS caches to expire, or closes their broken connections, instead.
 import { isOfSoleDatabase } from '#schema/faults/database-failover.ts'
 import { faultOfWorld } from '#chaos/library.ts'
 import { endsOf } from '#chaos/proof/service-link.ts'
@@ -25,7 +25,10 @@ import { repairServices } from './repair-services.ts'
 import { restartApps, type RestartContext, tryWorkload } from './restart-apps.ts'
 
 const slowStartMs = 25_000
-/** `ttlMs` is the JVM's default. An entry that is younger than `freshMs` outlasts a case's downtime and limit. */
+/**
+ * `ttlMs` is how long the JVM caches an address by default. An app that started less than `freshMs` ago needs no
+ * restart, because its cached addresses will not expire within a case's downtime and recovery limit.
+ */
 const dnsCache = { ttlMs: 30_000, freshMs: 8000 }
 const reconnectWithinMs = 15_000
 const trial = { clients: 4, forMs: 2000, timeoutMs: 3000 }
@@ -105,23 +108,25 @@ export async function repairApps(
 ): Promise<Repair> {
   // A permanent fault is still being monitored, so a restart would count as interference.
   if (context.signal.aborted || faults.some(({ permanent }) => permanent)) return { restarts: [] }
-  // A call that still waits for a third party would occupy a worker in the next drill.
+  // Close the calls to a third party that still hang, or they would occupy the app's workers during the next drill.
   if (faults.some(({ kind }) => kind === 'third-party-hang') && hasContainers(context.world))
     await context.world.wan.closeHungConnections().catch(() => {})
   const failover = faults.findLast(({ mode, crash }) => (mode ?? crash) !== undefined)
   const repairs = await repairServices(context, runbook, faults).catch(() => [])
   if (failover === undefined || repairs.length > 0) return { restarts: repairs }
 
-  // The caller of a link need not be known as an app.
+  // If the fault targeted a link, restart that link's callers, which may not be classified as apps.
   const callers = isOneWayTarget(failover.target) ? endsOf(context.world.topology, failover.target).callers : undefined
   const restart = (reason: string) => restartApps(context, 'after', reason, callers).catch(() => [])
   const exit = exitsOf({ events }).find(({ atNs }) => BigInt(atNs) >= BigInt(failover.firstNs))
   if (exit !== undefined) return { restarts: await restart(`${exit.container} exited`) }
   const count = evidence.connections?.findLast(({ fault }) => fault === failover.id)
-  // The connections to a killed server are counted only for some products.
+  // After a crash, a missing count does not indicate damage, because connections are counted only for some products.
   const held = count === undefined && failover.crash !== undefined ? null : describeDamage(count)
   if (held !== null) {
-    // Requests show only the state of a sole database's pool, and a leak would fill the server again.
+    // Closing the connections can replace a slow restart, but only if there is one database, because successful
+    // requests then prove that its pool works. If the server was full, the app leaks connections and would fill it
+    // again.
     const mayReconnect = startsSlowly(context) && isOfSoleDatabase(failover) && !count?.isServerFull
     if (mayReconnect && (await reconnect(context, runbook, failover).catch(() => false)))
       return { restarts: [], hasReconnected: true }
@@ -135,11 +140,13 @@ export async function repairApps(
 /** Whether a case passed without any known defect. */
 export const isFlawless = ({ verdict, rules }: Journal): boolean => verdict === 'pass' && !rules.some(wasViolated)
 
-/** Whether a case lost data, which successful requests can hide. */
+/** Whether a case had lost writes or stale reads. That can be so even if every request succeeded. */
 export const hasLostData = ({ staleReads, rpo }: Journal): boolean =>
   Boolean(staleReads) || Object.values(rpo).some(({ lostCount }) => lostCount)
 
-/** Whether the apps may still be damaged after this case. A failure such as a duplicate leaves no damage. */
+/**
+ * Whether the apps may still be damaged after this case. Some failures, such as a duplicated write, leave them intact.
+ */
 export function mayBeDamaged(journal: Journal, hasReconnected: boolean): boolean {
   const { restarts, faults } = journal
   if (isFlawless(journal) || restarts.some(({ when }) => when === 'after')) return false

@@ -67,7 +67,8 @@ export async function restartAffectedServices(
   const names = findAffectedServices(record, { isServing: !haveAppsRestarted }).flatMap(({ name, isStore, hasEnded }) =>
     isStore || hasEnded ? [] : name,
   )
-  // Requests have shown that the services which handle them work again. Nobody calls a worker.
+  // After a reconnect, successful requests have shown that every service which receives calls works again. That does
+  // not cover workers, which receive no calls.
   const proven = hasReconnected ? edgesOf(evidence.traffic ?? []).map(({ callee }) => callee) : []
   const services = monitoredServicesOf(context.world.topology).filter(
     ({ service, isApp }) => names.includes(service) && !(isApp && haveAppsRestarted) && !proven.includes(service),
@@ -75,7 +76,11 @@ export async function restartAffectedServices(
   return restartApps(context, 'after', 'its symptoms remained', services).catch(() => [])
 }
 
-/** Whether the workload keeps failing the test of a new world, which includes its effect. @throws Interrupted */
+/**
+ * Whether the workload keeps failing the full test that a new world must pass, including its setup and its background
+ * job.
+ * @throws Interrupted
+ */
 export async function staysBroken({ world, progress, signal }: RestartContext): Promise<boolean> {
   const poll = () => tryWorkload(world, { withSetup: true })
   return (await progress.step('Test the workload', (note) => waitUntil(poll, readyWithinMs, signal, note))).length > 0

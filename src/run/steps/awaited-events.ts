@@ -20,19 +20,19 @@ import type { Condition, LiveJudge } from '../live-judge.ts'
 import type { CountedAreas } from './isolation.ts'
 import { readPrimaries, readPrimaryRegions } from './primaries.ts'
 
-/** The state from which a failover is counted. */
+/** The state before a disturbance. A later epoch or a different primary shows that a failover has happened. */
 export interface Baseline {
   readonly atNs: bigint
   /** One per data set. */
   readonly epochs: readonly number[]
-  /** Without epochs, the members that claimed to be primary. */
+  /** The members that claimed to be primary. Used only for a stack without epochs. */
   readonly primaries: readonly string[]
 }
 
 /** The latest fault or command of a branch. */
 export interface Disturbance {
   readonly before: Baseline
-  /** The time from which it was in full effect. */
+  /** The time from which the fault or command was in full effect. */
   readonly disturbedNs: bigint
 }
 
@@ -53,7 +53,10 @@ export class AwaitedEvents {
   readonly #collector: Collector
   readonly #counted: CountedAreas
   readonly #judge: LiveJudge
-  /** A request that clients have not noticed yet. It is awaited until `untilMs`, on the clock of `performance`. */
+  /**
+   * A disturbance that a command or a person was asked to cause, and that clients have not noticed yet. Waits allow
+   * until `untilMs`, a `performance.now()` value, for it to appear.
+   */
   #request: { readonly fromNs: bigint; readonly untilMs: number } | null = null
   #onsetNs = 0n
   /** When a wait last found a new primary. */
@@ -85,7 +88,10 @@ export class AwaitedEvents {
     return { epochs, primaries: this.#lastPrimaries, atNs: (await this.#collector.clock.now()).atNs }
   }
 
-  /** Makes later waits begin with the effect of a command or a person. Null cancels that. */
+  /**
+   * Makes later waits first wait until clients notice the disturbance that a command or a person was asked to cause.
+   * Otherwise, a system that is not affected yet would look recovered. A `fromNs` of null cancels this.
+   */
   expectOnset(fromNs: bigint | null, withinMs = Infinity): void {
     // A manual step must not shorten the wait for a command.
     if (this.#request?.untilMs === Infinity && withinMs < Infinity) return
@@ -130,7 +136,8 @@ export class AwaitedEvents {
         return this.#missingAck(promotedNs)
       },
       suspected: async () => {
-        // In a generated second region, a person decides to fail over, and the runbook has the assumed time for that.
+        // A generated second region has no failure detector, so any link that is down counts as a suspicion. The
+        // runbook adds the time that a person is assumed to need for deciding to fail over.
         if (this.#world.topology.secondRegion !== undefined)
           return (await this.#world.wan.linkChanges()).some(({ set }) => set.up === false) ? [] : ['no link is down']
         await this.#collector.catchUpOnEvents()
@@ -183,10 +190,12 @@ export class AwaitedEvents {
     const { before, disturbedNs, signal, note } = wait
     const { objectives, load } = this.#collector.loads[0].runbook
     const limitMs = appRecoveryLimitMs(objectives)
-    // Until a new primary has taken over, the outage may be yet to come. An app may meet a broken connection even later.
+    // Hold for a minimum time, because the outage may not have begun yet. That is unnecessary once the target is back,
+    // or a new primary has taken over, except that an app may use a broken connection long after a failover.
     const hasFailedOver = this.#failedOverNs > before.atNs && loadTargetOf(this.#world.topology) !== 'app'
     const minMs = hasFailedOver || backNs !== undefined ? 0 : Math.min(withinMs, limitMs)
-    // A hold that ended sooner could not show that the limit was missed.
+    // Once the target is back, hold beyond the app's recovery limit, or the drill could not show that the app missed
+    // it.
     const maxMs = Math.max(withinMs, backNs === undefined ? 0 : limitMs + load.timeout + 2 * policy.windowMs)
     const deadlineMs = performance.now() + maxMs
     await pause(minMs, signal)
@@ -201,7 +210,8 @@ export class AwaitedEvents {
     }
     if (unmet.length === 0)
       unmet = await this.#judge.waitForRules('fault', deadlineMs - performance.now(), wait, { condition })
-    // The heal could release a broken connection whose time has not run out yet.
+    // If the app has not recovered, wait until its limit has passed. An earlier heal could unblock a hung connection,
+    // and it would remain unknown whether the app recovers without help.
     if (unmet.length > 0) await this.#judge.waitForRules('fault', Math.max(limitMs, objectives.rto ?? 0), wait)
     note(unmet.length === 0 ? 'requests succeed' : `not recovered: ${unmet.join('; ')}`)
   }

@@ -1,4 +1,5 @@
-// The time under load before the first fault: it must reach a steady state, and shows whether the load is of any use.
+// The baseline is the time under load before the first fault. This file waits for it to reach a steady state, and
+// refuses a load that overloads the app or whose requests never succeed.
 import { hasTimedOut, toClientOperation } from '#judge/measure/history/operations.ts'
 import { policy } from '#judge/policy.ts'
 import { loadTargetOf, waitLimitMs } from '#plugins/registry.ts'
@@ -115,7 +116,7 @@ export class BaselineWait {
       await collector.loads[0].readTableBaseline()
       note('')
     }
-    // A game day has shown this step already, and a second one would reveal the time of a hidden fault.
+    // A game day has already shown "Measure the baseline". Showing it again would reveal when a hidden fault begins.
     await (runbook.hasOpenMethod ? measure(() => {}) : progress.step('Measure the baseline', measure))
   }
 

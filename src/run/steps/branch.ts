@@ -18,7 +18,10 @@ export interface Branch {
   disturbedNs: bigint
   /** True if the previous step was a fault. */
   followsFault: boolean
-  /** True from a disturbance until a heal or an awaited recovery. A custom step in that period keeps `before`. */
+  /**
+   * True from a disturbance until a heal or an awaited recovery. While it is true, a custom step does not replace
+   * `before`, because the step may be the response to that disturbance.
+   */
   isUnsettled: boolean
 }
 

@@ -1,4 +1,5 @@
-// Finds the faults, commands and heals from which the waits of a running drill count. Pure.
+// Finds the time of a running drill's latest fault, command or heal, from which its waits for recovery are measured.
+// Pure.
 import { commandKind } from '#judge/measure/incidents/causes.ts'
 import type { ExecutedStep } from '#judge/measure/record.ts'
 import type { LiveFaults } from './live-faults.ts'
@@ -7,7 +8,10 @@ export interface Changes {
   readonly faults: Pick<LiveFaults, 'isolating'>
   /** The finished steps, in order. */
   readonly steps: readonly ExecutedStep[]
-  /** The main branch's latest disturbance, which stands in for the end of an active fault. */
+  /**
+   * The time of the main branch's latest disturbance. It is used instead of the end time of a fault that is still
+   * active.
+   */
   readonly disturbedNs: bigint
 }
 

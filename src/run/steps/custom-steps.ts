@@ -28,7 +28,7 @@ import { readPrimaries } from './primaries.ts'
 const healthPollMs = 250
 const maxCapturedLength = 1_000_000
 const maxRecordedLength = 2000
-/** The first stream of random numbers for targets. Lower streams of the seed generate the load. */
+/** The stream of the seed's random numbers that chooses targets. Lower streams generate the load. */
 const targetStream = 100
 
 export interface TargetScope {
@@ -69,7 +69,8 @@ async function findContainer({ world, choose }: TargetScope, name: string): Prom
   const { topology } = world
   // The host of a URL is always lower-case.
   const matches = (candidate: string): boolean => candidate.toLowerCase() === name.toLowerCase()
-  // A sidecar has the host name of the service whose network it shares.
+  // A match of the service's name is preferred, because a sidecar has the same host name as the service whose network
+  // it shares.
   const named = listServices(topology)
     .toSorted((left, right) => Number(matches(right.service)) - Number(matches(left.service)))
     .find((service) => service.kind === 'stack' && [targetName(service), service.hostname].some(matches))

@@ -1,4 +1,4 @@
-// Lets a fault wait for the evidence of a running drill, instead of for the clock.
+// Gives a fault access to the running drill's measurements, so that it can wait for a result instead of a fixed time.
 import type { FaultStep } from '#chaos/fault.ts'
 import { findUnsteadyAreas } from '#judge/measure/incidents/steady-state.ts'
 import type { Note } from '#plugins/progress.ts'
@@ -18,7 +18,7 @@ export function faultStepOf(
     return findUnsteadyAreas(context, sinceMs(originNs, faults.find(({ id }) => id === fault!.id)!.lastNs))
   }
   async function holdDowntime(): Promise<void> {
-    // The next step reports an interruption.
+    // An interruption is ignored here, because the next step detects and reports it.
     await judge.waitForRules('fault', Number(fault!['downtime']), wait).catch(() => [])
   }
   return {

@@ -60,7 +60,7 @@ export interface LiveFaultsContext {
 }
 
 export class LiveFaults {
-  /** Set while a team's Docker commands count as steps. */
+  /** Set during a blind game day. It records the team's Docker commands as steps, so that they are not interference. */
   claimEvent: InterferenceListener['claim']
   readonly #context: LiveFaultsContext
   readonly #faults: LiveFault[] = []
@@ -119,7 +119,10 @@ export class LiveFaults {
     }))
   }
 
-  /** Until the result is disposed, a container that is stopped or paused belongs to one of the drill's commands. */
+  /**
+   * Until the result is disposed, a container that stops or pauses is attributed to the drill's operator command, and
+   * not reported as outside interference.
+   */
   expectStops(clock: WorldClock): Disposable {
     const period = { fromNs: clock.estimate()!, toNs: null as bigint | null }
     this.#outside.expectStops(period)
@@ -160,7 +163,8 @@ export class LiveFaults {
     fault.record = { ...record, healBeganNs: `${atNs}`, healedNs: `${atNs}`, healProof: 'the team repaired it' }
     fault.isRepaired = true
     if (fault.isAdopted) return
-    // The original limit must be restored. Any other heal could undo the person's next command.
+    // Only `cpu-starvation` is still undone, because the original CPU limit must be restored. Any other fault is just
+    // removed from the ledger, because healing it could undo the person's next command.
     const release = entry.kind === 'cpu-starvation' ? undoFault(world, entry) : world.wan.deleteLedgerEntry(entry.id)
     // After a failure, the watchdog heals the entry when its lease expires.
     this.#background.push(Promise.allSettled([release, this.#monitor.end(entry.id)]))

@@ -28,10 +28,12 @@ export function trackStepStatus(
   const startMs = performance.now()
   const limitMs = step.hold ?? (step['wait-for'] ?? step.exec ?? step.http ?? step.start)?.within
   return () => {
-    // This read prepares the next call. At the collector's pace, an outage would appear two seconds late.
+    // Fetch new operations in the background for the next call. The collector fetches them only every two seconds, so
+    // an outage would appear that late.
     for (const reader of source.readers.values()) reader.read().catch(() => {})
     const [nowNs, agesMs] = [clock.estimate(), source.areasRead(staleAfterMs).map((area) => source.readAgoMs([area]))]
-    // The window cannot end at the latest operation, because none completes while all requests hang.
+    // End the window at the latest fetch, and not at the latest operation, because none completes while all requests
+    // hang.
     const readNs = nowNs === null || agesMs.length === 0 ? null : nowNs - BigInt(Math.round(Math.min(...agesMs) * 1e6))
     const ended = readNs === null ? [] : source.endedSince(readNs - BigInt(windowMs * 1e6))
     const areas = counted(source.runbook.load.from)

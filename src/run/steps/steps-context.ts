@@ -14,7 +14,7 @@ export interface StepsContext {
   readonly runbook: Runbook
   readonly locations?: LoadedRunbook['locations']
   readonly redact: Redact
-  /** The secrets for other processes, which redact their output without this one. */
+  /** Secrets that are passed to other processes, which cannot call `redact` and must redact their own output. */
   readonly secrets?: readonly string[]
   readonly job?: string | undefined
   readonly collector: Collector

@@ -71,7 +71,7 @@ export class StepRunner {
   readonly scopeOf: ReturnType<typeof createTargetScopes>
   readonly #context: StepsContext
   readonly #events: AwaitedEvents
-  /** When each command or custom step was sent. The steady-state check before it takes seconds. */
+  /** When each command or custom step was sent. That can be seconds after the step began with a steady-state check. */
   readonly #startedNs = new Map<string, bigint>()
   readonly #commands = new Map<string, Pick<ExecutedStep, 'command' | 'traffic' | 'confirmedBy'>>()
   readonly #taken = new Map<string, ExecutedStep>()
@@ -79,7 +79,10 @@ export class StepRunner {
   /** Progress of each operator command, by step path and then by data set. */
   readonly #commandProgress = new Map<string, ReadonlyMap<string, CommandProgress>>()
   #firstDisturbedNs: bigint | null = null
-  /** The result of the traffic steps so far. They queue on it, because each modifies the overrides of the last. */
+  /**
+   * The traffic overrides after the latest traffic step. Each traffic step awaits this promise first, because it
+   * modifies the overrides that the previous one has set.
+   */
   #overrides: Promise<Overrides | null> = Promise.resolve(null)
   /** State of the method's main branch. The rollback inherits it, so that it can wait for effects of the method. */
   readonly #main: Branch
@@ -293,7 +296,10 @@ export class StepRunner {
     return { faults: this.liveFaults, steps, disturbedNs: this.#main.disturbedNs }
   }
 
-  /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */
+  /**
+   * Sends the current traffic overrides, or `wanted`, to the steering agents that lack them, for example because they
+   * were down. Does nothing unless a traffic step has run.
+   */
   async syncTraffic(note: Note, wanted?: Overrides): Promise<void> {
     const current = await this.#overrides
     if (current !== null)
@@ -370,7 +376,8 @@ export class StepRunner {
   async #runManual(at: string, instruction: string, branch: Branch, note: Note): Promise<void> {
     const { collector, world, redact } = this.#context
     const { atNs } = await collector.clock.now()
-    // The person may cause a failover, unless they respond to a fault.
+    // Record the current primary, because the person may cause a failover. If they are responding to a fault, keep the
+    // state from before that fault.
     if (!branch.isUnsettled) branch.before = await this.#events.readBaseline(branch.before)
     const confirmedBy = await confirmManualStep(this.#context, redact(instruction), branch.signal)
     if (confirmedBy === undefined) return note('skipped by --skip-manual')
@@ -397,7 +404,8 @@ export class StepRunner {
     const { world, collector, redact, hosts } = this.#context
     const host = step.exec?.['loses-host']
     await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault)
-    // On an external system, a script can cause an outage just like a fault. A rollback repairs, so it always runs.
+    // On an external system, a script can cause an outage just like a fault, so it is refused while a fault is
+    // unhealed. A rollback step is exempt, because it repairs the system.
     const isLikeFault = world.topology.external !== undefined && !branch.rollingBack
     if (isLikeFault) await requireNoUnhealedFault(world, branch.signal)
     const custom = await prepare()
@@ -412,7 +420,8 @@ export class StepRunner {
     branch.disturbedNs = await collector.note(`${kind}-ended`, summary, { ...detail, output })
     throwIfInterrupted(branch.signal)
     if (failed !== null) throw new StepFailed(summary)
-    // A cloud API returns before it acts. After an earlier effect, the script may only clean up.
+    // A cloud API returns before it acts, so later waits must first see the effect. Any effect since the drill's first
+    // disturbance counts, because this script may only be cleaning up after an earlier one.
     if (isLikeFault && (step.http === undefined || canChangeState(step.http)))
       this.#events.expectOnset(this.#firstDisturbedNs, policy.stableRecoveryMs)
     if (verifyLoss) branch.disturbedNs = await verifyLoss(branch.signal, note)

@@ -27,7 +27,10 @@ const readMs = 4000
 /** Writes that are newer than this may still be replicating between the survivors. */
 const settleMs = 2000
 const lookBackNs = 60_000_000_000n
-/** The load is still being measured, so single reads are limited to 80 per second. */
+/**
+ * The size of each read, and the pause after it. If keys must be read one at a time, at most 80 are read per second, so
+ * that the reads do not disturb the load that is being measured.
+ */
 const page = { batchedKeys: 500, singleKeys: 4, pauseMs: 50 }
 
 export class SurvivorReader {
@@ -46,7 +49,10 @@ export class SurvivorReader {
     return this.#results.filter(({ dataSet }) => dataSet === name).map(({ read }) => read)
   }
 
-  /** Reads the survivors before a heal, but delays it only if the runbook has not fixed its time. */
+  /**
+   * Reads the surviving regions before a heal. If a fixed `hold` precedes the heal, they are read in the background at
+   * the end of the hold. The heal waits for the read only if the runbook has not fixed its time.
+   */
   async beforeStep({ step, before }: LeafStep, drill: { runbook: Runbook; signal: AbortSignal }): Promise<void> {
     const next = allLeaves(drill.runbook).find((leaf) => leaf.before === step)
     if (step.hold !== undefined && step.until === undefined && next?.step.heal !== undefined) this.readBefore(step.hold)
@@ -61,8 +67,8 @@ export class SurvivorReader {
   }
 
   /**
-   * Reads the survivors now. The result has the keys that were read. It never rejects, because the survivors often
-   * cannot be read before a failover.
+   * Reads the surviving regions now, and records the keys that were checked within `withinMs`. It never rejects,
+   * because these regions often cannot be read before a failover.
    */
   async readNow(withinMs = readMs): Promise<void> {
     const deadlineMs = performance.now() + withinMs
@@ -71,7 +77,7 @@ export class SurvivorReader {
   }
 
   #active(): readonly FaultRecord[] {
-    // No failover is expected under the faults that the plan waits out.
+    // Ignore the faults that the runbook expects to be waited out, because no other region takes over during them.
     const waitedOut = timedFaultIds(this.#collector.loads[0].runbook)
     return this.#faults()
       .filter(({ id }) => !waitedOut.includes(id))
@@ -94,7 +100,7 @@ export class SurvivorReader {
     )
     const regions = topology.regions.filter((region) => !affected.has(region))
     const [t0Ns, { atNs: nowNs }] = [BigInt(faults[0].firstNs), await this.#collector.clock.now()]
-    // Time may run out, and the writes nearest to the fault are the most likely to be missing.
+    // Read the writes nearest to the fault first. They are the most likely to be missing, and time may run out.
     const pending = operations
       .filter(({ doneNs }) => BigInt(doneNs) >= t0Ns - lookBackNs)
       .filter(({ kind, outcome, doneNs }) => kind === 'write' && outcome === 'ok' && sinceMs(nowNs, doneNs) < -settleMs)

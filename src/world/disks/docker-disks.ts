@@ -1,5 +1,6 @@
-// Implements Disks with src/containers/disks/firedrill-disks. Commands on a device run in the keeper. Commands on a file system
-// run in a temporary tool container, because a lasting mount would keep unsynced data in memory.
+// Implements Disks with the script src/containers/disks/firedrill-disks. Commands on a block device run in the keeper,
+// the container that owns the world's loop devices. Commands on a file system run in a temporary tool container,
+// because a permanent mount would keep unsynced data in the page cache, where it would survive a power loss.
 import type Dockerode from 'dockerode'
 import { diskKeeper, type Disks, type DiskState, isSpared } from '#schema/topology/disks.ts'
 import { roleLabel, serviceLabel } from '#schema/world/labels.ts'
@@ -15,11 +16,17 @@ import { firedrill } from '../host/checkout.ts'
 const toolLabel = 'firedrill.disk-tool'
 const commandTimeoutMs = 180_000
 
-/** A `freezer` has CAP_SYS_ADMIN and no writable mount. It exists for as long as its freeze, and thaws when it is stopped. */
+/**
+ * The kinds of temporary container. `files` works on the mounted disks. A `freezer` keeps a file system frozen until
+ * the container is stopped; it has CAP_SYS_ADMIN and mounts the disks read-only.
+ */
 type ToolKind = 'files' | 'freezer'
 type Names = readonly string[]
 
-/** Returns the lines of the output. An `is-` command prints the disks to which it applies. */
+/**
+ * Runs a command of firedrill-disks, and returns its lines of output. A query such as `is-cut` prints the names of the
+ * disks for which it is true.
+ */
 async function run(container: Dockerode.Container, command: string, names: Names): Promise<Names> {
   const options = {
     what: `the disk command "${command}" did not finish`,
@@ -89,7 +96,8 @@ export class DockerDisks implements Disks {
       const writer = await this.#docker.getContainer(id).inspect()
       const { Mounts } = writer.HostConfig
       if (Mounts?.some((mount) => mount.Target === path && mount.VolumeOptions?.NoCopy)) continue
-      // Docker copies the image's files and their owner to an empty volume only when it creates a container.
+      // Fill the wiped volume from the image again by creating and removing a container. Only then does Docker copy the
+      // image's files and their owner to an empty volume.
       const HostConfig = { Binds: [`${volumeName(this.#world, name)}:${path}`] }
       const Labels = { [worldLabel]: this.#world, [roleLabel]: 'job' }
       const Image = await findImageOf(this.#docker, writer)
@@ -128,7 +136,10 @@ export class DockerDisks implements Disks {
     await this.#onFileSystems('sync', await this.#connected(targets))
   }
 
-  /** Returns the keeper, and starts it if it is stopped. Without it, no disk can be mounted. */
+  /**
+   * Returns the keeper, the container that owns the loop devices, and starts it if necessary. No disk can be mounted
+   * without it.
+   */
   async attach(): Promise<Dockerode.Container> {
     const keeper = this.#docker.getContainer((await this.#findKeeper()).Id)
     await keeper.start().catch(ignoreStatus(304))
@@ -244,7 +255,10 @@ export class DockerDisks implements Disks {
   }
 }
 
-/** Thaws a world before its removal. Neither a blocked process nor a frozen device would go away otherwise. */
+/**
+ * Thaws a world's frozen disks before the world is removed. Otherwise, neither the processes that are blocked on them
+ * nor their loop devices could be removed.
+ */
 export async function thawWorld(docker: Dockerode, world: string): Promise<void> {
   const containers = await containersOf(docker, world)
   const freezers = containers.filter(({ Labels }) => Labels[toolLabel] === 'freezer')

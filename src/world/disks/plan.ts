@@ -17,7 +17,7 @@ export const planLabel = 'firedrill.disks'
 export const selfTestDisk = 'self-test'
 
 export interface PlannedDisk extends Disk {
-  /** The containers that write to the disk. `path` belongs to the first. */
+  /** The containers that write to the disk. `path` is its mount point in the first of them. */
   readonly writers: readonly Target[]
 }
 
@@ -27,8 +27,9 @@ type MountSettings = Readonly<{ volumes?: readonly (Mount | string)[]; volumes_f
 export const volumeName = (world: string, key: string): string => `firedrill-${world}_${key}`
 
 /**
- * The options of a disk's volume. Its device node is reached through the keeper's process. Unlike /dev/loopN, that path
- * ceases to exist when the device may be reused.
+ * The driver options of a disk's volume. The device path leads through the process of the keeper, the container that
+ * owns the loop device. It therefore disappears with the keeper, whereas /dev/loopN could by then belong to another
+ * disk.
  */
 export function volumeOptions(dockerRoot: string, world: string, disk: string): Record<string, string> {
   return { type: 'ext4', device: `${dockerRoot}/volumes/${volumeName(world, 'disk-images')}/_data/devices/${disk}` }
@@ -45,8 +46,8 @@ function mountsOf(file: StackComposeFile, key: string): readonly Mount[] {
 }
 
 /**
- * Selects the volumes that get a real disk. One that reaches beyond one region stands for network storage, and stays as
- * it is. So does a tmpfs.
+ * Selects the volumes that get a real disk. A volume that is used outside a single region represents network storage,
+ * and remains an ordinary volume. A tmpfs is also left unchanged.
  */
 function planDisks(topology: Topology, file: StackComposeFile): readonly PlannedDisk[] {
   const targetOf = ({ user: { site, service } }: { user: Service }): Target => ({ site, service })
@@ -96,7 +97,7 @@ export function keeperEntry(
     environment: { FIREDRILL_WORLD: world, FIREDRILL_CREATION_ID: creationId, FIREDRILL_DISK_BYTES: diskBytes },
     labels: { [planLabel]: JSON.stringify(disks) },
     network_mode: 'none',
-    // DAC_OVERRIDE reads the seeds. Loop devices have the major number 7.
+    // DAC_OVERRIDE is needed to read the disks' initial files (the seeds). Loop devices have the major number 7.
     cap_add: ['MKNOD', 'DAC_OVERRIDE'],
     devices: ['/dev/loop-control:/dev/loop-control'],
     device_cgroup_rules: ['b 7:* rwm'],

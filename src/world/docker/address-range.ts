@@ -12,13 +12,13 @@ import type Dockerode from 'dockerode'
 
 const subnetSize = 2 ** 8
 /**
- * These ranges are outside Docker's default pools. The first is within `172.16.0.0/12`, by which many configuration
- * files mean Docker's networks.
+ * These ranges are outside Docker's default pools. The first is within `172.16.0.0/12`, because many configuration
+ * files allow that range in order to admit Docker's networks.
  */
 const privatePools = ['172.16.128.0/17', '10.231.0.0/16']
 /**
- * The benchmarking range of RFC 2544. The host gets a route to the out-of-band network, which must therefore never hide
- * a real private one.
+ * The out-of-band network uses the benchmarking range of RFC 2544. The host gets a route to that network, and a private
+ * range could hide a real network that the host needs.
  */
 const outOfBandPool = '198.18.0.0/15'
 
@@ -47,7 +47,8 @@ function* freePrefixes(pools: readonly string[], taken: readonly AddressRange[])
 export function choosePrefixes(networkCount: number, networkBase: string | null, used: UsedAddresses): string[] {
   const taken = [...used.networks, ...used.routes]
   if (networkBase !== null) return takePrefixes(networkCount + 1, [networkBase], taken)
-  // A VPN may route all private addresses. Internal networks can overlap such a route, because the host is not on them.
+  // If a VPN routes all private addresses, no subnet is free, and routes wider than /16 are then ignored. That is safe
+  // for internal networks, because the host has no address on them.
   const hasRoom = [...freePrefixes(privatePools, taken)].length >= networkCount
   const narrowRoutes = used.routes.filter(({ first, end }) => end - first <= 2 ** 16)
   const internal = takePrefixes(networkCount, privatePools, hasRoom ? taken : [...used.networks, ...narrowRoutes])

@@ -1,4 +1,5 @@
-// Does the work of Compose for a container that firedrill starts or stops through Docker's API.
+// Writes a service's secret files and runs its lifecycle hooks, as Compose would, when firedrill starts or stops its
+// container through Docker's API.
 import { buffer } from 'node:stream/consumers'
 import type Dockerode from 'dockerode'
 import { pack } from 'tar-fs'
@@ -25,8 +26,8 @@ export async function writeGrantedFiles(container: Dockerode.Container, files: r
 }
 
 /**
- * Runs the hooks in order, until one fails. That is no error, because a fault may be the cause, and the drill must
- * still measure what the service does then.
+ * Runs the hooks in order, and stops at the first that fails. The failure is ignored, because a fault may have caused
+ * it, and the drill must still measure what the service does then.
  */
 async function runHooks(container: Dockerode.Container, hooks: readonly Hook[]): Promise<void> {
   for (const { argv, ...settings } of hooks) {
@@ -63,7 +64,10 @@ export class ComposeActor {
     return (JSON.parse(text) as Record<string, ComposeActions>)[targetName(target)]
   }
 
-  /** In production, the restart policy brings back an interrupted container. Any other needs an operator. */
+  /**
+   * Determines whose start to imitate. In production, Docker restarts a crashed container that has a restart policy,
+   * and runs no hooks. An operator would start any other container with Compose.
+   */
   supervisorOf(service: Service): Supervisor {
     const hasRestartPolicy = (service.restartPolicy ?? 'no') !== 'no'
     return hasRestartPolicy && this.#interrupted.has(targetName(service)) ? 'docker' : 'compose'

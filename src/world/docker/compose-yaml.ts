@@ -45,8 +45,8 @@ function toScalar(value: unknown): Scalar {
 }
 
 /**
- * Finds the fragments that a mapping can merge. It must have all of a fragment's keys, most of them with the same
- * values.
+ * Finds the fragments that a mapping can include with YAML's merge key (`<<`). The mapping must have all of a
+ * fragment's keys, most of them with the same values.
  */
 function factorOut(mapping: object, fragments: Fragments): { merged: Alias[]; rest: [string, unknown][] } {
   const rest = new Map<string, unknown>(Object.entries(mapping).filter(([, value]) => value !== undefined))

@@ -47,7 +47,10 @@ export async function findCompose({ environment }: HostConfig): Promise<Compose 
 
 let earlySearch: ReturnType<typeof findCompose> | undefined
 
-/** Starts the search of `ensureCompose`, because Compose 1.29 takes almost a second to report its version. */
+/**
+ * Starts looking for Compose in the background, for a later `ensureCompose`. Compose 1.29 takes almost a second to
+ * report its version.
+ */
 export function findComposeEarly(config: HostConfig): void {
   earlySearch = findCompose(config)
   earlySearch.catch(() => {})
@@ -109,7 +112,8 @@ export const composeCli = {
     const host = loadHostConfig()
     const { PATH, HOME, DOCKER_CONFIG } = host.environment
     const cwd = dirname(paths[0]!)
-    // Secrets are looked up in .env, so Compose must not read other files in its place.
+    // firedrill finds the secrets to redact in .env, so COMPOSE_ENV_FILES must not make Compose read other files
+    // instead.
     const environment = {
       PATH,
       HOME,
@@ -125,11 +129,11 @@ export const composeCli = {
         environment,
         silentMs: longestSilenceMs,
       })
-    // `findCompose` would double the time of Compose 1.29.
+    // Avoid `findCompose` here. Its version check of Compose 1.29 would take as long as `config` itself.
     const plugin = await runProcess(['docker', 'compose', 'version', '--short'], { environment })
     const result = await run(plugin.exitCode === 0 ? ['docker', 'compose'] : ['docker-compose'])
     if (result.exitCode === 0) return result
-    // The files are at fault only if Compose itself works.
+    // Before blaming the user's files, verify that Compose itself works, and install it if it is missing.
     const { command } = await ensureCompose(host, printNotice)
     return result.exitCode === programNotFound ? run(command) : result
   },
@@ -172,7 +176,7 @@ export interface ComposeOptions {
   readonly isRepair?: boolean
   readonly onLine: (line: string) => void
   readonly signal: AbortSignal
-  /** One host's part of the file. The caller starts the services' dependencies. */
+  /** Selects one host's part of the compose file. The caller must then start the services' dependencies itself. */
   readonly part?: string
 }
 

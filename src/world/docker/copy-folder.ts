@@ -1,5 +1,5 @@
-// Copies a folder between the volumes of two containers. Docker's archive API takes many times as long as cp, so it only
-// carries the copy to another engine.
+// Copies a folder between the volumes of two containers with cp. Docker's archive API is many times slower, so it is
+// used only to transfer the copy to another Docker host.
 import { posix } from 'node:path'
 import type Dockerode from 'dockerode'
 import { roleLabel } from '#schema/world/labels.ts'
@@ -13,10 +13,14 @@ const copyTimeoutMs = 30 * 60_000
 
 const emptyFolder = 'mkdir -p "$1"; find "$1" -mindepth 1 -delete'
 /**
- * The first pass, during which files may vanish. The margin of 5 s covers coarse timestamps, and writes that had begun.
+ * The first pass copies while the source container runs, so errors about vanished files are ignored. /began marks its
+ * start, backdated by 5 s to allow for coarse timestamps and for writes that were in progress.
  */
 const firstPass = 'touch -d "5 seconds ago" /began; cp -aT --reflink=auto "$1" "$2" || :'
-/** Deletes the copies of the files that have changed, vanished or were cut short, and copies all that are missing. */
+/**
+ * The second pass runs while the source is paused. It deletes each copied file that is incomplete, or whose original
+ * has changed or vanished since /began, and then copies all missing files.
+ */
 const secondPass = String.raw`
   export LC_ALL=C
   list() { find . -type d -printf '- %p\0' -o "$@" -printf '%s %p\0' | sort -z; }
@@ -24,7 +28,11 @@ const secondPass = String.raw`
   cd "$2"; list | comm -z -23 - /unchanged | cut -z -d ' ' -f 2- | xargs -0 rm -rf
   cp -aT --reflink=auto --update=none "$1" "$2"`
 
-/** Mounts the volume that has `path` at `target`. Also returns the folder's path there. @throws EnvironmentError */
+/**
+ * Returns the settings that mount the volume containing `path` at `target` in another container, and the path of the
+ * folder in that container.
+ * @throws EnvironmentError
+ */
 async function remount({ docker, id }: FolderOwner, path: string, target: string) {
   const { Name, Mounts, HostConfig } = await docker.getContainer(id).inspect()
   const covering = Mounts.filter(
@@ -32,7 +40,7 @@ async function remount({ docker, id }: FolderOwner, path: string, target: string
   )
   const [own] = covering.toSorted((left, right) => right.Destination.length - left.Destination.length)
   if (own === undefined) throw new EnvironmentError(`${path} of ${Name.slice(1)} is not in a volume. Mount one there`)
-  // Only the original settings have the subpath of a volume.
+  // Prefer the mount as it was requested, because only that includes a volume's subpath.
   const stated = HostConfig.Mounts?.find(({ Target }) => Target === own.Destination)
   const mount = stated ?? { Type: own.Type as Dockerode.MountType, Source: own.Name ?? own.Source }
   return { mount: { ...mount, Target: target }, folder: posix.join(target, posix.relative(own.Destination, path)) }
@@ -87,7 +95,8 @@ export async function copyFolder(copy: FolderCopy): Promise<void> {
   const { from, to, path } = copy
   const [source, destination] = await Promise.all([remount(from, path, '/from'), remount(to, path, '/to')])
   const isLocal = from.docker === to.docker
-  // For another engine, the snapshot first goes to an anonymous volume, so that the transfer is no part of the pause.
+  // If the destination is on another Docker host, copy to a local anonymous volume first, so that the source need not
+  // stay paused during the transfer.
   const target = isLocal ? destination.mount : ({ Type: 'volume', Source: '', Target: '/to' } as const)
   await using cleanup = new AsyncDisposableStack()
   const tool = await startTool(cleanup, from, copy, [{ ...source.mount, ReadOnly: true }, target])

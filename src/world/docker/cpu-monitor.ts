@@ -16,7 +16,7 @@ const stopWithinMs = 3000
 const readingLine = jsonText.pipe(cpuReading)
 
 /**
- * Resolves when the monitor is ready or has failed. The result stops it after a last reading.
+ * Resolves when the monitor is ready or has failed. Disposing of the result stops it after a last reading.
  * @param wan the world's WAN or uplink on this host, whose image and parent cgroup the monitor uses
  * @throws Error if Docker refuses the container, as it does with remapped user IDs
  */

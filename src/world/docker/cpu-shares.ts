@@ -1,6 +1,7 @@
-// CPU priorities of a world's containers, as Docker's `cpu_shares`. An ordinary process has 1024. They matter only while CPUs are contended.
+// CPU priorities of a world's containers, as Docker's `cpu_shares`. An ordinary process has 1024. Shares matter only
+// while the CPUs are contended.
 
-/** For a container that is starting. */
+/** The low priority of a container that is starting, so that it takes little CPU time from the running ones. */
 export const spareCpuShares = 128
 
 /**

@@ -133,7 +133,7 @@ function readyEngine(probe: EngineState): Engine {
 }
 
 /**
- * Connects to Docker. As root on Debian, installs or starts it if necessary, after announcing this through `say`.
+ * Connects to Docker. As root on Debian, installs or starts it if necessary, after announcing this through `log`.
  * @throws EnvironmentError with a suggested fix
  */
 export async function connectEngine(config: HostConfig, log: (line: string) => void): Promise<Engine> {

@@ -18,7 +18,7 @@ export async function readContainerFile(container: Dockerode.Container, path: st
 
 export async function writeContainerFile(container: Dockerode.Container, path: string, text: string): Promise<void> {
   const { dir, base } = posix.parse(path)
-  // An empty archive, for an entry that is not on disk.
+  // Start with an empty archive, because the file's content comes from memory and not from disk.
   const archive = pack('.', { entries: [], finalize: false })
   archive.entry({ name: base, mode: 0o644 }, text)
   archive.finalize()

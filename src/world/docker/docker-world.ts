@@ -73,7 +73,9 @@ import { readCredentials } from './wan-credentials.ts'
 import { hasStatus, ignoreStatus } from './docker-client.ts'
 import { firedrill } from '../host/checkout.ts'
 
-/** Takes precedence over the topology in the WAN's environment, which cannot change. */
+/**
+ * The topology after an edit. It takes precedence over the one in the WAN's environment variables, which cannot change.
+ */
 const editedTopologyFile = '/var/lib/firedrill/wan/topology.json'
 
 /** Maximum wait for a site's containers to start listening. */
@@ -169,7 +171,8 @@ export class DockerWorld implements ContainerWorld {
       for (const guest of services) {
         const owner = services.find(({ service }) => service === guest.sharesNetworkWith)
         if (!owner || !(wanted.has(owner) || wanted.has(guest)) || (await this.stateOf(owner)).Running) continue
-        // The owner starts in a new network namespace, which the guest can join only by restarting.
+        // The guest shares the owner's network namespace. A stopped owner gets a new one when it starts, and the guest
+        // must be restarted to join it.
         await this.kill([guest])
         wanted.add(owner).add(guest)
       }
@@ -180,7 +183,10 @@ export class DockerWorld implements ContainerWorld {
     await settleAllOrThrow([...Map.groupBy(restartable, ({ site }) => site).values()].map(startSite))
   }
 
-  /** Kills and returns the containers that were still running in the pod's previous network namespace. */
+  /**
+   * Starts a pod and waits for its routes. Then kills and returns the containers that still run in the pod's previous
+   * network namespace, so that the caller can restart them.
+   */
   private async startPod(pod: Service, siteServices: readonly Service[]): Promise<readonly Service[]> {
     await this.launch(pod)
     const { exitCode, stderr } = await this.exec(pod, ['firedrill-pod', 'wait'])
@@ -203,13 +209,14 @@ export class DockerWorld implements ContainerWorld {
     const launchIfStopped = async (service: Service): Promise<void> => {
       const { Running, Restarting } = await this.stateOf(service)
       if (Running && !Restarting) return
-      // Docker's restart policy may wait up to a minute before its next attempt.
+      // Stop a container that Docker is about to restart, and start it now. Docker's back-off can last up to a minute.
       if (Restarting) await this.stop([service], undefined, 'docker')
       if (priority === 'spare' && !service.isSlowToStart) await this.setPriority(service, 'spare')
       await this.launch(service, this.actor.supervisorOf(service))
       booting.add(service)
     }
-    // Containers with a low priority can start together. A user's containers may depend on their order.
+    // Containers that start with a low CPU priority can start in parallel. The others, such as a user's own, start one
+    // after another, because they may depend on the order.
     const together = services.filter(
       ({ cpuShares, sharesNetworkWith }) =>
         priority === 'spare' && cpuShares !== undefined && sharesNetworkWith === undefined,

@@ -12,7 +12,10 @@ const execPollMs = 10
 const execs = new Map<Dockerode.Exec, string>()
 const freezesById = new Map<string, Promise<unknown>>()
 
-/** Calls `run`, which starts `exec`, outside any freeze. Freezing a process that runc is starting can deadlock Docker. */
+/**
+ * Calls `run`, which starts `exec`, once the container is no longer being paused. It also makes a later pause wait
+ * until the exec has started, because pausing a process that runc is still starting can deadlock Docker.
+ */
 export async function guardExec<Result>(id: string, exec: Dockerode.Exec, run: () => Promise<Result>): Promise<Result> {
   while (freezesById.has(id)) await freezesById.get(id)?.catch(() => {})
   execs.set(exec, id)
@@ -48,7 +51,10 @@ export function thaw(container: Dockerode.Container): Promise<void> {
   return unlessIn(container, 'running', container.unpause())
 }
 
-/** Ignores the error if the container is in the wanted state. Docker uses one status code for paused and dead. */
+/**
+ * Ignores the error if the container is already in the wanted state. The state must be inspected, because Docker
+ * returns the same status code for a paused container and a dead one.
+ */
 async function unlessIn(container: Dockerode.Container, wanted: string, work: Promise<unknown>): Promise<void> {
   try {
     await work

@@ -1,5 +1,5 @@
-// Internet access is a second network for one container. It therefore offers no way around the WAN, and removing it
-// cuts the open connections and lasts across restarts.
+// Gives a container internet access by attaching a second network, which no other container shares and so cannot be
+// used to bypass the WAN. Removing that network cuts the open connections, and persists across restarts.
 import { creationIdLabel, worldLabel } from './world-containers.ts'
 import type Dockerode from 'dockerode'
 

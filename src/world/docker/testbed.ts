@@ -24,7 +24,9 @@ import { creationIdLabel, worldLabel } from './world-containers.ts'
 type Variables = Readonly<Record<string, string>>
 
 export const fingerprintLabel = 'firedrill.fingerprint'
-/** With this label and the next, another installation can generate the world's compose file again. */
+/**
+ * The labels for the image tag and the network prefixes let another installation regenerate the world's compose file.
+ */
 export const tagLabel = 'firedrill.tag'
 export const prefixesLabel = 'firedrill.prefixes'
 
@@ -41,8 +43,8 @@ export const containerDefaults = {
   logging: { driver: 'json-file', options: { 'max-size': '50m', 'max-file': '2' } },
 } as const
 /**
- * The log of a user's service holds about a minute of 50,000 lines per second, so that an outage is still there at the
- * end of the drill.
+ * The log of a user's service holds about a minute of output at 50,000 lines per second, so that the lines about an
+ * outage have not been rotated away by the end of the drill.
  */
 const userLogging = { driver: 'json-file', options: { 'max-size': '100m', 'max-file': '5' } }
 
@@ -97,7 +99,8 @@ function completeEntry(
 ): ComposeEntry {
   const { kind, site, image, userImage } = service
   const labels = { ...entry.labels, ...serviceLabels(service) }
-  // Logs must be readable and bounded, and all containers of a world must compete for the CPU as equals.
+  // For a user's own image, override only two settings. The log driver must be one that firedrill can read, with a size
+  // limit. The parent cgroup must be that of the world's other containers, so that all compete equally for the CPU.
   if (image === undefined) {
     const isSilent = (entry['logging'] as { driver?: string } | undefined)?.driver === 'none'
     const logging = isSilent ? { driver: 'none' } : userLogging
@@ -125,8 +128,8 @@ function completeEntry(
 const maxNetworks = 255
 
 /**
- * The allocation for a file that is run with compose directly. Nothing checks the routes then, so its range is not a
- * private one.
+ * The allocation for a compose file that the user runs without `firedrill up`. Nothing then checks for conflicts with
+ * the host's routes, so it uses the benchmarking range instead of a private one.
  */
 export function defaultAllocation(networkCount = maxNetworks): WorldAllocation {
   const prefixes = Array.from({ length: networkCount + 1 }, (_, index) => `198.18.${index}`)

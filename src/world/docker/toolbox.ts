@@ -50,7 +50,10 @@ export async function runInToolbox(docker: Dockerode, run: ToolboxRun): ReturnTy
 
 type CopyRun = Omit<ToolboxRun, 'labels' | 'image'> & { readonly files: readonly GrantedFile[] }
 
-/** Runs the command in place of the entrypoint. The copy has no service label, so faults do not mistake it for the original. */
+/**
+ * Runs a command in a temporary copy of a container, in place of its entrypoint. The copy has no service label, so that
+ * faults do not mistake it for the original.
+ */
 export async function runInCopy(docker: Dockerode, run: CopyRun, signal: AbortSignal) {
   const original = await docker.getContainer(run.id).inspect()
   const { Config, HostConfig } = original

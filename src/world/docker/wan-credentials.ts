@@ -12,8 +12,8 @@ const gatewayTokenFile = '/var/lib/firedrill/wan/token'
 type Credentials = Readonly<{ secrets: Secrets; gatewayToken: string }>
 
 /**
- * The credentials, by the WAN's ID and start time. A command opens its world many times, and Docker starts a process to
- * read a file.
+ * A cache of the credentials, by the WAN's container ID and start time. A command opens its world many times, and
+ * reading a container's file is slow, because Docker starts a process for it.
  */
 const known = new Map<string, Credentials>()
 

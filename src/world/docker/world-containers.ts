@@ -18,14 +18,14 @@ import { firedrill } from '../host/checkout.ts'
 export const worldLabel = 'firedrill.world'
 export const creationIdLabel = 'firedrill.made'
 /**
- * A label on the image of a snapshot. Its value is the time since which the container had written the files in that
- * layer.
+ * A label on a snapshot's image, with the creation time of the original container. A restored container is newer than
+ * the files that it inherits, so its own creation time does not show which files were written at run time.
  */
 export const firstCreationLabel = 'firedrill.first-creation'
 export const firstCreationOf = ({ Config, Created }: Dockerode.ContainerInspectInfo): string =>
   Config.Labels[firstCreationLabel] ?? Created
 export const projectLabel = 'com.docker.compose.project'
-/** The placement as JSON, on the hub's containers and on the overlay networks. */
+/** The label with the assignment of sites to hosts, as JSON. The hub's containers and the overlay networks have it. */
 export const swarmLabel = 'firedrill.swarm'
 /** The Swarm node ID of the hub that created an overlay network. */
 export const hubLabel = 'firedrill.hub'
@@ -67,7 +67,7 @@ export async function ownNetworks(docker: Dockerode, filters: { label: string[] 
   return networks.filter(({ Labels }) => (Labels?.[hubLabel] ?? self) === self)
 }
 
-/** The remote hosts that these resources of one world name in their labels. */
+/** Reads a world's remote hosts from the labels of its containers or networks. */
 export function recordedHosts(
   resources: readonly { readonly Labels?: Readonly<Record<string, string>> | undefined }[],
 ): readonly (RemoteHost & { readonly creationId: string })[] {
@@ -104,8 +104,8 @@ type ImageLabels = Map<string, Readonly<Record<string, string>> | null>
 const knownImages = new WeakMap<Dockerode, ImageLabels>()
 
 /**
- * Drops the containers that a user has copied. A copy inherits its world label and creation ID from its image, whereas
- * no image can predict the ID of a new world.
+ * Drops the containers that a user has created from a `docker commit` of a world's container. Such a copy has the same
+ * creation ID label as its image. A real container never does, because the ID is generated for each new world.
  */
 async function withoutCopies(
   docker: Dockerode,
@@ -184,7 +184,10 @@ export async function listContainers(docker: Dockerode, world: string): Promise<
   return (await readInventory(docker, world)).containers
 }
 
-/** Reads the topology from the containers. Foreign containers do not have it, so this uses the WAN if it exists. */
+/**
+ * Reads the topology from a container's environment. It uses the WAN if that exists, because containers that run a
+ * user's image do not have the topology.
+ */
 async function readConfiguredTopology(docker: Dockerode, containers: readonly Listed[]): Promise<Topology | null> {
   const wan = containers.filter(({ Labels }) => Labels[serviceLabel] === 'wan')
   for (const { Id, host } of wan.length > 0 ? wan : containers) {
@@ -284,8 +287,8 @@ export function invalidSettingsError(world: string): EnvironmentError {
 }
 
 /**
- * The image for another container like this one: its ID, or its tag if that ID is gone. With the containerd image store,
- * even a fully cached build replaces the ID, although containers still use it.
+ * The image from which to create another container like this one: its image ID, or its tag if that ID no longer exists.
+ * With the containerd image store, even a fully cached rebuild removes the old ID, although containers still use it.
  */
 export async function findImageOf(
   docker: Dockerode,

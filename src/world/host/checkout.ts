@@ -34,9 +34,12 @@ function findLauncher(): string {
 
 export const stateFolder = writableFolder('XDG_STATE_HOME', '.local/state')
 export const worldsFolder = join(stateFolder, 'worlds')
-/** The ledger of `command` faults. They affect real systems, so it must outlast a clone. */
+/**
+ * The ledger of `command` faults. It is outside the clone, because these faults affect real systems, and must be healed
+ * even if the clone is deleted.
+ */
 export const faultsFolder = join(userFolder('XDG_STATE_HOME', '.local/state'), 'faults')
-/** The runs that may have data in an external system. */
+/** The folder that lists the runs whose test data may still be in an external system. */
 export const runsFolder = join(userFolder('XDG_STATE_HOME', '.local/state'), 'runs')
 export const artifactsFolder = join(writableFolder('XDG_CACHE_HOME', '.cache'), 'artifacts')
 /** The user's npm in an installed package; the launcher's pinned npm in a clone. */
@@ -148,7 +151,8 @@ function privacyProblem(path: string): string | null {
  * The folder of the worlds' files. Each Docker endpoint has its own, because world names are unique only within one.
  */
 function worldsHere(world: string): string {
-  // The run of an external system has a random name, and must work with a broken Docker configuration.
+  // A run against an external system needs no folder per endpoint, because its name is random. It must also work if
+  // Docker's configuration is broken.
   if (runName.safeParse(world).success) return join(machineFolder(), 'worlds')
   const { host } = findEndpoint(loadHostConfig())
   return join(machineFolder(), 'worlds', createHash('sha256').update(host).digest('hex').slice(0, 8))
@@ -171,4 +175,3 @@ export const liveDrillFile = (world: string): string => join(liveFolder(world), 
 export const approvalFile = (world: string): string => join(liveFolder(world), 'approval.json')
 /** Address and token of the running game day. */
 export const gameDayFile = (world: string): string => join(liveFolder(world), 'game-day.json')
-/** Output of a drill started from the dashboard. */

@@ -1,5 +1,6 @@
 // Everything that firedrill writes to standard error, which leaves standard output for results. While steps run, a
-// terminal has one live line below the text. A log gets the same line whenever it has been silent for a while.
+// terminal shows one live line of status below the text. If the output is redirected, that line is printed whenever
+// nothing else has been printed for a while.
 import { sanitizeLine, toLogEntry } from '#schema/names.ts'
 import { repeat, type Repetition } from '#util/repeat.ts'
 import { formatMessage, messageScreen, paint, screenOf } from './terminal.ts'
@@ -54,7 +55,7 @@ export function printNotice(message: string): void {
   printProgress(formatMessage(messageScreen(), 'dim', toLogEntry(message)))
 }
 
-/** Makes every step leave a line, until the result is disposed. */
+/** Turns on verbose output, which prints a permanent line for every step, until the result is disposed. */
 export function listSteps(): Disposable {
   isVerbose = true
   return { [Symbol.dispose]: () => void (isVerbose = false) }

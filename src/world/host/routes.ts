@@ -10,7 +10,10 @@ import { type AddressRange, parseNetwork } from '#util/ipv4-address.ts'
 const widestRoute = 2 ** 24
 const isSpecific = ({ first, end }: AddressRange): boolean => end - first <= widestRoute
 
-/** Its interfaces, name servers and routes, including those of bridges left by a killed Docker daemon. */
+/**
+ * The address ranges of this machine's interfaces, name servers and routes, including the routes of bridges that a
+ * killed Docker daemon has left.
+ */
 export async function machineRanges(): Promise<AddressRange[]> {
   const interfaces = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
   const subnets = interfaces.flatMap(({ cidr, family }) => (family === 'IPv4' && cidr !== null ? cidr : []))

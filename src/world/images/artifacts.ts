@@ -22,7 +22,11 @@ export interface ArtifactRequest {
   readonly signal: AbortSignal
 }
 
-/** The lock file of an artifact is in the image folder of the same name. @throws EnvironmentError if a download fails */
+/**
+ * Downloads or generates an artifact unless it is cached. Its lock file is in the folder of the image with the same
+ * name.
+ * @throws EnvironmentError if a download fails
+ */
 export async function ensureArtifact(name: string, request: ArtifactRequest): Promise<void> {
   if (name === 'ca') return writeCaBundle()
   const [jarsLock] = globSync(`{services,src/containers/images}/${name}/jars.lock`, { cwd: checkout })
@@ -42,7 +46,10 @@ async function fetchJars(name: string, lockFile: string, { config, note, signal 
   })
 }
 
-/** Type declarations and source maps are half of all files, and Docker's cost of copying is per file. */
+/**
+ * Type declarations and source maps are deleted. They are half of all files, and Docker's time to copy depends on the
+ * number of files.
+ */
 const unusedAtRunTime = /\.([cm]?ts|map)$/
 
 /** Installs the locked packages of a folder for Linux. If Node is one of them, only its executable is kept, as `node`. */
@@ -88,7 +95,8 @@ async function installPackages(name: string, source: string, request: ArtifactRe
 }
 
 async function writeCaBundle(): Promise<void> {
-  // The stamp is constant. Downloads are verified by checksum, so the bundle cannot affect an image's content.
+  // The constant stamp `any` keeps a changed CA bundle from causing a rebuild. The bundle cannot affect an image's
+  // content, because downloads are verified by checksum.
   await replaceFolder('ca', 'any', (folder) => writeFile(join(folder, 'bundle.pem'), trustedBundle()))
 }
 
@@ -152,7 +160,7 @@ async function renamed(from: string, to: string): Promise<boolean> {
   }
 }
 
-/** Drafts of commands that were killed. */
+/** Removes the draft folders that killed commands have left. */
 async function removeDeadDrafts(parent: string, name: string): Promise<void> {
   const prefix = draftPrefix(name)
   for (const entry of await readdir(parent)) {

@@ -28,7 +28,7 @@ const dockerfiles = new Map(
   ).map((path) => [basename(dirname(path)), path]),
 )
 
-/** The image that each clock variant extends. */
+/** For each `clock-NAME` image, the image that it extends with the library for `clock-skew`. */
 const variantBases = new Map<string, string>()
 for (const [name, dockerfile] of dockerfiles)
   if (readContext(checkout, dockerfile).hasClockVariant) variantBases.set(withClock(name), name)
@@ -168,7 +168,7 @@ class ImageBuild {
     return { id, content, origin: 'built' }
   }
 
-  /** Gives a published image the tag that a build would. Returns its ID, or null if the image must be built. */
+  /** Pulls a published image, and tags it as if it had been built here. Returns its ID, or null if it must be built. */
   private async pull(name: string, content: string, note: ProgressCallback, announce: ProgressCallback) {
     const { engine, config, registry, signal } = this
     const { published } = contextOf(name)
@@ -184,7 +184,8 @@ class ImageBuild {
       const id = await checkArchitecture(engine, reference)
       const [repo = '', tag = ''] = contentReference(name, content).split(':')
       await engine.docker.getImage(id).tag({ repo, tag })
-      // An image with a foreign tag is never removed as old.
+      // Remove the registry's tag, because the cleanup of old images skips every image with a tag that is not
+      // firedrill's.
       if (!isLocal) await engine.docker.getImage(reference).remove()
       return id
     }

@@ -8,7 +8,7 @@ import { imageNames } from './build-images.ts'
 import { ignoreStatus } from '../docker/docker-client.ts'
 import type Dockerode from 'dockerode'
 
-/** On a remote host, a stack's own images are versions of `firedrill-sent`. */
+/** When a stack's own images are sent to a remote host, they are tagged there as `firedrill-sent`. */
 export const sentImageName = 'sent'
 const managedNames = [...imageNames, sentImageName]
 const retainedVersions = 3

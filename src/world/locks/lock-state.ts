@@ -40,8 +40,8 @@ export function callLease(
 }
 
 /**
- * Whether a lease's owner is known to be alive. One that has never renewed it may have missed the response that granted
- * it, and would never release it.
+ * Whether a lease's owner is known to be alive and to use the lease. An owner that has never renewed it does not count:
+ * it may have missed the response that granted the lease, and would then never release it.
  */
 function hasLiveOwner({ holder, renewals }: Lease): boolean {
   return renewals > 0 && ownerProcessState(holder) === 'lives'
@@ -55,8 +55,9 @@ export function leaseStatus(lease: Lease | null): LockStatus {
 }
 
 /**
- * Reads the locks, and renews the lease of a busy or suspended driver on this machine. The watchdog polls this
- * function, so other machines do not see that lease expire.
+ * Reads the locks. If the command that holds the world lock (`driver`) is alive on this machine, but too busy or
+ * suspended to renew its lease, this renews the lease for it. The watchdog polls this function, so other machines do
+ * not see that lease expire.
  * @throws Error if the WAN does not respond
  */
 export async function readLocks({ gateway }: Pick<RunningWorld, 'gateway'>): Promise<LocksReply> {

@@ -10,7 +10,10 @@ import { containerSpec } from './container-spec.ts'
 const folder = '/var/lib/firedrill/wan'
 /** This file exists once the data may differ from that after the setup. */
 export const changedFile = `${folder}/leftover-state`
-/** `up` and `connect` create this file, after which a user may have stored data. */
+/**
+ * This file marks the data as worth keeping. `up` and `connect` create it, because the user may then store their own
+ * data.
+ */
 export const keepFile = `${folder}/keep`
 /** The stack's record of its setup, which a snapshot includes. See `setupProgress`. */
 export const setupFile = `${folder}/setup.json`
@@ -25,9 +28,15 @@ const snapshot = z.object({
   steps: z.array(z.string()),
   /** The text of `setupFile`. */
   setup: z.string(),
-  /** See `ResetSupport.code`. It has only the images of the containers that have data, and so cannot be replaced. */
+  /**
+   * See `ResetSupport.code`. `images` lists only the containers that hold data. If one of these images changes, the
+   * snapshot is unusable.
+   */
   code: z.object({ dataInputs: z.string(), images: z.record(z.string(), z.string()) }).optional(),
-  /** The containers that are known to keep their data in files. A restored one may not have written since. */
+  /**
+   * The containers that have been seen to write data to files. This is remembered, because a restored container may not
+   * have written anything since the restore.
+   */
   writers: z.array(z.string()),
   volumes: z.array(z.string()),
   containers: z.array(containerSpec),
@@ -42,7 +51,9 @@ const dataState = z.object({
   isIncomplete: z.boolean().optional(),
   /** Added only when all of its parts exist. */
   snapshot: snapshot.optional(),
-  /** The reason why an earlier snapshot of this world was unusable. No other is taken. */
+  /**
+   * The reason why an earlier snapshot of this world was unusable. Once this is set, no further snapshot is attempted.
+   */
   snapshotFailure: z.string().optional(),
 })
 export type DataState = z.infer<typeof dataState>

@@ -15,7 +15,10 @@ export type ResetPlan =
   | { readonly does: 'set-up'; readonly why: string }
   | { readonly does: 'recreate' }
 
-/** Finds the change in a stack's inputs. Null if it affects only containers that a restore takes from their image. */
+/**
+ * Describes the change in a stack's inputs that makes the snapshot unusable. Returns null if only the images of
+ * stateless containers have changed, because a restore creates those containers from their current image.
+ */
 function findChange(wanted: ResetSupport['code'], saved: Snapshot['code']): string | null {
   if (wanted === undefined || wanted.dataInputs !== saved?.dataInputs)
     return 'a file, variable or image of the stack has changed'

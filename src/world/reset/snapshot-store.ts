@@ -15,7 +15,7 @@ import type { Snapshot } from './data-state.ts'
 type SnapshotFiles = Pick<Snapshot, 'containers' | 'volumes'>
 
 const copyTimeoutMs = 30 * 60_000
-/** Files that a program writes although it keeps no data. */
+/** Logs, caches and other files that even a stateless program writes. They do not count as data. */
 const noisePaths =
   /^\/(run|var\/run|var\/log|var\/cache)(\/|$)|\/(logs?|__pycache__|\.cache)(\/|$)|\.(log|pid|lock|sock)$|\/docker-init$/
 /** Go's `fs.FileMode` has the type of a file in its high bits. */
@@ -60,7 +60,8 @@ export class SnapshotStore {
       // A stateless container keeps its image's tag, which follows later builds.
       if (containers[index]!.isStateless) return specOf(original, original.Config.Image)
       const [repo, tag] = [repositoryOf(this.#world), randomUUID()]
-      // A container that has the creation ID of its image would count as a user's copy.
+      // Overwrite the creation ID in the image. A restored container with the same ID as its image would be ignored as
+      // a user's copy (see `withoutCopies`).
       const changes = `LABEL ${creationIdLabel}=snapshot ${firstCreationLabel}=${firstCreationOf(original)}`
       await docker.getContainer(original.Id).commit({ repo, tag, changes })
       return specOf(original, `${repo}:${tag}`)
@@ -98,7 +99,10 @@ export class SnapshotStore {
     return files.split('\n').some((path) => path !== '' && !noisePaths.test(path))
   }
 
-  /** Whether a new container would be equivalent. Docker may have filled a volume with files from the former image. */
+  /**
+   * Whether the container can be replaced by one from a newer image. It must have written no data, and its volumes must
+   * be empty, because Docker may have filled them with files from the old image.
+   */
   async isStateless(id: string): Promise<boolean> {
     const { Config, Mounts } = await this.#docker.getContainer(id).inspect()
     if (Config.Image.startsWith(repositoryOf(this.#world)) || (await this.hasWrittenData(id))) return false
@@ -107,7 +111,10 @@ export class SnapshotStore {
     return (await this.#run('find "$@" ! -type d -print -quit', volumes, { VolumesFrom: [`${id}:ro`] })) === ''
   }
 
-  /** A container's writable volumes. An older engine mounts the copy of a bind mount by its path in the volume. */
+  /**
+   * The names of a container's writable volumes. Copies of bind-mounted folders are in the volume `copies`. An older
+   * Docker mounts them by their host path, so that volume is recognized by the path.
+   */
   #writableVolumesOf({ Mounts }: Dockerode.ContainerInspectInfo): readonly string[] {
     const copies = volumeName(this.#world, 'copies')
     return Mounts.filter(({ RW }) => RW).flatMap(
@@ -116,8 +123,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Copies volumes with `cp -a`, which keeps owners, modes, links, extended attributes and holes, and shares blocks
-   * where the file system can.
+   * Copies volumes with `cp -a`, which preserves owners, modes, links, extended attributes and sparse files. It uses
+   * copy-on-write where the file system supports that.
    */
   async #copy(volumes: readonly string[], from: string, to: string): Promise<void> {
     if (volumes.length === 0) return
@@ -127,7 +134,7 @@ export class SnapshotStore {
       cp -aT --reflink=auto "${from}/$name" "${to}/$name"
     done`
     const Binds = [`${storeOf(this.#world)}:/snapshot`, ...volumes.map((name) => `${name}:/volumes/${name}`)]
-    // Docker would silently create a volume that is missing.
+    // Verify that the volumes exist, because Docker would silently create an empty one for each that is missing.
     await Promise.all([storeOf(this.#world), ...volumes].map((name) => this.#docker.getVolume(name).inspect()))
     await this.#run(script, volumes, { Binds })
   }

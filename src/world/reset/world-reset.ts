@@ -87,7 +87,9 @@ export class WorldReset {
     return state && new WorldReset({ ...parts, wan: facts, state })
   }
 
-  /** The current world, which the caller disposes. A reset may replace the one that was passed. */
+  /**
+   * The current world object, which the caller must dispose of. A reset may replace the one that was passed to `of`.
+   */
   get world(): DockerWorld {
     return this.#world
   }
@@ -119,9 +121,10 @@ export class WorldReset {
   }
 
   /**
-   * Takes a snapshot of a ready world, if it lacks one and has only the data of its setup. The stack is stopped for it,
-   * because a store may save its data only then, and would otherwise need a crash recovery after each restore. The
-   * snapshot is restored at once, which proves it and gives the first drill the same world as later ones.
+   * Takes a snapshot of a ready world, if it lacks one and has only the data of its setup. The stack is shut down
+   * first, because a store may save its data only at shutdown, and would otherwise need a crash recovery after each
+   * restore. The snapshot is restored at once, which verifies that it works and gives the first drill the same world as
+   * later ones.
    */
   async ensureSnapshot(): Promise<void> {
     const { steps, obstacle } = this.#support
@@ -210,11 +213,12 @@ export class WorldReset {
       const { Volumes } = await docker.listVolumes({ filters: { ...worldFilter(name), dangling: ['true'] } })
       await Promise.all((Volumes ?? []).map(({ Name }) => docker.getVolume(Name).remove()))
       await Promise.all([this.#store.clearCopies(), this.#world.writeFile(wanTarget, setupFile, '')])
-      // Compose would recreate a network or a volume whose labels have changed.
+      // Keep the original fingerprint in the labels, because Compose would recreate a network or a volume whose labels
+      // change.
       const stack = { ...inputs.stack, fingerprint: wan.Config.Labels[fingerprintLabel] ?? '' }
       await saveComposeFile(name, worldComposeFile(options.topology, stack, this.#allocation, options.config.port))
       await markCreationStarted(name, this.#allocation.creationId)
-      // The old object remembers the former containers and disks.
+      // Open the world again, because the old object has cached the former containers and disks.
       await this.#world[Symbol.asyncDispose]()
       this.#world = await openWorldOn(docker, name)
       const project = wan.Config.Labels[projectLabel]!
@@ -230,7 +234,10 @@ export class WorldReset {
       options.say('to keep the data after an edit of the app\'s code, list its migration files in "setup-inputs"')
   }
 
-  /** Removes these containers, and stops the pods and clients, which have counters, connections and sessions. */
+  /**
+   * Removes the given containers. Also kills the pods and the load clients, to clear their counters, connections and
+   * sessions.
+   */
   async #tearDown(removed: readonly Service[]): Promise<void> {
     const world = this.#world
     if (this.#state.isIncomplete !== true) await this.#update({ isIncomplete: true })

@@ -33,13 +33,17 @@ function agentsWithout(agents: readonly AgentReading[], overrides: Overrides): r
   )
 }
 
-/** Sends the overrides as a new version, unless they have one. @returns the agents that still lack them */
+/**
+ * Sends the overrides to the agents, with a new version number unless they already have one.
+ * @returns the agents that still lack the overrides
+ */
 export async function writeOverrides(
   world: RunningWorld,
   agents: readonly AgentReading[],
   overrides: Overrides,
 ): Promise<readonly AgentReading[]> {
-  // Wall time survives a reboot, and exceeds the version of an agent that is down. The increment covers a clock step.
+  // The version is the wall-clock time, which keeps increasing across reboots and is above the version of any agent
+  // that is down. If the clock has gone back, the newest known version plus one is used.
   const [next, now] = [BigInt(newestOverrides(agents).version) + 1n, BigInt(Date.now()) * 1_000_000n]
   const call = {
     method: 'PUT',

@@ -9,7 +9,10 @@ import type { ContainerFacts } from '#schema/topology/service.ts'
 import { abortRequests } from '../docker/docker-client.ts'
 import { dockerOf } from '../docker/docker-engine.ts'
 
-/** Selects a Docker context, regardless of DOCKER_HOST and the current context. `host` disables the check of published ports. */
+/**
+ * Selects a Docker context, regardless of DOCKER_HOST and the current context. Setting `host` skips the check that this
+ * engine's published ports are reachable.
+ */
 export function withContext(config: HostConfig, context: string): HostConfig {
   return { ...config, dockerHost: null, dockerContext: context, host: 'localhost' }
 }

@@ -5,11 +5,14 @@ import { type EventSource, followEvents } from '../docker/docker-events.ts'
 import type { DockerEvent, EventStream, RunningWorld } from '../running-world.ts'
 import { readHost } from './host-client.ts'
 
-/** A stream that lacks a host or has an outdated offset closes within this time, so that its reader reopens it. */
+/**
+ * The interval at which the merged stream is checked. If a host is missing from it, or a clock offset has changed, the
+ * stream is closed so that its reader reopens it.
+ */
 const recheckMs = 5000
 /**
- * Smaller changes of a clock's offset are ignored, because readers detect duplicates by an event's time. A larger one
- * is followed without a replay.
+ * A clock offset is updated only if it changes by more than this, because readers detect duplicate events by their
+ * converted time. After an update, past events are not requested again, because they would look new.
  */
 const offsetToleranceMs = 10
 const offsetsMs = new Map<string, number>()

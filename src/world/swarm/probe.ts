@@ -16,7 +16,10 @@ const lifetimeS = 90
 export const toolsImage = 'firedrill-pod:latest'
 
 const routeMtus = `for to; do cat /sys/class/net/$(ip route get $to | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p')/mtu; done`
-/** Waits $2 seconds for $1. Prints the MTU, the shortest round trip, and the packet sizes that pass. */
+/**
+ * Waits up to $2 seconds for the address $1 to answer a ping. Prints the MTU, the shortest round trip, and the packet
+ * sizes that get through.
+ */
 const measurePath = `to=$1; mtu=$(cat /sys/class/net/eth0/mtu)
 passes() { ping -c 3 -i 0.02 -W 1 -s $(($1 - 28)) $to >/dev/null && echo $1; }
 for _ in $(seq $2); do passes 100 && break; done | grep -q . || exit
@@ -49,7 +52,10 @@ async function startShell(cleanup: Cleanup, host: Host, network: string, signal:
   return { run, address: (await container.inspect().catch(fail)).NetworkSettings.Networks[network]?.IPAddress ?? '' }
 }
 
-/** Swarm considers a network in use for a moment after its last container is gone. */
+/**
+ * Removes a resource, with retries, because Swarm considers a network in use for a moment after its last container is
+ * gone.
+ */
 async function remove(resource: Dockerode.Container | Dockerode.Network): Promise<void> {
   const isFinal = ({ statusCode = 404 }): boolean => statusCode === 404
   await pollFor(() => resource.remove({ force: true }).then(() => true, isFinal), 10_000)
@@ -75,7 +81,8 @@ export async function readUnderlayMtu({ hub, remotes, signal }: Probe): Promise<
 /** Returns the path to each remote host; null if packets do not arrive within `waitS`, or are not encrypted as required. */
 export async function probeOverlay({ hub, remotes, signal }: Probe, options: Options): Promise<(Path | null)[]> {
   const stale = { filters: { label: Object.keys(labels), until: [`${lifetimeS}s`] } }
-  // Docker refuses to prune while another client does.
+  // Remove the leftovers of killed probes. Errors are ignored, because Docker refuses to prune while another client
+  // does.
   await Promise.allSettled([hub, ...remotes].map(({ engine }) => engine.docker.pruneContainers(stale)))
   await hub.engine.docker.pruneNetworks(stale).catch(() => {})
   await using cleanup = new AsyncDisposableStack()
@@ -88,7 +95,7 @@ export async function probeOverlay({ hub, remotes, signal }: Probe, options: Opt
   const outputs = await Promise.all(targets.map(({ address }) => source!.run(measurePath, address, `${options.waitS}`)))
   const paths = outputs.map(parsePath)
   if (!options.encrypted || !paths.some(Boolean)) return paths
-  // Docker only logs a failure to set up IPsec, and may then send clear text.
+  // Verify that IPsec carried the packets. Docker only logs a failure to set it up, and may then send clear text.
   const used = await (await startShell(cleanup, hub, 'host', signal, toolsImage)).run(usedAssociations)
   return remotes.map(({ swarm }, index) => (isEncrypted(used, swarm.NodeAddr) ? paths[index]! : null))
 }

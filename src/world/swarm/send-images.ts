@@ -15,7 +15,10 @@ type Info = { SystemTime: string }
 export const probeImage = 'firedrill-probe:latest'
 const imageSettings = /^(Cmd|Entrypoint|Env|ExposedPorts|Healthcheck|Labels|StopSignal|User|Volumes|WorkingDir)$/
 
-/** An image's ID, and the way in which empty settings are reported, depend on the engine's image store. */
+/**
+ * A tag that identifies an image by its layers and its non-empty settings, and so is the same on every host. The
+ * image's ID would not be, because it depends on the engine's image store, as does the way empty settings are reported.
+ */
 function contentTag({ RootFS, Config }: Dockerode.ImageInspectInfo): string {
   const stated = Object.entries(Config).filter(([, value]) => Object.keys(value ?? {}).length > 0)
   const settings = stated.flatMap((setting) => (imageSettings.test(setting[0]) ? JSON.stringify(setting) : []))
@@ -72,7 +75,8 @@ export async function sendImages(hub: Dockerode, wanted: ReadonlyMap<string, rea
 /** Returns the IDs on the remote host. An archive that is saved by ID has no tags, so it overwrites none. */
 async function transfer(hub: Dockerode, remote: Dockerode, ids: string[], note: ProgressCallback, signal: AbortSignal) {
   if (ids.length === 0) return []
-  // Dockerode saves only one image at a time, which would repeat shared layers. Its transport drops the last `&`.
+  // Call the API directly, because Dockerode saves only one image at a time, which would repeat shared layers. The path
+  // ends in `&`, because Dockerode's transport drops that last character.
   const path = `/images/get?${ids.map((id) => `names=${id}&`).join('')}`
   const request = { path, method: 'GET', isStream: true, abortSignal: signal, statusCodes: { 200: true } }
   const archive = (await promisify(hub.modem.dial.bind(hub.modem))(request)) as Readable

@@ -57,8 +57,9 @@ const sourceOf = (mount: string | { source?: string }): string =>
   (typeof mount === 'string' ? mount.split(':')[0] : mount.source) ?? ''
 
 /**
- * Splits the file. A site's own network remains a bridge on its host, where the uplink takes the WAN's place, because
- * the WAN's proxy ARP does not cross an overlay. A network that sites share becomes an overlay.
+ * Splits the file. A network that sites share becomes an overlay. A site's own network remains a bridge on its host,
+ * because the WAN's proxy ARP does not work across an overlay. On a remote host, a container called the uplink takes
+ * the WAN's place on that bridge.
  */
 export function splitByHost(file: WorldFile, topology: Topology, swarm: SwarmPlacement, project: string): SplitFile {
   const wan = file.services['wan']!

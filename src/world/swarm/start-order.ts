@@ -1,4 +1,4 @@
-// Implements `depends_on` across hosts, since each Compose process sees only its own.
+// Implements `depends_on` across hosts, because each Compose process sees only the services of its own host.
 import { EnvironmentError } from '#util/errors.ts'
 import { type ContainerFacts, targetName } from '#schema/topology/service.ts'
 import { composeKey } from '#schema/world/compose-file.ts'
