@@ -12,9 +12,9 @@ export interface ObserverScope {
   readonly runbook: Runbook
   /** Must be applied to all text that enters the record. */
   readonly redact: Redact
-  /** The time on the world's clock from which the record counts. */
+  /** The start of the drill's record, on the world's clock. */
   readonly originNs: bigint
-  /** The hub's wall clock at `originNs`. */
+  /** The wall-clock time at `originNs` on the hub, which is the host that runs the WAN. */
   readonly originWallMs: number
   readonly progress: Progress
   /** Aborted on Ctrl-C. */
@@ -40,7 +40,10 @@ export interface Observation {
   readBeforeStep?(record: DrillRecord, step: SingleStep): Promise<Evidence>
   /** Like `read`, once the load has ended. Permanent faults are still active, and no service has been repaired. */
   readAfterLoad?(record: DrillRecord): Promise<Evidence>
-  /** Set if reading could disturb the measurement. It then begins only when the clients' error rate has been sampled. */
+  /**
+   * Set if reading could disturb the measurement. Reading then begins only after the clients' error rate has been
+   * sampled, at the end of the recovery.
+   */
   readonly isCostly?: true
   /** Called when the load has ended, even after a failure. */
   stop?(): Promise<void>

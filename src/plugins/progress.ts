@@ -13,13 +13,16 @@ export interface StepStatus {
   readonly primaries: readonly string[]
   /** Time since the last acknowledged write; null without recent data, or if the load only reads. */
   readonly sinceAckMs: number | null
-  /** Ratio from 0 to 1 over the latest three seconds, without isolated areas; null without recent data. */
+  /**
+   * The fraction of operations that succeeded in the last three seconds, excluding isolated client areas; null without
+   * recent data.
+   */
   readonly successRate: number | null
 }
 
 export type Note = (text: string) => void
 
-/** A display that follows the load itself, instead of the steps. */
+/** A display that shows the load's operations as they happen, instead of the runbook's steps. */
 export interface LoadDisplay extends Pick<DrillLines, 'timeline' | 'operations'> {
   /**
    * Called when the load has started. The result is disposed when it has ended.
@@ -51,7 +54,7 @@ export interface StepListener {
   ended(at: string, failed: string | null, isSkipped: boolean): void
 }
 
-/** Passes the lines for the files to a display too. */
+/** Returns a writer that passes timeline events and operations both to the drill's files and to the display. */
 export function alsoShown(files: DrillLines, display: LoadDisplay | undefined): DrillLines {
   if (display === undefined) return files
   return {

@@ -36,7 +36,10 @@ export function stackOf({ stack }: Pick<Topology, 'stack'>): Stack {
   return found
 }
 
-/** The stack's methods accept this world, because a stack that needs containers is only opened with them. */
+/**
+ * Returns the world's stack, with a type whose methods accept any world. The cast is safe, because a stack that needs
+ * containers always gets a world that has them.
+ */
 export function stackOfWorld({ topology }: RunningWorld): Stack<Topology, unknown> {
   return stackOf(topology) as Stack<Topology, unknown>
 }
@@ -63,7 +66,7 @@ export function monitoredServicesOf(topology: Topology): readonly Service[] {
   return listServices(topology).filter(({ isWatched, kind }) => isWatched && kind === 'stack')
 }
 
-/** Undefined for a stack that brings its own app. */
+/** The destination to which the load clients send their requests. Undefined for a stack that brings its own app. */
 export function loadTargetOf(topology: Topology): Service['sendsTo'] {
   return listServices(topology).find(({ sendsTo }) => sendsTo !== undefined)?.sendsTo
 }

@@ -60,13 +60,13 @@ export interface StackDescription {
   readonly hasPrimary: boolean
   /** The address of the HTTP app inside the world, such as `http://app.a:8080`. */
   readonly appOrigin?: string | undefined
-  /** Set if `operate` is defined, but does not apply to this topology. */
+  /** Set if the stack defines `operate`, but this topology supports no operator commands, such as `failover`. */
   readonly lacksCommands?: boolean
   /** Values for the settings that a runbook omits. */
   readonly defaults: RunbookDefaults
 }
 
-/** A service that uses another, and that no request can reach. */
+/** A background worker: a service that uses another service, but that no client request can reach. */
 export interface SurveyedWorker {
   readonly service: string
   /** Whether the workload's writes give it work. */
@@ -92,8 +92,8 @@ export interface CommandListener {
   /** Called at the end of each step of a command that the harness executes itself. */
   stepEnded?(step: CommandStep): Promise<void>
   /**
-   * Called when a command that the harness executes has made a member the primary. Only a client that sends load
-   * reports that itself.
+   * Called when a command that the harness executes has made a member the primary. Otherwise, a promotion is reported
+   * only by a load client that is sending load.
    */
   promoted?(service: string, region: Region): Promise<void>
   /** @param failed the error message, or null on success */
@@ -102,7 +102,10 @@ export interface CommandListener {
 
 export interface FinalStateContext {
   readonly drill: string
-  /** The markers and the `set` workload's operations. The harness itself reads the values of a shared workload. */
+  /**
+   * The writes of the marker keys, and the operations of the `set` workload. The operations of a shared workload are
+   * not included, because the harness reads their final values itself.
+   */
   readonly operations: readonly Operation[]
   /** The regions that a permanent fault keeps down. They must not be read. */
   readonly lostRegions: readonly Region[]
@@ -168,7 +171,8 @@ export interface CommandContext {
 }
 
 /**
- * A system under test. It needs only the required members of `Deployment`, the first group here, and a topology.
+ * A system under test. A minimal stack implements only the required members of `Deployment`, the methods under
+ * "Required" below, and one way to read a topology.
  * @typeParam Needs `unknown` for the stack of an external system, whose world has no containers
  */
 export interface Stack<T extends Topology = Topology, Needs = Containers> extends Deployment<T> {
@@ -192,8 +196,8 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
   roles(world: RunningWorld<T> & Needs, dataSet: DataSet, sampleTimeoutMs?: number): Promise<Roles>
 
   /**
-   * Finds the workers, while no load is running. A stack defines this if its topologies have `possibleWorkers`. @throws
-   * EnvironmentError
+   * Finds the workers, while no load is running. A stack defines this if its topologies have `possibleWorkers`.
+   * @throws EnvironmentError
    */
   surveyWorkers?(world: RunningWorld<T> & Needs): Promise<readonly SurveyedWorker[]>
 
@@ -212,7 +216,7 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
    * Returns null if the sites are malformed, which the schema reports.
    */
   draft?(stated: unknown, folder: string): TopologyDraft | null
-  /** The settings that a runbook with the `own` settings takes from a running world. */
+  /** Returns the topology settings that a runbook inherits from a running world, given the runbook's `own` settings. */
   inherit?(own: TopologySettings, world: T): TopologySettings
   /**
    * Loads a topology file that has the stack's name as a top-level key, and finds its passwords. Needs no Docker.

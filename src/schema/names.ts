@@ -105,8 +105,8 @@ function hasControl(text: string): boolean {
 const ciCommands = /:(?=:(?!\d))(?<=^\s*:)|#(?=#\w*\[)/gm
 
 /**
- * Escapes CI commands and control characters other than newline and tab as `\u001b`, so that text is safe in terminals,
- * logs and XML. JSON keeps its value.
+ * Escapes CI commands, and control characters other than newline and tab, in the form `\u001b`. The text is then safe
+ * in terminals, logs and XML. If the text is JSON, it still parses to the same value.
  */
 export function toPrintable(text: string): string {
   const escape = (sign: string): string => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`

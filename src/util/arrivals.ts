@@ -85,7 +85,7 @@ export function* arrivals(
   let steadyMs = 0
   for (let seq = 0; ; seq += 1) {
     const gap = plan.isEven ? 1 : -Math.log(1 - random())
-    // A running load sets `raised`.
+    // `raised` is read anew for each arrival, because it can be set while the load is running.
     const { raised } = plan
     steadyMs += (gap * 1000) / (raised !== undefined && seq > raised.afterSeq ? raised.rate : plan.rate)
     const offsetMs = rampedMs(plan, steadyMs)

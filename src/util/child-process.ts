@@ -41,7 +41,7 @@ export async function runProcess(
     if (!wasKilled) output.stderr += `error: ${program} ${reason} and was killed\n`
     wasKilled = true
     child.kill('SIGKILL')
-    // Its child processes may survive and keep the pipes open.
+    // Close the pipes, because the killed process's own children may survive and keep them open.
     for (const stream of [child.stdout, child.stderr]) stream.destroy()
   }
   const silence =

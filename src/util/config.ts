@@ -63,7 +63,7 @@ export function readVariables<Shape extends z.ZodType>(shape: Shape, source: Var
   if (parsed.success) return parsed.data
   const issue = parsed.error.issues[0]
   const name = String(issue?.path[0])
-  // The client's settings contain passwords.
+  // The value of FIREDRILL_CLIENT is not quoted in the error, because it contains passwords.
   const found = name === 'FIREDRILL_CLIENT' ? '' : `, found ${JSON.stringify(source[name])}`
   throw new Error(`environment variable ${issue?.path.join('.')}: ${issue?.message}${found}`)
 }

@@ -1,4 +1,5 @@
-// Records the run-queue delay of this process. It is the load client of an external system, where no CPU monitor runs.
+// Records the run-queue delay of this process. It is used when this process is the load client of an external system,
+// where no CPU monitor container runs.
 import { readFileSync } from 'node:fs'
 import type { CpuWaitInterval } from '#schema/record/cpu-wait.ts'
 import { monotonicNs } from './clock.ts'
@@ -7,7 +8,10 @@ import { repeat, type Repetition } from './repeat.ts'
 const intervalMs = 1000
 const maxIntervals = 60
 
-/** Records one interval per second, from a call of `since` until a minute after the last call, so an idle world pays nothing. */
+/**
+ * Records one interval per second. Recording starts with a call of `since` and stops a minute after the last call, so
+ * that it costs nothing while no drill is running.
+ */
 export class CpuWaitRecorder {
   readonly #readSchedstat: () => string
   #intervals: readonly CpuWaitInterval[] = []

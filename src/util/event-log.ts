@@ -54,7 +54,10 @@ export class EventLog {
     this.#waiting.wake()
   }
 
-  /** Waits up to `withinMs` for event `index`. Returns at once if it exists, or if the index predates a restart and lies beyond the end. */
+  /**
+   * Waits up to `withinMs` for event `index`. Returns at once if the event exists, or if `index` is beyond the next
+   * event's, which happens after this process has restarted.
+   */
   waitFor(index: number, withinMs: number): Promise<void> {
     return this.#waiting.until(() => this.#dropped + this.#events.length !== index, withinMs)
   }

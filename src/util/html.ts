@@ -24,6 +24,6 @@ export function selectValue(
 }
 
 export function asksForPassword(html: string): boolean {
-  // Most pages need not be parsed.
+  // The regular expression is a quick test that avoids parsing most pages.
   return /type=["']?password/i.test(html) && selectElements('input[type=password]', html).length > 0
 }

@@ -133,7 +133,8 @@ export async function call<Shape extends z.ZodType>(options: Call<Shape>): Promi
   const headers = { ...options.headers, [hybridHeader]: hybridClock.next() }
   const response = await sendHttpRequest(connections, { ...options, headers }, timeoutMs)
   hybridClock.receive(response.headers[hybridHeader])
-  // undici releases the connection in the next event loop iteration. An earlier call would open a new one.
+  // undici releases the connection in the next event loop iteration. Wait for that, or the next call would open a new
+  // one.
   await setImmediate()
   return parseReply(`${method} http://${authority}${path}`, response, reply)
 }

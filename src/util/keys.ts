@@ -6,10 +6,16 @@ import { hash, randomInt, randomUUID } from 'node:crypto'
 const prefixLength = 8
 const keyLength = 16
 const radix = 36
-/** The last two digits are decimal, so a key always has a digit, by which log templates recognize a variable word. */
+/**
+ * The last two characters of a sequence number are decimal digits. Every key therefore contains a digit, by which log
+ * templates (`templateOf`) recognize it as a variable word.
+ */
 const sequenceLimit = 100 * radix ** 5
 
-/** The start of all keys of a drill. It lacks the letters after "v", and so cannot spell "key" or "pwd". */
+/**
+ * The prefix of all keys of a drill. It is in base 32, without the letters after "v", so it can never spell "key" or
+ * "pwd" and be mistaken for the name of a secret.
+ */
 export function keyPrefixOf(drill: string): string {
   const digits = prefixLength - 1
   const number = Number.parseInt(hash('sha256', drill).slice(0, 12), 16) % 32 ** digits

@@ -26,7 +26,8 @@ const isMarkup = (body: string): boolean =>
 function blocksIn(root: AnyNode, omitted: string): readonly string[] {
   const skipped = new Set<AnyNode>(selectAll<AnyNode, Element>(omitted, root))
   const blocks = ['']
-  // Unclosed tags can nest deeper than the call stack allows. Null ends a block.
+  // Use an explicit stack, because unclosed tags can nest too deeply for recursion. A null entry marks the end of a
+  // block.
   const pending: (AnyNode | null)[] = [root]
   for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
     if (node === null) blocks.push('')
@@ -53,7 +54,7 @@ export function visibleText(body: string): string {
 /** The distinct texts of a response. They may contain secrets. */
 export interface PageText {
   readonly isMarkup: boolean
-  /** The texts without navigation, the most telling first. For JSON, its strings and its quoted keys. */
+  /** The texts without navigation, the most informative first. For JSON, these are its strings and its quoted keys. */
   readonly content: readonly string[]
   readonly titles: readonly string[]
   /** For JSON, the quoted keys of its object, or of the first element of its list. */
@@ -85,7 +86,7 @@ function readMarkup(html: string): PageText {
   }
 }
 
-/** A string may hold markup or code for the browser. */
+/** Extracts the texts from a JSON string, which may itself contain HTML, or JavaScript for the browser. */
 function textsInString(text: string): readonly string[] {
   if (isMarkup(text)) return readMarkup(text).content
   return /\(["'].*\);/s.test(text) ? literalsIn(text) : [oneLine(text)]
@@ -121,6 +122,6 @@ function messagesIn(json: unknown): readonly string[] {
 export function errorText(body: string, redact: Redact): string {
   const redacted = redact(body)
   const parts = isMarkup(redacted) ? readMarkup(redacted).content : messagesIn(parseJson(redacted))
-  // Decoding can reveal a secret that was escaped.
+  // Redact again, because decoding HTML or JSON can reveal a secret that was escaped.
   return shorten(redact([...new Set(parts)].join(' | ') || visibleText(redacted)), maxLength)
 }

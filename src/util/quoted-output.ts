@@ -1,5 +1,6 @@
-// Marks the output of a service or a command within firedrill's own messages, as CockroachDB's logs mark user data.
-// A message passes through errors, ledgers and journals as a string, and summaries omit the marked part at the end.
+// Encloses the output of a service or a command in ‹ and › within firedrill's own messages, as CockroachDB's logs do
+// with user data. The marks survive while a message passes through errors, ledgers and journals as a plain string, so
+// that a summary can omit the quoted output.
 import { mapStrings } from './json-strings.ts'
 
 /** The output must be redacted and truncated first. */

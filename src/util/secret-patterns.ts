@@ -1,5 +1,5 @@
-// Recognizes secrets in text by their name, their place or their form. The text is untrusted, so every pattern either
-// has a bounded length or consumes what it scans.
+// Recognizes secrets in text by their name, their position or their form. The text is untrusted, so to avoid excessive
+// backtracking, every pattern either has a bounded length or consumes what it scans.
 
 /** Offsets in a text; the end is exclusive. */
 export type Span = [start: number, end: number]
@@ -11,7 +11,7 @@ const passwordName = /(pass(word|wd|phrase)?|pwd)$/
 const secretName = new RegExp(
   `${passwordName.source}|(secret|token|authorization|cookie|credential|(basic|master|redis)auth|(${keyPurposes})key)$`,
 )
-/** These names have a secret only if the value looks generated. */
+/** A value with one of these names counts as a secret only if it looks randomly generated. */
 const ambiguousName = /(key|auth|pw|salt|sig|signature|session|sess(ion)?id|(key|password|secret|token|credential)s)$/
 const publicName =
   /(by|com|proxy|cgi|wsgi|grpc)pass$|(initialcluster|fenc(e|ing)|page|next|continuation|resume)token$|(primary|foreign|unique|partition|sort|shard|row|cache|routing|idempotency|pub(lic)?)keys?$|^(no|ask|skip|has)pass/
@@ -46,7 +46,10 @@ const placeholder =
 const reference = /^\$([A-Z_][A-Z_\d]*|\d|[a-z_]*(pass|pw|secret|token|key)[a-z_]*)$|^(\$\{\w|\$\(\w|\{\{)/
 
 const tokenWord = '(?:token|key|[cx]srf|nonce|sess|sid|auth|jwt)'
-/** A workload's placeholder or JSON Pointer for a token. ODBC also puts a password in braces, so the name matters. */
+/**
+ * Matches a workload's reference to a token, such as `{csrf}` or the JSON Pointer `/token`, which is not itself a
+ * secret. The name inside must suggest a token, because ODBC puts real passwords in braces too.
+ */
 const tokenPlace = new RegExp(
   String.raw`^(?:\w{1,10} )?\{(?:[a-z_]{0,30}${tokenWord}[a-z_]{0,30}\d?|password)\}$|^/[a-z_]{0,30}${tokenWord}$`,
   'i',
@@ -56,7 +59,7 @@ export function isPlaceholder(value: string): boolean {
   return placeholder.test(value) || reference.test(value) || tokenPlace.test(value)
 }
 
-/** Words that follow a name in a sentence. */
+/** Words that follow a name such as "password" in an ordinary sentence, and are therefore not its value. */
 const proseWord =
   /^(is|was|not|or|and|to|for|must|option|flag|argument|tokens?|auth(entication|orization)?|scheme|header|expected|expired|invalid|missing|required|empty|denied|failed|unauthorized|timeout|ok|EOF)\.?$/i
 const path = /^(~|\.{0,2})(\/[a-z_.-]+\d{0,2}){2,20}\/?$/
@@ -84,16 +87,22 @@ const separator = new RegExp(
 const opening = /(\[ ?)?b?(\\{0,7})(["'])/y
 const nextItem = /\\{0,7}["'], ?/y
 const authorizationScheme = /\[?(?:Bearer|Basic|Token|Digest|Negotiate|NTLM|ApiKey|OAuth) /iy
-/** A delimiter ends a value only where something else evidently begins, because a password may contain it. */
+/**
+ * The end of an unquoted value. A password may contain punctuation, so a character such as `;` ends the value only if
+ * another field or the end of the structure evidently follows.
+ */
 const delimiter = String.raw`[\s\x1B]|&&|[&;,] ?[\w. -]{1,30}=|[,;)}\]›]{1,9}(?:\s|$)|[)}\]]{0,9}${quote}(?:[\s,;:)}\]›]|$)|,${quote}|\\n`
 const plainValue = new RegExp(String.raw`\{[^\s{}"]{1,200}\}|.*?(?=${delimiter}|$)`, 'my')
 const queryValue = /[^\s"&\\]*/y
 const elementValue = /[^<\n]{0,500}(?=<\/)/y
 const cookieValue = /[^\s;"]*(?:; ?(?!path=|domain=|expires=|max-age=|samesite=)[\w.-]{1,100}=[^\s;"]*){0,100}/iy
-/** A regular expression for a token, such as `[\w-]+` or `([^"]+)`. */
+/**
+ * Matches a value that is itself a regular expression for a token, such as `[\w-]+` or `([^"]+)`, and so is not a
+ * secret.
+ */
 const tokenPattern =
   /(?:\((?:\?:)?)?(?:\[(?:\^|\\{1,8}[wd]|0-9|a-[fz]|A-[FZ])[^\]\s]{0,40}\]|\\{1,8}[wdS]|\.)(?:[+*]\??|\{[\d,]{1,9}\})\)?(?:[\s"'&;,$]|\\{1,8}"|$)/y
-/** As in `capture: { csrf: { cookie: csrftoken } }`. */
+/** Matches the name of a cookie, as in `capture: { csrf: { cookie: csrftoken } }`, which is not a secret. */
 const cookieName = new RegExp(String.raw`^(?=.{0,60}(?:${tokenWord}|_))[a-z_.-]{1,60}$`, 'i')
 const sentence = /[A-Za-z][a-z']{0,20},? (?![\w.-]{1,40}[:=])["'\w]/y
 
@@ -143,7 +152,10 @@ function unquotedSpan(text: string, { name, before, form, valueStart }: Assignme
   return [start, start + (matchAt(pattern, text, start)?.[0].length ?? 0)]
 }
 
-/** Tells an assignment from a sentence, a path or an address that has the same words. */
+/**
+ * Whether the name and the value form an assignment, as opposed to a sentence, a path or an address with the same
+ * words.
+ */
 function isAssigned(text: string, { name, before, form, valueStart }: Assignment, [start, end]: Span): boolean {
   const value = text.slice(start, end)
   const isQuoted = /["']/.test(text[start - 1]!)
@@ -163,11 +175,15 @@ function isAssigned(text: string, { name, before, form, valueStart }: Assignment
   return isQuoted || (/\d/.test(value) && /^[^([]*[a-z]/i.test(value.slice(0, 100)))
 }
 
-/** The values in the `name=value` pairs of a cookie header, whose names a user needs for `capture`. */
+/**
+ * The values in the `name=value` pairs of a cookie header. The names stay visible, because a user needs them for
+ * `capture`.
+ */
 function cookieSpans(text: string, [start, end]: Span): Span[] {
   const header = text.slice(start, end)
   if (cookieName.test(header)) return []
-  // Other text may be a secret in base64, such as Erlang's cookie.
+  // Text that is not a `name=value` pair is redacted whole, because it may be a secret in base64, such as an Erlang
+  // cookie.
   if (!/^[\w.-]{1,100}=[^=]/.test(header)) return [[start, end]]
   const pairs = header.matchAll(
     /(?:^|; ?)(?!path=|domain=|expires=|max-age=|samesite=)[\w.-]{1,100}=((?:[^;]|;(?! ?[\w.-]{1,100}(?:[=;]|$)))+)/dgi,
@@ -194,14 +210,18 @@ function findNamedSecrets(text: string): Span[] {
       if (matchAt(tokenPattern, text, span[0]) !== null) continue
       const isSecret = isAssigned(text, assignment, span) && isSecretValue(name, text.slice(...span))
       if (isSecret) spans.push(...(/^(set-)?cookie$/i.test(name) ? cookieSpans(text, span) : [span]))
-      // A short value that is no secret may contain one, as in `key="password=…"`.
+      // Skip past a secret or a long value. A short value that is not a secret is scanned again, because it may contain
+      // one, as in `key="password=…"`.
       if (isSecret || span[1] - span[0] > 200) scannedUntil = span[1]
     }
   }
   return spans
 }
 
-/** Most need no host, because HTTP libraries often print only the path. PHP escapes the slashes in JSON. */
+/**
+ * Patterns for the secret part of webhook URLs. Most do not require the host, because HTTP libraries often print only
+ * the path. Slashes may be escaped, as PHP does in JSON.
+ */
 const webhookTokens = [
   String.raw`hooks\.(?:slack\.com/(?:services|workflows|triggers)|zapier\.com/hooks/catch)/(\w+(?:/\w+){0,5})`,
   String.raw`/services/T[A-Z\d]{8,12}/B[A-Z\d]{8,12}/(\w+)`,

@@ -21,10 +21,16 @@ const uuid = /^[a-f\d]{8}(-[a-f\d]{4}){3}-[a-f\d]{12}$/i
 const shortestWebhookToken = 10
 const shortestUrlToken = 16
 const shortestAverageWord = 3
-/** The keys of a workload's requests, whose paths identify the app's own data. */
+/**
+ * The keys that hold the URLs of a workload's requests. The IDs in their paths refer to the app's data, and are not
+ * secrets.
+ */
 const requestKey = /^(get|head|post|put|patch|delete)$/
 
-/** False for words, as in `order-created`, `PaymentReceived` or `oauth2callback`. */
+/**
+ * Whether a path segment of a webhook URL looks like a token. False for words such as `order-created`,
+ * `PaymentReceived` or `oauth2callback`.
+ */
 function isWebhookToken(segment: string): boolean {
   if (segment.length < shortestWebhookToken) return false
   const words = segment.match(/[A-Z]?[a-z]+|[A-Z]+|\d+/g) ?? []
@@ -32,15 +38,16 @@ function isWebhookToken(segment: string): boolean {
 }
 
 /**
- * Anyone who knows a webhook's URL can use it. Only its generated segments count, so that the host stays readable.
- * Other URLs have IDs too, so they need an outside host and stronger evidence.
+ * Finds tokens in the paths of URLs. A webhook's URL is a secret, because anyone who knows it can use it. Only its
+ * random-looking segments are returned, so that the host stays readable. Other URLs often contain harmless IDs, so
+ * their segments count only if the host is external and the segment is long and not a UUID or a digest.
  */
 function findUrlTokens(key: string, text: string): readonly string[] {
   if (requestKey.test(key)) return []
   return [...text.matchAll(webUrl)].flatMap(([url, host = '', path = '']) => {
     const isWebhook = webhookWord.test(`${key} ${url}`)
     return path.split('/').filter((segment) => {
-      // Another character means a file's name, a variable or a placeholder.
+      // A segment with any other character, such as `.`, `$` or `{`, is a file name, a variable or a placeholder.
       if (!/^[\w@:=+-]+$/.test(segment)) return false
       if (isWebhook) return isWebhookToken(segment)
       const isPublicId = uuid.test(segment) || commitOrDigest.test(segment)
@@ -60,19 +67,21 @@ export function findSecrets(settings: unknown): readonly string[] {
     for (const [index, text] of texts.entries()) {
       if (isSecretValue(key, text) || (secrecyOf(parent) !== 'none' && looksGenerated(text))) found.push(text)
       found.push(...findUrlTokens(key, text))
-      // An item is one argument, whatever characters it contains.
+      // Each list item is one whole argument, so an option's value is taken in full, even if it contains spaces or
+      // quotes.
       const next = texts[index + 1]?.startsWith('-') ? undefined : texts[index + 1]
       const [, option = '', value = next] = /^(-[\w.-]+)(?:=((?:(?! -).)*))?$/s.exec(text) ?? []
       if (value !== undefined && isSecretValue(option, value)) found.push(value)
     }
     const line = texts.join(' ')
     for (const [start, end] of findSecretSpans(line)) {
-      // A cookie such as `lang=en` would hide ordinary words.
+      // Skip cookies with ordinary values, such as `lang=en`, because redacting those would hide ordinary words.
       const isCookie = beforeCookieValue.test(line.slice(Math.max(0, start - maxCookiesLength), start))
       if (!isCookie || isDistinctive(line.slice(start, end))) found.push(line.slice(start, end))
     }
   }
-  // A service may print a token without its scheme or its cookie's name, and a shell ends a word at `;`.
+  // Add parts of each secret too. A service may print a token without its `Bearer` prefix or its cookie name, and a
+  // shell cuts an unquoted password off at `;`, `&` or `|`.
   const parts = found.flatMap((secret) => [
     secret,
     ...(secret.match(/(?<=^(?:Bearer|Basic|Token) ).+|^[^;&|]{4,}(?=[;&|])/) ?? []).slice(0, 1),
@@ -93,7 +102,10 @@ export function isDistinctive(secret: string): boolean {
   return secret.length >= (/^[a-z_ -]+$/.test(secret) ? longLength : 6)
 }
 
-/** A value of this length is a secret because of its origin, and a fragment of this length is recognized. */
+/**
+ * A variable's value of at least this length is treated as a secret, whatever its name. It is also the length of the
+ * shortest fragment of a secret that is recognized in text.
+ */
 const longLength = 12
 const filePath = /^(~|\.{1,2}|\/[A-Z]?[a-z_.-]+\d?)(\/[\w .:@/-]*)?$|^[a-z_-]+\/[\w./-]+\.[a-z]{2,6}$/
 /** A path segment that mixes digits with both cases, or a long one in which digits and letters alternate. */
@@ -105,7 +117,7 @@ const keyFile = /^\/run\/secrets\/|\/.*\.(pem|key|crt|json)$/
 
 export type Variable = readonly [name: string, value: string | null | undefined]
 
-/** Whether a variable may hold a secret regardless of its origin. */
+/** Whether a variable's name alone suggests that it holds a secret. */
 export function isSensitiveName(name: string): boolean {
   return (
     secrecyOf(name) === 'certain' ||
@@ -132,7 +144,10 @@ export function findVariableSecrets(variables: readonly Variable[], publicNames:
   })
 }
 
-/** Starts an entry in a list of secrets that is no secret, but says that one of them is also a name. */
+/**
+ * In a list of secrets, an entry with this prefix is not a secret itself. It flags the secret with the same text as
+ * also being a public name, such as that of a service.
+ */
 const nameMark = '\0'
 /** Default passwords that are also ordinary words in URLs, commands and messages. */
 const commonWords = new Set(
@@ -186,8 +201,8 @@ function urlForms(secret: string): readonly string[] {
 }
 
 /**
- * The forms of a secret in base64. Within longer data, it has one of three alignments, and its outer digits also depend
- * on its neighbors.
+ * The forms of a secret in base64. Embedded in longer data, a secret can have one of three byte alignments. The first
+ * and last characters of each form are dropped where they depend on the neighboring bytes.
  */
 function base64Forms(secret: string): readonly string[] {
   const embedded = [0, 1, 2].map((offset) => {
@@ -227,7 +242,7 @@ function shortPattern(form: string): string {
 }
 
 function anyOf(forms: readonly string[]): RegExp {
-  // One secret may start with another.
+  // Try the longest forms first, because one secret may be a prefix of another.
   const longestFirst = forms.toSorted((left, right) => right.length - left.length)
   return new RegExp(longestFirst.map(shortPattern).join('|') || '(?!)', 'g')
 }
@@ -247,14 +262,15 @@ function substringsOf(forms: readonly string[], length: number): ReadonlySet<str
 function fragmentFinder(forms: readonly string[]): (text: string) => Span[] {
   const half = longLength / 2
   const [halves, fragments] = [substringsOf(forms, half), substringsOf(forms, longLength)]
-  // Ordinary words may be part of a secret, like the host in a URL. They stay unless they were evidently cut off.
+  // A secret may contain ordinary words, such as the host in a URL. A matching fragment is therefore redacted only if
+  // it looks random, is long, contains a whole secret, or was evidently cut off.
   const isRevealing = (fragment: string, following: string): boolean =>
     /([A-Z]|\d[a-z]).*([A-Z]|\d[a-z])|^.{32}/s.test(fragment) ||
     /^(\.\.\.|…)/.test(following) ||
     forms.some((form) => fragment.includes(form) || (form.startsWith(fragment) && /\w/.test(form[fragment.length]!)))
   return (text) => {
     const spans: Span[] = []
-    // Every fragment contains one of these samples, so most of the text needs no lookup.
+    // Test only every seventh position. Every fragment contains one of these half-length samples, so none is missed.
     for (let sample = 0; sample + half <= text.length; sample += half + 1) {
       if (!halves.has(text.slice(sample, sample + half))) continue
       for (let start = Math.max(0, sample - half); start <= sample; start += 1) {
@@ -285,7 +301,7 @@ export function redactor(secrets: readonly string[]): Redact {
     let [redacted, position] = ['', 0]
     for (const [start, end] of spans.toSorted(([left], [right]) => left - right)) {
       if (start >= position) redacted += `${text.slice(position, start)}***`
-      // The marks of quoted output must stay balanced.
+      // Keep any ‹ and › inside the redacted span, because the marks around quoted output must stay balanced.
       redacted += outputMarksIn(text.slice(Math.max(start, position), end))
       position = Math.max(position, end)
     }

@@ -25,20 +25,32 @@ export function splitTable(rows: readonly (readonly string[])[], width: number):
   return [head(count), ...splitTable(rest, width)]
 }
 
-/** Matches a command with options, which is never wrapped, because a part of it could be pasted and run. */
+/**
+ * Matches a command with options. It is never wrapped across lines, because a user might paste and run only a part of
+ * it.
+ */
 const command = /(?:\S+=\S+ )?\S*(?:firedrill|docker) (?=(?:[^\s;,]+ ){0,3}--)(?:(?!;|[.,] ).)*\S*/
-/** Without options, a command has at most three arguments. "firedrill" alone may be the subject of a sentence. */
+/**
+ * Matches a firedrill command without options, which has at most three arguments. It must follow "run" or a path,
+ * because "firedrill" alone may be the subject of a sentence.
+ */
 const shortCommand = /(?:(?<=[Rr]un )|\S*\/)firedrill(?: [^\s;,]+){1,3}\S*/
 const code = /[^\s`]*`[^`]+`\S*/
 const shortRemark = /[^\s(]*\([^()]{1,30}\)\S*/
-/** A unit stays with its number. At the start of a line, `::` would be a CI command. */
+/**
+ * Matches text that must stay on the same line as the preceding word: a unit after its number, and `::`, which would be
+ * a CI command at the start of a line.
+ */
 const attached = / +(?:::|m?s\b|%)\S*/
 const unbreakable = new RegExp(
   ` *(?:${code.source}|${command.source}|${shortCommand.source}|${shortRemark.source}|\\S+)(?:${attached.source})*`,
   'g',
 )
 
-/** Breaks a sanitized line between words, so that each part fits if its words, commands and code do. Colors take no room. */
+/**
+ * Wraps a sanitized line at `columns`, breaking between words. Commands and code spans are never broken, so they can
+ * exceed the width. Color codes do not count toward it.
+ */
 export function wrapLine(line: string, columns: number, indent: number): readonly string[] {
   const lines = ['']
   let width = 0

@@ -135,8 +135,8 @@ export async function untilInterrupted<Value>(
 }
 
 /**
- * Waits for `work` for a limited time, but does not cancel it. @throws Error that begins with `problem` once `withinMs`
- * has passed
+ * Waits for `work` for a limited time, but does not cancel it.
+ * @throws Error that begins with `problem` once `withinMs` has passed
  */
 export async function withTimeout<Value>(work: Promise<Value>, withinMs: number, problem: string): Promise<Value> {
   const late = Promise.withResolvers<never>()

@@ -1,15 +1,15 @@
 // Thins out the load while requests only time out. A server keeps working on abandoned requests, so an outage would
 // otherwise leave a slow app with a backlog that outlasts it.
 
-/** Timeouts must have been the only outcome for this long. */
+/** The backoff begins once a request has done nothing but time out for this long. */
 const afterMs = 2000
 const slowdown = 4
-/** Keeps an operation in every window of the measurement. */
+/** The longest interval between requests during a backoff, so that every measurement window still has an operation. */
 const maxIntervalMs = 1400
 
 export class Backoff {
   readonly #intervalMs: number
-  /** By request, because a cache may answer the reads while all writes hang. */
+  /** Timeouts are tracked by request name, because a cache may answer the reads while all writes hang. */
   readonly #timeouts = new Map<string, Record<'firstMs' | 'lastMs', number>>()
   #admittedMs = -Infinity
 

@@ -34,7 +34,7 @@ import { Trial } from './trial.ts'
 export interface ClientSetup {
   readonly port: number
   readonly dataSet?: string
-  /** Returns the driver for a new load plan, or for final reads. It is not yet steered. */
+  /** Returns the driver for a new load plan, or for final reads. The caller adds traffic steering to it. */
   prepare(): Promise<Driver>
   /** Returns undefined unless the workload has HTTP requests. */
   browser?(): ConfiguredDriver['browser']
@@ -52,7 +52,10 @@ export interface ClientModule {
 
 const maxMessageLength = 500
 
-/** Names the member at `host[:port]`. An unusual port is kept, because it may distinguish the servers of a container. */
+/**
+ * Returns the name of the database member at `host[:port]`. A non-default port is appended to the name, because one
+ * container may run several servers.
+ */
 export function memberAt(node: string, memberByHost: ClientSettings['memberByHost'] = {}): string | undefined {
   const [, host = '', port = ''] = /^([^:]+)(:\d+)?$/.exec(node) ?? []
   if (!Object.hasOwn(memberByHost, host)) return undefined
@@ -60,11 +63,14 @@ export function memberAt(node: string, memberByHost: ClientSettings['memberByHos
   return `${memberByHost[host]}${isUsual ? '' : port}`
 }
 
-/** Limits the memory for an app that sets a new cookie in every response. The secrets of logins are always recorded. */
+/**
+ * Limits the memory spent on recognizing secrets, in case an app sets a new cookie in every response. The secrets of
+ * logins are recorded even beyond this limit.
+ */
 const maxMarks = 200_000
 
 interface SecretRecorder extends Observer {
-  /** Removes the recorded secrets. Without it, no response is kept or quoted. */
+  /** Removes the recorded secrets from a text. If this function is absent, no response is kept or quoted. */
   readonly redact?: Redact
 }
 
@@ -90,7 +96,7 @@ export async function configuredClient(
 ): Promise<ClientSetup> {
   let settings = initial
   let removeSecrets = redactor(settings.secrets)
-  // Truncating first could leave part of a password.
+  // Secrets are removed before the text is truncated, because a truncated password would no longer be recognized.
   const redact = (text: string): string => removeSecrets(text).slice(0, maxMessageLength)
   const quote = (text: string): string => quoteOutput(redact(text))
   const responses = observer.redact && new ResponseLog((text) => observer.redact!(removeSecrets(text)))
@@ -131,7 +137,8 @@ export async function configuredClient(
       invoke: redacting(driver.invoke.bind(driver)),
       requests: driver.requests,
       isAvailabilityOnly: driver.isAvailabilityOnly,
-      // With another driver, the shared workloads' data is not in firedrill's own tables.
+      // Replicas can be read directly only with a database URL. Other drivers do not store their data in firedrill's
+      // own tables.
       ...(settings.driver.kind === 'url' && settings.replicas.length > 0 && { replicas }),
     }),
     browser: () => driver.browser,

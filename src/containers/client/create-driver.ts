@@ -26,12 +26,13 @@ import { readTlsFiles } from './drivers/tls.ts'
 import { KeyTables } from './key-tables.ts'
 
 /**
- * The connections that all load clients share. The rest of Postgres's default 100 is left for status checks and the
- * stack itself.
+ * The total number of database connections that the load clients may open. Postgres allows 100 by default, and the rest
+ * is left for status checks and the stack itself.
  */
 const maxConnections = 60
 /**
- * The timeout for connecting to a member. It is read from its own region, so a longer wait would only delay the report.
+ * The timeout for connecting to a database member. The client is in the member's own region, so a member that takes
+ * longer is down, and waiting for it would only delay the report.
  */
 const memberConnectMs = 2000
 
@@ -41,7 +42,10 @@ export function loadUrl(text: string): DatabaseUrl {
   return { ...url, tls: readTlsFiles(url.tls) }
 }
 
-/** For `verify.embedded`: one row for each distinct key in each text, including unwritten keys of the same drills. */
+/**
+ * For `verify.embedded`, where the keys are part of longer texts: returns one row for each distinct key in each text.
+ * This includes keys that are not in `written` but have the prefix of the same drill.
+ */
 function extractKeys(texts: readonly Row[], written: readonly string[]): readonly Row[] {
   const pattern = keyPattern(prefixesOf(written))
   return texts.flatMap(([text, ...value]) => [...findKeys(text, pattern)].map((key): Row => [key, ...value]))
@@ -64,7 +68,8 @@ async function createUrlDriver(options: DatabaseOptions & { url: string }, clien
   const stated = loadUrl(options.url)
   const driver = await databaseOf(stated.scheme).loadDriver()
   const url = (await driver.prepareUrl?.(stated)) ?? stated
-  // For the load in a world, the default is `allow`, which saves a round trip.
+  // External systems and user queries try TLS first. The load in a world keeps the default mode, `allow`, which tries
+  // plain text first and saves a round trip.
   if (options.run !== undefined || options.query !== undefined) url.tls.mode ??= 'prefer'
   const open: OpenDatabase = (target, settings) => openDatabase(target, settings, clients)
   return driver.extend?.(url, options, open) ?? open(url, options)
@@ -151,7 +156,7 @@ export async function loadRoleProbe(
       ...connection,
       status: async (attempt) => ({
         ...(await connection.status(attempt)),
-        // The user may lack the privilege.
+        // The database account may lack the privilege to list the peers, so an error is ignored.
         peers: await connection.peers?.(attempt).catch(() => undefined),
       }),
     }

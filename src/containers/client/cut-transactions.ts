@@ -4,11 +4,14 @@ import type { OpenTransaction } from '#databases/database.ts'
 import type { CutTransactions } from '#schema/faults/database-failover.ts'
 
 const pollMs = 2
-/** A slow app needs this long for one write while the replies are delayed. */
+/**
+ * The longest time for which one write is followed. A slow app needs this long while the database's replies are
+ * delayed.
+ */
 const maxWriteMs = 2000
-/** A worker may begin its transaction after the response. */
+/** How long to keep polling after a write's response, because a background worker may begin its transaction later. */
 const lingerMs = 150
-/** The limit on all attempts together, during which the load is paused. */
+/** The time limit for all attempts to stop a transaction. The load is paused during this time. */
 const maxTotalMs = 3500
 
 export interface TransactionSource {
@@ -49,7 +52,10 @@ async function followWrite(
   }
 }
 
-/** By client address, the point before the last statement of its longest transaction. A cut there undoes the most. */
+/**
+ * Chooses where to interrupt each database client (by address): before the last statement of its longest transaction,
+ * where a rollback undoes the most work.
+ */
 async function choosePositions(source: TransactionSource): Promise<ReadonlyMap<string, Position>> {
   const longest = new Map<string, Position>()
   await followWrite(source, async (open) => {
@@ -61,7 +67,10 @@ async function choosePositions(source: TransactionSource): Promise<ReadonlyMap<s
   return new Map([...longest].map(([address, last]) => [address, stepBack(last)]))
 }
 
-/** Follows one write to learn the app's transactions. During the next, mutes one connection of each client inside one. */
+/**
+ * Observes one write to learn which transactions the app runs. During a second write, drops the packets of ("mutes")
+ * one connection of each database client in the middle of a transaction.
+ */
 export async function cutTransactions(source: TransactionSource): Promise<CutTransactions> {
   const positions = await choosePositions(source)
   const muted: OpenTransaction[] = []
@@ -72,7 +81,8 @@ export async function cutTransactions(source: TransactionSource): Promise<CutTra
       for (const { position, ...transaction } of open) {
         const due = awaited.get(transaction.address)
         if (due === undefined) continue
-        // Writes may differ, and a busy machine can hide a statement, so a further attempt takes any position.
+        // The first attempt waits for the chosen position. Later attempts accept any position, because writes may
+        // differ, and polling on a busy machine can miss a statement.
         if (isFirst && (position.transaction < due.transaction || position.statements < due.statements)) continue
         await source.mute(transaction.port)
         muted.push(transaction)
@@ -80,7 +90,7 @@ export async function cutTransactions(source: TransactionSource): Promise<CutTra
       }
       return awaited.size === 0
     })
-    // A commit may have overtaken the muting.
+    // Count only the transactions that are still open: one may have committed just before its connection was muted.
     transactions = (await source.list()).filter(({ id }) => muted.some((transaction) => transaction.id === id)).length
     if (source.elapsedMs() >= maxTotalMs) break
   }

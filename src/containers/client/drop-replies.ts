@@ -5,14 +5,20 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientSession, CommitGate } from '#databases/database.ts'
 import { type DroppedReplies, type DropRequest, failoverPorts } from '#schema/faults/database-failover.ts'
 
-/** The time from the first commit in which further ones are chosen, and in which a pool may grow. */
+/**
+ * For this long after the first commit arrives, further commits can be chosen to lose their reply, and the app's pool
+ * has time to open more connections.
+ */
 const windowMs = 400
-/** The longest wait while no reply has been dropped. */
+/** How long to wait for a commit whose reply can be dropped, before giving up. */
 const maxWaitMs = 1500
 const pollMs = 5
-/** A request may commit several times, so each client loses a reply after 0, 1 and 2 commits that have passed. */
+/**
+ * The most replies that one database client loses. A request may commit several times, so the three replies are dropped
+ * after letting 0, 1 and 2 commits pass, in order to hit different commits of a request.
+ */
 const maxPerClient = 3
-/** With `keepsIdle`, a client loses at most one in this many connections. */
+/** With `keepsIdle`, at most one in this many of a client's connections loses a reply. */
 const connectionsPerDrop = 3
 
 /** Tells the store's pod to drop the packets of the connection from this port. See src/containers/pod/firedrill-database. */
@@ -25,7 +31,8 @@ export async function muteConnection(host: string, port: number): Promise<void> 
 }
 
 /**
- * Lets the commits through the gate one step at a time, and first mutes the connections of some of them.
+ * Releases the commits that `gate` blocks, one round at a time. Before each round, it drops the packets of ("mutes")
+ * some of the waiting connections, so that their commits succeed but the replies are lost.
  * @param elapsedMs returns the time since the request began
  */
 export async function dropReplies(
@@ -49,7 +56,7 @@ export async function dropReplies(
     if (!isDue) return 'pass'
     if (!keepsIdle) return keepsWorker && endsTransaction && open < dropped + 2 ? 'wait' : 'mute'
     if (open >= (dropped + 1) * connectionsPerDrop) return 'mute'
-    // While commits wait, a pool opens further connections.
+    // The client has too few connections. Keeping its commits waiting makes its pool open more.
     return dropped === 0 ? 'wait' : 'pass'
   }
 

@@ -8,8 +8,8 @@ import type { Redact } from '#util/secrets.ts'
 import type { TestData } from './drivers/driver.ts'
 
 /**
- * Adds the routes for test data. Only the servers' messages are redacted: a password such as `postgres` must not hide
- * part of a statement.
+ * Adds the routes for test data. Only the servers' messages are redacted, and not firedrill's planned statements: with
+ * a password such as `postgres`, redaction would hide parts of them.
  */
 export function addTestDataRoutes(control: FastifyInstance, data: TestData, redact: Redact): void {
   control.post('/inspect', async () => {

@@ -1,4 +1,5 @@
-// Sends the workload's requests from concurrent clients, each of which waits for its response. They enter no record.
+// Sends the workload's requests from concurrent clients, each of which waits for its response. These requests are in
+// addition to the load, and are not recorded.
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ExtraReplies, ExtraRequests } from '#schema/load/operation.ts'
@@ -35,7 +36,7 @@ export async function sendExtraRequests(
     const startMs = performance.now()
     const completion = await driver.invoke(invocation, timeoutMs)
     replies.latenciesMs.push(performance.now() - startMs)
-    // The key may be read at once, because a stale read does not matter here.
+    // A completion time of 0 makes the key available for reads at once. A stale read does not matter here.
     workload.completed?.(invocation, completion, 0n)
     if (completion.outcome !== 'ok') replies.failed += 1
     else if (invocation.type === 'add') replies.written = { key: invocation.key, id: completion.id ?? null }

@@ -5,7 +5,10 @@ import { type finalValuesReply, type finalValuesRequest, readValue } from '#sche
 import { messageOf } from '#util/errors.ts'
 import { type Driver, finalReadTimeoutMs, inBatches } from './drivers/driver.ts'
 
-/** If the driver cannot address replicas, the one that it reaches is named after the client's area. */
+/**
+ * Reads the keys from each replica. If the driver cannot address replicas, the result has a single entry, which is
+ * named after the client's area.
+ */
 export async function readReplicas(
   driver: Driver,
   area: Area,

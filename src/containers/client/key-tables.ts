@@ -14,7 +14,7 @@ import { open } from './drivers/endpoint.ts'
 
 /** The timeout for one table, which is read in full. */
 const queryTimeoutMs = 30_000
-/** Polls repeat a search of all tables only after a pause that is this many times as long as it took. */
+/** After a search of all tables, polls wait this many times the duration of that search before they repeat it. */
 const pauseRatio = 10
 /** An ID or a date in the name of a shard, a rotated table or a Redis key. */
 const variablePart = /(?<=[_:.-])([\da-f]{8}-[\da-f-]{27}|(?=[a-z]*\d)[a-z\d]{16,}|\d+)(?![a-z\d])/gi
@@ -27,7 +27,7 @@ const generalize = (table: string, keys: RegExp): string => table.replaceAll(key
 export class KeyTables {
   readonly #settings: TableSettings
   readonly #loadServer: LoadServer
-  /** The tables that had a key in the latest search of all, and the time until which polls read only these. */
+  /** The tables in which the latest full search found a key. Until `untilMs`, polls read only these tables. */
   #known = { ids: new Set<string>(), untilMs: -Infinity }
   /** By prefix, the first key whose effect was looked up. */
   readonly #firstKeys = new Map<string, string>()
@@ -90,8 +90,8 @@ export class KeyTables {
   }
 
   /**
-   * Counts the effects. A write has had its effect once it is in every table that has kept the first write, which
-   * excludes queues.
+   * Returns 1 for each write that has had its effect, and otherwise 0. A write has had its effect once its key is in
+   * every table that still contains the key of the first write. This excludes queues, from which that key is gone.
    */
   async countEffects(writes: readonly WrittenKey[]): Promise<readonly number[]> {
     for (const { key } of writes) if (!this.#firstKeys.has(prefixOfKey(key))) this.#firstKeys.set(prefixOfKey(key), key)

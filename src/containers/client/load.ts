@@ -32,8 +32,8 @@ export interface Load {
   /** Stops the probe writes until the next burst. */
   suspendProbes(): void
   /**
-   * Sends one probe write, even through a closed gate. Resolves when it has ended.
-   * @param patienceMs extends its timeout, but not beyond the load
+   * Sends one probe write, even while the load is paused. Resolves when the write has ended.
+   * @param patienceMs is added to the write's timeout; the write is still abandoned when the load ends
    */
   write(patienceMs: number): Promise<void>
   readonly gate: RequestGate
@@ -43,7 +43,7 @@ export interface Load {
 
 const unreported = { status: null, node: null, epoch: null, reason: null }
 
-/** Under a request limit, the load catches up with only this much of a pause. */
+/** Under a request limit, an operation that is overdue by more than this (because the client was paused) is skipped. */
 const maxCatchUpMs = 1000
 /** Evenly spaced operations are sent in small batches, because waking up costs more CPU time than sending. */
 const minEvenWaitMs = 10
@@ -150,7 +150,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     const nowNs = monotonicNs()
     const dueMs = probes.nextMs(toMs(nowNs))
     if (gate.isClosed || backoff.isActive('write')) return
-    // Probes must not cause the load to be shed.
+    // Probes stop at half of `maxInFlight`, so that they never cause operations of the load to be shed.
     if (!plan.probes || dueMs === null || isOver() || inFlight >= plan.maxInFlight / 2) return
     const waitMs = Math.max(dueMs, requestLimit.spareAtMs('probe')) - toMs(nowNs)
     if (waitMs > 0) {

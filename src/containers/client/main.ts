@@ -18,7 +18,7 @@ const processLog = createLog('client', config.logLevel, { site })
 const clients = await loadClients()
 const steeringConfig = loadSteeringConfig()
 const locate = steeringConfig && (await loadSteering(steeringConfig, secrets.control))
-/** The data sets share the container's memory. */
+/** The clients of all data sets share the container's memory, so they divide the limit on retained operations. */
 const maxRetained = Math.floor(maxOperations / clients.length)
 
 async function loadClients(): Promise<readonly ClientSetup[]> {

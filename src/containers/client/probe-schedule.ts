@@ -2,9 +2,15 @@
 // contributing/measuring.md defines how they count. All times are milliseconds on one monotonic clock.
 
 const burst = { durationMs: 2000, intervalMs: 20 }
-/** The interval is a fraction of the outage so far, which keeps the relative error constant. */
+/**
+ * The series of probe writes during an outage. Their interval is a fraction of the outage's duration so far, which
+ * keeps the relative error of the measurement constant.
+ */
 const series = { minIntervalMs: 25, intervalRatio: 0.015, maxDurationMs: 300_000, maxPerPlan: 10_000 }
-/** Keeps a service that rejects some writes, such as an overloaded one, from being probed continuously. */
+/**
+ * After an outage, failed writes start no new series of probes for this long. Otherwise, a service that rejects some
+ * writes, such as an overloaded one, would be probed continuously.
+ */
 const cooldownMs = 3000
 /** A probe is overdue after twice the latest latency plus this margin. */
 const overdueMarginMs = 100
@@ -27,7 +33,10 @@ export class ProbeSchedule {
     this.#minIntervalMs = Math.max(series.minIntervalMs, 1000 / maxRate)
   }
 
-  /** Announces a fault. A burst waits for each ack, so it cannot overload a slow service. */
+  /**
+   * Starts a burst of probes, because a fault is about to be injected. Each probe of a burst waits for the previous one
+   * to be acknowledged, so a burst cannot overload a slow service.
+   */
   startBurst(nowMs: number): void {
     this.#isSuspended = false
     this.#burstUntilMs = nowMs + burst.durationMs

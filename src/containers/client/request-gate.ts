@@ -2,7 +2,7 @@
 import { pollFor } from '#util/wait.ts'
 
 const drainWithinMs = 1000
-/** The process that closed the gate may die. */
+/** The gate reopens automatically after this time, in case the process that closed it has died. */
 const maxClosedMs = 5000
 
 export class RequestGate {

@@ -39,7 +39,8 @@ export async function createRoleMonitor(
     let wasPrimary = false
     return repeat({ everyMs: pollMs, immediate: true, fixedDelay: true }, async () => {
       const { service, role, problem } = await read(endpoint)
-      // A primary that was only unresponsive, or has restarted, was not promoted.
+      // A server that was already the primary before it became unresponsive or restarted is reported as up, not
+      // promoted.
       const kind = {
         primary: wasPrimary ? 'member-up' : 'promoted',
         standby: wasPrimary ? 'demoted' : 'member-up',

@@ -14,7 +14,7 @@ export async function openTcpProbe(address: DatabaseHost, opening: Attempt) {
     socket.destroy()
     throw error
   }
-  // The end of a connection is reported only once its data has been read.
+  // Discard incoming data, because Node reports that a connection has closed only once its data has been read.
   socket.resume()
 
   /** Sends data, which provokes a reset if the server has forgotten the connection. */

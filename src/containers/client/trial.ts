@@ -18,7 +18,10 @@ import { Attempt } from './drivers/attempt.ts'
 import type { ConfiguredDriver, Exchange, Observer } from './drivers/driver.ts'
 import { Verifier } from './verify.ts'
 
-/** Matches a likely token. One that a faulty login fails to capture can be recognized only by its appearance. */
+/**
+ * Matches text that looks like a token. If a misconfigured login fails to capture its token, the token is not a known
+ * secret, and can be redacted only by its appearance.
+ */
 const likelyToken = /(?=[\w+=.%-]*[A-Z\d])[\w+=.%-]{20,}/g
 /** A shorter value is no secret: redacting a cookie such as `lang=en` would hide ordinary words. */
 const minSecretLength = 6
@@ -69,7 +72,10 @@ function describe(exchange: Exchange, redact: Redact, { withText }: { withText: 
   }
 }
 
-/** The responses that may explain a problem, the likeliest last. An app can reject a form with status 200. */
+/**
+ * Returns the responses that may explain a problem, the likeliest last. They include successful ones, because an app
+ * can reject a form with status 200.
+ */
 function suspectsOf({ kind }: TrialProblem, { exchanges, failed }: Recording): readonly Exchange[] {
   if (failed !== undefined) return [failed]
   const lastOf = (sequence: string) => exchanges.findLast(({ name }) => name.startsWith(sequence)) ?? []
@@ -112,7 +118,7 @@ export class Trial {
     const redact = this.#redactor(secrets)
     const suspects = found === null ? [] : suspectsOf(found, recording)
     const shown = [...Map.groupBy(recording.exchanges, ({ name }) => name).values()].map(
-      // A read is repeated until it finds its key.
+      // Show one exchange for each request name. There can be many, because a read is repeated until it finds its key.
       (same) => suspects.find((suspect) => same.includes(suspect)) ?? same.find(isSuccessful) ?? same[0]!,
     )
     const requests = shown.map((exchange) => describe(exchange, redact, { withText: suspects.includes(exchange) }))
@@ -130,7 +136,10 @@ export class Trial {
     return (text) => redactMarked(removeSecrets(text), marks)
   }
 
-  /** Never rejects: a table that cannot be read is the verifier's problem if the workload depends on it. */
+  /**
+   * Polls for the tables that contain the written keys. Never rejects: if the workload depends on a table that cannot
+   * be read, the verifier reports that.
+   */
   async #watchTables(writes: readonly WrittenKey[], withinMs: number): Promise<KeyTable[]> {
     const period = new Attempt(withinMs)
     const searches: (readonly Omit<KeyTable, 'isLate'>[])[] = []

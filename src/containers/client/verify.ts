@@ -42,7 +42,8 @@ async function verifyShared(
   const [write, expected] = samples[workload]
   const key = `${workload}:${newKey()}`
   const read = { kind: 'read', type: readTypes[workload], key, final: true } as const
-  // The driver rejects a malformed value, which is most likely for an unwritten key.
+  // Read the key before writing it. The driver rejects malformed values, and a command is most likely to return one for
+  // an unwritten key.
   await invoke(read)
   await invoke({ kind: 'write', key, ...write })
   for (const visibility = new Attempt(visibleWithinMs); ; await setTimeout(100)) {
@@ -53,7 +54,7 @@ async function verifyShared(
   }
 }
 
-/** Consumers may start late, so a missing delivery is not a permanent problem. */
+/** Tests the `queue` workload. Consumers may start late, so a missing delivery is reported as a temporary problem. */
 async function verifyQueue(
   driver: ConfiguredDriver,
   written: string,
@@ -97,7 +98,7 @@ function failureOf(invocation: Invocation, result: Completion, timeoutMs: number
 }
 
 function refuseSecondWrite(error: TrialFailed): never {
-  // These statuses concern the session or the rate, and not a field.
+  // These statuses indicate a problem with the session or a rate limit, so the hint about unique fields does not apply.
   if ([undefined, 401, 403, 419, 429].includes(error.details.status ?? undefined)) throw error
   throw new TrialFailed('not-unique', `${error.message}, although the first one worked. ${uniqueHint}`, error.details)
 }
@@ -120,7 +121,7 @@ export interface Test {
 
 type Limits = Readonly<{ timeoutMs: number; visibleWithinMs: number }>
 
-/** Tests a workload. The first test that passes is thorough, and later ones show only that the system works. */
+/** Tests a workload. Tests are thorough until one has passed. Later tests only check that the system still works. */
 export class Verifier {
   /** The key of the latest successful test. */
   written: WrittenKey | undefined
@@ -128,7 +129,10 @@ export class Verifier {
   isDeferred: true | undefined
   readonly #driver: ConfiguredDriver
   #hasPassed = false
-  /** The writes of each test whose effects are missing, because an effect can take longer than one test. */
+  /**
+   * The writes of each earlier test whose effects have not appeared yet. They are kept because an effect can take
+   * longer than one test.
+   */
   #awaited: { readonly tests: (readonly WrittenKey[])[]; readonly patience: Attempt } | undefined
 
   constructor(driver: ConfiguredDriver) {
@@ -159,13 +163,14 @@ export class Verifier {
     if (driver.isAvailabilityOnly && driver.requests === undefined) await this.#invoke(availabilityCheck, limits)
     if (driver.isAvailabilityOnly) return
 
-    // No key is read before the last write, because a cache would then hide that it was overwritten.
+    // No key is read before the last write, because a cached read would hide that the second write overwrote the first
+    // key.
     const isUserDefined = (driver.requests ?? driver.declaredWorkloads) !== undefined
     let writes: readonly WrittenKey[] = [await this.#write(limits)]
     if (isUserDefined && !this.#hasPassed) writes = [...writes, await this.#write(limits).catch(refuseSecondWrite)]
     onWritten?.(writes)
     if (driver.finalSource && this.#hasPassed && !withSetup) return
-    // A health check asks only whether requests succeed. The rule `effect` judges the worker.
+    // A health check (a later test without setup) does not wait for background jobs. The rule `effect` judges those.
     const effect = withSetup || !this.#hasPassed ? driver.effect : undefined
     if (effect === undefined && driver.effect?.isRead) return void (await this.#find(writes, limits))
     if (effect?.isRead) writes = await this.#awaitEffects(effect, writes, limits)
@@ -188,7 +193,7 @@ export class Verifier {
     return { key, id }
   }
 
-  /** Looks the keys up as the load does, or else as the final read does. */
+  /** Looks the keys up with the workload's read, or with the final read if the workload has no read. */
   async #find(writes: readonly WrittenKey[], limits: Limits): Promise<readonly Row[]> {
     if (this.#driver.finalSource) return this.#driver.finalRead(writes, limits.timeoutMs)
     const rows: Row[] = []
@@ -204,7 +209,7 @@ export class Verifier {
       if (!hasAll && !this.#hasPassed) this.isDeferred = true
       return hasAll
     }
-    // A key is in no table while a worker holds its job.
+    // Allow extra time for a background job: while a worker is processing it, the key may be in no table.
     const withinMs = limits.visibleWithinMs + (effect?.isRead ? effect.withinMs : 0)
     const rows = await pollUntil(() => this.#find(writes, limits), isComplete, withinMs, 100)
     this.#requireKeys(writes, rows, `the workload cannot find a key that it wrote; ${readHints[finalSource]}`)

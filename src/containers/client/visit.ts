@@ -1,4 +1,5 @@
-// Sends the GET requests of the search for a workload. Like a check, it keeps no cookie and follows no redirect.
+// Sends GET requests for the automatic search for a workload. Like a `check` request, they keep no cookies and follow
+// no redirects.
 import type { VisitReply, VisitRequest } from '#schema/load/search.ts'
 import { messageOf } from '#util/errors.ts'
 import { Attempt } from './drivers/attempt.ts'

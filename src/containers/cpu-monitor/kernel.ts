@@ -5,13 +5,16 @@ import { parseCpuTimes } from '../wan/cpu-times.ts'
 
 /** The unit of times in /proc: USER_HZ is 100 on every architecture that Docker supports. */
 const tickMs = 10
-/** The kernel shortens a name to 15 characters. */
+/** The process names of Docker's daemons. The kernel truncates a name to 15 characters. */
 const engineNames = new Set(['dockerd', 'containerd', 'containerd-shim'])
 
 export interface ContainerCounters {
   /** Includes the processes that have exited. */
   readonly cpuMs: number
-  /** The scheduler periods in which it ran under a CPU quota, and those in which it exhausted the quota. */
+  /**
+   * The number of scheduler periods in which the container ran under a CPU quota, and of those in which it was
+   * throttled.
+   */
   readonly periods: number
   readonly throttledPeriods: number
 }
@@ -34,7 +37,9 @@ export class Kernel {
   readonly #proc: string
   /** The parent cgroup in the hierarchy of the `cpu` controller. */
   readonly #cpu: string
-  /** The same for `cpuacct`; null on cgroup v2, which has one hierarchy. */
+  /**
+   * The parent cgroup in the hierarchy of the `cpuacct` controller; null on cgroup v2, which has only one hierarchy.
+   */
   readonly #cpuacct: string | null
   #isEngine = new Map<string, boolean>()
 

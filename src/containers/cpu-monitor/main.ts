@@ -1,5 +1,6 @@
 // Usage: node main.ts CGROUP_FOLDER
-// Prints an empty line when it is ready, and then a `CpuReading` every second. It ends with its input, and so with the drill.
+// Prints an empty line when it is ready, and then a `CpuReading` every second. It exits when its standard input is
+// closed, which happens when the drill ends.
 import { monotonicNs } from '#util/clock.ts'
 import { repeat } from '#util/repeat.ts'
 import { Kernel } from './kernel.ts'

@@ -22,7 +22,8 @@ export function takeSnapshot(kernel: Kernel, atNs: bigint, previous?: Snapshot):
   for (const [id, cgroup] of kernel.containers()) {
     const counters = kernel.counters(cgroup)
     const before = previous?.containers.get(id)
-    // The kernel adds a thread's delay when it gets a CPU, so the threads of an idle container have nothing new.
+    // Skip reading the threads of a container that used no CPU time. The kernel updates a thread's run-queue delay only
+    // when the thread runs, so their values are unchanged.
     const isIdle = before?.cpuMs === counters.cpuMs
     containers.set(id, isIdle ? before : { ...counters, threadWaitsMs: kernel.threadWaitsMs(cgroup) })
   }
@@ -35,9 +36,9 @@ function increases(before: ReadonlyMap<string, number>, after: ReadonlyMap<strin
 }
 
 function containerUsage(before: ContainerSnapshot, after: ContainerSnapshot, lengthMs: number) {
-  // Threads wait concurrently, so their sum could exceed the delay of any request.
+  // Use the longest wait of any thread. Threads wait concurrently, so their sum could exceed the delay of any request.
   const longestMs = Math.max(0, ...increases(before.threadWaitsMs, after.threadWaitsMs))
-  // The kernel counts the time until a quota is refilled as run-queue delay.
+  // The kernel counts throttling by a CPU quota as run-queue delay too. That fraction is removed from the wait below.
   const throttledRatio = (after.throttledPeriods - before.throttledPeriods) / (after.periods - before.periods || 1)
   return {
     cpuMs: Math.round(after.cpuMs - before.cpuMs),

@@ -15,11 +15,12 @@ import (
 
 const (
 	shownKeys = 3
-	// Each key first gets this long, so that a hard one cannot hide a violation in another.
+	// The time limit per key in the first pass, so that a key that is slow to check cannot use up the time needed to find
+	// a violation in another.
 	firstAttempt = 200 * time.Millisecond
 )
 
-// Value is a JSON list. No put writes several values, so a read of siblings is never legal.
+// Value is a JSON list. A put always writes one value, so a read that returns several (siblings) is never legal.
 type operation struct {
 	Actor, Type, Value string
 	CallNs, ReturnNs   int64
@@ -43,7 +44,8 @@ var register = porcupine.Model{
 	},
 }
 
-// Assigns each operation the first free row of the visualization, because those of one actor can overlap.
+// Assigns each operation the first free row of the visualization. One row per actor would not do, because an actor's
+// operations can overlap.
 func (h history) inRows(firstRow int) (operations []porcupine.Operation, nextRow int) {
 	var ends []int64
 	for _, op := range h.Operations {

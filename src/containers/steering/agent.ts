@@ -61,7 +61,7 @@ export class SteeringAgent extends EventEmitter<{ change: [] }> {
     this.#events.add(kind, undefined, reason, detail)
   }
 
-  /** Add the mode's own routes to `control` first. */
+  /** Starts the control API. The caller must add its steering mode's own routes to `control` before calling this. */
   async serve(modeStatus: () => ModeStatus | Promise<ModeStatus>, port: number = ports.steering): Promise<void> {
     const { control } = this
     const status = async (): Promise<api.AgentStatus> => {

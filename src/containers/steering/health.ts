@@ -130,7 +130,10 @@ export class HealthMonitor extends EventEmitter<{ change: [] }> {
     if (hasChanged) this.emit('change')
   }
 
-  /** Chooses the region that became writable last, because a former primary that is cut off claims to be a little longer. */
+  /**
+   * Routes writes to the region that became writable most recently, because a former primary that is cut off keeps
+   * reporting itself as writable for a short time. Returns whether the write region changed.
+   */
   #moveWrites(dataSet: string): boolean {
     const from = this.writeRegion(dataSet)
     const to = this.#replicas

@@ -22,8 +22,8 @@ export interface Addressing {
   readonly hosts: ReadonlyMap<string, string>
   createRouter(table: SharedTable): Router
   /**
-   * These two methods connect networks that do not span hosts. The first runs in the WAN, and the second in each
-   * uplink.
+   * This method and the next connect Docker networks on different hosts. This one runs in the WAN, and
+   * `configureUplink` runs in the uplink container of each remote host.
    */
   attachRemoteSites?(hosts: readonly RemoteHost[], transit: TransitNetwork): void
   configureUplink?(sites: readonly Site[], wan: string): void

@@ -58,7 +58,8 @@ export function handleConnect(options: {
     refuse(client, 400, 'malformed', (error as Error).message)
     return
   }
-  // A host has only one of its two addresses, so the first response decides.
+  // A host may have an alternate address, of which only one is in use at a time. Try both, and use the first to
+  // respond.
   const addresses = [target.host, options.alternates?.[target.host] ?? []].flat()
   const attempts = new Set(addresses.map((host) => connect({ ...target, host, noDelay: true, allowHalfOpen: true })))
   const timer = setTimeout(() => {

@@ -13,7 +13,7 @@ export interface DataPlaneStart {
   readonly fd: number
 }
 
-// 12 MB of full packets in flight: 200 Mbit/s for half a second.
+// The number of packets that can be in flight: 12 MB of full packets, or 200 Mbit/s for half a second.
 const slotCount = 8192
 // Maximum number of consecutive reads before due packets are written.
 const batchSize = 32

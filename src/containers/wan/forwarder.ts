@@ -23,7 +23,10 @@ export const queueLimitBytes = 256 * 1024
 /** Minimum buffer of two packets, so that a very slow link still passes traffic. More would cause timeouts. */
 const queueFloorBytes = 2 * 1500
 
-/** A wake-up costs far more than a packet. Waking this much late lets one deliver a burst, such as a heartbeat to all peers. */
+/**
+ * The data plane wakes up this much after a packet is due, so that one wake-up can deliver a burst, such as a heartbeat
+ * to all peers. A wake-up costs far more CPU time than a packet.
+ */
 export const maxCoalesceMs = 0.25
 
 export class Forwarder {
@@ -40,7 +43,7 @@ export class Forwarder {
   readonly #sentAtMs: Float64Array
   // Per slot: when the packet leaves the transmit queue.
   readonly #slotSentMs: Float64Array
-  // Per slot: the flows that the packet has yet to cross after that of a filter.
+  // Per slot: the flows that the packet must still cross after it leaves its current filter's link.
   readonly #onward = new Map<number, number[]>()
   // Per link: packets in flight. A quarter of the slots is reserved evenly among the links; the rest are shared.
   readonly #inFlight: Int32Array
@@ -75,7 +78,8 @@ export class Forwarder {
   admit(slot: number, length: number, nowMs: number): void {
     const { view } = this.queue
     const at = slot * slotBytes
-    // Routing may rewrite the addresses. The source is real before it, and the destination after it.
+    // Look up the source's real network delay before routing, which may rewrite the addresses. The source address is
+    // the real one only before routing, and the destination address only after it.
     const inboundMs = this.#realDelayMs(at + ipv4.source)
     const flow = isIpv4Packet(view, at, length) ? this.#route(view, at, length) : -1
     if (flow < 0) {
@@ -147,13 +151,15 @@ export class Forwarder {
     this.queue.release(slot)
   }
 
-  // The time between the hub and the host of the address at this offset, which counts toward a link's delay.
+  // The real network delay between the WAN's host and the host of the address at this offset. It is subtracted from the
+  // emulated delay.
   #realDelayMs(offset: number): number {
     const uplink = this.#uplinkOf.size === 0 ? undefined : this.#uplinkOf.get(this.queue.view.getUint32(offset))
     return uplink === undefined ? 0 : this.#table.realDelaysMs[uplink]!
   }
 
-  // A link may use only as many shared slots as remain free, so a slow link cannot exhaust the pool.
+  // Whether a link may queue another packet. Beyond its reserved slots, it may use only as many shared slots as remain
+  // free, so a slow link cannot exhaust the pool.
   #hasCapacity(link: number): boolean {
     const shared = this.#inFlight[link]! - this.#ownSlots
     return shared < 0 || shared < this.queue.free - this.#ownSlotsFree

@@ -19,9 +19,15 @@ const clockResponse = z.object({
 })
 export type ClockResponse = z.infer<typeof clockResponse>
 
-/** An outage is measured in unanswered requests instead of time, because a stalled hub sends none. */
+/**
+ * A host counts as unreachable after this many unanswered requests. Requests are counted instead of time, so that a
+ * stall of the WAN itself, which then sends none, is not taken for an outage.
+ */
 const outageRequests = 6
-/** A longer real delay is noticed after this time. */
+/**
+ * How long samples are kept. The estimate is their minimum, so an increase of the real delay is noticed after this
+ * time.
+ */
 const windowMs = 10_000
 /** Assumed limit on the difference between two clocks' rates; quartz oscillators are specified to ±50 ppm. */
 const maxDrift = 100e-6
@@ -48,7 +54,7 @@ export class ClockFilter {
     this.#unanswered = 0
     const [outMs, backMs] = [response.receivedMs - response.originMs, atMs - response.sentMs]
     const sample = { atMs, roundTripMs: outMs + backMs, offsetMs: (outMs - backMs) / 2, response }
-    // A sample that contradicts the new one predates a reboot.
+    // Discard the old samples whose offset contradicts the new one, because they were taken before a reboot.
     const agrees = (old: Sample): boolean =>
       Math.abs(old.offsetMs - sample.offsetMs) <= errorAt(atMs, old) + errorAt(atMs, sample)
     this.#samples = [...this.#samples.filter((old) => atMs - old.atMs < windowMs && agrees(old)), sample]

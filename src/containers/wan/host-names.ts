@@ -17,8 +17,8 @@ export function readSearchDomains(): readonly string[] {
 }
 
 /**
- * Returns a function that hides the secrets in a name, which has lost their case. Of a secret URL's host, the ordinary
- * words remain, as they do in a log.
+ * Returns a function that hides secrets in a DNS name. It ignores case, because DNS names are converted to lower case.
+ * If a secret is a URL, the ordinary words of its host name stay visible, as they do in a log.
  */
 export function maskFor(secrets: readonly string[]): (name: string) => string {
   const redact = redactor(secrets.map((secret) => secret.toLowerCase()))
@@ -48,7 +48,10 @@ async function forwardStream(query: Buffer, signal: AbortSignal): Promise<Buffer
   return null
 }
 
-/** Only the WAN has a network from which Docker asks the host's DNS servers. Returns null if they do not respond. */
+/**
+ * Forwards a query to Docker's resolver. Only the WAN has a network from which Docker passes queries on to the host's
+ * DNS servers. Returns null if there is no response.
+ */
 export function forwardQuery(query: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | null> {
   const forward = transport === 'udp' ? forwardDatagram : forwardStream
   return forward(query, AbortSignal.timeout(forwardWithinMs)).catch(() => null)

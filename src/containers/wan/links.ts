@@ -28,7 +28,10 @@ export class Links {
   readonly #log: Log
   readonly #sinceNs = monotonicNs()
   readonly #ended = new EndedFaults()
-  /** The latest user of each filter, least recently assigned first, so that counters outlast their change. */
+  /**
+   * The change that last used each filter, least recently assigned first. Filters are reused in this order, so that a
+   * filter's counters can still be read after its change has ended.
+   */
   readonly #filterUsers = new Map<number, { readonly change: LinkChange; readonly droppedBefore: number } | null>()
   #layers: readonly Layer[] = []
   #fenced: ReadonlySet<Site> = new Set()

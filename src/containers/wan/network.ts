@@ -75,7 +75,7 @@ export function checkSysctls(): void {
 
 /** Runs all commands in one process. One process per command takes over ten seconds while a world is starting. */
 export function ip(requested: readonly string[]): void {
-  // The sites on remote hosts share one interface and its rules.
+  // Remove duplicate commands, which arise because the sites on remote hosts share one interface and its rules.
   const commands = [...new Set(requested)]
   try {
     execFileSync('ip', ['-batch', '-'], { input: `${commands.join('\n')}\n`, stdio: 'pipe' })
@@ -103,7 +103,7 @@ export function configureNetwork({ routed }: Addressing, { inBand, outOfBand }: 
     ...inBand.flatMap(({ name, proxied }) => [
       `rule add pref ${rulePriority.outOfBand} iif ${name} to ${outOfBand.address}/32 blackhole`,
       `rule add pref ${rulePriority.site} iif ${name} lookup ${siteTable}`,
-      // Proxied ARP answers wait up to 0.8 s by default.
+      // Answer proxy ARP requests at once. By default, the kernel delays them by up to 0.8 s.
       `ntable change name arp_cache dev ${name} proxy_delay 0`,
       // These routes also send the WAN's own ICMP errors across the link.
       ...proxied.flatMap((proxiedAddress) => [

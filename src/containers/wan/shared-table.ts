@@ -114,7 +114,10 @@ export class SharedTable {
     Atomics.add(this.#control, 1, 1)
   }
 
-  /** Ignores changes below 0.1 ms, because each increase can reorder packets. */
+  /**
+   * Stores the measured delay to a remote host. Changes below 0.1 ms are ignored, because each increase can reorder
+   * packets.
+   */
   setRealDelay(uplink: number, delayMs: number): void {
     if (Math.abs(delayMs - this.realDelaysMs[uplink]!) >= 0.1) this.realDelaysMs[uplink] = delayMs
   }

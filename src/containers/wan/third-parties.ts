@@ -24,7 +24,7 @@ export interface ThirdPartySettings {
   readonly searchDomains: readonly string[]
   /** Returns a function that hides the secrets in a name. */
   readonly readMask: () => (name: string) => string
-  /** Answers a service that has internet access. */
+  /** Forwards a query to the real DNS, for a service that has internet access. */
   readonly forward: (query: Buffer, transport: 'udp' | 'tcp') => Promise<Buffer | null>
 }
 
@@ -41,9 +41,11 @@ interface Hang extends HangReply {
 }
 
 const responseCodes = { noError: 0, serverFailure: 2, nameError: 3 }
-/** The most names for each address, because a crawler never runs out of them. */
+/**
+ * The most host names that are recorded for each client address, because a crawler could look up any number of them.
+ */
 const maxNames = 1000
-/** Detects the connections that their clients have closed. */
+/** The TCP keepalive delay of hanging connections, which detects those that their clients have abandoned. */
 const keepAliveMs = 30_000
 /** Matches a host name with a dot. A name without one is that of a service. */
 const hostName = /^([a-z\d_-]+\.)+[a-z][a-z\d-]*$/
@@ -104,7 +106,8 @@ export class ThirdParties {
       return respond(query, responseCodes.noError, question.type === 'A' ? [record] : [])
     }
     if (question.type === 'A') this.#record(client, name)
-    // A service that is down may return. For any other name, musl would wait 5 s for a better answer than SERVFAIL.
+    // A name of the stack gets SERVFAIL (a temporary failure), because a service that is down may return. An outside
+    // name gets NXDOMAIN, because musl would ignore SERVFAIL and wait 5 s for another answer.
     const isUnknown = this.#isOutside(this.#withoutSearchDomain(client, name))
     return respond(query, isUnknown ? responseCodes.nameError : responseCodes.serverFailure)
   }
@@ -121,7 +124,8 @@ export class ThirdParties {
   }
 
   /**
-   * Removes the search domain that a resolver has appended to a failed name. A real host may be in such a domain too.
+   * Removes the search domain that a resolver appended after a lookup had failed. It does so only if the rest is a
+   * service name or was looked up before, because a real host may be in such a domain too.
    */
   #withoutSearchDomain(client: string, name: string): string {
     const { searchDomains, stackNames } = this.#settings
@@ -164,7 +168,7 @@ export class ThirdParties {
     const timesMs = callers
       .flatMap((caller) => this.#lookupsOf(caller))
       .flatMap(([name, { lastMs }]) => (covers(name) ? lastMs : []))
-    // A client may have cached the address of an earlier hang.
+    // Each hang gets a new address, because a client may have cached the address of an earlier one.
     this.#hangCount += 1
     const reply = {
       address: `${hangingPrefix}${1 + (this.#hangCount % 254)}`,

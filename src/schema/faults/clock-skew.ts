@@ -3,14 +3,18 @@ export const clockFolder = '/opt/firedrill-clock'
 
 export const clockLibrary = `${clockFolder}/skew.so`
 
-/** The variant of one of firedrill's images that has the library. Compiling it takes a while, so the others lack it. */
+/**
+ * The name of the variant of a firedrill image that includes the library. The ordinary images omit it, because it takes
+ * a while to compile.
+ */
 export const withClock = (image: string): string => `clock-${image}`
 
 /** The offset in ms, optionally followed by a space and a tag; at most 47 bytes. A change applies within 100 ms. */
 export const clockSettingFile = `${clockFolder}/setting`
 
 /**
- * 64 bytes for each PID, padded with zeros: the setting with which the process last read the wall clock, if it has, and
- * its name. A process without the library writes nothing.
+ * The file in which processes confirm the skew. Each PID has a zero-padded record of 64 bytes, with the process's name
+ * and the setting that applied when it last read the wall clock, if it has done so. A process without the library
+ * writes nothing.
  */
 export const clockReceiptsFile = `${clockFolder}/receipts`

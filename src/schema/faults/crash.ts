@@ -27,22 +27,31 @@ export type Durability = z.infer<typeof durability>
 
 /** The fields that `container-kill` adds to its fault record in a compose stack. */
 export const crashEvidence = z.object({
-  /** Set if the target is one dependency. `isEmpty` and `hasReturned` are known after the heal. */
+  /** Set if the fault killed a single dependency. `isEmpty` and `hasReturned` are known only after the heal. */
   crash: durability.omit({ dataFolder: true }).extend({ hasReturned: z.boolean().optional() }).optional(),
-  /** The workers that were paused from `firstNs` to `resumedNs`. The kill followed by `lastNs`. */
+  /**
+   * The workers that were paused, from the fault's `firstNs` until `resumedNs`, to build up a backlog of jobs. The kill
+   * had taken place by the fault's `lastNs`.
+   */
   backlog: z
     .object({
       workers: z.array(z.string()),
       resumedNs: z.string(),
-      /** Whether the kill met a message that would have produced an effect. Set if the workers were the targets. */
+      /**
+       * Whether a worker was killed just before it could send the message that produces its job's effect. Set only if
+       * the workers were the targets.
+       */
       wasBeforeEffect: z.boolean().optional(),
       /**
-       * By this time, the workers had finished or given up the jobs whose messages were held during the search for the
-       * effect's message.
+       * To find the message that produces a job's effect, firedrill holds back the workers' messages for a while. By
+       * this time, the workers had finished or abandoned the jobs that this delayed.
        */
       steppedUntilNs: z.string().optional(),
     })
     .optional(),
-  /** For the loss of a region: since this time, the workers were held up, so that jobs were unfinished at the fault. */
+  /**
+   * For the loss of a region: the time at which firedrill began to pause the workers, so that there would be unfinished
+   * jobs when the fault began.
+   */
   backlogFromNs: z.string().optional(),
 })

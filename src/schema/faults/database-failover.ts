@@ -4,12 +4,14 @@ import { z } from 'zod'
 export const failoverModes = ['reset', 'silent', 'read-only', 'new-address'] as const
 export type FailoverMode = (typeof failoverModes)[number]
 
-/** The effect of a store's provider on one case. */
+/** How the cloud provider that the topology names for a store affects one case. */
 export const providerChoice = z.object({
   label: z.string(),
-  /** Whether the provider selects the case. A selection by the user overrides it. */
+  /** Whether the case runs by default for this provider. The user's own selection of cases overrides this. */
   selects: z.boolean(),
-  /** The documented downtime and the one that was used, which differ if the user has set it. */
+  /**
+   * The downtime that the provider documents, and the downtime that the drill used. They differ if the user has set it.
+   */
   downtime: z.object({ documentedMs: z.number(), usedMs: z.number() }).optional(),
 })
 export type ProviderChoice = z.infer<typeof providerChoice>
@@ -20,15 +22,18 @@ const poolState = z.object({
   open: z.number(),
   /** Of the open connections, those that had just carried a request. */
   used: z.number(),
-  /** Of the open connections of a pool, those without a pending request at the instant when the server closed them. */
+  /** The open pooled connections that had no pending request at the instant when the server closed them. */
   spare: z.number().optional(),
 })
 
-/** The reply to POST /stores/SERVICE/demotion-doubts: the ways in which a real demotion would have treated the apps otherwise. */
+/**
+ * The reply to POST /stores/SERVICE/demotion-doubts. It lists the ways in which the emulated demotion of the primary
+ * differed from a real one, which make the result doubtful.
+ */
 export const demotionDoubts = z.object({
   /** An account that sent writes, and whose privileges let it write to a read-only server. */
   exemptAccount: z.string().optional(),
-  /** Set if a role query on a read-only connection reported a primary. */
+  /** Set if an app asked the demoted server for its role, and was wrongly told that it is a primary. */
   hasUntrueRole: z.boolean().optional(),
 })
 export type DemotionDoubts = z.infer<typeof demotionDoubts>
@@ -39,7 +44,7 @@ const failedDependency = z.object({
   isOptional: z.boolean(),
   /** Set if the dependency keeps the app's data, so that a read or a check that succeeds without it proves little. */
   isDatabase: z.boolean().optional(),
-  /** Set if the dependency is a database and the only required one, so that the workload must need it. */
+  /** Set if the dependency is a database and the app's only required dependency, so the workload certainly uses it. */
   isSole: z.boolean().optional(),
   /** Set if the store's clients keep connections that only watch the server, and that look like those of a pool. */
   hasMonitorConnections: z.literal(true).optional(),
@@ -48,7 +53,8 @@ export type FailedDependency = z.infer<typeof failedDependency>
 type OfDependency = Readonly<{ store?: FailedDependency | undefined }>
 
 /**
- * Whether a fault affects a database. One that names no dependency affects a cluster or a whole region, and counts too.
+ * Whether a fault affects a database. A fault without `store` targets a cluster or a whole region, which counts as
+ * affecting a database.
  */
 export const isOfDatabase = ({ store }: OfDependency): boolean => store === undefined || store.isDatabase === true
 export const isOfSoleDatabase = ({ store }: OfDependency): boolean => store === undefined || store.isSole === true
@@ -64,9 +70,12 @@ export const failoverEvidence = z.object({
   store: failedDependency.optional(),
   /** From `lastNs` to this time, the database was certainly down. In the mode `read-only`, it could still be read. */
   databaseDownUntilNs: z.string().optional(),
-  /** The commits whose replies were dropped before the cut. The cut itself may add others by chance. */
+  /**
+   * The number of commits whose replies firedrill dropped before it broke the connections. Breaking them may by chance
+   * leave further commits in doubt.
+   */
   commitsInDoubt: z.number().optional(),
-  /** The server's error, if it could not hold commits in order to put them in doubt. */
+  /** The server's error, if firedrill could not make it delay commits, which is necessary to drop their replies. */
   commitGateError: z.string().optional(),
   /** The transactions that had written, and were stopped between two statements. Absent if they were not counted. */
   transactionsCut: z.number().optional(),
@@ -90,23 +99,32 @@ export function isOfOptionalStores({
   return failovers.length > 0 && failovers.every(({ store }) => store?.isOptional)
 }
 
-/** A drill of any dependency but a sole database begins without load, which shows the traffic that the workload does not cause. */
+/**
+ * A drill of a dependency waits this long before it starts the load, to observe the background traffic that the
+ * workload does not cause. The wait is skipped if the dependency is a database and the only required one.
+ */
 export const idleBeforeLoadMs = 3100
 
 /** The ports in a store's pod. Connections to `admin` reach the database even during a failover. */
 export const failoverPorts = { admin: 9005, relay: 9006, standby: 9008 } as const
 
 /**
- * POST /stores/SERVICE/admin of a load client. `release` lets commits complete again, and `disconnect` ends the open sessions.
- * `flush` empties a cache. The others belong to the mode `read-only`: `check` tests the privileges, `startStandby` starts a copy of the server, `demote`
- * makes all sessions read-only, `promote` lets new ones write, and `restore` undoes these three.
+ * POST /stores/SERVICE/admin of a load client. The actions are:
+ * - `release` lets blocked commits complete.
+ * - `disconnect` ends the open sessions.
+ * - `flush` empties a cache.
+ * - In the mode `read-only`, `check` tests the privileges, `startStandby` starts a copy of the server, `demote` makes
+ *   all sessions read-only, `promote` lets new sessions write, and `restore` undoes the last three.
  */
 export const adminRequest = z.object({
   action: z.enum(['release', 'disconnect', 'check', 'startStandby', 'demote', 'promote', 'restore', 'flush']),
   timeoutMs: z.number(),
 })
 export type AdminAction = z.infer<typeof adminRequest>['action']
-/** The reply to this request or one of the next two, if the server did not execute a statement. */
+/**
+ * The reply to POST /stores/SERVICE/admin and the other administrative routes, if the server did not execute a
+ * statement.
+ */
 export const adminProblem = z.object({ problem: z.string() })
 
 /** POST /stores/SERVICE/lose-volatile-state. */
@@ -116,9 +134,12 @@ export const volatileState = z.object({ emptiedTables: z.array(z.string()) })
 export const dropRequest = z.object({
   /** Whether each client must keep most of its connections. */
   keepsIdle: z.boolean(),
-  /** Whether a client that uses transactions must keep a connection, and so a worker, for `cutTransactions`. */
+  /**
+   * Whether a database client that uses transactions must keep one working connection, and thus one unblocked worker,
+   * so that `cutTransactions` can interrupt a transaction afterwards.
+   */
   keepsWorker: z.boolean(),
-  /** The commits of each client that pass before it loses a reply, from 0 to 2. */
+  /** How many commits of each database client succeed normally before its first reply is dropped, from 0 to 2. */
   firstSkip: z.number(),
 })
 export type DropRequest = z.infer<typeof dropRequest>
@@ -126,17 +147,20 @@ export const droppedReplies = z.object({
   commits: z.number(),
   /** The client ports of the connections that lost a reply. */
   mutedPorts: z.array(z.number()),
-  /** No commit waited during this time from the start of the request. */
+  /** The time from the start of the request during which no commit had arrived yet. */
   quietMs: z.number(),
 })
 export type DroppedReplies = z.infer<typeof droppedReplies>
 
-/** POST /stores/SERVICE/cut-transactions. Its writes wait for their responses `patienceMs` longer than others. */
+/** POST /stores/SERVICE/cut-transactions. `patienceMs` is added to the timeout of the writes that this route sends. */
 export const cutRequest = z.object({ patienceMs: z.number() })
 export const cutTransactionsReply = z.object({ transactions: z.number(), mutedPorts: z.array(z.number()) })
 export type CutTransactions = z.infer<typeof cutTransactionsReply>
 
-/** POST /stores/SERVICE/probe. `canary` opens a connection and keeps it, `old` tests it, and `old-address` dials its address. */
+/**
+ * POST /stores/SERVICE/probe tests whether a connection can write. `canary` opens a connection and keeps it, `old`
+ * tests that kept connection, `old-address` opens a new one to the same IP address, and `new` connects by host name.
+ */
 export const probeRequest = z.object({
   connection: z.enum(['canary', 'old', 'old-address', 'new']),
   timeoutMs: z.number(),

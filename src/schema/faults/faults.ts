@@ -16,8 +16,8 @@ import {
 /** A flapping link's time in one state. */
 const flapPhase = durationWithin(flapPhaseMs)
 /**
- * The longest target, which can list every service of every site. The limit matters because links grow quadratically
- * with sites.
+ * The maximum length of a target string, which is enough to list every service of every site. A limit is needed because
+ * the number of links grows with the square of the number of sites.
  */
 export const maxTargetLength = 1500
 
@@ -41,7 +41,7 @@ export function servicesTarget(services: readonly string[] | null, example: stri
     z
       .string()
       .max(maxTargetLength, `expected a target of at most ${maxTargetLength} characters`)
-      // Failures of a load client would be measured as failures of the service.
+      // A load client cannot be a target, because its failures would be measured as failures of the service.
       .refine((text) => servicesInTarget(text).every(({ service }) => service !== 'client'), {
         error: `${expected}; client takes the measurements, so target its links (partition, link-degrade) instead`,
         abort: true,

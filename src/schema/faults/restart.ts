@@ -1,7 +1,10 @@
 // The evidence of the faults that restart a user's services.
 import { z } from 'zod'
 
-/** `ran`: it stayed up, but the load does not call it, as with a worker. */
+/**
+ * What a service did when it was started while its dependency was down. `ran` means that it stayed up, but that the
+ * load does not call it, as with a worker.
+ */
 const startupOutcome = z.enum(['exited', 'waited', 'served', 'ran'])
 export type StartupOutcome = z.infer<typeof startupOutcome>
 

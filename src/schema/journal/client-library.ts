@@ -1,9 +1,12 @@
-// The knowledge of a client library, the evidence that identifies it, and the resulting advice (docs/reference/diagnosis.md).
+// Schemas for what firedrill knows about a database client library, the evidence that identifies the library, and the
+// resulting advice (docs/reference/diagnosis.md).
 import { z } from 'zod'
 import { lineOfText, textBlock } from '../names.ts'
 import { regularExpression } from './log-patterns.ts'
 
-/** The causes of lost, repeated or late work that a diagnosis can show, in the order of their fixes. */
+/**
+ * The causes of lost, repeated or late work that a diagnosis can name, in the order in which their fixes are reported.
+ */
 export const damageSymptom = z.enum([
   'split-transaction',
   'unconfirmed',
@@ -35,7 +38,7 @@ export const symptom = z.enum([
 ])
 export type Symptom = z.infer<typeof symptom>
 
-/** A URL that becomes a link, and so may contain nothing that ends one in Markdown. */
+/** A URL that is rendered as a Markdown link, so it must not contain white space or angle brackets. */
 const link = z.string().regex(/^https?:\/\/[^\s<>]+$/, 'expected a URL that starts with https://')
 const packageName = z
   .string()
@@ -45,8 +48,8 @@ const packageName = z
   )
 
 /**
- * A snippet. It is printed from the first column, where `::` would be a CI command and three backticks would end a
- * block.
+ * A code snippet. It is printed without indentation, so no line may start with `::` (a GitHub Actions command) or with
+ * three backticks (the end of a Markdown code block).
  */
 const code = textBlock.refine((text) => !/^\s*(::|```)/m.test(text), 'expected no line that starts with :: or ```')
 const versionError = "expected a version in quotes, such as '3.10'"
@@ -55,15 +58,17 @@ const version = z.string(versionError).regex(/^\d+(\.\d+)*$/, versionError)
 /** `{{NAME}}` is a timeout in seconds, and `{{NAME_ms}}` the same one in milliseconds. */
 export const placeholder = /\{\{(\w+?)(_ms)?\}\}/g
 
-/** Settings that are safe only in combination, and therefore form one snippet. */
+/** A fix for a client library. Its settings are safe only in combination, so they form one snippet. */
 const remedy = z
   .strictObject({
     cures: z.array(symptom).min(1),
-    /** The IDs of the lower libraries with which the remedy works; by default, all. */
+    /**
+     * The IDs of the wrapped libraries (such as the drivers under an ORM) with which the remedy works; by default, all.
+     */
     drivers: z.array(z.string()).min(1).optional(),
     /**
-     * Set if the remedy is only for a service that no request reaches, whose commands may block. It takes precedence
-     * there.
+     * Set if the remedy applies only to background workers, which receive no requests and whose commands may block. For
+     * a worker, it takes precedence over other remedies.
      */
     workers: z.boolean().default(false),
     /** The oldest version of each package with which the remedy works. */
@@ -75,11 +80,17 @@ const remedy = z
     snippet: code,
     /** A statement to run once on the database. */
     server: code.optional(),
-    /** `seconds` suits the default limit of `app-recovery`. It changes in proportion to that limit, down to `min`. */
+    /**
+     * The timeouts in the snippet. `seconds` is the value for the default `app-recovery` objective. It is scaled in
+     * proportion to the user's objective, but never below `min`.
+     */
     timeouts: z.record(z.string(), z.strictObject({ seconds: z.int().min(1), min: z.int().min(1) })).default({}),
     costs: z.array(textBlock).min(1),
     docs: link,
-    /** Set if the remedy has passed both a drill and the test for harm under ordinary trouble. */
+    /**
+     * Set if the remedy has passed a drill, and also a test that it does no harm during ordinary trouble without a
+     * failover.
+     */
     tested: z.boolean().default(false),
   })
   .superRefine(({ snippet, server, costs, timeouts }, context) => {
@@ -125,7 +136,8 @@ export const clientFacts = z.object({
   store: z.string(),
   attributes: z.array(z.string()).readonly(),
   /**
-   * The installed packages that some library lists, and that a running process could load. A program is `process/NAME`.
+   * The installed packages that a library definition mentions, and that a running process could load. A running program
+   * is listed as `process/NAME`.
    */
   packages: z.array(z.string()).readonly(),
   /** The version of each package, if it could be read. Of several copies, the oldest counts. */
@@ -158,9 +170,12 @@ export const advice = z.object({
   library: z.string().nullable(),
   /** Set if the evidence fits other libraries as well. */
   isAmbiguous: z.boolean(),
-  /** The installed library above this one, whose advice applies instead unless the service bypasses it. */
+  /**
+   * An installed library that wraps this one, such as an ORM above a driver. The wrapper's advice applies instead,
+   * unless the service bypasses the wrapper.
+   */
   wrapper: z.string().optional(),
-  /** Null if none is known for this version of the library. */
+  /** Null if no remedy is known for this version of the library. */
   remedy: instructions.nullable(),
   /** The packages that are too old for a remedy, or whose version could not be read. */
   requirements: z.array(requirement).readonly(),

@@ -75,7 +75,7 @@ export const consistency = z.object({
   counts: z.partialRecord(z.enum(anomalyKinds), tally),
   /** Acknowledged writes that had no lasting effect and were not legitimately overwritten, of all kinds. */
   lostUpdates: tally,
-  /** The numbers of successful operations, and of writes that were replaced by a replica that had them. */
+  /** The numbers of successful writes and reads, and of writes that a later write legitimately overwrote. */
   writes: z.number(),
   reads: z.number(),
   overwritten: z.number(),

@@ -15,19 +15,26 @@ export const deliveries = z.object({
 })
 export type Deliveries = z.infer<typeof deliveries>
 
-/** The last reply, the `end` of each reply, and the reason why more deliveries may follow. */
+/**
+ * The last reply to POST /deliveries. `polls` has the times and the `end` of every reply, and `doubt` explains why more
+ * deliveries may still follow.
+ */
 export const finalDeliveries = deliveries.omit({ backlog: true }).extend({
   polls: z.array(z.object({ sentNs: signedNanoseconds, doneNs: signedNanoseconds, end: z.int() })),
   doubt: z.string().nullable(),
 })
 export type FinalDeliveries = z.infer<typeof finalDeliveries>
 
-/** `sent` and `acked` are on any clock of the origin. `acked` is null if the message may not have been published. */
+/**
+ * `sent` and `acked` are times on the publisher's (`origin`) own clock. `acked` is null if the message may not have
+ * been published.
+ */
 export type Message = Readonly<{ origin: string; sent: number; acked: number | null }>
 
 /**
- * `delivered` counts distinct messages. A delivery is reordered if it follows that of a message which the same origin
- * sent after this one was acknowledged. Ignores unknown keys, which belong to other drills.
+ * Counts the delivered (distinct), lost, duplicated and reordered messages. A message is reordered if it is delivered
+ * after one that the same origin sent only after the first had been acknowledged. Unknown keys are ignored, because
+ * they belong to other drills.
  */
 export function countDeliveries(messages: ReadonlyMap<string, Message>, processed: readonly string[]) {
   const counts = { delivered: 0, lost: 0, duplicated: 0, reordered: 0 }

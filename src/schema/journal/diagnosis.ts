@@ -40,14 +40,19 @@ export type Evidence = z.infer<typeof evidence>
 /** The event that ends a named phase, in ms from the incident's t0. */
 export interface PhaseEnd extends Evidence {
   readonly name: string
-  /** The member that is primary from here on. Without one, the last phase ends with the takeover. */
+  /**
+   * The member that is the primary after this event. If it is not set, the last phase ends when the new primary takes
+   * over.
+   */
   readonly promoted?: string | undefined
   /** Set for work that begins only when the new primary serves the clients. */
   readonly followsTakeover?: boolean
 }
 
 const phase = z.object({
-  /** Such as `detection`. Null for a wait that no pattern names; without evidence, that time is unexplained. */
+  /**
+   * Such as `detection`. Null if no log pattern names this phase; if `evidence` is null too, the time is unexplained.
+   */
   name: z.string().nullable(),
   fromMs: z.number(),
   toMs: z.number(),
@@ -60,7 +65,7 @@ export type Phase = z.infer<typeof phase>
 /** Unsuccessful operations with the same reason, apart from numbers and addresses. */
 const errorGroup = z.object({
   reason: z.string(),
-  /** Set if the reason has the app's own words. */
+  /** Set if `reason` quotes the app's own error message. */
   quotesApp: z.literal(true).optional(),
   count: z.int(),
   areas: z.array(z.string()),
@@ -69,8 +74,9 @@ const errorGroup = z.object({
 })
 
 /**
- * `loss` includes writes that only one of two primaries has, and `return` is a region's outage after the heal. `service`
- * is a service that did not recover. `logs` has the new errors of the other services, which need not explain anything.
+ * What a diagnosed cause explains. `loss` includes writes that only one of two primaries has. `return` is a region's
+ * outage after the heal, and `service` is a service that did not recover. `logs` lists the new errors of the other
+ * services, which may be unrelated.
  */
 export const diagnosisTopics = ['outage', 'loss', 'corruption', 'jobs', 'return', 'service', 'logs'] as const
 export type DiagnosisTopic = (typeof diagnosisTopics)[number]
@@ -95,7 +101,10 @@ const cause = z.object({
 
 /** All times count from the incident's t0. */
 export const diagnosis = z.object({
-  /** The time to explain: the RTO, the observed part of an outage that did not end, or else until the first write. */
+  /**
+   * The duration that the phases explain: the RTO, the observed part of an outage that did not end, or else the time
+   * until the first acknowledged write.
+   */
   durationMs: z.number(),
   /** The phases, which are contiguous from 0 to `durationMs`. */
   phases: z.array(phase),
@@ -106,7 +115,8 @@ export const diagnosis = z.object({
       atMs: z.number(),
       usedAtMs: z.number().nullable(),
       /**
-       * True if the member returned with the role that it had before, which does not show that the others accepted it.
+       * True if the member merely came back with its earlier role. That does not prove that the other members accepted
+       * it as the primary.
        */
       isResumed: z.boolean().default(false),
     })
@@ -125,7 +135,7 @@ export function blamesOf({ incidents }: { incidents: readonly { diagnosis: Diagn
   return damageSymptom.options.flatMap((name) => all.filter(({ symptom }) => symptom === name))
 }
 
-/** The changes that the causes with one of these topics name. */
+/** Returns the `fix` of each diagnosed cause that has one of these topics. */
 export function diagnosedFixes(
   { incidents }: { incidents: readonly { diagnosis: Diagnosis | null }[] },
   ...topics: DiagnosisTopic[]

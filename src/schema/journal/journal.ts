@@ -66,7 +66,7 @@ export const storeLoss = z.object({
   lostCount: count,
   /** The lost writes that were probe writes, which the planned load does not include. Absent if there are none. */
   lostProbeCount: z.int().optional(),
-  /** The longest window. */
+  /** The duration of the longest period whose writes were lost. */
   windowMs: ms,
   /** Bounds of the RPO. Without loss, `highMs` is the resolution. Absent if the window is unknown. */
   windowRange: z.object({ lowMs: z.number(), highMs: ms }).optional(),
@@ -116,20 +116,29 @@ export const faultRecord = z.object({
   target: z.string(),
   /** The containers that `target` names; a region stands for all of its own. Empty if it names only links. */
   targets: containers.default([]),
-  /** For a link fault, the containers at the ends of each direction, beginning with the one that `target` states. */
+  /**
+   * For a link fault, the containers at both ends of each affected direction. The direction that `target` states is
+   * first.
+   */
   links: z
     .array(z.object({ callers: containers, callees: containers }))
     .readonly()
     .optional(),
   /** The role that was resolved to `target`, such as `region of primary`. */
   requestedTarget: z.string().optional(),
-  /** For a role, the database members in `target` before the fault, such as `db2 (synchronous standby)`. */
+  /**
+   * If the target was given as a role, the database members that it covered before the fault, such as `db2 (synchronous
+   * standby)`.
+   */
   members: z.array(z.string()).optional(),
   /** For a `host-loss`, the sites on the host. */
   regions: z.array(regionName).optional(),
   /** The regions that the fault made unfit to be primary. Set when the drill is recorded. */
   affectedRegions: z.array(regionName).readonly().optional(),
-  /** For a disk fault, or a `power-loss` with real disks, a phrase for each member that had data outside them. */
+  /**
+   * For a disk fault, or a `power-loss` with real disks, a description of each member that kept data outside the real
+   * disks, where the fault could not affect it.
+   */
   offDisks: z.array(z.string()).optional(),
   /** The local client areas that the fault took down or cut off together with their region. */
   isolatedAreas: z.array(areaName).default([]),
@@ -167,7 +176,7 @@ export const faultRecord = z.object({
   thirdParty: z.string().optional(),
   /** Set if the names of the killed services still resolved. */
   keptNames: z.boolean().optional(),
-  /** Set if killed services kept addresses that could have changed. */
+  /** Set if the killed services kept their IP addresses, although the option `new-address` could have changed them. */
   keptAddresses: z.boolean().optional(),
   /** With `new-address`, the services that moved, and their former addresses. */
   moved: z.object({ services: z.array(z.string()), from: z.array(z.string()) }).optional(),
@@ -190,7 +199,10 @@ export function availableNsOf({ availableNs, expired, endedNs, healedNs }: Parti
   return availableNs ?? (expired === true ? endedNs : healedNs) ?? null
 }
 
-/** When the targets of a momentary fault had restarted without a heal. Later errors are not attributed to the fault. */
+/**
+ * For a momentary fault, such as a process crash, the time at which its targets had restarted without a heal. Later
+ * errors are not attributed to the fault.
+ */
 export function ownRestartNs({ momentary, availableNs, healedNs }: FaultRecord): string | null {
   return momentary && availableNs !== healedNs ? availableNs : null
 }
@@ -201,7 +213,10 @@ export function hasTarget({ targets }: FaultRecord, service: string): boolean {
 
 export const isHostLoss = ({ regions }: FaultRecord): boolean => regions !== undefined
 
-/** When the store of a verified emulated failover, or a killed dependency or worker, returned; otherwise null. */
+/**
+ * When the target of an emulated failover, or a killed dependency or worker, was available again. Null for other
+ * faults.
+ */
 export function storeReturnNs(fault: FaultRecord): string | null {
   return (fault.mode ?? fault.crash ?? fault.backlog) === undefined ? null : availableNsOf(fault)
 }
@@ -307,9 +322,12 @@ export const incident = z.object({
   cause: z.enum(incidentCauses),
   title: z.string(),
   t0: z.object({ ns: z.string(), widthMs: z.number() }),
-  /** Start of the inject command or the manual step, if t0 is its first effect on clients. */
+  /**
+   * When the inject command or the manual step began. Set only if t0 is instead the time at which clients were first
+   * affected.
+   */
   requestedNs: z.string().optional(),
-  /** The t0 of the next fault or operator command, or the end of the load. */
+  /** The end of the incident's period: the t0 of the next fault or operator command, or the end of the load. */
   untilNs: z.string(),
   firstWriteMs: ms,
   firstWriteResolutionMs: ms,
@@ -425,12 +443,14 @@ const dataSetJournal = z.object({
   splitBrain: z.object({ count, ms }),
   /** Null where operations are missing. */
   requests: z.object({ ok: count, failed: count, unknown: count }),
-  /** The number of acknowledged writes. Like that of the lost writes, it includes probe writes. */
+  /** The number of acknowledged writes. Like the count of lost writes, it includes probe writes. */
   ackedWrites: z.int().default(0),
   clients: z.record(areaName, z.object({ read: clientResults, write: clientResults })).default({}),
   duplicates: z.object({ delivered: count, appliedTwice: count }),
   falseFailovers: count,
-  /** The sample after recovery, and the 95 % interval of its error rate as ratios from 0 to 1. */
+  /**
+   * The operations that were sampled after the recovery, and the 95 % confidence interval of their error rate (0 to 1).
+   */
   errorRate: z
     .object({ failed: z.int(), operations: z.int(), low: z.number(), high: z.number() })
     .nullable()
@@ -446,7 +466,10 @@ const dataSetJournal = z.object({
   incidents: z.array(incident).default([]),
   /** Why a metric is unknown, by its path: `rpo.database.lostCount`, `incidents[0].restoredMs`. */
   unknown: z.record(z.string(), z.string()).default({}),
-  /** Times that rest on acks which no final read has confirmed, with the reason, by path. */
+  /**
+   * The times that depend on acknowledged writes which no final read has confirmed. Maps the metric's path to the
+   * reason.
+   */
   unverified: z.record(z.string(), z.string()).optional(),
   /** Lower bounds of unknown metrics, by path. */
   atLeast: z.record(z.string(), z.number()).default({}),
@@ -458,7 +481,10 @@ const dataSetJournal = z.object({
     .optional(),
   /** True if unsynced data survived a `power-loss` fault and could matter, so that a real power loss could lose more. */
   rpoIsLowerBound: z.boolean().default(false),
-  /** Of the acked writes `checked` before these faults ended, those missing then and in the final read. */
+  /**
+   * Reads of acknowledged writes while `faults` were still active. Of the `checked` writes, `missing` were absent at
+   * that time, and `missingAtEnd` were absent in the final read.
+   */
   beforeHeal: z
     .array(z.object({ faults: z.array(z.string()), checked: z.number(), missing: z.number(), missingAtEnd: count }))
     .optional(),
@@ -466,7 +492,7 @@ const dataSetJournal = z.object({
   roles: z.array(roleChange).readonly(),
   /** The services to or from which the workload caused no traffic. Absent if the traffic was not counted. */
   unexercised: z.array(z.string()).readonly().optional(),
-  /** The tables in which a written key was found. Those that lack some keys or delete their rows are not verified. */
+  /** The tables in which a written key was found. A table is `unverified` if it lacks some keys or deletes its rows. */
   keyTables: z.object({ verified: z.array(z.string()), unverified: z.array(z.string()).readonly() }).optional(),
   /** Present if the drill has compared an app's pages and files after a failover or a restore. */
   state: stateReport.optional(),
@@ -474,7 +500,9 @@ const dataSetJournal = z.object({
   thirdParties: z.array(z.string()).readonly().optional(),
   /** Present if a client failed an emulated failover, or misbehaved in a map. */
   advice: z.array(advice).readonly().optional(),
-  /** This and `mapBasis` are present in a case of a map. `rate` is in requests per second. */
+  /**
+   * `mapRow` and `mapBasis` are present if the drill is one case of a resilience map. `rate` is in requests per second.
+   */
   mapRow: mapRow.optional(),
   mapBasis: z.object({ discovery, rate: z.number(), timeoutMs: z.number() }).optional(),
   /** Present after a blind game day. */
@@ -499,7 +527,7 @@ const dataSetJournal = z.object({
   /** The error bound (±) of each boundary between phases. Null unless they were timed on a remote host. */
   phaseErrorMs: ms,
   durationMs: z.number(),
-  /** Durations in ms. */
+  /** The durations in the topology are in ms. */
   topology: anyTopology,
   /** The values of the runbook's parameters. */
   parameters: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
@@ -537,7 +565,7 @@ const caseJournal = dataSetJournal.extend({
 
 const caseResult = z.object({
   name: entryName,
-  /** A case that could not start is `unknown`. The stack does not support a `skipped` one. */
+  /** A case that could not start is `unknown`. A case is `skipped` if the stack does not support it. */
   status: z.enum([...verdicts, 'skipped', 'not-selected']),
   /** Why a case that was selected did not run. */
   reason: z.string().optional(),

@@ -11,7 +11,7 @@ export type MapFault = (typeof mapFaults)[number]
 /** The round-trip time that the fault `slow` adds, which is also the assumed distance to another region. */
 export const slowRoundTripMs = 80
 
-/** Compose services, without the numbers of their replicas. The caller opens the connection. */
+/** A connection from one compose service to another. The names have no replica numbers. */
 const dependency = z.object({ caller: z.string(), callee: z.string() })
 export type Dependency = z.infer<typeof dependency>
 
@@ -64,7 +64,7 @@ export type MapCase = z.infer<typeof mapCase>
 const behaviors = ['ok', 'slow', 'fails', 'hangs'] as const
 export type Behavior = (typeof behaviors)[number]
 
-/** The column for the background work of the write. */
+/** The name of the map's column for the background job that a write starts. */
 export const effectColumn = 'effect'
 export const neededToStart = 'needed to start'
 
@@ -91,14 +91,17 @@ export const mapPlan = z.object({
   discovery,
   cases: z.array(mapCase).readonly(),
   saved: savedMap.optional(),
-  /** The case that judges what concerns the whole map. Set when the runbook is split into cases. */
+  /**
+   * The first case that runs, in which the rules about the map as a whole are judged. Set when the runbook is split
+   * into cases.
+   */
   firstCase: entryName.optional(),
 })
 export type MapPlan = z.infer<typeof mapPlan>
 
 const cell = z.object({
   request: entryName,
-  /** `untested`: the case cannot show it, however often it is repeated. */
+  /** `untested` means that this case cannot show the request's behavior, however often it is repeated. */
   behavior: z.enum([...behaviors, 'unknown', 'untested']),
   /** The best and the worst behavior that another run could show. Absent if it is unknown or untested. */
   range: z.tuple([z.enum(behaviors), z.enum(behaviors)]).optional(),
@@ -129,7 +132,9 @@ export const mapRow = mapCase.extend({
   exited: z.array(z.string()).readonly().optional(),
   /** The most frequent error that the caller logged during the fault, and not before it. Untrusted. */
   callerError: z.string().optional(),
-  /** Set if only background work uses the dependency, and the workload has no effect that shows it. */
+  /**
+   * Set if only background jobs use the dependency, and the workload has no `effect` by which they could be observed.
+   */
   hasUnobservedJobs: z.literal(true).optional(),
   /** Set if the rule `service-recovery` did not pass, although every request may have recovered. */
   serviceRecovery: z
@@ -144,7 +149,7 @@ const weakness = z.object({
   cases: z.array(entryName).readonly(),
   summary: z.string(),
   fix: z.string(),
-  /** Selects the `advice` of its cases that applies to it. */
+  /** Selects which of the cases' `advice` entries apply to this weakness. */
   symptom: symptom.optional(),
 })
 export type Weakness = z.infer<typeof weakness>
@@ -169,7 +174,10 @@ export const isSameDependency = (left: Ends, right: Ends): boolean =>
   left.caller === right.caller && left.callee === right.callee
 
 export const isFailure = (behavior: MapCell['behavior']): boolean => behavior === 'fails' || behavior === 'hangs'
-/** Whether the request was of no use, even if it met its stated condition. */
+/**
+ * Whether the request gave the user no result: it failed, hung, or returned an error page that its success condition
+ * accepted.
+ */
 export const hasNoResult = ({ behavior, change }: MapCell): boolean =>
   isFailure(behavior) || change?.kind === 'accepted-error-page'
 export const isWorse = (left: Behavior, right: Behavior): boolean => behaviors.indexOf(left) > behaviors.indexOf(right)
@@ -188,14 +196,16 @@ export function isThirdParty({ thirdParties = [] }: Discovery, ends: Ends): bool
   return thirdParties.some((thirdParty) => isSameDependency(thirdParty, ends))
 }
 
-/** Whether it is a third party that no request certainly uses, and that another run may therefore not find. */
+/**
+ * Whether the dependency is a third party that no request is known to use. Another run may therefore not discover it.
+ */
 export function isIncidental(found: Discovery, ends: Ends): boolean {
   return isThirdParty(found, ends) && usesOf(found, ends).every(({ isUncertain }) => isUncertain)
 }
 
 /**
- * Whether a use is a worker's. Traffic without replies, such as metrics over UDP, is also in the background, but is not
- * a worker's.
+ * Whether a use of a dependency is that of a background worker. Traffic without replies, such as metrics over UDP, is
+ * also background traffic, but does not count.
  */
 export const isOfWorker = ({ isBackground, roundTrips }: z.infer<typeof use>) => isBackground === true && roundTrips > 0
 

@@ -3,9 +3,12 @@ import { z } from 'zod'
 
 const planStep = z.object({
   title: z.string(),
-  /** `assumed` is a runbook's time to decide, `waited` that of a game day, and `overhead` is firedrill's own. */
+  /**
+   * `assumed` is the time that a runbook allows for people to decide on a failover. `waited` is the actual wait for the
+   * command, as in a game day. `overhead` is time that firedrill itself needed.
+   */
   kind: z.enum(['assumed', 'waited', 'overhead', 'measured', 'preparation']),
-  /** The start of the step, in ms from the start of the move. */
+  /** The start of the step, in ms from the start of the failover, switchover or failback. */
   fromMs: z.number(),
   toMs: z.number(),
   /** The requests that were due in that time, and did not succeed. Null if some operations were not collected. */
@@ -14,7 +17,10 @@ const planStep = z.object({
 })
 export type PlanStep = z.infer<typeof planStep>
 
-/** One executed command. A failover starts with the fault to which it responds. */
+/**
+ * One executed command that moves the primary to the other region. The times of a failover count from the fault that
+ * caused it.
+ */
 const regionMove = z.object({
   command: z.enum(['failover', 'switchover', 'failback']),
   incident: z.string(),
@@ -28,16 +34,19 @@ export type RegionMove = z.infer<typeof regionMove>
 export const standbyContainer = z.object({ service: z.string(), memoryBytes: z.number() })
 export type StandbyContainer = z.infer<typeof standbyContainer>
 
-/** All but `moves` describe the time before the first fault or command. */
+/** All fields except `moves` describe the time before the first fault or command. */
 export const regionResults = z.object({
   moves: z.array(regionMove).readonly(),
-  /** Absent if they could not be measured. */
+  /** The containers that ran in the standby region. Absent if they could not be measured. */
   standby: z.array(standbyContainer).readonly().optional(),
-  /** The successful requests, if users are served in both regions. */
+  /** The median latency of the successful requests, by request and client area, if users are served in both regions. */
   latencies: z
     .array(z.object({ request: z.string(), area: z.string(), medianMs: z.number(), count: z.int() }))
     .readonly(),
-  /** The services that called others in both regions without a request. A worker receives no requests at all. */
+  /**
+   * The services that did background work in both regions, which means that they called other services without having
+   * received a request. A worker is a service that receives no requests at all.
+   */
   background: z
     .array(z.object({ service: z.string(), callees: z.array(z.string()), isWorker: z.boolean() }))
     .readonly(),

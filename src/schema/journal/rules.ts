@@ -28,7 +28,7 @@ export const ruleResult = z.object({
   defects: z.array(z.string()).readonly().optional(),
   /** Classifies the failures of `app-recovery` and `pool-recovery` in one case, including those that only warn. */
   impacts: z.array(z.enum(impacts)).readonly().optional(),
-  /** For an unknown result, the length of a period without a fault that could decide it. */
+  /** For an `unknown` result, how long the system would have to be observed without a fault to decide the rule. */
   neededHealthyMs: z.number().optional(),
   /** The result for each incident, step or kind of anomaly. The rule's own result is the worst of them. */
   parts: z

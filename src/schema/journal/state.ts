@@ -8,9 +8,12 @@ const stateRow = z.object({
   location: z.string(),
   /** Such as `in a volume`. */
   place: z.string().optional(),
-  /** How this state reaches the successor. */
+  /** How this state is transferred to the container that takes over. */
   transfer: z.string(),
-  /** `verified` needs evidence that the state arrived. It is `needed` if it stayed behind and a request misses it. */
+  /**
+   * `verified`: there is evidence that the state arrived. `needed`: the state stayed behind, and a request was affected
+   * by its absence.
+   */
   status: z.enum(['verified', 'needed', 'not-tested']),
   evidence: z.string(),
   loss: z.string(),
@@ -20,12 +23,18 @@ export type StateRow = z.infer<typeof stateRow>
 export const stateReport = z.object({
   /** The number of pages, images and downloads that were compared. */
   comparedPages: z.int(),
-  /** Only for a generated region. A clause, such as `db was promoted in region b`. */
+  /** How the other region took over, such as `db was promoted in region b`. Only for a generated second region. */
   takeover: z.string().optional(),
   rows: z.array(stateRow).readonly(),
-  /** `command` is the operator's latest before the page broke. `symptom` is a predicate, such as `has status 404`. */
+  /**
+   * `command` is the last operator command before the page broke. `symptom` completes a sentence about the page, such
+   * as `has status 404`.
+   */
   brokenPages: z.array(z.object({ command: z.string().optional(), name: z.string(), symptom: z.string() })).readonly(),
-  /** The changes that would carry the state which requests have missed. A setting has `isCommand`. */
+  /**
+   * The changes that would transfer the state that requests lacked. `isCommand` marks a topology setting, which is
+   * displayed verbatim like a command.
+   */
   fixes: z.array(z.object({ text: z.string(), isCommand: z.literal(true).optional() })).readonly(),
 })
 export type StateReport = z.infer<typeof stateReport>

@@ -3,8 +3,8 @@ import { z } from 'zod'
 import { writtenKey } from './driver.ts'
 
 /**
- * `current` is the login of the load. `new` replaces it, because a second login could end the first. `old` is the one
- * that the latest call with `keepsLogin` has kept.
+ * Which login a request uses. `current` is the load's login. `new` logs in again and replaces the load's login, because
+ * a second login could invalidate the first. `old` is the login that was saved by the latest call with `keepsLogin`.
  */
 const logins = ['current', 'new', 'old'] as const
 
@@ -17,8 +17,8 @@ export const browseRequest = z.object({
   written: writtenKey,
   login: z.enum(logins),
   /**
-   * Only keeps the current login. It sends no request, whose traffic and errors would count as those of the healthy
-   * period under load.
+   * Only saves the current login, for later calls with `login: 'old'`. No request is sent, because its traffic and
+   * errors would be attributed to the load's healthy period.
    */
   keepsLogin: z.boolean().optional(),
   timeoutMs: z.number(),
@@ -33,7 +33,7 @@ const browsedResponse = z.object({
   location: z.string().optional(),
   /** Null if it is neither text nor JSON. */
   body: z.string().nullable(),
-  /** Of an oversized response, only the stated length is known, or else 0. */
+  /** The length of the body. For an oversized response, this is its Content-Length, or 0 if it has none. */
   length: z.int(),
   isOversized: z.literal(true).optional(),
 })

@@ -42,7 +42,10 @@ export const driverSettings = z.discriminatedUnion('kind', [
     effect: effectSettings.optional(),
     tables: tableSettings.optional(),
   }),
-  /** Measures availability only: every operation counts as a read. There are no requests before the search. */
+  /**
+   * Measures availability only: every operation counts as a read. `requests` is empty until the automatic search for a
+   * workload has found some.
+   */
   httpAccess.extend({ kind: z.literal('check'), requests: namedRequests }),
   /** A program in the client's network namespace that speaks JSON lines; see `driverCommandPort`. */
   z.object({
@@ -84,7 +87,7 @@ export const clientSettings = z.object({
   replicas: z.array(server),
   /** By service, the URL of each managed store, or its address if it has no driver. */
   stores: z.record(z.string(), z.union([z.string(), z.object({ host: z.string(), port: z.number() })])).optional(),
-  /** The member at each IP address and host name that has only one. */
+  /** Maps each IP address and host name that belongs to exactly one database member to that member's name. */
   memberByHost: z.record(z.string(), z.string()).optional(),
   /** The folders of the databases that are not built in, relative to the source root. */
   databasePlugins: z.array(z.string()).optional(),
@@ -128,7 +131,10 @@ export const rolesReply = z.object({
 export const writtenKey = z.object({ key: z.string(), id: z.string().nullable() })
 export type WrittenKey = z.infer<typeof writtenKey>
 
-/** `unavailable` may pass with time, `credentials` means that a login was rejected, and `contract` means a faulty workload. */
+/**
+ * `unavailable` may be temporary, `credentials` means that a login was rejected, and `contract` means that the workload
+ * is misconfigured.
+ */
 export const driverProblem = z.object({
   cause: z.enum(['unavailable', 'credentials', 'contract']),
   message: z.string(),
@@ -140,7 +146,7 @@ export const finalReadRequest = z.object({
   writes: z.array(writtenKey.extend({ value: z.number().optional() })).max(1000),
   /** One of `replicas`, to read directly. */
   member: z.string().optional(),
-  /** Requests `listed`. */
+  /** If set, the reply includes `listed`, with the keys that start with this prefix. */
   prefix: z.string().optional(),
 })
 export const finalReadReply = z.object({
@@ -149,11 +155,14 @@ export const finalReadReply = z.object({
   byServer: z.record(z.string(), z.array(z.string())).optional(),
   /** True if the requested `member` does not accept writes. */
   isStandby: z.boolean().optional(),
-  /** True if a trial did not find its key right after the write. */
+  /** True if the workload's self-test (the trial) did not find its key right after writing it. */
   isDeferred: z.boolean().optional(),
   /** The keys whose stored value differs from the written one, if the driver reads values. */
   altered: z.array(z.string()).optional(),
-  /** The key of each row that is requested or starts with `prefix`, even a repeated one. Only a `verify.query` lists them. */
+  /**
+   * The key of every row that was requested or starts with `prefix`, including duplicates. Only available with a
+   * `verify.query`.
+   */
   listed: z.array(z.string()).optional(),
 })
 export type FinalReadReply = z.infer<typeof finalReadReply>

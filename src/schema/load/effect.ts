@@ -19,7 +19,10 @@ export type EffectSettings = z.infer<typeof effectSettings>
 
 export const effectFacts = z.object({
   withinMs: z.number(),
-  /** The workload's own read shows the effect, so a key that it lacks may still be queued. */
+  /**
+   * True if the effect is looked up with the workload's own read. A key that the read does not find may then still be
+   * in a queue.
+   */
   isRead: z.boolean(),
   /** A query lists all effects at once, including repeated ones. */
   isListed: z.boolean(),

@@ -10,7 +10,9 @@ const serverReport = z.object({
   address: z.string(),
   /** Such as `primary`, `replica of db1:3306` or `unreachable: REASON`. */
   role: z.string(),
-  /** Absent if the product has none. A phrase in place of the list explains why it is not visible. */
+  /**
+   * The server's replicas; absent if the product has no replicas. If they cannot be listed, the only entry says why.
+   */
   replicas: z.array(z.string()).optional(),
   /** The publications, slots, change streams and the like that receive changed data. */
   consumers: z.array(z.string()).optional(),
@@ -25,7 +27,7 @@ const writePlan = z.object({
   writes: z.string(),
   /** A sentence that states what the end of the run removes. */
   cleanup: z.string(),
-  /** Sentences about the work of others that the writes can affect. */
+  /** Sentences that describe how the writes can affect other users of the database. */
   effects: z.array(z.string()),
 })
 export type WritePlan = z.infer<typeof writePlan>
@@ -38,7 +40,7 @@ export const inspection = z.object({
 })
 export type Inspection = z.infer<typeof inspection>
 
-/** POST /reconnect closes the connections to one of the URL's hosts, so that the next ones follow its name. */
+/** POST /reconnect closes the connections to one of the URL's hosts, so that new connections resolve its name again. */
 export const reconnectRequest = z.object({ host: z.string() })
 
 /**
@@ -50,7 +52,10 @@ export const newConnection = z.object({ node: z.string().nullable(), hasKey: z.b
 export type NewConnection = z.infer<typeof newConnection>
 export const newConnectionTimeoutMs = 10_000
 
-/** The event of a name that has moved to a second primary. Its `key` is a write that only the first one had. */
+/**
+ * The kind of the event that is recorded when a host name has moved to a second primary. The event's `key` is a write
+ * that only the first primary had.
+ */
 export const secondPrimary = 'second-primary'
 
 /** POST /leftovers lists the runs that have data, and the temporary tables. It returns 503 if it cannot. */

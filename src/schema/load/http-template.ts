@@ -118,14 +118,16 @@ export const mayWrite = (step: HttpTemplate): boolean => step.method !== 'GET' |
 /** A request of an HTTP workload. */
 export interface RequestFacts {
   readonly name: string
-  /** The limit during the faults of a map. */
+  /** The request's latency limit during the faults of a resilience map. */
   readonly maxLatencyMs?: number | undefined
 }
 
 /** Whether a request measures availability only, as `check` and those under `requests` do. */
 export const isNamedRequest = (name: string | undefined): boolean => ![undefined, 'write', 'read'].includes(name)
 
-/** Whether several requests are sent in turn. A write and a read alone are chosen at random. */
+/**
+ * Whether the workload sends several requests in round-robin order. With only a write and a read, it chooses at random.
+ */
 export function isMix(requests: readonly RequestFacts[] = []): boolean {
   return requests.length > 1 && requests.some(({ name }) => isNamedRequest(name))
 }
@@ -146,13 +148,16 @@ export const placeholder = /\{(\w+)\}/g
 /** The placeholders `uuid`, `uuid2` and so on, each of which is one random UUID in a whole sequence of requests. */
 export const uuidName = /^uuid\d*$/
 
-/** The origin ends before any placeholder, so that no response can choose the host of a request. */
+/**
+ * Splits a URL template into its origin and its path. The origin ends before any placeholder, so that a value captured
+ * from a response cannot choose the host of a request.
+ */
 export function splitUrl(url: string): readonly [origin: string, path: string] {
   const [origin = ''] = /^https?:\/\/(?:[^/?#\\]*@)?[^/?#\\{]*/.exec(url) ?? []
   return [origin, url.slice(origin.length)]
 }
 
-/** The response to a request, as far as a message needs it. */
+/** The parts of an HTTP response that error messages need. */
 export const responseSummary = z.object({
   /** The method and the URL. */
   request: z.string(),

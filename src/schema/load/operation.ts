@@ -31,7 +31,10 @@ export const loadPlan = z.strictObject({
   rate: areaRate,
   /** The rate starts at `from` and changes linearly for `over` ms. */
   ramp: z.strictObject({ from: areaRate, over: z.number().positive() }).optional(),
-  /** Set by POST /load/raise, which replies with the `planned` count that is `afterSeq`. Later arrivals have this rate. */
+  /**
+   * Set by POST /load/raise: the arrivals after number `afterSeq` have this rate. The route returns that number as
+   * `planned`.
+   */
   raised: z.strictObject({ afterSeq: z.int(), rate: areaRate }).optional(),
   /** Space the arrivals evenly, which bounds the time until an outage is noticed. */
   isEven: z.boolean().optional(),
@@ -81,7 +84,7 @@ export const extraRequests = z.strictObject({
   reads: fraction,
   /** The most requests of all clients together. */
   count: z.int().optional(),
-  /** A key from an earlier reply, without which the first read would be a write. */
+  /** A key from an earlier reply, for the reads to look up. Without it, the first read is replaced by a write. */
   written: writtenKey.optional(),
   /** Send only the HTTP request of this name. */
   request: z.string().optional(),
@@ -130,7 +133,10 @@ export const operation = z.object({
   probe: z.literal(true).optional(),
   /** In `set`, a planned read becomes a write if the area has no acknowledged write to read yet. */
   kind: z.enum(['write', 'read']),
-  /** The name of its HTTP request. Every request but `write` is of the kind `read`, whatever its method. */
+  /**
+   * The name of the operation's HTTP request. Every request except `write` has the kind `read`, whatever its HTTP
+   * method.
+   */
   request: z.string().optional(),
   /** Absent in `set`. */
   type: z.enum([...writeTypes, ...Object.values(readTypes)]).optional(),
@@ -151,7 +157,10 @@ export const operation = z.object({
   errorText: z.string().optional(),
   /** The ID that the server assigned to the write, if any. */
   id: z.string().nullable(),
-  /** For a write with an ID, the number of the client's login, from 1. Absent if the workload has no login. */
+  /**
+   * For a write with an ID, the sequence number (from 1) of the login that it used. Absent if the workload has no
+   * login.
+   */
   login: z.int().optional(),
   /** The node and epoch in which the write was accepted, if the driver knows them. */
   node: z.string().nullable(),
@@ -175,7 +184,7 @@ export const operation = z.object({
 })
 export type Operation = z.infer<typeof operation>
 
-/** Prefers the app's own words to the client's. */
+/** Describes a failed operation, preferring the app's own error message to the load client's. */
 export function describeFailure({ status, errorText, reason, outcome }: Operation): string {
   if (errorText === undefined) return reason ?? outcome
   return status === null ? errorText : `status ${status}: ${errorText}`

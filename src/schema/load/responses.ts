@@ -9,7 +9,7 @@ export type LearnedCondition = z.infer<typeof condition>
 /** A request's accepted responses differed from its healthy ones after a fault. The texts are redacted, but untrusted. */
 export const responseChange = z.object({
   request: z.string(),
-  /** The position in the request's list. */
+  /** The index of the step, for a request that consists of several. */
   step: z.int(),
   status: z.int(),
   /**

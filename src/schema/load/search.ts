@@ -1,4 +1,5 @@
-// The routes of a load client with which a compose stack completes its workload.
+// The routes of a load client that a compose stack uses to search for suitable requests, if the topology's workload is
+// incomplete.
 import { z } from 'zod'
 import { responseSummary, texts } from './http-template.ts'
 
@@ -10,7 +11,7 @@ export const visitReply = z.object({
   /** The number of successful requests. A slow app gets fewer than `count`. */
   succeeded: z.int(),
   problem: z.string().nullable(),
-  /** The last one, with its whole body. It may contain secrets. */
+  /** The last response, with its whole body. It may contain secrets. */
   response: responseSummary.extend({ hasRateLimit: z.boolean() }).optional(),
 })
 export type VisitReply = z.infer<typeof visitReply>

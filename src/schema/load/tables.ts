@@ -8,6 +8,9 @@ export const rowPrivileges: Readonly<Record<TableName, readonly string[]>> = {
   firedrill_items: ['SELECT', 'INSERT', 'UPDATE', 'DELETE'],
 }
 
-/** The comment of a table on an external system. firedrill creates `temporary` ones, and administrators the others. */
+/**
+ * The table comments that mark firedrill's tables on an external system. firedrill creates `temporary` tables itself,
+ * and an administrator creates `permanent` ones in advance.
+ */
 export const ownershipMarks = { temporary: 'firedrill: temporary', permanent: 'firedrill: permanent' } as const
 export type OwnershipMark = (typeof ownershipMarks)[keyof typeof ownershipMarks]

@@ -1,12 +1,13 @@
-// The trial of a workload, which sends the keys of a drill with its timeout (docs/reference/drivers.md#the-trial).
+// The trial is a self-test of the workload, which uses the same form of keys and the same timeout as a drill
+// (docs/reference/drivers.md#the-trial).
 import { z } from 'zod'
 import { genericDefaults } from '../runbook/generic-defaults.ts'
 import { clientSettings, driverProblem, writtenKey } from './driver.ts'
 import type { ResponseSummary } from './http-template.ts'
 
 /**
- * The longest default timeout of one operation. A drill raises its default timeout for an app that responds within this
- * time.
+ * The upper limit of the default timeout of one operation. For a slow app, a drill raises its default timeout up to
+ * this value.
  */
 export const longestDefaultTimeoutMs = 10_000
 
@@ -17,7 +18,7 @@ export const trialRequest = z.object({
   /** The timeout of each operation. */
   timeoutMs: z.number().optional(),
   workload: clientSettings.pick({ driver: true, secrets: true }).optional(),
-  /** Requests `tables`, and sets how long after the writes they are searched. */
+  /** If set, the reply includes `tables`, which are searched for the written keys for this long after the writes. */
   tablesWithinMs: z.number().optional(),
 })
 export type TrialRequest = z.infer<typeof trialRequest>
@@ -41,8 +42,9 @@ export type SentRequest = z.infer<typeof sentRequest>
 
 const trialProblem = driverProblem.extend({
   /**
-   * The first four mean that such a request failed. After `not-found` and `overwritten`, both writes were accepted, but
-   * the second or the first key is missing. `not-unique` means that only the first write worked.
+   * `login`, `request`, `write` and `read` mean that a request of that kind failed. `not-found`: both test writes were
+   * accepted, but neither key was found. `overwritten`: the second write replaced the first key. `not-unique`: only the
+   * first write worked.
    */
   kind: z.enum([
     'login',
@@ -94,9 +96,10 @@ export function responseOf(request: SentRequest | undefined): ResponseSummary | 
 const callTimeoutMs = 15 * 60_000
 
 /**
+ * Builds the call to POST /trial.
  * @param drillTimeoutMs the topology's `timeout`
- * @param isStrict whether a shorter timeout than the default applies too. It does not suit a health check, or a driver
- *   that opens its connections within the first operation.
+ * @param isStrict whether to use that timeout even if it is shorter than the default. Do not set it for a health check,
+ *   or for a driver that opens its connections during the first operation.
  */
 export function trialCall(request: TrialRequest, drillTimeoutMs: number, { isStrict = false } = {}) {
   const isStated = isStrict && drillTimeoutMs !== genericDefaults.timeout

@@ -17,9 +17,12 @@ export const readTypes = { register: 'get', counter: 'count', 'or-set': 'members
 export type ReadType = (typeof readTypes)[SharedWorkloadName]
 export const writeTypes = ['put', 'increment', 'insert', 'remove', 'transfer'] as const
 
-/** The amounts on a key are distinct powers of this base, so each digit of a total counts one write up to 3 times. */
+/**
+ * The amounts written to a key are distinct powers of this base. Each base-4 digit of the key's total therefore shows
+ * how often one write was applied, from 0 to 3 times.
+ */
 export const amountBase = 4
-/** The number of such digits in a safe integer. */
+/** The number of writes that fit into one key, which is the number of base-4 digits in a safe integer. */
 export const slotsPerKey = 26
 
 /** Each key of `bank` has this many accounts. They start at 0 and may be overdrawn, so the total is always 0. */

@@ -1,5 +1,5 @@
-// The pages, files and stores of an app, compared after other containers or a restored store have taken over.
-// It has neither the contents of a file nor their digests.
+// A comparison of an app's pages, files and stores before and after other containers or a restored store took over. The
+// record contains neither the contents of files nor their digests.
 import { z } from 'zod'
 
 /** A response, compared with those from before the fault. */
@@ -8,7 +8,7 @@ const pageReading = z.object({
   status: z.int().nullable(),
   /** Set if a request of the workload does not meet its conditions, or if its read does not find the key. */
   isRejected: z.boolean().optional(),
-  /** Set if it newly asks for a password. */
+  /** Set if the page asks for a password, and did not before the fault. */
   isLoginPage: z.boolean().optional(),
   /** Set if its redirects end at another path. */
   isElsewhere: z.boolean().optional(),
@@ -21,8 +21,8 @@ const pageReading = z.object({
   /** The first error message that the page did not have before. Redacted, but untrusted. */
   error: z.string().optional(),
   /**
-   * Set if it lacked a block of its text that it had again after the next move, so that neither time nor the load has
-   * removed it. The quote has no numbers. It is redacted, but untrusted.
+   * Set if a block of the page's text was missing, but was back after the next failover or failback. That shows that
+   * neither time nor the load removed it. The quote has no numbers. It is redacted, but untrusted.
    */
   lackedText: z.object({ quote: z.string(), wasReplaced: z.boolean() }).optional(),
 })
@@ -33,9 +33,9 @@ const comparedPage = z.object({
   name: z.string(),
   /** The last attempt, with a new login if the old one did not suffice. */
   reading: pageReading,
-  /** Set if the page had to be requested with a new login: another attempt with the old one, after that. */
+  /** Set if the page needed a new login. This is a further attempt with the old login, made afterwards. */
   withOldLogin: pageReading.optional(),
-  /** The locations of the folders that lack a file which the page's path names. */
+  /** The locations of the folders that lack a file whose name appears in the page's path. */
   namedFolders: z.array(z.string()).readonly().optional(),
 })
 export type ComparedPage = z.infer<typeof comparedPage>
@@ -55,8 +55,9 @@ export type FileCounts = z.infer<typeof fileCounts>
 
 const stateItem = z.object({
   /**
-   * `derived` files can usually be rebuilt, like a search index. `service` stands for one that nothing has replaced.
-   * `tables` are those of a replicated store that its replica leaves empty. Logs and caches are no items.
+   * The kind of state. `derived` files can usually be rebuilt, like a search index. `service` is a whole service that
+   * nothing has replaced. `tables` are the tables of a replicated store that are empty on its replica. Logs and caches
+   * are not listed.
    */
   kind: z.enum(['files', 'keys', 'sessions', 'derived', 'store', 'tables', 'service']),
   /** The name that the service shares with its successor. */
@@ -97,7 +98,7 @@ const stateComparison = z.object({
 export type StateComparison = z.infer<typeof stateComparison>
 
 export const appStateEvidence = z.object({
-  /** One comparison after each move, in chronological order. */
+  /** One comparison after each takeover, such as a failover or a failback, in chronological order. */
   comparisons: z.array(stateComparison).readonly(),
   /** The pages were collected from the drill's origin until this time, before the load. */
   collectedMs: z.number().optional(),

@@ -15,7 +15,10 @@ export type HeldState = z.infer<typeof heldState>
 const heldConnections = z.object({ service: z.string(), store: z.string(), state: heldState, count: z.int() })
 export type HeldConnections = z.infer<typeof heldConnections>
 
-/** Concurrent requests that were sent after the recovery limit, to reach the broken connections that the load had not. */
+/**
+ * A burst of concurrent requests, sent after the recovery time limit to exercise the broken connections that the load
+ * had not used.
+ */
 const burst = z.object({
   sent: z.int(),
   /** The number of requests that failed, including those that timed out. */
@@ -46,7 +49,7 @@ export const connectionCount = z.object({
   discardedBy: z.array(z.string()).readonly().optional(),
   /** The bursts of concurrent requests that were sent before this count. */
   bursts: z.array(burst).readonly().optional(),
-  /** Set if the server counts them. */
+  /** Set if the demoted server can count the writes that it has refused. */
   refusals: refusals.optional(),
   /** Set if the server refused a further connection, because the apps had opened too many. */
   isServerFull: z.literal(true).optional(),

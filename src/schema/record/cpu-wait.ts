@@ -2,7 +2,10 @@
 import { z } from 'zod'
 import { signedNanoseconds } from '../nanoseconds.ts'
 
-/** Between two readings of the monotonic clock, one thread of a container waited `waitMs` for a CPU, and none longer. */
+/**
+ * Between two readings of the monotonic clock, the longest that any thread of a container waited for a CPU was
+ * `waitMs`.
+ */
 const cpuWaitInterval = z.object({
   fromNs: signedNanoseconds,
   toNs: signedNanoseconds,

@@ -49,13 +49,13 @@ export type AppRestart = z.infer<typeof appRestart>
 export const evidence = z.object({
   /** The number of processes whose clock agreed with the WAN's, and the names of the others. */
   clocks: z.object({ confirmed: z.int(), unconfirmed: texts }).optional(),
-  /** With several hosts, the links whose real path was longer than their delay. */
+  /** In a world on several hosts, the links whose real network delay exceeded their configured delay. */
   shortLinks: texts.optional(),
   /** The longest time for which the world could not be monitored for external faults. */
   unmonitoredMs: z.number().optional(),
   abort: z
     .object({
-      /** The condition that ended the method. */
+      /** The abort condition that ended the runbook's steps early. */
       trigger: failure.nullable(),
       /** One error for each probe that never passed. */
       probeErrors: texts,
@@ -65,8 +65,8 @@ export const evidence = z.object({
     .optional(),
   rollbackFailures: z.array(failure).readonly().optional(),
   /**
-   * When the last fault, command or heal was complete, when the wait at the end of the load began, and the time up to
-   * which it had judged the operations when it ended.
+   * The wait at the end of the load. `changedNs` is when the last fault, command or heal was complete, and `fromNs` is
+   * when the wait began. When it ended, the operations had been judged up to `toNs`.
    */
   finalWait: z.object({ changedNs: nanoseconds, fromNs: nanoseconds, toNs: nanoseconds.optional() }).optional(),
   /** The evidence about the services, which is read under load, and before the drill restarts any of them. */
@@ -77,8 +77,8 @@ export const evidence = z.object({
   /** In chronological order. */
   connections: z.array(connectionCount).readonly().optional(),
   /**
-   * A healthy period in a fresh world. It is observed at most once in a run, if a rule needed it, and the later cases
-   * have a copy.
+   * Observations of a fresh world without a fault, for comparison. They are made at most once in a run, and only if a
+   * rule needs them. Later cases get a copy.
    */
   freshWorld: healthyPeriod.optional(),
   freshWorldError: z.string().optional(),
@@ -86,7 +86,9 @@ export const evidence = z.object({
   subscribers: z.array(subscriberList).readonly().optional(),
   /** Absent if the responses were not compared. */
   responseChanges: z.array(responseChange).readonly().optional(),
-  /** Absent if no state can stay behind in this drill. */
+  /**
+   * Absent if nothing in this drill takes over from the original containers or stores, so no state can be left behind.
+   */
   appState: appStateEvidence.optional(),
   effects: effectEvidence.optional(),
   standby: z.array(standbyContainer).readonly().optional(),

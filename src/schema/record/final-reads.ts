@@ -28,7 +28,7 @@ export interface FinalReads {
   readonly primary: { readonly keys: ReadonlySet<string>; readonly ids?: ReadonlySet<string> } | null
   /** Present if several primaries remained: the keys of each, or null if it could not be read separately. */
   readonly sides?: ReadonlyMap<string, ReadonlySet<string> | null> | undefined
-  /** Set if keys become readable only some time after their write, although no replica can lag. */
+  /** Set if keys become readable only some time after their write, and replication lag cannot be the cause. */
   readonly isDeferred?: boolean | undefined
   /** The tables of an app's dependencies that hold the drill's keys. */
   readonly tables?: TableReads | undefined

@@ -18,15 +18,15 @@ const observedService = z.object({
   isMember: z.boolean().optional(),
   /** The kind of store or coordinator that its name, image or command suggests, such as `redis`. */
   product: z.string().optional(),
-  /** The first service that runs the same program, if that is another one. */
+  /** If other services run the same program, the first of them. Absent for that first service itself. */
   copyOf: z.string().optional(),
   /** Set if a permanent fault kept it down. */
   isLost: z.boolean().optional(),
   /** Set if the stack kept it stopped at the end, as in a standby or fenced region. */
   isStopped: z.boolean().optional(),
   /**
-   * From this time until the drill began, the service ran without a restart and was observed. Null if it was not
-   * running.
+   * The time since which the service had been running without a restart, and under observation, when the drill began.
+   * Null if it was not running.
    */
   sinceMs: z.number().nullable(),
   /** Set if it exited on its own. `restartedMs` is its latest start; null if it was not running at the end. */

@@ -34,7 +34,10 @@ export const stackFacts = z.object({
   writeHosts: z.array(z.string()).readonly().optional(),
   /** Set if the drill reads the errors and the traffic of each service. */
   hasMonitoredServices: z.literal(true).optional(),
-  /** Set if only their traffic shows whether a worker or a dependency does its work. */
+  /**
+   * Set if the network traffic between the services is the only evidence of whether a worker or a dependency is
+   * working.
+   */
   isJudgedByTraffic: z.literal(true).optional(),
   effect: effectFacts.optional(),
   hasEpochs: z.boolean(),

@@ -1,7 +1,7 @@
 // The subscriptions of services to a managed store (contributing/measuring.md#subscriptions).
 import { z } from 'zod'
 
-/** The kind of a session that the store cannot tell from a subscription. */
+/** The kind that is recorded for a session if the store cannot determine whether it is a subscription. */
 export const possibleSubscription = 'possible subscription'
 const subscriptionKind = z.enum(['subscription', 'replication stream', 'blocking consumer', possibleSubscription])
 

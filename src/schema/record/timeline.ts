@@ -41,7 +41,7 @@ export const commandStep = z.object({
   title: z.string(),
   fromNs: signedNanoseconds,
   failed: z.string().optional(),
-  /** For the end of a periodic copy: the time since the last complete one began. */
+  /** For the step that stops a periodic copy of files: the time since the last complete copy began. */
   copyAgeMs: z.number().optional(),
 })
 export type CommandStep = z.infer<typeof commandStep>

@@ -1,7 +1,10 @@
 // The traffic between the services of a compose stack, as their pods count it. Times are in ms from the drill's origin.
 import { z } from 'zod'
 
-/** The name of all load clients as a caller. No service can have it. */
+/**
+ * The caller name under which the traffic of all load clients is recorded. It contains a space, so no service can have
+ * it.
+ */
 export const loadClients = 'load clients'
 
 export type TrafficCounter = 'connections' | 'messages' | 'replies'

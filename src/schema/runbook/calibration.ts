@@ -3,9 +3,12 @@ import { z } from 'zod'
 import { formatMs } from '../values.ts'
 
 export const appSpeed = z.object({
-  /** The mean, with one request at a time from each client area. */
+  /** The mean latency, with one request at a time from each client area. */
   latencyMs: z.number(),
-  /** The app's capacity in requests per second. The measurement ends once it suffices. */
+  /**
+   * The app's capacity in requests per second. It can be a lower bound, because the measurement stops once the capacity
+   * is known to be sufficient.
+   */
   capacity: z.number(),
 })
 export type AppSpeed = z.infer<typeof appSpeed>

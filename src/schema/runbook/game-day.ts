@@ -20,13 +20,16 @@ export const gameDayReply = z.object({
 })
 export type GameDayReply = z.infer<typeof gameDayReply>
 
-/** The listener on 127.0.0.1. Only the owner can read the file that holds this. */
+/** The address of the game day's listener on 127.0.0.1. It is stored in a file that only its owner can read. */
 export const gameDayAddress = z.object({ pid: z.number(), port: z.number(), token: z.string() })
 export type GameDayAddress = z.infer<typeof gameDayAddress>
 
 /** The part of `LiveDrill` that only a game day has. Times are wall-clock times. */
 export const liveGameDay = z.object({
-  /** False while the baseline is measured, when steps are queued, and after `finish`, when they are refused. */
+  /**
+   * Whether steps are executed now. False while the baseline is measured (steps are then queued), and after `finish`
+   * (steps are then refused).
+   */
   isOpen: z.boolean(),
   /** Set if it has a hidden fault, which `steps` and `activeFaults` omit. */
   isBlind: z.boolean().optional(),

@@ -81,7 +81,7 @@ export const load = z
 
 type Rates = Pick<z.infer<typeof load>, 'rate' | 'ramp'>
 
-/** The rates of `part` out of `whole` client areas. */
+/** Scales the total rates down to `part` of the `whole` number of client areas. */
 export function divideRates({ rate, ramp }: Rates, part: number, whole: number): Rates {
   return { rate: (rate * part) / whole, ...(ramp && { ramp: { ...ramp, from: (ramp.from * part) / whole } }) }
 }

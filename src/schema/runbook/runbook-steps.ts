@@ -71,7 +71,10 @@ export function mayDisturb(step: SingleStep): boolean {
   return (step.fault ?? step.action ?? step.exec ?? step.http ?? step.manual ?? trafficCommandOf(step)) !== undefined
 }
 
-/** The first of the method's faults and commands if all of them are skipped, so that it would test nothing. */
+/**
+ * If all faults and commands of the method are skipped, so that the drill would test nothing, returns the first of
+ * them.
+ */
 export function findSkippedDisturbance(runbook: Runbook): LeafStep | undefined {
   const disturbances = methodLeaves(runbook).filter(({ step }) => mayDisturb(step) && step.manual === undefined)
   return disturbances.every(({ step }) => step.skipped !== undefined) ? disturbances[0] : undefined
@@ -102,7 +105,10 @@ export function expectsFinalOutage(runbook: Runbook): boolean {
   return last?.step.expect?.acked !== undefined && last.step.expect.from === undefined
 }
 
-/** The method's steps that emulate a failover, including those that are skipped. No other fault has a downtime. */
+/**
+ * The method's steps that emulate a failover, including skipped ones. They are recognized by the option `downtime`,
+ * which no other fault has.
+ */
 export function emulatedFailovers(runbook: Runbook): readonly SingleStep[] {
   return methodLeaves(runbook).flatMap(({ step }) =>
     step.fault?.['downtime'] !== undefined && !step.fault.background ? step : [],
@@ -115,7 +121,10 @@ function waitedOutFaults(runbook: Runbook): readonly FaultSpec[] {
   )
 }
 
-/** The kills of the case `crash`. Like an emulated failover, they have a recovery limit even if none is stated. */
+/**
+ * The faults that kill a service in the built-in case `crash`. Like an emulated failover, they have a recovery time
+ * limit even if the runbook states none.
+ */
 export function crashesIn(runbook: Runbook): readonly FaultSpec[] {
   return waitedOutFaults(runbook).filter((fault) => fault['backlog'] === true)
 }

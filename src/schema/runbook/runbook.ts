@@ -382,7 +382,7 @@ export interface StatedLimits {
 
 /** Values for the settings that a runbook omits. Durations are in ms. */
 export interface RunbookDefaults {
-  /** The stack's own, for runbooks with `from-topology`. */
+  /** The stack's default objectives, which apply to runbooks with `from-topology`. */
   readonly objectives: Objectives
   /** The limits in the topology file, which apply to every runbook. */
   readonly stated?: StatedLimits
@@ -464,7 +464,7 @@ export const runbookFile = z.strictObject({
 })
 export type RunbookFile = Omit<z.infer<typeof runbookFile>, 'topology'>
 
-/** A runbook that leaves nothing for the loader to fill in or unroll. */
+/** A runbook after loading, with all defaults filled in and all `repeat` steps expanded. */
 export const runbook = runbookFile.omit({ stacks: true, advice: true }).extend({
   objectives: objectives.default({}),
   /** Set if steps are added to the method while the drill runs, as in a game day. */
@@ -481,7 +481,10 @@ export const runbook = runbookFile.omit({ stacks: true, advice: true }).extend({
   inputs: z.string().optional(),
   /** Set by `map`. */
   map: mapPlan.optional(),
-  /** Operations per second from the first heal or the end of a downtime on, so that a load which must be light under the fault ends sooner. */
+  /**
+   * The rate, in operations per second, from the first heal or the end of a downtime onwards. A drill that needs a
+   * light load during its fault can thus collect its final sample sooner.
+   */
   rateAfterHeal: z.number().positive().optional(),
   /**
    * Set if the cases are expected to break services. After each, the services that exited are started, the apps and
@@ -495,13 +498,15 @@ export const runbook = runbookFile.omit({ stacks: true, advice: true }).extend({
   /** The reasons why rules do not apply, by the ID or the kind of the rule. */
   omittedRules: z.record(z.string(), z.string()).optional(),
   objectiveSources: z.array(objectiveSource).optional(),
-  /** The settings that a drill may fit to the app, and the result of that. */
+  /**
+   * `adjustable` names the load settings that a drill may adapt to the app's speed, and `calibration` is the result.
+   */
   adjustable: z.enum(['rate', 'rate-and-latency']).optional(),
   calibration: calibration.optional(),
   'steady-state-hypothesis': hypothesis,
-  /** With cases, the steps of all of them. */
+  /** If the runbook has cases, this contains the steps of all cases. */
   method: stepList(step),
-  /** `skipped` is the reason why the stack cannot run a case. */
+  /** The runbook's cases, each of which is a range of the steps in `method`. */
   cases: z
     .array(
       z.object({
@@ -511,7 +516,7 @@ export const runbook = runbookFile.omit({ stacks: true, advice: true }).extend({
         stepCount: z.int(),
         isSelected: z.boolean(),
         provider: providerChoice.optional(),
-        /** In addition to those of the whole runbook. */
+        /** The reason why the stack cannot run this case. */
         skipped: z.string().optional(),
       }),
     )

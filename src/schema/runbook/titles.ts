@@ -7,7 +7,9 @@ export function kindOf(step: Step): (typeof stepKinds)[number] {
   return stepKinds.find((kind) => step[kind] !== undefined) ?? 'hold'
 }
 
-/** Shortens a command. A line break separates commands and ends a comment, so it stays visible. */
+/**
+ * Shortens a shell command to one line. Line breaks are shown as `\n`, because they separate commands and end comments.
+ */
 const shorten = (command: string): string =>
   truncate(
     command

@@ -38,7 +38,10 @@ const glb = part('glb', 'glb', 'glb/main.cjs', lowPorts)
 const dns: Part = { ...part('dns', 'node', 'dns/main.cjs', lowPorts), linkClass: 'dns' }
 const resolver: Part = { ...part('resolver', 'resolver', 'resolver/main.cjs', lowPorts), linkClass: 'dns' }
 const router = part('router', 'anycast', 'anycast/router.cjs', routing)
-/** Docker's internal networks drop packets for foreign addresses, so the routes must be in the client's namespace. */
+/**
+ * The edge router shares the load client's network namespace. It cannot be a separate hop, because Docker's internal
+ * networks drop packets for addresses outside their subnet.
+ */
 const edge = { ...part('edge', 'anycast', 'anycast/edge.cjs', routing), sharesNetworkWith: 'client' }
 
 export const modes: Readonly<Record<SteeringMode, Mode>> = {

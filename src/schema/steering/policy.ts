@@ -28,8 +28,9 @@ export interface SplitInput {
 }
 
 /**
- * Health takes precedence over the operator: a drained or shifted region keeps its traffic if no other is as healthy.
- * Traffic is shifted once, and avoids regions that are being evacuated themselves. Returns `{}` if all regions are down.
+ * Divides the traffic among the regions. Health takes precedence over the operator: a drained or shifted region keeps
+ * its traffic if no other is as healthy. Shifted traffic is not shifted a second time, and avoids regions that are
+ * being evacuated themselves. Returns `{}` if all regions are down.
  */
 export function splitTraffic({ preferred, weights = {}, levelOf, traffic }: SplitInput): TrafficSplit {
   const prefer = (regions: readonly Region[], isBetter: (region: Region) => boolean): readonly Region[] =>

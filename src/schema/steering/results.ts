@@ -4,7 +4,7 @@ import { populationNames, steeringModes } from './settings.ts'
 
 const steeringTime = z.discriminatedUnion('status', [
   z.object({ status: z.literal('measured'), lowMs: z.number(), highMs: z.number() }),
-  /** It had not happened when the observation ended. */
+  /** The event had not happened by the end of the observation. */
   z.object({ status: z.literal('not recovered') }),
   z.object({ status: z.literal('unknown'), reason: z.string() }),
 ])
@@ -23,9 +23,12 @@ export const prediction = z.object({
 })
 export type Prediction = z.infer<typeof prediction>
 
-/** A client is a DNS group, or a client area in the other modes. After a drain, to recover is to leave the region. */
+/**
+ * How the clients recovered from a change. A client here is one client group with DNS steering, and a whole client area
+ * in the other modes. After a drain, a client has recovered once it has left the region.
+ */
 const recovery = z.object({
-  /** `all` weights the populations by the mix. */
+  /** `all` combines the populations, weighted by their configured percentages. */
   population: z.enum(['all', ...populationNames]),
   requests: z.enum(['all', 'reads', 'writes']),
   affected: z.int(),
@@ -50,13 +53,13 @@ const steeringChange = z.object({
   t0Ns: z.string(),
   /** The time until the heal, the next change or the end of the load. */
   observedMs: z.number(),
-  /** From the first to the last agent that declared the region down. */
+  /** The time until the first (`lowMs`) and the last (`highMs`) steering agent declared the region down. */
   detection: steeringTime.nullable(),
-  /** From the first to the last edge router that moved its route. */
+  /** The time until the first (`lowMs`) and the last (`highMs`) edge router moved its route. */
   routeMoved: steeringTime.nullable(),
   /** Null unless `routeMoved` was measured. */
   brokenConnections: z.int().nullable(),
-  /** Until the next change, even after the heal; null if operations are missing. */
+  /** The requests that failed until the next change, including those after the heal; null if operations are missing. */
   failedRequests: z.int().nullable(),
   /** After a drain or a shift of 100 %, the start and end of the last request to the region. */
   lastRequest: steeringTime.nullable(),

@@ -7,8 +7,9 @@ import type { Service } from './service.ts'
 export const defaultMemoryMiB = 512
 
 /**
- * CPU priorities, as Docker's `cpu_shares`. An ordinary process has 1024. A delay in the first two would be measured as network latency.
- * Under cgroup v2, runc before 1.3.2 ranks fewer than 2600 shares below an ordinary process (opencontainers/runc issue 4772).
+ * CPU priorities, as Docker's `cpu_shares`. An ordinary process has 1024. The WAN and the load clients rank highest,
+ * because their scheduling delays would be measured as network latency. All values exceed 2600, because under cgroup
+ * v2, runc before 1.3.2 ranks fewer shares below an ordinary process (opencontainers/runc issue 4772).
  */
 export const cpuShares = { wan: 8192, client: 4096, serving: 2700 } as const
 

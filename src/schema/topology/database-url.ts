@@ -13,7 +13,7 @@ export function formatHost({ host, port }: DatabaseHost): string {
 }
 
 export interface DatabaseUrl {
-  /** The scheme's name, even if the text has an alias. */
+  /** The canonical name of the scheme, even if the URL uses an alias. */
   readonly scheme: string
   readonly hosts: readonly DatabaseHost[]
   /** `user`, `password` and `path` are percent-decoded, and empty if absent. */

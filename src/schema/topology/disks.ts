@@ -46,8 +46,8 @@ export interface Disk {
 }
 
 /**
- * Whether a fault spares a disk. It spares a copied folder that its targets share with another service, which usually
- * holds configuration.
+ * Whether a disk fault leaves a disk untouched. This is so for a copy of a bind-mounted folder that the fault's targets
+ * share with another service, because such a folder usually holds configuration.
  */
 export function isSpared({ isCopy, users }: Disk, targets: readonly Target[]): boolean {
   return isCopy === true && users.some((user) => !includesTarget(targets, user))
@@ -58,8 +58,9 @@ export const diskCondition = z.enum(['healthy', 'cut', 'frozen', 'full'])
 export type DiskState = Disk & { readonly condition: z.infer<typeof diskCondition> }
 
 /**
- * Each method applies to all disks that any of the targets can write to, and so to none in a world without real disks.
- * Those that do damage skip a spared disk. All are idempotent, and throw an EnvironmentError on failure.
+ * Operations on real disks. Each method applies to all disks that any of the targets can write to, and does nothing in
+ * a world without real disks. Destructive methods skip the disks for which `isSpared` is true. All methods are
+ * idempotent, and throw an EnvironmentError on failure.
  */
 export interface Disks {
   list(targets: readonly Target[]): Promise<readonly Disk[]>
@@ -73,7 +74,7 @@ export interface Disks {
   wipe(targets: readonly Target[]): Promise<void>
   /** Allocates all free space to a hidden file. */
   fill(targets: readonly Target[]): Promise<void>
-  /** Also ends a freeze. Fails on a disk that is cut. */
+  /** Removes the file that `fill` created, and also ends a freeze. Fails on a disk that is cut. */
   free(targets: readonly Target[]): Promise<void>
   /** Syncs, and then blocks all writes. A blocked process cannot end, so `kill`, `stop` and `pause` thaw first. */
   freeze(targets: readonly Target[]): Promise<void>

@@ -27,7 +27,7 @@ interface Request {
   readonly headers: Readonly<Record<string, string>>
 }
 
-/** Matches the headers with which many frameworks let a request override its method, and proxies its destination. */
+/** Matches the headers that can override a request's method (in many frameworks) or its destination (in proxies). */
 const overridingHeader = /^(host|x[-_](http[-_])?method.*|x[-_](forwarded[-_]host|(original|rewrite)[-_]url))$/i
 
 /** Whether the request is anything but a plain GET or HEAD. */

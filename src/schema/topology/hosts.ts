@@ -7,7 +7,7 @@ import { regionName, type Site } from './sites.ts'
 
 const contextName = z.string().regex(/^[a-zA-Z0-9][\w.+-]*$/, 'expected the name of a Docker context')
 
-/** Sorted, so that equal placements have equal text. */
+/** The Docker context of each region. The keys are sorted, so that equal placements serialize to the same text. */
 const contextsByRegion = z
   .record(regionName, contextName)
   .overwrite((hosts) => Object.fromEntries(Object.entries(hosts).toSorted(([a], [b]) => (a < b ? -1 : 1))))
@@ -81,7 +81,10 @@ export const hostEstimate = z.object({
   cpuTimes,
   /** Time since the latest reply. */
   silentMs: z.number(),
-  /** The latest run of unanswered requests, from the reply before it, on the hub's monotonic clock. It may continue. */
+  /**
+   * The latest period in which the host did not reply, starting at its last reply before that, on the hub's monotonic
+   * clock. The period may not have ended yet.
+   */
   outage: z.object({ fromMs: z.number(), toMs: z.number() }).optional(),
 })
 export type HostEstimate = z.infer<typeof hostEstimate>

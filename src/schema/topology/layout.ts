@@ -110,7 +110,10 @@ export function remoteAreasOf(layout: Layout): readonly Area[] {
   return areasOf(layout).filter((area) => isRemoteArea(layout, area))
 }
 
-/** The default of `load.from`. The client inside a generated region reaches only that region, which may be stopped. */
+/**
+ * The default of `load.from`. With a generated second region, the local client areas are excluded, because a client
+ * inside a region reaches only that region, which may be stopped.
+ */
 export function loadAreasOf(topology: Layout & Readonly<{ secondRegion?: object | undefined }>): readonly Area[] {
   return topology.secondRegion === undefined ? areasOf(topology) : remoteAreasOf(topology)
 }

@@ -31,5 +31,5 @@ export interface SecondRegion {
 /** The default RPO of an asynchronous replica. */
 export const replicaRpoMs = 5000
 
-/** The default RPO of a copy or a dump: the interval, and as much time to complete as a replica has. */
+/** The default RPO of a periodic copy or dump: its interval, plus `replicaRpoMs` for it to complete. */
 export const maxDataAgeMs = ({ intervalMs }: SecondRegion): number => intervalMs + replicaRpoMs

@@ -79,12 +79,16 @@ export interface Service extends Target {
   readonly sendsTo?: 'database' | 'app'
   /** True if it records the tokens and cookies that it receives in `issuedSecretsFile`. */
   readonly receivesSecrets?: boolean
-  /** What the stack does to it while its region is at standby size: stop it, or limit it. A new world begins at full size. */
+  /**
+   * How the stack scales this container down while its region is a standby: it stops it (`dead`), or limits its CPU or
+   * memory. A new world starts with nothing scaled down.
+   */
   readonly atStandby?: readonly ('dead' | 'cpu' | 'memory')[]
   /** True if it is created with the world, but runs only after a `start` step. */
   readonly isDormant?: boolean | undefined
   /**
-   * The container's resources in normal operation (docs/learn/patterns.md). Null if they count, but are not declared.
+   * The container's resources in normal operation (docs/learn/patterns.md). Null if the container counts toward its
+   * region's capacity, but declares no resources.
    */
   readonly reserved?: Resources | null | undefined
   /** True for a proxy or app that the workload does not pass through. */
@@ -93,11 +97,17 @@ export interface Service extends Target {
   readonly isApp?: boolean
   /** Set for a user's service, whose recovery a drill judges by its log and its traffic. Its name must be unique. */
   readonly isWatched?: boolean
-  /** Set for a user's service without internet access after its startup, so that the world can play its third parties. */
+  /**
+   * Set for a user's service that has no internet access once it has started, so that the WAN can emulate the third
+   * parties that it calls.
+   */
   readonly isOffline?: boolean
   /** The kind of store or coordinator that it appears to be, such as `redis`. */
   readonly product?: string | undefined
-  /** The first of the user's services with the same command, and the same build or image repository, if that is another. */
+  /**
+   * If several of the user's services have the same command and the same build or image repository, the first of them.
+   * Absent for that first service itself.
+   */
   readonly copyOf?: string | undefined
   /** True for a user's service that is not known to be a store, a coordinator or a tool. */
   readonly isAppOrProxy?: boolean | undefined
@@ -111,22 +121,27 @@ export interface Service extends Target {
   readonly runsWith?: Region
   /** The interactive program that `connect` runs. Default: a shell. */
   readonly connectCommand?: readonly string[] | undefined
-  /** The container's `cpu_shares`. Only one that states them is started at a lower priority. */
+  /**
+   * The container's `cpu_shares`. Only a container that sets this can be given a lower CPU priority while it starts.
+   */
   readonly cpuShares?: number
   /** One of firedrill's images, such as `node`. Such a container gets the testbed's defaults and is never restarted. */
   readonly image?: string
   /** A user's local image that replaces `image`. Rebuilding it makes the world out of date. */
   readonly userImage?: string
   /**
-   * The container's part of the memory that Docker must have beyond the testbed's 1 GiB. This is an estimate, not a
-   * limit.
+   * An estimate of the memory that the container needs. Docker must have the sum of these, plus 1 GiB for the testbed.
+   * It is not a limit.
    */
   readonly memoryGiB?: number
   /** Whether it has a volume for its data. Absent if that depends on a user's image. */
   readonly hasVolume?: boolean
   /** Set if its region can be the primary, and elect one, without it. */
   readonly isAuxiliary?: true
-  /** Set if a restarted region waits longest for it. It must have a low priority, which it keeps while it starts. */
+  /**
+   * Set for the container that takes longest to start when its region restarts. Its CPU priority is not lowered while
+   * it starts, so its normal priority must be low.
+   */
   readonly isSlowToStart?: true
   /** Set if it answers GET /clock on the control port, which verifies a pause independently of Docker. */
   readonly hasControlApi?: true

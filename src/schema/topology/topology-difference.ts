@@ -18,7 +18,7 @@ function formatSetting(topology: Topology, name: string): string {
   if (name === 'disks') return topology.disks === undefined ? 'none' : `${topology.disks / 2 ** 20}MiB`
   if (name === 'encrypted') return String(topology.encrypted === true)
   if (name === 'overrides') {
-    // These settings are compared by their results.
+    // Overrides of these settings are omitted here, because the resulting settings are compared themselves.
     const rest = topology.overrides?.filter((override) => !/^(steering|hosts|encrypted|links|disks)[.=]/.test(override))
     return rest?.toSorted().join(', ') || 'none'
   }
@@ -59,7 +59,7 @@ export function withWorkloadOf<Own extends Topology>(topology: Own, source: Topo
   return Object.fromEntries([...kept, ...taken]) as Own
 }
 
-/** The differences that need another world. */
+/** The differences between two topologies that require a new world. */
 export function topologyDifferences(wanted: Topology, actual: Topology): readonly TopologyDifference[] {
   return (wanted.stack === actual.stack ? Object.keys({ ...wanted, ...actual }) : ['stack'])
     .map((name) => ({ name, wanted: formatSetting(wanted, name), actual: formatSetting(actual, name) }))

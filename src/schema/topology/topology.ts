@@ -15,9 +15,9 @@ import { type Region, regionName } from './sites.ts'
 interface Dependency {
   readonly service: string
   readonly isOptional: boolean
-  /** Absent if only its network can fail. */
+  /** The database product, such as `redis`. If it is absent, a fault can only break the dependency's network. */
   readonly product?: string
-  /** Set for the one that the target `primary` means. */
+  /** Set for the dependency to which the fault target `primary` refers. */
   readonly isPrimary?: true
   /** Set for a read replica: the service that it follows. */
   readonly replicaOf?: string | undefined
@@ -36,7 +36,7 @@ export type Topology = Layout &
     /** The size of each real disk in bytes. Without it, volumes are folders on Docker's own disk. */
     disks?: number | undefined
     diagnosis?: DiagnosisSettings | undefined
-    /** The user's own advice. */
+    /** The user's own definitions of client libraries, from which advice is generated. */
     libraries?: ClientLibraries | undefined
     ignore?: IgnoreSettings | undefined
     /** The targets of `database-failover`. */

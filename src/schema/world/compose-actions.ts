@@ -1,4 +1,5 @@
-// The work that Compose does around the start and stop of a container, and that Docker knows nothing of.
+// The actions that Compose, but not Docker itself, performs when a container starts or stops: copying in secrets and
+// configs, and running lifecycle hooks.
 
 /** A secret or config whose source is not a file. */
 export interface GrantedFile {
@@ -24,5 +25,8 @@ export interface ComposeActions {
   readonly preStop: readonly Hook[]
 }
 
-/** Has the actions by `targetName`. It contains secrets, so it is in the WAN's volume, which `down` removes. */
+/**
+ * The file that stores each container's `ComposeActions`, by `targetName`. It contains secrets, so it is in the WAN's
+ * volume, which `down` removes.
+ */
 export const composeActionsFile = '/var/lib/firedrill/wan/compose-actions.json'

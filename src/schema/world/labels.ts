@@ -5,8 +5,9 @@ export const serviceLabel = 'firedrill.service'
 export const roleLabel = 'failover_role'
 
 /**
- * Make the tools that manage a host's containers ignore a copy of a service. Some act on every container by default,
- * and a container cannot drop the labels of its image. Autoheal compares with the capitalized word.
+ * Labels that make host-wide tools, such as Traefik and Watchtower, ignore firedrill's copy of a service. An explicit
+ * opt-out is needed because some of these tools act on every container by default, and a container cannot drop the
+ * labels of its image. Autoheal requires the capitalized `False`.
  */
 export const optOutLabels = {
   'traefik.enable': 'false',

@@ -10,7 +10,10 @@ export const lockOwner = z.strictObject({
   id: z.string().min(8).max(64),
   /** The command being run, such as `run region-loss`. */
   doing: z.string().max(500),
-  /** `drill`: the owner reports manual faults, so they are allowed. `lifecycle`: it starts or removes the world. */
+  /**
+   * `drill`: the owner runs a drill, which records manually injected faults, so those are allowed. `lifecycle`: the
+   * owner is starting or removing the world.
+   */
   purpose: z.enum(['drill', 'lifecycle']).optional(),
   user: z.string().max(200),
   pid: z.number().int().positive(),

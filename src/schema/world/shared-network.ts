@@ -6,9 +6,12 @@ import { linkClasses, siteName } from '../topology/sites.ts'
 export const sharedNetwork = z.object({
   /** The WAN's own address on each network. */
   wanAddresses: z.array(z.ipv4()),
-  /** Maps each of the two addresses between which a host can move to the other. */
+  /** A fault can move a host between two addresses. This maps each address of such a pair to the other. */
   alternates: z.record(z.ipv4(), z.ipv4()).optional(),
-  /** The names of the stack's services in lower case, which are no third parties even if they do not resolve. */
+  /**
+   * The names of the stack's services in lower case. They are never treated as third parties, even if they do not
+   * resolve.
+   */
   stackNames: z.array(z.string()).readonly().optional(),
   /** The DNS search domains in the compose file. */
   searchDomains: z.array(z.string()).readonly().optional(),

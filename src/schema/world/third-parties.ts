@@ -1,15 +1,21 @@
 // Third parties are the hosts outside a stack that its services try to reach (contributing/fault-injection.md#third-parties).
 import { z } from 'zod'
 
-/** A host that hangs gets an address from TEST-NET-3, which the internet does not route, and which most SSRF filters accept. */
+/**
+ * The address prefix of an emulated third party that hangs. It is TEST-NET-3, which the internet does not route, and
+ * which most SSRF filters accept.
+ */
 export const hangingPrefix = '203.0.113.'
 
-/** @param services by address. One on another network is unreachable too */
+/** @param services the stack's services by address, including those on networks that the caller cannot reach */
 export function isThirdPartyAddress(address: string, services: ReadonlyMap<string, unknown>): boolean {
   return !services.has(address) && !address.startsWith(hangingPrefix)
 }
 
-/** Stands for all third parties of a service that a map does not name. A real one has a dot in its name. */
+/**
+ * A pseudo host name for all third parties of a service that a map does not list individually. It cannot clash with a
+ * real host name, which always contains a dot.
+ */
 export const otherHosts = 'other-hosts'
 
 /** The name of a third party in a sentence about a `third-party-hang`. */
@@ -36,7 +42,10 @@ export const hangRequest = z.object({
 export type HangRequest = z.infer<typeof hangRequest>
 
 export const hangReply = z.object({
-  /** The answer to the lookups. The callers' pods must send its connections to `port` of the WAN. */
+  /**
+   * The address to which the hanging hosts resolve. The callers' pods must redirect connections to it to `port` of the
+   * WAN.
+   */
   address: z.ipv4(),
   port: z.int(),
   /** The time since a caller's last failed lookup of such a host; null if there was none. */
@@ -47,5 +56,5 @@ export type HangReply = z.infer<typeof hangReply>
 /** Only the WAN resolves this name, so a lookup shows whether Docker forwards a container's queries to it. */
 export const forwardingProbe = { name: 'wan.firedrill.test', address: `${hangingPrefix}0` }
 
-/** A name that resolves like the hosts of this hang, whose own names may be secret. */
+/** A probe name that resolves to the same address as the hosts of this hang. Their own names may contain secrets. */
 export const probeNameOf = ({ port }: Pick<HangReply, 'port'>): string => `${port}.firedrill.test`

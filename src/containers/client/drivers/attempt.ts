@@ -39,10 +39,14 @@ export class Attempt {
     return Math.max(0, this.#deadlineMs - monotonicMs())
   }
 
-  /** The wait extends the deadline, because it is no fault of the system under test. */
+  /**
+   * Waits for the rate limit. The deadline is extended by the time waited, because the system under test did not cause
+   * it.
+   */
   async #waitForLimit(): Promise<void> {
     const fromMs = monotonicMs()
-    // Probes that have waited for a connection would all be sent at the end of an outage, and delay the load.
+    // Drop a probe write if the rate limit has no spare capacity. Otherwise, the probes that have waited for a
+    // connection would all be sent at the end of an outage, and delay the load.
     if (this.isProbe && this.sentNs === null && requestLimit.spareAtMs('check') > fromMs)
       throw new DriverError('over the maximum rate', { shed: true })
     await requestLimit.acquire()

@@ -129,7 +129,7 @@ export function createCommandDriver(
       return { outcome: 'ok', node, id }
     },
     async contains({ key, id, consistency, final }, attempt) {
-      // The write was not acknowledged, so the command cannot look it up.
+      // This command looks up writes by ID. A write without an ID was never acknowledged, so it is reported as absent.
       if (assignsIds && id === null) return readResult(false)
       const { found, value } = await session().request(attempt, {
         op: 'read',

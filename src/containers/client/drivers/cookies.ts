@@ -8,7 +8,8 @@ import type { HttpResponse } from './attempt.ts'
 const everyHost = 'every-host.invalid'
 
 /**
- * Whether a host has a public name. Service names and addresses do not show which hosts form one site in production.
+ * Whether a host has a public DNS name. Only then are cookies scoped to the host: compose service names and IP
+ * addresses do not show which hosts would form one site in production.
  */
 function isPublicName(hostname: string): boolean {
   return hostname.includes('.') && isIP(hostname) === 0 && !/\.(internal|local|localhost)$/.test(hostname)
@@ -36,7 +37,10 @@ export class Cookies {
   readonly #received: Cookie[] = []
   #fromLogin: readonly Cookie[] = []
 
-  /** Adds a login's cookies. The app's later responses do not change them for other operations, but can extend them. */
+  /**
+   * Copies a login's cookies into this operation's jar. Later responses do not change the values that other operations
+   * see, but can extend the cookies' expiry.
+   */
   async inherit(login: Cookies): Promise<void> {
     this.#fromLogin = login.#received
     this.#received.push(...login.#received)
@@ -73,7 +77,8 @@ export class Cookies {
   }
 
   #add(cookie: Cookie, { hostname, pathname }: URL): void {
-    // A Domain that does not contain the URL's host is that of the production site, or of a Host header.
+    // If the cookie's Domain does not match the URL's host, it names the production site or the Host header. Such a
+    // cookie is sent to every host, as is one from a host without a public name.
     const isScoped = isPublicName(hostname) && (cookie.domain === null || domainMatch(hostname, cookie.domain))
     if (!isScoped) cookie.domain = null
     const url = secureUrl(isScoped ? hostname : everyHost, pathname)

@@ -18,7 +18,10 @@ import { invokeOnItems, type Items } from './items.ts'
 import { requestLimit } from './request-limit.ts'
 
 export interface DatabaseConnection extends Connection<ServerStatus> {
-  /** Only role probes call this, so that it does not delay a client's search for the primary. */
+  /**
+   * Reads the server's replication peers. Only role probes call this, so that it does not delay a client's search for
+   * the primary.
+   */
   peers?(attempt: Attempt): Promise<Peers>
   /** Creates the tables if they are missing. */
   setup?(attempt: Attempt): Promise<void>
@@ -28,7 +31,7 @@ export interface DatabaseConnection extends Connection<ServerStatus> {
   add(key: string, value: number, attempt: Attempt): Promise<Result>
   /** Returns no rows if the table does not exist. */
   find(keys: readonly string[], attempt: Attempt, isLocal?: boolean): Promise<readonly Row[]>
-  /** For the shared workloads. */
+  /** Returns the operations on one key, which the shared workloads (register, counter, or-set and bank) use. */
   items?(key: string): Items
   /** Runs a user's `verify.query`, which lists the stored keys. */
   query?(text: string, attempt: Attempt): Promise<readonly Row[]>
@@ -67,7 +70,10 @@ export interface Discovery {
 
 /** The interval between status checks: while writes are not succeeding, under load, and without load. */
 const worldPollMs = { searching: 100, loaded: 500, idle: 2000 }
-/** The search adds to the RTO. An external system has only one client, whose rate limit also paces these checks. */
+/**
+ * Shorter intervals for an external system, because the time to find the new primary adds to the measured RTO. They are
+ * affordable: there is only one client, and its rate limit also applies to these checks.
+ */
 const externalPollMs = { ...worldPollMs, searching: 25, loaded: 250 }
 const idleAfterMs = 10_000
 const probeTimeoutMs = 2000
@@ -82,17 +88,17 @@ export function discoverHosts({ hosts }: DatabaseUrl, connector: Connector): Dis
 }
 
 /**
- * The error for a write that was not sent. One that was withheld from a server that may be the primary is no evidence
- * of an outage, so it counts as shed.
+ * The error for a write that was not sent because the server is not known to accept writes. If the server may in fact
+ * be the primary, the write counts as shed (skipped by the client), because it is no evidence of an outage.
  */
 export function refusalOf({ withheld }: ServerStatus): DriverError {
   return new DriverError(withheld?.reason ?? 'read-only', { outcome: 'failed', shed: withheld?.mayBePromoted === true })
 }
 
 export interface DatabaseOptions {
-  /** Replaces the driver's own table in final reads. */
+  /** A user's query that final reads run instead of reading firedrill's own table. */
   readonly query?: string
-  /** See `driverSettings` for these. */
+  /** `run` and `isReadOnly` are described in `driverSettings` (src/schema/load/driver.ts). */
   readonly run?: string | undefined
   readonly isReadOnly?: boolean | undefined
 }
@@ -140,7 +146,8 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
 
   function writable(): readonly [Server, ...Server[]] {
     const candidates = discovery.servers().filter(({ status }) => status?.acceptsWrites)
-    // An external system's servers keep the order of the URL, so that the confirmation can name the first.
+    // An external system's servers keep the order of the URL, so that the confirmation prompt can name the server that
+    // will receive the writes.
     const [first, ...others] = candidates.sort(run === undefined ? byPreference : bySilence)
     if (first !== undefined) return [first, ...others.filter(({ isSilent }) => !isSilent)]
     const refusals = new Map<Endpoint<unknown>, Error | null>(
@@ -156,7 +163,8 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
   }
 
   /**
-   * Selects the server in read-only mode. The load stays on one until it fails, so that a change of server is an event.
+   * Selects the server for a read that needs no primary. In read-only mode, the load stays on one server until it
+   * fails, so that a change of server always indicates a failure.
    */
   function selectReader(): Server | undefined {
     const servers = discovery.servers().filter(({ status }) => status !== null)
@@ -168,8 +176,9 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
   }
 
   /**
-   * On an external system, the load stays on one server until it fails. In a world, it moves to a nearer one, but only
-   * after that has served a read: after a partition, an etcd member reports a leader before it can forward requests.
+   * Selects the server for writes. On an external system, the load stays on one server until it fails. In a world, it
+   * moves to a nearer server, but only after that server has answered a read: after a partition, an etcd member reports
+   * a leader before it can forward requests.
    */
   function selectServer(): Server {
     const servers = writable()
@@ -187,7 +196,10 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
     return current
   }
 
-  /** Waits longer for a first answer, because a login over a slow link takes several seconds. */
+  /**
+   * Checks the status of all servers. While none accepts writes, it keeps waiting for those that have never answered,
+   * because a login over a slow link takes several seconds.
+   */
   async function refresh(attempt: Attempt): Promise<void> {
     const isConnecting = (): boolean =>
       discovery.servers().every(({ status }) => !status?.acceptsWrites) &&
@@ -199,8 +211,8 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
   }
 
   /**
-   * Fails if a server rejects the login. On an external system, such a standby would turn a failover into an endless
-   * outage.
+   * Throws if a server rejects the login. On an external system this includes standbys: after a failover to such a
+   * standby, the client would measure an endless outage.
    */
   function requireLogins(): void {
     if (run === undefined && discovery.servers().some(({ status }) => status?.acceptsWrites)) return
@@ -209,9 +221,13 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
         throw new DriverError(`${name}: ${error.message}`, { cause: 'credentials' })
   }
 
-  /** The load's connections can stay on an old primary after its name has moved, which would hide the lost writes. */
+  /**
+   * Reconnects before a final read. After a DNS name has moved, the load's connections can stay on the old primary, and
+   * reading from it would hide the lost writes.
+   */
   function reconnectAfterLoad(): void {
-    // With a query, the load goes through the app, and this driver does not see it.
+    // If `query` is set, the load goes through the app, so this driver cannot tell whether any load has run since the
+    // last final read.
     const mayBeStale = query === undefined ? run !== undefined && invokedMs > finalReadMs : requestLimit.isSet
     if (mayBeStale) for (const server of discovery.servers()) server.disconnect()
     finalReadMs = monotonicMs()

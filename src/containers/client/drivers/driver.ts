@@ -13,11 +13,14 @@ import type { AttemptOutcome, AttemptRequest } from '#util/attempt.ts'
 import { messageOf } from '#util/errors.ts'
 import type { ResponseLog } from '../responses/response-log.ts'
 
-/** The value of an `add` is an integer below this limit, which has many divisors so that it splits into equal ranges. */
+/**
+ * The value of an `add` is an integer below this limit. 3600 has many divisors, so the values can be split into ranges
+ * of equal size.
+ */
 export const valueLimit = 3600
 export const finalReadTimeoutMs = 10_000
 
-/** The read of `queue`. Its value is the `end` of the deliveries. */
+/** The read operation of the `queue` workload. It returns the position up to which messages have been delivered. */
 export const progressRead = { kind: 'read', type: 'progress', key: 'progress' } as const
 
 type SetInvocation = Readonly<
@@ -35,7 +38,7 @@ export type Invocation = (SetInvocation | SharedInvocation) & {
   readonly probe?: true | undefined
 }
 
-/** The only operation of a database driver that measures availability only. */
+/** The only operation that a database driver performs if it measures availability only. */
 export const availabilityCheck: Invocation = { kind: 'read', type: 'contains', key: 'check', id: null }
 
 export const namedRequest = (name: string, key: string): Invocation => ({ kind: 'read', type: 'request', name, key })
@@ -52,7 +55,7 @@ export type Result = Pick<Operation, 'outcome'> &
       'status' | 'errorText' | 'id' | 'login' | 'node' | 'epoch' | 'value' | 'replaced' | 'stale' | 'reason' | 'shed'
     >
   > & {
-    /** Default: `unavailable`. */
+    /** The cause of a failure. Default: `unavailable`. */
     readonly cause?: DriverProblem['cause']
   }
 
@@ -69,7 +72,7 @@ export interface Driver {
    * driver's own connections.
    */
   invoke(invocation: Invocation, timeoutMs: number, transport?: Transport): Promise<Completion>
-  /** Whether the history names a read by the server's ID instead of the key. */
+  /** Whether the operation log identifies a read by the ID that the server assigned, instead of by the key. */
   readonly readsById?: boolean
   /** True if the driver cannot write. */
   readonly isAvailabilityOnly?: boolean | undefined
@@ -97,8 +100,8 @@ export interface ConfiguredDriver extends Driver {
   /** The workloads that a user's code claims to implement, which POST /trial tests. */
   readonly declaredWorkloads?: readonly WorkloadName[]
   /**
-   * Prepares the system. It is idempotent, and safe to run in several clients at once. @throws if the system is not
-   * ready
+   * Prepares the system. It is idempotent, and safe to run in several clients at once.
+   * @throws if the system is not ready
    */
   setup?(timeoutMs: number): Promise<void>
   /** Present for the database URL of an external system. */
@@ -137,13 +140,16 @@ interface TableReader {
 
 /** Reads the effects of writes. The functions reject if the source cannot be read. */
 export interface EffectReader extends Pick<EffectFacts, 'withinMs' | 'isRead'> {
-  /** The number of effects of each write. A request finds at most one. */
+  /** Returns the number of effects of each write. If they are looked up with an HTTP request, the number is 0 or 1. */
   readonly count: (writes: readonly WrittenKey[]) => Promise<readonly number[]>
   /** The number of unfinished jobs; null if the workload does not count them. */
   readonly backlog: () => Promise<number | null>
 }
 
-/** Serves the routes of src/schema/load/external-data.ts. None of them needs an earlier setup. */
+/**
+ * Inspects and deletes firedrill's data in an external database, for the routes of src/schema/load/external-data.ts. No
+ * method requires that `setup` has run.
+ */
 export interface TestData {
   /** Only reads, and never rejects. */
   inspect(): Promise<Inspection>
@@ -152,7 +158,11 @@ export interface TestData {
   reconnect(host: string): void
   /** Only reads. @throws unless the system has exactly one primary */
   list(): Promise<Leftovers>
-  /** Idempotent. Returns a sentence for each object that remains by design. @throws if a run's data may remain */
+  /**
+   * Deletes the data of the given runs, and is idempotent. Returns a message about each object that is deliberately
+   * kept.
+   * @throws if a run's data may remain
+   */
   teardown(request: TeardownRequest): Promise<readonly string[]>
 }
 
@@ -163,11 +173,11 @@ export interface Observer {
   readonly onSecret?: (secret: string, isOfLogin: boolean) => void
   /** Receives each request with its response. */
   readonly onExchange?: (exchange: Exchange) => void
-  /** Receives the one at which a sequence of requests failed. */
+  /** Receives the request, with its response, at which a sequence of requests failed. */
   readonly onFailure?: (exchange: Exchange) => void
 }
 
-/** An error about which the driver knows more than its message, for example that the write had no effect. */
+/** An error that carries fields for the operation's result, such as `outcome: 'failed'` if the write had no effect. */
 export class DriverError extends Error {
   readonly details: Partial<Result>
 

@@ -61,7 +61,7 @@ async function backlogOf(
   }
 }
 
-/** @param open its caller closes the connections */
+/** @param open opens a database query. The caller of this function must close the connections that `open` creates. */
 export async function createEffectReader(
   { effect, verify, read }: DriverSettings & { kind: 'http' },
   session: HttpSession,

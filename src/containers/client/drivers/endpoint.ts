@@ -13,7 +13,10 @@ export interface ServerStatus {
   readonly problem: string | null
   /** On an external system, this is false for every replica, even a writable one. */
   readonly acceptsWrites: boolean
-  /** Set for such a writable replica: why it gets no writes. With `mayBePromoted`, it may in fact be the primary. */
+  /**
+   * Set for a writable replica, to explain why firedrill sends it no writes. If `mayBePromoted` is true, the server may
+   * in fact be the primary.
+   */
   readonly withheld?: { readonly reason: string; readonly mayBePromoted: boolean } | undefined
   /** The synchronous cluster in which several servers may accept writes. `size` is the number of its members. */
   readonly cluster?: { readonly name: string; readonly size?: number } | undefined
@@ -98,7 +101,8 @@ export class Endpoint<Status, Link extends Connection<Status> = Connection<Statu
       const sentMs = monotonicMs()
       const status = await link.status(new Attempt(connectTimeoutMs))
       if (!this.#checking.delete(link)) return
-      // A new connection overtook the old ones, which are in backoff or lead to a proxy's dead backend.
+      // A new connection answered while the old ones are silent. Close those: they are in TCP retransmission backoff,
+      // or lead to a proxy's dead backend.
       if (isNew && this.isSilent) this.disconnect()
       closeAll(this.#checking)
       // Even a standby gets a pooled connection, so that the first write after a promotion needs no handshake.
@@ -113,7 +117,8 @@ export class Endpoint<Status, Link extends Connection<Status> = Connection<Statu
       link.close()
       if (!isNew) this.#monitor = null
       this.shrink(0)
-      // A running server may close connections, as Redis does whenever Sentinel reconfigures it.
+      // A reused connection failed, so retry at once with a new one. A healthy server may close connections, as Redis
+      // does whenever Sentinel reconfigures it.
       if (!isNew && !this.isSilent) return this.poll(0)
       this.status = null
       this.error = explainTlsError(error as Error)
@@ -159,7 +164,9 @@ export class Endpoint<Status, Link extends Connection<Status> = Connection<Statu
     this.#changed.wake()
   }
 
-  /** Closes all but `size` pooled connections. Requests in flight keep the rest of their time. */
+  /**
+   * Closes all but `size` pooled connections. A connection is closed only after its requests have ended or timed out.
+   */
   shrink(size: number): void {
     closeAll(this.#opening)
     for (const [link, pending] of [...this.#pool].slice(size)) {

@@ -124,7 +124,8 @@ export function extract(source: ValueSource, response: HttpResponse, { cookies }
 
 export function matches(pattern: ResponsePattern, { status, body }: HttpResponse, scope: Scope): boolean {
   if (typeof pattern === 'number') return status === pattern
-  // Every error page lacks the values.
+  // A pattern that only requires values to be absent must not match an error or a redirect, whose body always lacks
+  // them.
   if (status >= 300 && Object.values(pattern).every((expected) => expected === null)) return false
   return Object.entries(mapStrings(pattern, (text) => fill(text, scope))).every(([pointer, expected]) => {
     const actual = valueAt(pointer, parseJson(body) ?? body.trim())
@@ -132,7 +133,10 @@ export function matches(pattern: ResponsePattern, { status, body }: HttpResponse
   })
 }
 
-/** The conventions of GraphQL, JSON-RPC and JSend, and the flags that many other APIs use. */
+/**
+ * Whether a JSON body reports an error, by the conventions of GraphQL, JSON-RPC and JSend, or by a flag such as `ok:
+ * false`.
+ */
 export function reportsError(json: object): boolean {
   const { errors, error, ok, success, status } = json as Record<string, unknown>
   const isSet = (value: unknown): boolean => Boolean(value) && !['[]', '{}'].includes(JSON.stringify(value))

@@ -31,7 +31,7 @@ interface Pass {
   mayHaveWritten: boolean
   /** The responses, by the index of their requests. */
   readonly responses: HttpResponse[]
-  /** The number of the login that it uses, from 1. */
+  /** The sequence number of the login that this pass uses, starting at 1. */
   login?: number
   /** The latest request that was sent. */
   exchange?: Exchange
@@ -50,7 +50,8 @@ const loginPath = /\b(log|sign)[-_]?in\b/i
  */
 const staleTokenStatuses = new Set<unknown>([400, 403, 419, 422])
 /**
- * A mere suspicion does not replace a login that is younger than this, because logging in is slow and may be limited.
+ * A status that only suggests a lost session does not cause a new login until the current one is this old, because
+ * logging in is slow and may be rate-limited.
  */
 const minLoginAgeMs = 5000
 const secretName = /token|secret|session|auth|jwt|[cx]srf|nonce/i
@@ -77,7 +78,10 @@ function failureOf(pass: Pass, error: unknown, errorText: string | undefined): D
   return new DriverError(prefix + messageOf(error), { ...(errorText && { errorText }), ...details, outcome })
 }
 
-/** A 404 may pass with time, because a proxy can return it until its backend has started. */
+/**
+ * Classifies an error status. A 404 counts as temporary (`unavailable`), because a proxy can return it until its
+ * backend has started.
+ */
 function statusError(status: number): DriverError {
   let cause: Result['cause'] = 'unavailable'
   if (status === 401) cause = 'credentials'
@@ -90,7 +94,7 @@ const targetOf = (response: HttpResponse) =>
   response.status >= 300 && response.status < 400 ? locationOf(response) : undefined
 
 function redirectsAsExpected({ redirect }: HttpTemplate, response: HttpResponse): boolean {
-  // Other redirects ask the client to repeat the request elsewhere.
+  // Only 302 and 303 can mean success. Other redirects ask the client to repeat the request elsewhere.
   if (redirect === undefined || ![302, 303].includes(response.status)) return false
   return new RegExp(`^(?:${redirect})$`).test(locationOf(response) ?? '')
 }
@@ -147,8 +151,8 @@ export class HttpSession {
   }
 
   /**
-   * Logs in again. The present login may still be valid, so it is kept until the new one has succeeded. @throws
-   * DriverError
+   * Logs in again. The present login may still be valid, so it is kept until the new one has succeeded.
+   * @throws DriverError
    */
   async renewLogin(attempt: Attempt): Promise<void> {
     if (this.#loginSteps.length === 0) return
@@ -163,12 +167,12 @@ export class HttpSession {
     const pass = startPass('check', steps, attempt, { ...this.#values, ...values })
     if (login !== undefined) await inheritLogin(pass, login)
     const ending = await this.#sendRemaining(pass).catch(() => null)
-    // Without a response to the current request, the earlier ones do not show the result.
+    // If the latest request got no response, return none, because the earlier responses do not show the result.
     const responses = pass.responses.length > pass.index ? pass.responses : []
     return { responses, isAccepted: ending?.isAbsent === false, id: pass.scope.values.get('id') || null }
   }
 
-  /** Lets the requests in flight complete. */
+  /** Replaces the connection pool. Requests in flight complete on the old connections. */
   reconnect(): void {
     this.#pool.close().catch(() => {})
     this.#pool = this.#createPool()
@@ -198,7 +202,8 @@ export class HttpSession {
         void this.#tryNewLogin(pass.attempt)
       if (!(error instanceof LoginRequired && mayRenew)) throw error
       if (this.#login === login) this.#login = null
-      // Captured values may belong to the old session, but a request that may have written is never repeated.
+      // Start again at the first request, because captured values may belong to the old session. If an earlier request
+      // may have written data, it must not be repeated, so only the current request is sent again.
       if (!pass.mayHaveWritten) pass.index = 0
       return this.#sendLoggedIn(pass, false)
     }
@@ -222,8 +227,8 @@ export class HttpSession {
   }
 
   /**
-   * Quotes the response to the current request. That to an accepted login is omitted, because it may have a token that
-   * is not yet known as a secret.
+   * Quotes the response to the current request. The response to an accepted login is never quoted, because it may
+   * contain a token that is not yet known to be a secret.
    */
   #quote(pass: Pass): string | undefined {
     const response = pass.responses[pass.index]
@@ -290,7 +295,7 @@ export class HttpSession {
     const path = targetOf(response)?.split('?')[0]
     const isLoginPage = response.status === 200 && this.#loggedInSteps.has(step) && asksForPassword(response.body)
     if (path === undefined) return response.status === 401 || isLoginPage
-    // A broad `redirect` pattern must not acknowledge the login page.
+    // A redirect to the login page must not count as success, even if it matches a broad `redirect` pattern.
     if (redirectsAsExpected(step, response)) return name !== 'login' && loginPath.test(path)
     return loginPath.test(path) || (name !== 'login' && this.#loginSteps.some(({ url }) => splitUrl(url)[1] === path))
   }
@@ -310,7 +315,7 @@ export class HttpSession {
       throw new DriverError(`status ${status}, but the body has a text of ${stepName(pass)}.lacks`, { status })
     const json = parseJson(body)
     if (json !== null) this.#jsonSteps.add(step)
-    // Markup from a JSON API is a maintenance or login page.
+    // If a request that used to return JSON now returns HTML, the response is a maintenance or login page.
     const isError =
       json === null ? this.#jsonSteps.has(step) && /^\s*</.test(body) : reportsError(Object(json) as object)
     if (step.ok === undefined ? isError : !matches(step.ok, response, pass.scope))
@@ -326,7 +331,7 @@ export class HttpSession {
       if (!value) {
         const isCookie = typeof source === 'object' && 'cookie' in source
         const choices = isCookie ? ` (the app has set ${pass.scope.cookies.names.join(', ') || 'none'})` : ''
-        // The workload is not always at fault: a broken app may return another page.
+        // The message does not blame the workload, because a broken app may have returned a different page.
         const problem = `the response to ${stepName(pass)} has no ${name} at ${JSON.stringify(source)}${choices}`
         throw new DriverError(problem, { cause: 'contract' })
       }

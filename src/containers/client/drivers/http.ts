@@ -13,7 +13,9 @@ import { HttpSession } from './http-session.ts'
 import { readEach } from './read-each.ts'
 import { requestLimit } from './request-limit.ts'
 
-/** A driver whose session other requests share, because a second login could end the first. */
+/**
+ * An HTTP driver exposes its session for other requests to share, because a second login could invalidate the first.
+ */
 type HttpDriver = ConfiguredDriver & { readonly session: HttpSession }
 
 export function readerOf(
@@ -25,11 +27,11 @@ export function readerOf(
   const read = [...requests.slice(0, -1), { ...last, absent: last.absent ?? [404] }]
   const needsId = JSON.stringify(read).includes('{id}')
   return async ({ key, id, final, expected }, attempt) => {
-    // The write was not acknowledged, so the app offers no way to look it up.
+    // The read needs the write's ID. A write without an ID was never acknowledged, so it is reported as absent.
     if (needsId && id === null) return readResult(false)
     const { response, scope, isAbsent } = await session.run(name, read, { key, id: id ?? '' }, attempt)
     const { status, body } = response
-    // After a failover, the ID of a lost write may belong to another key.
+    // Check that the response contains the key: after a failover, the ID of a lost write may be reused for another key.
     const isFound = !isAbsent && (last.found ? matches(last.found, response, scope) : body.includes(key))
     const result = { ...readResult(isFound), status }
     if (last.value === undefined || !isFound) return result

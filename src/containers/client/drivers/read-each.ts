@@ -4,7 +4,10 @@ import { pollFor } from '#util/wait.ts'
 import { newKey } from '#util/keys.ts'
 import { type ConfiguredDriver, type Driver, DriverError, inBatches, type Row } from './driver.ts'
 
-/** Reads one key at a time, between two self-tests. The timeout applies to each key. */
+/**
+ * Implements a final read by reading each key separately. Before and after that, a self-test verifies that the read
+ * finds an existing key and does not find an unwritten one. The timeout applies to each key.
+ */
 export function readEach(invoke: Driver['invoke']): ConfiguredDriver['finalRead'] {
   let lastFound: WrittenKey | undefined
 
@@ -16,7 +19,10 @@ export function readEach(invoke: Driver['invoke']): ConfiguredDriver['finalRead'
     return typeof result.value === 'string' ? [key, result.value] : [key]
   }
 
-  /** Prefers an existing key, because the store may be read-only. Only a new key shows that an empty store is readable. */
+  /**
+   * Returns a key that the read finds. It tries known keys first, because the store may be read-only. If none is found,
+   * it writes a new key, which is the only way to tell an empty store from a broken read.
+   */
   async function findAnyKey(first: WrittenKey | undefined, timeoutMs: number): Promise<WrittenKey> {
     for (const known of [lastFound, first]) if (known && (await read(known, timeoutMs))) return known
     const key = newKey()

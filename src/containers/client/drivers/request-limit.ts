@@ -2,9 +2,15 @@
 import { monotonicMs } from '#util/clock.ts'
 import { pause } from '#util/wait.ts'
 
-/** Optional requests fill this fraction of the limit at most, so that the others seldom have to wait. */
+/**
+ * Optional requests (probe writes and status checks) are sent only while the total rate is below this fraction of the
+ * limit, so that the other requests seldom have to wait.
+ */
 const optionalRatio = 0.8
-/** How far ahead of that pace a request may be. Status checks take precedence, because they find the new primary. */
+/**
+ * How many milliseconds early an optional request may be sent. Status checks get a longer lead than probe writes, and
+ * so take precedence, because they find the new primary.
+ */
 const allowedLeadMs = { probe: 100, check: 200 }
 
 export class RequestLimit {
@@ -13,7 +19,9 @@ export class RequestLimit {
   /** The times of the latest `maxRate` requests. */
   readonly #sentMs: number[] = []
   #queue: Promise<void> = Promise.resolve()
-  /** When the requests so far would end at the pace of optional requests. */
+  /**
+   * The time at which all requests so far would have been sent, if they were spaced at `optionalRatio` of the limit.
+   */
   #busyUntilMs = -Infinity
 
   get isSet(): boolean {

@@ -11,25 +11,35 @@ export interface Sample {
 }
 
 export interface Comparison<Own extends Sample> {
-  /** Other requests than `write` and `read` are `named`. */
+  /** Which request of the workload is compared. `named` stands for any request other than `write` and `read`. */
   readonly role: 'write' | 'read' | 'named'
-  /** The first response that the client has ever accepted. The app may then have had less data, as in a new world. */
+  /**
+   * The first response that the client ever accepted. The app may have had less data at that time, as in a new world.
+   */
   readonly initial: Sample
   readonly healthy: readonly Sample[]
   /** The responses from the first fault on, in chronological order. */
   readonly later: readonly Own[]
-  /** Whether the key of each of these is stored. Undefined if that cannot be determined. */
+  /** Whether the store has the keys of all the given samples. Undefined if that cannot be determined. */
   readonly areStored: (samples: readonly Own[]) => Promise<boolean | undefined>
   readonly redact: Redact
 }
 
 type Difference = Pick<ResponseChange, 'status' | 'text' | 'missing' | 'condition'> & { readonly isErrorPage: boolean }
 
-/** A response counts as gone or degraded if it keeps less than this ratio of the text that all healthy ones share. */
+/**
+ * Thresholds for the fraction of the healthy responses' common text that a response still contains. Below them, its
+ * content counts as gone, as gone if it also has an error message, or as degraded.
+ */
 const keptRatios = { gone: 0.1, goneWithError: 0.2, degraded: 0.8 }
-/** In characters. A body that is shorter than this may be a mere label, such as `cached` or `fresh`. */
+/**
+ * In characters. Changes to a shorter body are ignored, because it may be a mere label, such as `cached` or `fresh`.
+ */
 const minBodyLength = 80
-/** Content that always varies has no shared text, so only its length shows that it has shrunk. */
+/**
+ * A response counts as degraded if it is shorter than this fraction of the shortest healthy one. For content that
+ * always varies, there is no common text to compare, so only the length shows a change.
+ */
 const shrunkRatio = 0.25
 const maxParsedHealthy = 4
 const maxMessageLength = 100
@@ -38,7 +48,10 @@ const successTerms =
   /success|\b(saved|thanks?|accepted|queued|received)\b|\b(been|was) (created|added|stored|sent|placed|posted|published)/i
 const successFlag = /^"?(ok|created|done|stored)"?$/i
 const negation = /\b(not|no|never|unsuccessful\w*)\b|n't/i
-/** Matches the answer for an absent key. It must never count as a failure, which would hide the loss of that key. */
+/**
+ * Matches a "not found" response. Such a response must never be classified as an error page, because that would hide
+ * the loss of the key.
+ */
 const absenceTerms = /not (be )?f(ou|i)nd|n't (be )?f(ou|i)nd|no such|(not|n't) exist|no longer/i
 const isSentence = (text: string): boolean => text.includes(' ')
 
@@ -85,7 +98,7 @@ class Baseline {
   }
 }
 
-/** Responses that are alike. */
+/** A group of similar responses, and how they differ from the healthy ones. */
 interface Variant<Own extends Sample> {
   readonly samples: readonly Own[]
   readonly page: PageText
@@ -108,7 +121,8 @@ function assess<Own extends Sample>(samples: readonly Own[], usual: Baseline, ha
   const variant = { samples, page, errors, lost }
 
   if (errors.length > 0) {
-    // An empty list has little content to lose, so the app's own severity counts, unless it has more to say than that.
+    // A healthy response such as an empty list has little content to lose. So a non-HTML response also counts as gone
+    // if the app labels it `error`, and its error messages are longer than the healthy sentences that remain.
     const isMostlyError =
       !page.isMarkup &&
       errors.some((error) => /^error$/i.test(error)) &&
@@ -117,7 +131,8 @@ function assess<Own extends Sample>(samples: readonly Own[], usual: Baseline, ha
     const isGone = areAllLost(headings.length > 0 ? headings : titles) || keptRatio < keptRatios.goneWithError
     return { ...variant, isGone: isGone || isMostlyError, isDegraded: true }
   }
-  // Without a message, a change that lasts may be normal: new writes displace the old entries of a list.
+  // Without an error message, a change counts only if it was temporary (`hasPassed`) or the page is a different one. A
+  // lasting change may be normal, because new writes displace the old entries of a list.
   const isOtherPage = areAllLost([...headings, ...titles])
   const isTelling = usual.minLength >= minBodyLength && (hasPassed || isOtherPage)
   const isBlank = samples[0]!.body.trim() === '' && lost.length > 0
@@ -127,7 +142,7 @@ function assess<Own extends Sample>(samples: readonly Own[], usual: Baseline, ha
   return { ...variant, isGone, isDegraded: isTelling && (keptRatio < keptRatios.degraded || hasShrunk) }
 }
 
-/** Parses only one of the responses that have a similar length and as many terms for an error. */
+/** Groups the responses by status, approximate length and number of error terms, and parses only one of each group. */
 function variantsOf<Own extends Sample>(later: readonly Own[], usual: Baseline): readonly Variant<Own>[] {
   const groups = Map.groupBy(later, ({ status, body }) =>
     [status, Math.round(10 * Math.log(body.length + 1)), countErrorTerms(body)].join(),
@@ -146,15 +161,17 @@ async function isErrorPage<Own extends Sample>(
     const mayMeanAbsent = page.content.some((text) => absenceTerms.test(text))
     return isGone && errors.length > 0 && !mayMeanAbsent && (await areStored(samples)) === true
   }
-  // The app has promised to keep a write that it acknowledged, so a condition would hide its loss.
+  // A response that acknowledges the write is never an error page. Counting it as a failure would hide the loss of a
+  // write that the app promised to keep.
   if (samples[0]!.status !== 200 || allTextsOf(page).some((text) => acknowledges(text, page))) return false
   if (errors.length === 0) return isGone && usual.pages[0]!.isMarkup
   return isGone || (await areStored(samples)) === false
 }
 
 /**
- * Derives a condition for success. It prefers text that shows success on a page, which also rules out the errors that
- * were not observed. Data varies more.
+ * Derives a `contains` or `lacks` condition that accepts the good responses and rejects the bad ones. For HTML, it
+ * prefers to require text that indicates success, which also rejects errors that were not observed. For data such as
+ * JSON, which varies more, it prefers to forbid the error message.
  */
 function deriveCondition<Own extends Sample>(
   bad: readonly Variant<Own>[],
@@ -171,7 +188,7 @@ function deriveCondition<Own extends Sample>(
         good.every(({ body }) => body.includes(phrase)) &&
         rejected.every(({ body }) => !body.includes(phrase)),
     )
-    // A read gets no such condition, because the answer for an absent key may lack the text too.
+    // A read never gets a `contains` condition, because the valid response for an absent key may lack the text too.
     return found === undefined || role === 'read' ? undefined : { contains: found }
   }
   const messages = bad.map(({ errors, samples }) => {
@@ -200,20 +217,21 @@ export async function compareResponses<Own extends Sample>(
   const usual = new Baseline(healthy)
   const variants = variantsOf(later, usual).toSorted((left, right) => right.samples.length - left.samples.length)
   const errorPages: Variant<Own>[] = []
-  // The app may have answered before its database had started.
+  // The initial response may itself be an error page, if the app answered before its database had started.
   const isInitialHealthy = initial.body.trim() !== '' && newErrorsIn(readPage(initial.body), usual.pages).length === 0
   const good = isInitialHealthy ? [initial, ...healthy] : healthy
-  // An empty list is also the right answer in a new world.
+  // A body that equals a healthy one is no error page. For example, an empty list is the right answer in a new world.
   const unusual = variants.filter(({ samples }) => good.every(({ body }) => body !== samples[0]!.body))
   for (const variant of unusual) if (await isErrorPage(variant, usual, comparison)) errorPages.push(variant)
-  // A read may get another page because its key is absent.
+  // Reads are never reported as degraded, because a different page may only mean that the key is absent.
   const degraded = role === 'read' ? [] : variants.filter(({ isGone, isDegraded }) => isGone || isDegraded)
   const bad = errorPages.length > 0 ? errorPages : degraded
   if (bad.length === 0) return undefined
 
   const others = variants.filter((variant) => !bad.includes(variant)).flatMap(({ samples }) => samples)
   const { samples, page, errors, lost } = bad[0]!
-  // No condition is suggested that would hide a lost write.
+  // No condition is suggested for a write that is merely degraded, because rejecting its response could hide a lost
+  // write.
   const hasCondition = errorPages.length > 0 || role === 'named'
   return {
     isErrorPage: errorPages.length > 0,

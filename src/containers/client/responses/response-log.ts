@@ -19,7 +19,10 @@ const minIntervalNs = 100_000_000n
 const sampleCounts = { first: 4, min: 12, max: 60 }
 const maxCharactersPerRequest = 4_000_000
 const maxErrorLength = 120
-/** Longer bodies of about the same length share their quotation, because parsing them would slow the load. */
+/**
+ * Bodies above this length share one cached quotation if they are about equally long, because parsing each of them
+ * would slow the load.
+ */
 const longBodyLength = 4000
 const maxQuotations = 200
 
@@ -38,7 +41,7 @@ function thinOut(samples: TimedSample[]): void {
   samples.splice(candidates[0]!.index, 1)
 }
 
-/** The request of a list whose response reports the outcome. */
+/** For a request that consists of several steps, returns the index of the step whose response reports the outcome. */
 function decisiveStepOf(name: string, steps: readonly HttpTemplate[]): number {
   return name === 'write' ? steps.findLastIndex(mayWrite) : steps.length - 1
 }
@@ -73,7 +76,8 @@ export class ResponseLog {
     this.#series.set(name, series)
     const { samples } = series
     const isRecent = (other: TimedSample): boolean => sample.atNs - other.atNs < minIntervalNs
-    // The lengths of a growing list vary all the time.
+    // Keep at most three samples per interval even if they differ, because the length of a growing list changes with
+    // every response.
     const recent = samples.slice(-3).filter(isRecent)
     if (recent.length === 3 || recent.some((other) => isAlike(other, sample))) return
     samples.push(sample)

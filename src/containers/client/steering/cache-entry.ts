@@ -5,8 +5,8 @@ import type { Answer } from '../../steering/resolver/query.ts'
 const retryMs = 1000
 
 /**
- * A group stands for many clients, so its entry is renewed as soon as it expires. If only the group's few requests renewed
- * it, the expiry times would depend on the load. Failures are not cached here, but the resolver caches them.
+ * A group simulates many clients, so its entry is renewed as soon as it expires. If only the group's few requests
+ * renewed it, the expiry times would depend on the load. Failures are not cached here, but the resolver caches them.
  */
 export class CacheEntry {
   readonly #lookUp: () => Promise<Answer>

@@ -20,7 +20,8 @@ export function createSender(
   keepsConnection: boolean,
 ): SteeredClient['send'] {
   let working: Target | null = null
-  // The first request opens the connection, however late that is, but to the address from the start of the plan.
+  // A keep-alive client resolves its address when the plan starts. Its first request connects to that address, even if
+  // it is sent much later.
   let initial = keepsConnection ? resolve() : null
   initial?.catch(() => (initial = null))
   const rank = ({ origin }: Target): number => (origin === working?.origin ? 0 : 1)

@@ -20,7 +20,10 @@ import { expiryPhases, rotate } from './rotation.ts'
 type DataSet = Origins['dataSets'][number]
 type Context = SteeringConfig & Readonly<{ book: AddressBook; token: string; dataSet: DataSet; ended: AbortSignal }>
 
-/** Added to the longest round trip. After this time a client tries the next address. */
+/**
+ * The connect timeout is the longest round trip to a region plus this margin. After it, a client tries the next
+ * address.
+ */
 const connectMarginMs = 1000
 
 function resolverHost({ topology, site }: SteeringConfig, population: Population): string {
@@ -29,20 +32,24 @@ function resolverHost({ topology, site }: SteeringConfig, population: Population
   return `resolver.${population === 'public-resolver' ? farthest : site}`
 }
 
-/** A distant resolver returns the address at which its own area reaches the region. */
+/**
+ * Translates a resolved address into the one at which this client's area reaches the same region. They differ if the
+ * resolver is in another area.
+ */
 function targetOf({ book, site, dataSet }: Context, address: string): Target {
   const region = book.regionOf(address) ?? undefined
   return { region, origin: `http://${(region && book.originAddress(region, site)) ?? address}:${dataSet.port}` }
 }
 
 /**
- * Ages new entries as if their clients had been running for a long time. The resolver's copies expire first, so that each
- * group's next lookup starts a full lifetime there, even under a minimum TTL.
+ * Spreads the expiry times of new cache entries over the TTL, as if their clients had been running for a long time. The
+ * resolver's cache is expired first, so that each group's next lookup gets a full TTL, even if the resolver enforces a
+ * minimum TTL.
  */
 async function stagger(entries: readonly CacheEntry[], host: string, token: string): Promise<void> {
   await Promise.allSettled(entries.map((entry) => entry.get()))
   const request = { method: 'POST', authority: `${host}:${ports.steering}`, path: '/expire', token } as const
-  // An unreachable resolver also fails the lookups, and the operations record that.
+  // An error is ignored: if the resolver is unreachable, the lookups fail too, and the operations record that.
   await call({ ...request, reply: z.unknown(), timeoutMs: 5000 }).catch(() => {})
   expiryPhases(entries.length).forEach((phase, group) => entries[group]!.expireAt(phase))
 }
@@ -51,7 +58,7 @@ async function stagger(entries: readonly CacheEntry[], host: string, token: stri
 function startGroups(context: Context, population: Population, kind: 'writes' | 'reads'): SteeredClient['send'][] {
   const { topology, site, book, ended } = context
   const host = resolverHost(context, population)
-  // No cache has these names from an earlier plan or from another area.
+  // The random tag makes the DNS names unique, so no cache has them from an earlier plan or from another area.
   const tag = `${population}-${randomBytes(4).toString('hex')}`
   const lookUp = async (group: number) => {
     const name = dnsNamesOf(context.dataSet.name, group, tag)[kind]

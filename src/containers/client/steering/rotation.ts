@@ -15,8 +15,9 @@ export function* rotate<Member>(
 }
 
 /**
- * Returns evenly spaced fractions in (0, 1), indexed by group. A weighted answer applies to a range of groups, so the
- * order follows a low-discrepancy sequence, which also spreads out every such range.
+ * Returns the fraction of the TTL, in (0, 1), at which each group's cache entry expires. The fractions are evenly
+ * spaced. Weighted DNS routing gives one answer to a range of consecutive groups, so the fractions are assigned in a
+ * low-discrepancy order, which spreads them evenly within every such range too.
  */
 export function expiryPhases(groups: number): readonly number[] {
   const points = Array.from({ length: groups }, (_, group) => (group * Math.SQRT2) % 1)

@@ -26,7 +26,9 @@ export function transportOf(client: SteeredClient): SteeredClient['send'] {
   return (request) => client.send({ ...request, headers: { host: new URL(request.origin).host, ...request.headers } })
 }
 
-/** Completions gain `region`, `population` and `group`. */
+/**
+ * Wraps a driver so that `locator` routes its requests, and adds `region`, `population` and `group` to their results.
+ */
 export function steer(driver: Driver, locator: Locator): Driver {
   return {
     ...driver,

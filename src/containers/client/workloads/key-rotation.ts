@@ -37,7 +37,7 @@ export function createKeyRotation({ workload, drill, keys }: KeyPlan, area: Area
   const written = new Map<number, number>()
   let total = 0
 
-  // A sliding window replaces one key at a time, so the keys in use are never all empty.
+  // The keys in use form a sliding window, in which one key is replaced at a time, so they are never all new and empty.
   const oldestAt = (atMs: number): number => Math.floor((atMs / periodMs) * keys)
   const choose = (atMs: number, random: Random): number => oldestAt(atMs) + Math.floor(random() * keys)
   const name = (number: number, write: number): string =>

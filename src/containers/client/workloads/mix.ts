@@ -7,7 +7,8 @@ import type { Workload } from './workload.ts'
 
 /** Sends the requests in turn, so that each one has samples throughout the load. */
 export function createMix(keyed: Workload, requests: readonly string[]): Workload {
-  // With the drill's prefix, the final read would report a stored key as one that nobody wrote.
+  // Named requests get their own key prefix. If one of them stored a key with the drill's prefix, the final read would
+  // report it as a key that nobody wrote.
   const prefix = newKeyPrefix()
   return {
     ...keyed,

@@ -25,7 +25,8 @@ export function createSetWorkload({ drill, firstKeySeq = 0 }: SetPlan, area: Are
       if (kind === 'read') {
         const readable = 1 + acked.findLastIndex(({ doneNs }) => intendedNs - doneNs >= readableAfterNs)
         const chosen = readable === 0 ? undefined : acked[Math.floor(pick * readable)]
-        // A write with an unknown outcome has no ID, so it cannot be looked up if the server assigns IDs.
+        // Occasionally read a write whose outcome is unknown. This works only if the server assigns no IDs (`chosen.id`
+        // is null), because such a write never received its ID.
         if (chosen?.id === null && seq % unknownReadEvery === 0 && unknown.length > 0)
           return { kind, type: 'contains', key: unknown.pop()!, id: null }
         if (chosen !== undefined)
@@ -46,7 +47,10 @@ export function createSetWorkload({ drill, firstKeySeq = 0 }: SetPlan, area: Are
   }
 }
 
-/** Publishes the writes of `set`. Its reads time their delivery. */
+/**
+ * The `queue` workload. Its writes are those of `set`, published as messages. Its reads poll the consumers' progress,
+ * which shows when each message was delivered.
+ */
 export function createQueueWorkload(plan: SetPlan, area: Area, layout: Layout): Workload {
   const set = createSetWorkload(plan, area, layout)
   return { generate: (arrival, atNs) => (arrival.kind === 'read' ? progressRead : set.generate(arrival, atNs)) }

@@ -6,8 +6,9 @@ import { type Peering, type Speaker, tunnelAddress } from './peering.ts'
 export type Announcement = Readonly<{ level: HealthLevel; isDrained: boolean }>
 
 /**
- * One route serves all data sets, so the failure of only some of them lowers its preference instead of withdrawing it.
- * @param levels for each data set, the levels of the regions that count for this router, if any
+ * Combines the health of all data sets into one level. A single BGP route serves all of them, so if only some have
+ * failed, the route gets a lower preference (`degraded`) instead of being withdrawn.
+ * @param levels for each data set, the health of the regions that this router considers, if any
  */
 export function serviceLevel(levels: readonly (readonly HealthLevel[])[]): HealthLevel {
   if (levels.flat().every((level) => level === 'down')) return 'down'

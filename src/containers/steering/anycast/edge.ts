@@ -10,7 +10,10 @@ import { RouteTracker } from './route-tracker.ts'
 const agent = await createAgent('edge')
 const bird = startBird(agent.config, 'healthy')
 const tracker = new RouteTracker(bird.peers, (table) => readFileSync(`/proc/net/${table}`, 'utf8'))
-/** Clients close idle connections after 10 s, so one that is open for longer has survived the move. */
+/**
+ * Clients close idle connections after 10 s. A connection that is still open after this time has survived the route
+ * move.
+ */
 const idleLimitMs = 11_000
 let movedMs = 0
 

@@ -17,7 +17,10 @@ export interface Speaker {
   /** From 1, unique in the world. */
   readonly id: number
   readonly asNumber: number
-  /** The address that it announces. An edge's (from TEST-NET-2) is its clients' source address in every tunnel. */
+  /**
+   * The address that this speaker announces. For an edge, it is from TEST-NET-2, and is the clients' source address in
+   * every tunnel.
+   */
   readonly address: string
 }
 

@@ -14,7 +14,10 @@ export class RouteTracker {
   nextHop: Speaker | undefined
   readonly #peers: readonly Speaker[]
   readonly #read: TableReader
-  /** Socket inodes. An idle connection remains established after a move, until it sends a packet and is reset. */
+  /**
+   * The socket inodes of the connections that were already counted as broken. They must not be counted again: after a
+   * move, an idle connection remains established until it sends a packet and is reset.
+   */
   #counted = new Set<string | undefined>()
 
   /** @param read returns a file of /proc/net; see proc_net(5) */

@@ -7,8 +7,8 @@ import { serviceLevel } from './bird-config.ts'
 import { startBird } from './bird.ts'
 
 /**
- * How long other regions cover for a gate that is not ready, as during a switchover. Moving the route would break
- * connections.
+ * When this region stops being healthy, as during a switchover, its route stays announced for this long while HAProxy
+ * forwards the requests to other regions. Moving the route would break the clients' connections.
  */
 const coverMs = 3000
 

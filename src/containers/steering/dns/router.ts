@@ -8,9 +8,15 @@ import type { HealthMonitor } from '../health.ts'
 import { countVotes, type RoutingState, vote, type Vote } from './routing.ts'
 
 export const reportIntervalMs = 500
-/** A vote survives two lost reports, but expires before the default checks detect the loss of the voter's region. */
+/**
+ * How long a peer's health vote stays valid. It outlasts two lost reports, but expires before the default health checks
+ * detect that the peer's own region is down.
+ */
 const voteLifetimeMs = 1750
-/** A process that has not run for this long was frozen. A readiness feed also times out within this time. */
+/**
+ * If this process has not run for this long, it is assumed to have been frozen, and its health data to be stale. A
+ * silent readiness feed also times out within this time.
+ */
 const freezeMs = 3000
 
 /**
@@ -45,7 +51,7 @@ export class DnsRouter {
     this.#checks = checks
     this.#clock = clock
     this.#ranMs = clock()
-    // The peers may have newer overrides.
+    // Wait for two report intervals before answering, because the peers may have newer traffic overrides.
     this.#readyMs = this.#ranMs + 2 * reportIntervalMs
   }
 

@@ -30,8 +30,9 @@ export interface Route {
 }
 
 /**
- * Combines the votes. A region is only as unhealthy as a strict majority says. The write region is that of the first
- * voter that can see its own choice, so that a blind server still follows a failover.
+ * Combines the DNS servers' votes. A region is down or degraded only if a strict majority says so. The write region
+ * comes from the first voter that does not consider its chosen region down, so that a server whose own health checks
+ * fail still follows a failover.
  * @param votes at least one, starting with this server's
  */
 export function countVotes({ dataSets }: api.Origins, votes: readonly Vote[]): Vote {

@@ -25,11 +25,17 @@ export class LoadBalancer extends EventEmitter<{ change: [] }> {
   readonly #ejected = new Map<Region, string>()
   /** A region is absent until it has been up once. */
   readonly #isUp = new Map<Region, boolean>()
-  /** The start of a slow start, by `DATA_SET/REGION`: null while out of use, and absent before the first use. */
+  /**
+   * When a region's slow start began, by `DATA_SET/REGION`. Null while the region is out of use, and absent before its
+   * first use.
+   */
   readonly #returnedMs = new Map<string, number | null>()
   readonly #rampTimer = setTimeout(() => this.#update(), rampStepMs)
 
-  /** @param pinned receives every request that it can serve, regardless of its health, the policy and the overrides */
+  /**
+   * @param pinned a region that receives all requests for the data sets that it serves, regardless of its health, the
+   *   policy and the overrides
+   */
   constructor(agent: SteeringAgent, pinned?: Region) {
     super()
     const { origins, topology, settings, site } = agent.config

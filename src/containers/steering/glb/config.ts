@@ -25,7 +25,8 @@ function ownError(status: number, outcome: 'failed' | 'unknown', reason: string)
 function proxy({ settings, origins }: SteeringConfig, { name, port, regions, route }: Backend): string {
   const { 'spill-over': limit, 'eject-after': errors } = settings
   const hasRoom = (region: Region): string => `{ srv_conn(${name}/${region}) lt ${limit} }`
-  // Round robin skips a full server, but never falls back to one without weight.
+  // Sets `txn.room` if a server with a weight is below its connection limit. Spill-over needs this test, because
+  // HAProxy's round robin skips a full server, but never falls back to a server of weight 0.
   const findRoom = (region: Region): string =>
     `http-request set-var(txn.room) int(1) if { srv_uweight(${name}/${region}) gt 0 } ${hasRoom(region)}`
   const spillTo = (region: Region): string =>
@@ -50,8 +51,9 @@ backend ${name}
 }
 
 /**
- * A check must connect within `inter`, which needs only the server's kernel, and then has `timeout` for the response.
- * A lost region is therefore detected quickly, while a busy one is tolerated.
+ * Generates a region's health check. The TCP connection must be established within `inter`, which needs only the
+ * server's kernel. The response may then take `timeout`. A lost region is therefore detected quickly, while a busy one
+ * is tolerated.
  */
 function check({ settings, origins, topology, site }: SteeringConfig, region: Region, isInUse: boolean): string {
   const { interval, timeout, fall, rise } = settings['health-check']

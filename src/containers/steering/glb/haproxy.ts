@@ -51,7 +51,7 @@ export class Haproxy extends EventEmitter<{ check: [Region, failure: string | nu
   }
 
   apply({ name, port, regions, route }: Backend): void {
-    // Requests arrive between commands, so the weights must never all be 0 in passing.
+    // Set the highest weight first. Requests arrive between commands, so the weights must never all be 0, even briefly.
     const heaviestFirst = regions.toSorted((left, right) => weightOf(route, right) - weightOf(route, left))
     this.#send([
       'experimental-mode on', // for `set var`
@@ -77,7 +77,7 @@ export class Haproxy extends EventEmitter<{ check: [Region, failure: string | nu
     const report = (): boolean => this.emit('check', region, failure)
     report()
     this.#repeats.get(region)?.stop()
-    // Once a server is fully up or down, HAProxy logs only a different result.
+    // Once a server is fully up or down, HAProxy logs a check only if its result changes, so repeat the last result.
     if (count === '0' || count === limit)
       this.#repeats.set(region, repeat({ everyMs: settings['health-check'].interval }, report))
   }

@@ -18,7 +18,10 @@ export interface RouteInput extends SplitInput, Pick<Route, 'writeRegion'> {
   readonly panicPercent: number
 }
 
-/** HAProxy's `slowstart` scales a weight, which has no effect on the only weighted server. This blends two splits instead. */
+/**
+ * Computes the traffic split during a slow start, by blending the splits with and without the returning region.
+ * HAProxy's own `slowstart` only scales a weight, which has no effect if no other server has a weight.
+ */
 function ramp({ warming: [first, ...warming], ...input }: RouteInput): TrafficSplit {
   if (first === undefined) return splitTraffic(input)
   const [region, progress] = first
@@ -42,7 +45,10 @@ export function spareOf({ preferred, levelOf, traffic: { drained, shifts } }: Sp
   )
 }
 
-/** As in Envoy, a panic ignores health. If a readiness feed reports no usable region, the previous split is kept. */
+/**
+ * Chooses the route. As in Envoy's panic mode, health is ignored if too few regions are up. If a readiness feed reports
+ * no usable region at all, the previous split is kept.
+ */
 export function chooseRoute(input: RouteInput, previous?: Route): Route {
   const { preferred, levelOf, writeRegion, panicPercent } = input
   const alive = preferred.filter((region) => levelOf(region) !== 'down').length

@@ -31,7 +31,10 @@ stub-zone:
   name: "${dnsZone}."
 ${servers.map(({ address }) => `  stub-addr: ${address}\n`).join('')}`
 
-/** Expired entries can still be served stale. This is unbound-control's protocol, without the cost of a process. */
+/**
+ * Marks the zone's cache entries as expired; they can still be served stale. It speaks the protocol of unbound-control
+ * directly, to avoid starting a process.
+ */
 async function expireCaches(): Promise<void> {
   for (const port of instances) {
     const reply = await text(connect(`/tmp/unbound-${port}.sock`).end(`UBCT1 flush_zone ${dnsZone}\n`))

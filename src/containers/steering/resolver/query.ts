@@ -20,7 +20,8 @@ export const resolverPort = (population: Population): number => ownInstances[pop
  * @throws Error whose message is a code, such as ENODATA, ESERVFAIL or ETIMEOUT
  */
 export async function query(server: string, name: string): Promise<Answer> {
-  // A reused c-ares channel can cache answers, and shortens its timeout to match the latency of earlier cache hits.
+  // Use a new resolver for each query. A reused c-ares channel can cache answers, and shortens its timeout to match the
+  // latency of earlier cache hits.
   const resolver = new Resolver({ timeout: 1000, tries: 3 })
   resolver.setServers([server])
   const records = await resolver.resolve4(name, { ttl: true }).catch((error: NodeJS.ErrnoException) => {

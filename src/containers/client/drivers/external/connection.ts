@@ -16,7 +16,9 @@ export interface RunSettings {
 export interface ExternalStatus extends ServerStatus {
   /** An ID that is equal for all addresses of one server. */
   readonly serverId: string
-  /** The `node` of this connection's operations, if their replies do not identify the server. */
+  /**
+   * The server name to record as the `node` of this connection's operations, if the replies do not identify the server.
+   */
   readonly node?: string | undefined
 }
 
@@ -26,7 +28,7 @@ export interface Replication extends Pick<ServerReport, 'replicas' | 'consumers'
 }
 
 export interface DropOptions {
-  /** The user accepts that a drop can cancel a backup. */
+  /** True if the user accepts that dropping a table can cancel a running backup. */
   readonly forcesDrop: boolean
   /** True if another of the URL's servers is a replica, which the primary may not know. */
   readonly hasReplica: boolean
@@ -39,13 +41,19 @@ export interface ExternalConnection extends DatabaseConnection {
   describe(attempt: Attempt): Promise<Replication>
   /** Only reads. @throws Unsafe if writes could do harm; DriverError if a privilege is missing */
   plan(attempt: Attempt): Promise<WritePlan>
-  /** Creates what the first plan of this run has announced, if it is missing. Directly follows a successful `plan`. */
+  /**
+   * Creates the objects that this run's first `plan` listed, if they are missing. It is called directly after a
+   * successful `plan`.
+   */
   setup(attempt: Attempt): Promise<void>
-  /** Surrounds each write of the load. @throws Unsafe */
+  /**
+   * Wraps each write of the load, to check that it is safe.
+   * @throws Unsafe
+   */
   guardWrite?<Reply>(key: string, send: () => Promise<Reply>): Promise<Reply>
   /** Only reads. */
   list(attempt: Attempt): Promise<Leftovers>
-  /** Deletes the keys of a run without examining those of the user. Skips foreign tables. */
+  /** Deletes the keys of one run, without scanning the user's own keys. Skips tables that firedrill does not own. */
   deleteRun(attempt: Attempt, run: string): Promise<void>
   /** Drops the temporary objects that no run uses. Returns a sentence about each one that remains. */
   release?(attempt: Attempt, options: DropOptions): Promise<readonly string[]>
@@ -93,7 +101,7 @@ export async function listOrderedRuns(firstKeyFrom: (start: string) => Promise<s
     const [name = ''] = (await firstKeyFrom(start))?.split(':', 1) ?? []
     if (!name.startsWith(runPrefix)) return runsAmong(names)
     names.push(name)
-    // `;` follows `:` in ASCII.
+    // Skip the remaining keys of this run, which all start with `NAME:`. `;` follows `:` in ASCII.
     start = `${name};`
   }
 }

@@ -19,11 +19,11 @@ import { type Connect, type ExternalConnection, type ExternalStatus, Unsafe } fr
 
 /** The largest pool for one server. */
 export const externalPoolSize = 4
-/** After an unsafe write, the next ones are withheld without asking the server again. */
+/** After a write was refused as unsafe, further writes are refused for this long without checking the server again. */
 const withholdMs = 1000
 /**
- * The timeout of a plan and its setup. They take about 20 requests, each of which may cross an ocean and wait for the
- * rate limit.
+ * The timeout for checking that writes are safe (`plan`) and creating firedrill's objects (`setup`). Together they take
+ * about 20 requests, each of which may go to a distant region and wait for the rate limit.
  */
 const setupTimeoutMs = 30_000
 
@@ -57,7 +57,10 @@ function guardConnection(link: ExternalConnection, guard: Guard): ExternalConnec
     await guard.setups.get(serverId)
   }
 
-  /** A new primary lacks the table if it lagged behind, or was restored from a backup. */
+  /**
+   * Sends a write, and runs the setup if firedrill's table is missing. A new primary lacks the table if it lagged
+   * behind, or was restored from a backup.
+   */
   async function writeToTable<Reply>(attempt: Attempt, send: () => Promise<Reply>): Promise<Reply> {
     try {
       return await send()
@@ -111,7 +114,10 @@ function guardConnection(link: ExternalConnection, guard: Guard): ExternalConnec
   }
 }
 
-/** Guards the connections of one run, whose driver `protectSystem` then takes. */
+/**
+ * Adds the safety checks to every connection of one run. Pass the driver that uses these connections to
+ * `protectSystem`.
+ */
 export function guardConnections(connect: Connect): Connect {
   const guard: Guard = { setups: new Map(), withheld: null }
   return (address) => guardConnection(connect(address), guard)
@@ -136,12 +142,15 @@ async function updateStatus(contact: Contact): Promise<void> {
   }
 }
 
-/** Whether a server is a primary can depend on the others, so each is asked again once all have answered. */
+/**
+ * Connects to every server and reads its status. Whether a server is a primary can depend on the others, so each is
+ * asked again once all have answered.
+ */
 async function survey({ discovery, refresh }: DatabaseDriver) {
   if (discovery.monitors !== undefined) await refresh(new Attempt(connectTimeoutMs))
   const contacts = discovery.servers().map(({ name, connect, error, isSilent }): Contact => {
     const contact = { address: name, link: connect() as ExternalConnection }
-    // A silent server has already let a check time out.
+    // Keep the error of a server whose status check has already timed out, instead of waiting for it again.
     return error !== null && isSilent ? { ...contact, error } : contact
   })
   await Promise.all(contacts.map(updateStatus))
@@ -237,7 +246,9 @@ async function inspectHost(server: Server, key: string): Promise<NewConnection> 
   }
 }
 
-/** Adds `testData` to a driver of `guardDatabase`, and makes its setup require one primary. */
+/**
+ * Adds `testData` to a driver whose connections come from `guardConnections`, and makes its setup require one primary.
+ */
 export function protectSystem(driver: DatabaseDriver, run: string): DatabaseDriver {
   let isInspected = false
   const serverAt = (host: string) => driver.discovery.servers().find(({ name }) => name === host)
@@ -249,7 +260,7 @@ export function protectSystem(driver: DatabaseDriver, run: string): DatabaseDriv
   return {
     ...driver,
     async setup(timeoutMs) {
-      // The system may have changed while the user read the confirmation.
+      // Inspect again, because the system may have changed while the user was reading the confirmation prompt.
       const problem = isInspected ? null : (await inspect(driver)).problem
       if (problem?.cause === 'unavailable') throw new Error(problem.message)
       if (problem !== null) throw new DriverError(problem.message, { cause: problem.cause })
@@ -260,7 +271,8 @@ export function protectSystem(driver: DatabaseDriver, run: string): DatabaseDriv
       inspect: () => inspect(driver),
       async inspectHost(host, key) {
         const server = serverAt(host)
-        // Sentinels and Kafka's brokers name the primary, wherever the URL's hosts lead.
+        // The check is unnecessary with Redis Sentinel or Kafka, which report the primary's address whichever host the
+        // URL's name resolves to.
         if (driver.discovery.monitors !== undefined || !server?.status?.acceptsWrites) return null
         return inspectHost(server, `${run}:${key}`)
       },
