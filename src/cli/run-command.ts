@@ -23,7 +23,7 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
     process.exitCode = environmentExitCode
     const message = formatError(error, argv)
     printProgress(formatMessage(messageScreen(), 'red', message))
-    if (!['run', 'map', 'watch', 'compare', 'report'].includes(argv[0] ?? '')) return
+    if (!['run', 'map', 'fuzz', 'gameday', 'watch', 'compare', 'report'].includes(argv[0] ?? '')) return
     const { writeJunitError, writeOutput } = await import('./output/output-file.ts')
     // Commander stops at the first invalid option, which may precede these.
     const options = { junit: { type: 'string' }, markdown: { type: 'string' } } as const

@@ -11,19 +11,21 @@ async function fileAfterRun(name: string, argv: readonly string[]): Promise<stri
   using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-junit-'))
   const file = join(folder.path, name)
   writeFileSync(file, earlier)
-  await firedrillInProcess('run', '--topology', 'standard', ...argv, '--junit', file)
+  await firedrillInProcess(...argv, '--topology', 'standard', '--junit', file)
   return readFileSync(file, 'utf8')
 }
 
 for (const [argv, message] of [
-  [['absent'], /<error message=".*absent/],
-  [['region-loss', '--seed', 'x'], /<error message=".*--seed/],
-  [['region-loss', '--out', '/dev/null/x'], /<error message="cannot write results/],
+  [['run', 'absent'], /<error message=".*absent/],
+  [['fuzz', '--seed', 'x'], /<error message=".*--seed/],
+  [['gameday', 'absent'], /<error message=".*absent/],
+  [['run', 'region-loss', '--seed', 'x'], /<error message=".*--seed/],
+  [['run', 'region-loss', '--out', '/dev/null/x'], /<error message="cannot write results/],
 ] as const)
-  test(`run ${argv.join(' ')} replaces the JUnit file with its error`, async () => {
+  test(`${argv.join(' ')} replaces the JUnit file with its error`, async () => {
     assert.match(await fileAfterRun('junit.xml', argv), message)
   })
 
 test('a runbook that is mistaken for the JUnit file is not overwritten', async () => {
-  assert.equal(await fileAfterRun('runbook.yaml', []), earlier)
+  assert.equal(await fileAfterRun('runbook.yaml', ['run']), earlier)
 })
