@@ -60,6 +60,7 @@ test('a request that can change something needs --allow-exec', async () => {
     [health, undefined, { rollback: [{ http: post }] }],
     [health, undefined, { 'abort-when': { probes: [{ http: post }] } }],
     [{ check: { post: health } }],
+    [{ check: { get: health, multipart: { action: 'delete' } } }],
     [{ login: { post: health }, check: { get: health } }],
     [{ write: { get: `${health}?{key}` }, read: { get: `${health}?{key}` } }],
   ]

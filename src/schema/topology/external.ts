@@ -32,7 +32,9 @@ const overridingHeader = /^(host|x[-_](http[-_])?method.*|x[-_](forwarded[-_]hos
 
 /** Whether the request is anything but a plain GET or HEAD. */
 export function canChangeState({ method, url, headers, ...rest }: Request): boolean {
-  const hasBody = Object.entries(rest).some(([key, value]) => /^(json|form|body)$/.test(key) && value !== undefined)
+  const hasBody = Object.entries(rest).some(
+    ([key, value]) => /^(json|form|multipart|body)$/.test(key) && value !== undefined,
+  )
   const query = new URLSearchParams(url.replace(/^[^?]*/, ''))
   const isOverridden = query.has('_method') || Object.keys(headers).some((name) => overridingHeader.test(name))
   return !['GET', 'HEAD'].includes(method) || hasBody || isOverridden
