@@ -50,7 +50,7 @@ const causes: Record<Excuse, { readonly add: (record: DrillRecord) => DrillRecor
     add: (record) => withOutsideFault(record, { kind: 'docker-pause' }),
     evidence: 'but with external interference: docker-pause',
   },
-  stall: { add: (record) => ({ ...record, stalls }), evidence: 'but the WAN stalled' },
+  stall: { add: (record) => ({ ...record, stalls }), evidence: 'but the machine or the WAN stalled' },
   cpu: {
     add: (record) => ({ ...record, samples: starvedSamples(0, Infinity, 1000, ['neighbour.elsewhere']) }),
     evidence: 'or use a faster machine',

@@ -18,7 +18,7 @@ import { canPrompt } from './prompt.ts'
 /** The most distinct errors to show for one outage. A limit is needed because some messages differ every time. */
 const maxReasons = 10
 const fenceAdvice =
-  'FENCE THE OLD PRIMARY: stop it, or block its clients. This watch now follows the name. The writes that only the old primary has are lost, and the report adds their time to an outage just before them'
+  'FENCE THE OLD PRIMARY: stop it, or block its clients. This watch now writes to the new primary. The writes that only the old primary has count as lost'
 
 export class WatchScreen implements LoadDisplay {
   /** A progress display without a live line, which would overwrite the prompt. */

@@ -117,7 +117,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
       return record({
         outcome: 'failed',
         sentNs: null,
-        reason: 'shed: requests only time out',
+        reason: 'shed: the client backed off, because all its requests timed out',
         shed: true,
         backedOff: true,
       })

@@ -80,7 +80,7 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
         .map(({ fromMs, toMs }) => toMs - fromMs)
       const totalMs = lengthsMs.reduce((sum, ms) => sum + ms, 0)
       if (lengthsMs.length === 0 || (miss.kind === 'delay' && totalMs < miss.excessMs)) return null
-      return `the WAN stalled for ${formatMs(totalMs)} during this period`
+      return `the machine or the WAN stalled for ${formatMs(totalMs)} during this period`
     },
   },
 

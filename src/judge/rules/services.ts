@@ -11,6 +11,7 @@ import { regionInTarget } from '#schema/faults/fault-target.ts'
 import { hasTarget } from '#schema/journal/journal.ts'
 import { isWithin } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
+import { policy } from '../policy.ts'
 import type { Drill } from '../measure/measure.ts'
 import { type FaultSpan, faultSpans } from '../measure/history/fault-spans.ts'
 import type { DrillRecord } from '../measure/record.ts'
@@ -43,8 +44,8 @@ function whyServicesAreUnjudged({ context: { record, stack } }: Drill): string |
 
 function judgeFailed(service: AffectedService, record: DrillRecord): Outcome {
   const span = { fromMs: disturbanceOf(record)!.toMs, toMs: record.evidence.services!.observed.toMs }
-  // Set the excess to half of the span, so that CPU starvation is an excuse only if it covers half of the time.
-  const miss = { kind: 'delay', ...span, excessMs: (span.toMs - span.fromMs) / 2 } as const
+  // CPU starvation is an excuse only if it covers this part of the span.
+  const miss = { kind: 'delay', ...span, excessMs: (span.toMs - span.fromMs) * policy.excusedDelayRatio } as const
   const limit = formatMs(serviceRecoveryLimitMs(record.runbook))
   const ending = service.hasEnded ? ', and then recovered' : ''
   const reason = `${describeSymptoms(service, record)}, for over ${limit} after the fault${ending}`

@@ -54,7 +54,8 @@ function describeLoss({ incidents }: Journal, { incident }: RegionMove): string 
 function describePlannedMove(journal: Journal, move: RegionMove): string {
   const { command, interruptedMs, steps } = move
   if (steps.some(({ failed }) => failed !== undefined)) return `The ${command} did not finish.`
-  if (interruptedMs === null) return `No write succeeded on one side of the ${command}, so its interruption is unknown.`
+  if (interruptedMs === null)
+    return `The interruption is unknown, because no write succeeded before the ${command}, or none after it.`
   const result = `The ${command} interrupted users for ${formatMs(interruptedMs)}, and ${describeLoss(journal, move)}.`
   const paused = sum(stepsOfKind(move, 'preparation').map(({ unsuccessful }) => unsuccessful ?? 0))
   if (paused === 0) return result

@@ -16,14 +16,14 @@ import { topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { loadedAreas } from '#observe/requests/load.ts'
 import { compareClocks } from '#observe/machine/one-clock.ts'
 import { firedrill } from '#world/host/checkout.ts'
+import { nominalTarget } from '#plan/runbook/role-targets.ts'
 
 /** The drill cannot start because the world is unhealthy, is busy or has a different topology. Exit code 3. */
 export class DrillRefused extends UserError {
   override readonly name = 'DrillRefused'
 }
 
-/** Initial state of one data set. */ import { nominalTarget } from '#plan/runbook/role-targets.ts'
-
+/** The initial state of one data set. */
 export interface DataSetBaseline {
   readonly dataSet: DataSet
   readonly epoch: DrillRecord['epochBefore']

@@ -154,7 +154,7 @@ function ongoingOutageTiming(
   const lastBadMs = series.lastBadMs(t0Ms, load.toMs)
   if (!hasFullWindow || lastBadMs === null || (load.toMs - lastBadMs > policy.windowMs && !isWriteless))
     return unknownTiming(
-      'too few operations before the load ended (a 3 s window with at least 5 operations is required)',
+      `too few operations before the load ended (a ${policy.windowMs / 1000} s window with at least ${policy.minWindowOperations} operations is required)`,
     )
   return unrecoveredTiming(lastBadMs - t0Ms)
 }
