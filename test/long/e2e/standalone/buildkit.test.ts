@@ -148,11 +148,6 @@ test(
     const { folder, run } = copyHardenedApp(context)
     await run(0, 'cgroups.yaml')
     const { incidents } = journal.parse(JSON.parse(readFileSync(join(folder, 'drills/latest/journal.json'), 'utf8')))
-    context.diagnostic(
-      JSON.stringify(
-        incidents.map(({ id, failed, restoredMs, firstWriteMs }) => ({ id, failed, restoredMs, firstWriteMs })),
-      ),
-    )
     const restoredMsOf = (fault: string): number => incidents.find(({ id }) => id === fault)!.restoredMs!
     assert.ok(restoredMsOf('roomy') < restoredMsOf('tight'))
   },
