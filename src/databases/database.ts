@@ -28,7 +28,7 @@ export interface Database {
    * (docs/reference/diagnosis.md).
    */
   readonly folder: string
-  /** The first one addresses the servers directly, and its name identifies the database. */
+  /** The URL schemes. The first scheme addresses the servers directly, and its name identifies the database. */
   readonly schemes: readonly [Scheme, ...Scheme[]]
   /** The schemes and aliases that imply TLS. */
   readonly tlsSchemes?: readonly string[]
@@ -37,10 +37,14 @@ export interface Database {
   /** @throws RangeError whose message quotes no value of the URL */
   checkUrl?(url: DatabaseUrl): void
   /**
-   * Set if the client libraries keep connections that only watch the server, and whose long timeout delays no request.
+   * Set if the client libraries keep extra connections that only monitor the server. No request uses such a connection,
+   * so its long timeout does not delay the app.
    */
   readonly hasMonitorConnections?: true
-  /** Default: only `set`. The shared workloads need the connection's `items`. */
+  /**
+   * The supported workloads (default: only `set`). To support the workloads that the databases share, the connection
+   * must implement `items`.
+   */
   readonly workloads?: readonly WorkloadName[]
   /** The values of `load.consistency`, starting with the default. A `serializable` read goes to the nearest server. */
   readonly consistencyLevels?: readonly string[]
@@ -77,15 +81,24 @@ export interface ServicePatterns {
   readonly healthCheck?: RegExp
   /** Matches the image or the configuration of a server in a sharded cluster, which has a primary for each shard. */
   shard?: RegExp
-  /** The product's usual job next to another store. `init` drills the store whose job comes first in this list. */
+  /**
+   * The product's usual role in an app that has several stores. `init` drills the store whose role comes first in this
+   * list.
+   */
   readonly purpose: 'database' | 'cache' | 'broker' | 'coordinator'
-  /** Set if the product's servers are the members of a topology that has neither `members` nor a database URL. */
+  /**
+   * Set if firedrill should assume that this product's servers are the cluster under test when the topology specifies
+   * neither `members` nor a database URL.
+   */
   readonly isPresumedMember?: true
 }
 
 /** Lets firedrill set the password of `init.defaultUser` in its own copy of a server. */
 export interface Administrator {
-  /** Whether that password is random or absent. @param description the image, the command and `NAME=value` lines */
+  /**
+   * Whether the password of `init.defaultUser` is random or not set, so that firedrill cannot log in.
+   * @param description the image, the command and `NAME=value` lines
+   */
   isLocked(description: string): boolean
   /** The variables with which the common images set the password at their first start. */
   variablesFor(password: string): Readonly<Record<string, string>>
@@ -99,9 +112,9 @@ export interface DraftHints {
   /** The variables with the password of `defaultUser`, in images whose `user` is no administrator. */
   readonly adminPassword?: readonly string[]
   readonly defaultDatabase?: string
-  /** Captures the password. */
+  /** Captures the password from a command-line option or a configuration file. */
   readonly passwordOption?: RegExp
-  /** If absent, the server needs no password by default. */
+  /** Matches a configuration that allows logins without a password. Omit it if the server needs none by default. */
   readonly noPassword?: RegExp
   /** Captures the port. */
   readonly port?: RegExp
@@ -119,7 +132,7 @@ export interface DraftHints {
   readonly unsupported?: RegExp
   /** Set if an election needs a majority of the servers. */
   readonly hasQuorum?: true
-  /** Set if a server may store no data, although the compose file does not show it. */
+  /** Set if a member may be an arbiter, which votes but stores no data. The compose file does not show which it is. */
   readonly hasArbiters?: true
 }
 
@@ -135,11 +148,11 @@ export interface UrlDriver {
   prepareUrl?(url: DatabaseUrl): Promise<DatabaseUrl>
   /** Finds the servers. Default: the URL's hosts. */
   discover?(url: DatabaseUrl, connector: Connector): Discovery
-  /** Searches every table for a text, so that a drill can verify all that hold its keys. */
+  /** Searches every table for a text, so that a drill can verify each table that contains the keys it has written. */
   readonly findRows?: (search: RowSearch) => Promise<readonly FoundRows[]>
   /** Lists the server's other databases, if `findRows` cannot see them. An app may create its own. */
   readonly otherDatabasesQuery?: string
-  /** Builds a driver with further operations from the standard ones that `open` returns. */
+  /** Builds a driver with additional operations on top of the standard driver that `open` returns. */
   extend?(url: DatabaseUrl, options: DatabaseOptions, open: OpenDatabase): Promise<ConfiguredDriver>
 }
 
@@ -148,7 +161,7 @@ export type Select = (query: string, table?: string) => Promise<readonly string[
 
 export interface RowSearch {
   readonly select: Select
-  /** The beginnings of the keys: lowercase letters and digits, which match in any case. */
+  /** The key prefixes to search for. They consist of lowercase letters and digits, and match case-insensitively. */
   readonly prefixes: readonly string[]
   readonly isWanted: (table: string) => boolean
 }
@@ -172,41 +185,50 @@ export type OpenDatabase = (url: DatabaseUrl, options: DatabaseOptions) => Promi
 export interface EmulatedFailover {
   /** Returns a session that is not open yet. */
   connect(url: DatabaseUrl, address: DatabaseHost): Promise<FailoverSession>
-  /** A program in `folder`, as bundled in the image `node`, through which all connections pass. Its argument is the server's port. */
+  /**
+   * The file name of a proxy through which all connections to the server pass. The program is in `folder`, as bundled
+   * in the image `node`, and takes the server's port as its argument.
+   */
   readonly relay?: string
   /** Matches the server's error if it has no free connection. */
   readonly connectionLimitError: RegExp
   /**
-   * How a real primary becomes a standby. A `restart` ends its sessions, and needs the action `startStandby`. A demotion
-   * `in-place` keeps them, and needs `demote` and `promote`.
+   * How a real primary becomes a standby. With `restart`, its client sessions end, and `FailoverSession` must implement
+   * `startStandby`. With `in-place`, they stay open, and it must implement `demote` and `promote`.
    */
   readonly demotion: 'restart' | 'in-place'
-  /** Set if a transaction writes with each of its statements, and the session has `listTransactions`. */
+  /**
+   * Set if a transaction can stay open after it has written, as in SQL. The session must then have `listTransactions`.
+   */
   readonly hasOpenTransactions?: true
   /** Set if a client usually sends all requests over one connection, instead of a pool. */
   readonly isMultiplexed?: true
-  /** Advice for an error of the session, unless the cause is a missing privilege. */
+  /** Returns advice for an error message from the failover session. It does not cover missing privileges. */
   advise?(problem: string): string | undefined
 }
 
-/** A server omits the actions that it does not need. */
+/** The administrative steps of an emulated failover. A database omits the actions that it does not need. */
 type AdminActions = { readonly [Action in AdminAction]?: (attempt: Attempt) => Promise<unknown> }
 
 export interface FailoverSession extends AdminActions {
   readonly link: DatabaseConnection
   /** Tests whether the server accepts writes, without changing any of the app's data. */
   canWrite(attempt: Attempt): Promise<boolean>
-  /** Makes every commit wait before its reply, until `release` has run and this session has ended. */
+  /** Delays the reply to every commit, until `release` has run and this session has ended. */
   holdCommits(attempt: Attempt): Promise<CommitGate>
-  /** The transactions that have written, and wait for their next statement. Defined if a transaction can do that. */
+  /**
+   * Lists the open transactions that have written and are now idle. Defined only if the database has such transactions.
+   */
   listTransactions?(attempt: Attempt): Promise<readonly OpenTransaction[]>
   /** The names that the connected clients have reported for their libraries or themselves. */
   readAttributes(attempt: Attempt): Promise<readonly ConnectionAttribute[]>
   /** Lists the clients' sessions, and marks those that wait for messages. Defined if the server shows that. */
   listSessions?(attempt: Attempt): Promise<readonly StoreSession[]>
-  /** Defined if the demotion can differ from a real one. It covers the time since `demote`. */
+  /**
+   * Reports how the emulated demotion may have differed from a real one since `demote`. Omitted if it cannot differ.
+   */
   readDemotionDoubts?(attempt: Attempt): Promise<DemotionDoubts>
-  /** Defined if the refused writes can be counted. It covers the time since `demote`. */
+  /** Counts the writes that were refused since `demote`. Omitted if the database cannot count them. */
   countRefusals?(attempt: Attempt): Promise<Refusals>
   /** Reads the settings with which the server loses acknowledged writes when it is killed. */
   readDurability(attempt: Attempt): Promise<Durability>
@@ -216,7 +238,7 @@ export interface FailoverSession extends AdminActions {
 
 export interface CommitGate {
   list(): Promise<readonly ClientSession[]>
-  /** Lets at least the commits of the last list complete. Later ones wait again. */
+  /** Releases at least the commits that the last call of `list` returned. Later commits are held again. */
   pass(): Promise<unknown>
 }
 
@@ -242,22 +264,23 @@ export interface ExternalSupport {
   load(): Promise<ExternalDriver>
   /** The environment variables of the product's own clients. */
   readonly variables?: {
-    /** Replaces a password that the URL lacks. */
+    /** The variable that supplies the password if the URL has none. */
     readonly password: string
-    /** Refused, unless the URL configures TLS. */
+    /** The variable for the TLS mode. Setting it is an error unless the URL also configures TLS. */
     readonly tlsMode: string
-    /** The client library sends these to the server. */
+    /** The variables whose values the client library sends to the server. */
     readonly sent: readonly string[]
   }
 }
 
 export interface ExternalDriver {
-  /** Like `UrlDriver.connect`, for all connections of one run. @throws EnvironmentError */
+  /** Returns a function like `UrlDriver.connect`, which creates all connections of one run. @throws EnvironmentError */
   connector(url: DatabaseUrl, settings: RunSettings, poolSize: number): Connect
   /**
-   * The lines of `watch --print-setup`. After an administrator has run them, the URL's account needs no right to create
-   * or drop anything. They need no connection, because that account may have no privileges yet.
-   * @throws RangeError if the URL lacks a name that they need
+   * Returns the statements that `watch --print-setup` prints. After an administrator has run them, the URL's account
+   * needs no privilege to create or drop anything. They are built without connecting, because that account may have no
+   * privileges yet.
+   * @throws RangeError if the URL lacks a name that the statements need
    */
   setupStatements(url: DatabaseUrl): readonly string[]
 }

@@ -15,7 +15,7 @@ const builtIn: readonly Database[] = [postgres, mysql, mongodb, redis, kafka, et
 const plugins = new Map<Database, string>()
 
 export const listDatabases = (): readonly Database[] => [...builtIn, ...plugins.keys()]
-/** The load client's image lacks these folders. */
+/** The folders of the database plug-ins, which are not part of the load client's image. */
 export const pluginFolders = () => [...plugins].map(([{ folder }, path]) => ({ folder, path }))
 export const nameOf = ({ schemes }: Database): string => schemes[0].name
 

@@ -24,7 +24,7 @@ export interface DataFolder {
 export interface ServerOptions {
   /** Matches the name of the server's program. */
   readonly program: RegExp
-  /** The options from the server's first start on. @param serverId differs between the regions */
+  /** The options that the server gets at every start, in any role. @param serverId differs between the regions */
   always(url: DatabaseUrl, serverId: number): readonly string[]
   /** The options at each start until the replica's promotion. They contain no spaces. */
   asReplica(source: ReplicaServer): readonly string[]
@@ -49,7 +49,7 @@ export interface Replication {
   readonly dumps?: Dumps
   /** Rejects until the server has started. */
   ping(server: ReplicaServer): Promise<unknown>
-  /** Lets replicas connect. It can be repeated. */
+  /** Configures the source to accept replicas. It is safe to call more than once. */
   prepareSource(source: ReplicaServer): Promise<void>
   /** Starts asynchronous replication. The replica must remain one if it restarts. */
   follow(replica: ReplicaServer, source: ReplicaServer): Promise<void>

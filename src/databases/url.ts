@@ -20,7 +20,7 @@ function parseHosts(text: string, defaultPort: number): DatabaseHost[] | null {
   return hosts
 }
 
-/** @throws RangeError if another client could take the URL for another server, account or setting */
+/** @throws RangeError if another client library could parse the URL as a different server, account or setting */
 function requireOneMeaning(text: string, login: Readonly<Record<string, string>>, query: URLSearchParams): void {
   if (parseHosts(hostsBeforeLastAt.exec(text)?.[1] ?? '', 1) !== null)
     throw new RangeError(

@@ -44,7 +44,7 @@ export interface Range {
   readonly key: string
   /** Exclusive. Default: only `key`. */
   readonly end?: string
-  /** The member answers from its own data. */
+  /** If true, the member answers from its local data, which may be stale, without consulting the leader. */
   readonly serializable?: boolean
   readonly limit?: number
   readonly keysOnly?: boolean
@@ -139,7 +139,7 @@ export class EtcdClient {
     await this.#call('lease/revoke', { ID: leaseId }, z.unknown())
   }
 
-  /** As this member knows them. One that has never started has no name. */
+  /** Lists the cluster's members as this member knows them. A member that has never started has no name. */
   async members(): Promise<readonly { readonly id: string; readonly name: string | undefined }[]> {
     const { members } = await this.#call('cluster/member/list', {}, membersReply)
     return members.map(({ ID, name }) => ({ id: ID, name }))

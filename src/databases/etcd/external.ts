@@ -26,7 +26,7 @@ interface Usage {
 /** The default of --quota-backend-bytes. */
 const defaultQuota = 2 * 2 ** 30
 const maxQuotaRatio = 0.9
-/** The keys per deletion, during which a member applies nothing else. */
+/** The maximum number of keys per delete request. A member applies no other request while a deletion runs. */
 const keysPerDelete = 1000
 
 const metricIn = (text: string, name: string): number | undefined => {
@@ -36,8 +36,8 @@ const metricIn = (text: string, name: string): number | undefined => {
 const formatMiB = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
 const rangeOf = (run: string): Range => withPrefix(storedKey(`${run}:`))
 /**
- * An acknowledgement that carries the term. Any member forwards writes to the leader, so only a new term shows an
- * election.
+ * Reports a success, and names the acknowledging node by its Raft term. Any member forwards writes to the leader, so
+ * only a new term reveals an election.
  */
 const acknowledge = ({ term }: { readonly term: string }): Result => ({
   outcome: 'ok',
@@ -45,7 +45,7 @@ const acknowledge = ({ term }: { readonly term: string }): Result => ({
 })
 
 function connector(url: DatabaseUrl, { run }: RunSettings): Connect {
-  /** By member ID. */
+  /** The storage usage of each member, by member ID. */
   const usages = new Map<string, Usage>()
 
   function requireFreeSpace(): void {
@@ -108,7 +108,7 @@ function connector(url: DatabaseUrl, { run }: RunSettings): Connect {
           ],
         }
       },
-      /** Changes nothing, and tests the privilege of the cleanup. */
+      /** Deletes a key that does not exist, to verify that the account has the privilege that the cleanup needs. */
       setup: (attempt) => clientFor(attempt).delete({ key: storedKey(`${run}:`) }),
       ping: (attempt) =>
         clientFor(attempt)

@@ -1,5 +1,6 @@
 # Sources: raft.go in etcd-io/raft, and https://etcd.io/docs/latest/tuning/
-# Where etcd only coordinates another database, its election runs alongside that database's timers and is no phase.
+# If etcd only coordinates another database, its election overlaps with that database's timers. It is then not reported
+# as a phase of the outage, which is why those patterns have `members-only`.
 patterns:
   - match: 'is starting a new election at term'
     members-only: true

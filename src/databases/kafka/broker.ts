@@ -38,7 +38,8 @@ export function connectBroker(url: DatabaseUrl, address: DatabaseHost) {
         const error = thrown as BrokerError
         if (error.type === 'TOPIC_AUTHORIZATION_FAILED')
           throw missingGrant('not authorized', `${grants[name] ?? 'DESCRIBE'} on the topic ${topic}`)
-        // Other errors, including NOT_LEADER_OR_FOLLOWER, can also arise after the append.
+        // Only NOT_ENOUGH_REPLICAS proves that the record was not written. Other errors, including
+        // NOT_LEADER_OR_FOLLOWER, can also occur after the broker has appended it.
         throw error.type === 'NOT_ENOUGH_REPLICAS' ? new DriverError(messageOf(error), { outcome: 'failed' }) : error
       }
     },

@@ -27,7 +27,7 @@ interface Topic {
 }
 type OfTopic<Reply> = [{ partitions: [Reply, ...Reply[]] }]
 
-/** By the method of kafkajs's Broker, which documents the requests. */
+/** The reply type of each method of kafkajs's Broker class. See that class for the requests. */
 export interface Replies {
   metadata: {
     brokers: (DatabaseHost & { nodeId: number })[]
@@ -91,7 +91,7 @@ export function createKafkaClient({ host, port, connectTimeoutMs, sasl, tls, ver
         : connectTls({ host, port, ...tls }, onConnect).setNoDelay(),
   })
   const [connection] = pool.pool
-  // The pool would reconnect, and open a second connection for fetches.
+  // Bypass the pool's own `send`, which would reconnect and would open a second connection for fetches.
   pool.send = ({ request, response }: { request: { apiName: string }; response: object }) => {
     // The parser would discard the list of brokers if the topic is missing or any partition has no leader.
     if (request.apiName === 'Metadata') response = { ...response, parse: (decoded: unknown) => decoded }

@@ -8,7 +8,7 @@ export const database: Database = {
   label: 'Kafka',
   folder: 'src/databases/kafka',
   schemes: [{ name: 'kafka', port: 9092, discoversServers: true }],
-  // A misspelled `acks` would test another configuration than the intended one.
+  // Reject unknown parameters. If a misspelled `acks` were ignored, the drill would test the wrong configuration.
   checkUrl({ parameters }) {
     if (Object.entries(parameters).every((pair) => tlsSettingOf(pair[0]) ?? validParameter.test(pair.join('=')))) return
     throw new RangeError(

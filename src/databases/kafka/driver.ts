@@ -1,4 +1,5 @@
-// The driver for `kafka:` URLs. Like a real client, one that is cut off together with the old leader keeps writing to it.
+// The driver for `kafka:` URLs. Like a real client, a load client that is cut off together with the old leader keeps
+// writing to that leader.
 import { type DatabaseHost, type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
 import { retryUntilSuccess } from '#util/wait.ts'
 import { Attempt, invokeWith } from '#containers/client/drivers/attempt.ts'
@@ -14,7 +15,10 @@ import { type ConfiguredDriver, DriverError, readResult } from '#containers/clie
 import type { UrlDriver } from '../database.ts'
 import { connectKafka, type Partition } from './partition.ts'
 
-/** Uses the URL's hosts until they name the partition's replicas. A bootstrap host may be a load balancer. */
+/**
+ * Uses the URL's bootstrap hosts only until their metadata lists the partition's replicas, because a bootstrap host may
+ * be a load balancer.
+ */
 function discoverReplicas(url: DatabaseUrl, connector: Connector): Discovery {
   const known = new Map<string, Server>()
   const replicas = new Set<Server>()
@@ -32,7 +36,9 @@ function discoverReplicas(url: DatabaseUrl, connector: Connector): Discovery {
   return { servers, monitors: bootstrap }
 }
 
-/** A new topic takes a moment to reach every broker. */
+/**
+ * Creates the topic, and retries until the brokers agree on its leader. A new topic takes a moment to reach them all.
+ */
 function setUpTopic(topic: DatabaseDriver, timeoutMs: number): Promise<void> {
   async function setUp(): Promise<void> {
     await topic.setup(timeoutMs)
@@ -44,7 +50,7 @@ function setUpTopic(topic: DatabaseDriver, timeoutMs: number): Promise<void> {
   return retryUntilSuccess(setUp, timeoutMs / 2, retry)
 }
 
-/** @param processed the topic of the consumers' receipts, or else `published` */
+/** @param processed the topic in which the consumers report each processed record; `published` if there is none */
 function createKafkaDriver(
   published: DatabaseDriver,
   processed: DatabaseDriver,
@@ -100,7 +106,7 @@ export const driver: UrlDriver = {
     const published = await open(url, options)
     const { processed } = url.parameters
     if (processed === undefined) return createKafkaDriver(published, published, options)
-    // On an external system, the topic of the receipts belongs to the user.
+    // On an external system, the `processed` topic belongs to the user, so firedrill opens it read-only.
     const receipts = await open({ ...url, path: processed }, { ...options, isReadOnly: options.run !== undefined })
     return createKafkaDriver(published, receipts, options)
   },

@@ -14,8 +14,8 @@ type Broker = ReturnType<typeof connectBroker>
 /** Rows by offset, and the next offset. */
 type Log = { readonly rows: Map<number, Row>; last?: number; next: number }
 /**
- * The logs that were read, by broker and topic. Final reads come in small batches, and each would otherwise fetch the
- * whole log.
+ * A cache of the partition logs, by broker and topic. The final verification looks up keys in small batches, and each
+ * batch would otherwise fetch the whole log.
  */
 const logs = new Map<string, Log>()
 
@@ -45,7 +45,10 @@ function createReader({ call }: Broker, topic: string, cacheKey: string) {
     return batch?.messages.find((message) => Number(message.offset) === position)
   }
 
-  /** Waits until the whole log is readable, because a record above the high watermark is not lost. */
+  /**
+   * Reads the log to its end. Records above the high watermark are not readable yet, but are not lost either, so this
+   * waits for them.
+   */
   async function readLog(attempt: Attempt): Promise<Log> {
     const end = await offset(attempt, latest, debuggingClient)
     let log = logs.get(cacheKey)
@@ -122,7 +125,7 @@ export function connectKafka(stated: DatabaseUrl, address: DatabaseHost): Partit
       const { brokers, clusterId, partitions, isLeader } = await describe(attempt)
       const cluster = { name: `Kafka cluster ${clusterId}` }
       const first = partitions.find(({ partitionId }) => partitionId === 0)
-      // Any broker can create the topic.
+      // While the topic does not exist, every broker counts as accepting writes, because any of them can create it.
       if (first === undefined)
         return { role: 'standby', problem: `there is no topic ${topic}`, acceptsWrites: true, cluster }
       const { replicas, isr } = first

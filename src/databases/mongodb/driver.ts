@@ -75,7 +75,7 @@ function createClient(url: DatabaseUrl, address: DatabaseHost, maxPoolSize: numb
   )
 }
 
-/** @param hello the reply to that command */
+/** @param hello the server's reply to the `hello` command */
 export function statusOf({ isWritablePrimary, secondary, primary }: Document): ServerStatus {
   const problem = isWritablePrimary || (secondary && primary) ? null : 'not replicating from a primary'
   return { role: isWritablePrimary ? 'primary' : 'standby', problem, acceptsWrites: isWritablePrimary }
@@ -99,20 +99,23 @@ function checkParameters(url: DatabaseUrl): void {
   }
 }
 
-/** @param maxPoolSize for the library's own pool, so one such connection to each server is enough */
+/**
+ * @param maxPoolSize the size of the library's own socket pool. Because of that pool, one client per server is enough.
+ */
 export function connectMongodb(url: DatabaseUrl, address: DatabaseHost, maxPoolSize: number): MongodbConnection {
   const client = createClient(url, address, maxPoolSize)
   const { w, j, wtimeout } = client.writeConcern ?? {}
   const writeConcern = client.writeConcern && { w, j, wtimeout }
   const readConcern = client.readConcern ?? (w === 'majority' ? { level: 'majority' } : undefined)
-  /** Null for a router or a standalone server. */
+  /** The server's address in its replica set. Null for a router (mongos) or a standalone server. */
   let node: string | null = null
   let isClosed = false
   const close = (): void => {
     isClosed = true
     client.close().catch(() => {})
   }
-  // The library would queue operations until it has reconnected.
+  // Close the client once it has lost its connections. The library would otherwise queue operations until it
+  // reconnects.
   client.on('connectionPoolCleared', () => setImmediate(close))
   client.on('serverHeartbeatSucceeded', ({ reply }) => (node = reply['me'] ?? null))
 

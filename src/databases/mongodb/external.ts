@@ -1,4 +1,5 @@
-// An external MongoDB deployment. One document of firedrill's collection has its ownership mark, and lists its runs.
+// An external MongoDB deployment. The document `owner` in firedrill's collection marks the collection as firedrill's,
+// and lists the runs that use it.
 import type { Document } from 'mongodb'
 import { type DatabaseUrl, formatHost } from '#schema/topology/database-url.ts'
 import { ownershipMarks } from '#schema/load/tables.ts'
@@ -21,7 +22,9 @@ import type { ExternalDriver } from '../database.ts'
 import { collection, connectMongodb, type MongodbConnection, requireAllMembers, statusOf } from './driver.ts'
 
 const owner = { _id: 'owner' }
-/** A drop that waits for its lock blocks the operations behind it. */
+/**
+ * The time limit for dropping the collection. A drop that waits for its lock blocks the operations queued behind it.
+ */
 const lockTimeoutMs = 2000
 const changeStreams = {
   aggregate: 1,
@@ -46,7 +49,8 @@ async function exists({ run }: MongodbConnection, attempt: Attempt): Promise<boo
 }
 
 /**
- * Whether the server is part of a sharded cluster. An account without the privilege recognizes only a config server.
+ * Whether the server is part of a sharded cluster. If the account may not run `shardingState`, only a config server is
+ * detected.
  */
 async function isPartOfShardedCluster({ run }: MongodbConnection, attempt: Attempt, hello: Document): Promise<boolean> {
   const state = await run(attempt, { shardingState: 1 }, 'admin').catch(() => null)
@@ -101,7 +105,8 @@ function manageData(
         delete: collection,
         deletes: [{ q: { _id: { $regex: `^${run}:` } }, limit: 0 }],
       })
-      // On a new primary that lacked the collection, the run's first insert has created it without a mark.
+      // If a new primary lacked the collection, the run's first insert recreated it without the `owner` document. Add
+      // that document again, so that `release` can drop the collection.
       if (count > 0 && (await find(link, attempt, { limit: 1 })).length === 0) await claim(link, attempt, run, true)
       if (isOwned((await findOwner(link, attempt))?.['mark'])) await updateOwner(attempt, {}, { $pull: { runs: run } })
     },
@@ -113,7 +118,7 @@ function manageData(
   }
 }
 
-/** @param poolSize of the library's own pool */
+/** @param poolSize the size of the client library's own socket pool */
 function connector(url: DatabaseUrl, { run }: RunSettings, poolSize: number): Connect {
   const database = url.path || 'test'
   const namespace = `${database}.${collection}`
@@ -128,7 +133,8 @@ function connector(url: DatabaseUrl, { run }: RunSettings, poolSize: number): Co
       hello = await link.run(attempt, { hello: 1 })
       const { setName, msg, topologyVersion, me = formatHost(address) } = hello
       const serverId = String(topologyVersion?.processId ?? me)
-      // Routers keep no data, so one in place of another is no failover. They do not reveal a shard's primary.
+      // Routers (mongos) store no data, so switching to another router is not a failover, and all get the same name.
+      // They do not reveal a shard's primary.
       const name = 'the sharded cluster'
       if (msg === 'isdbgrid') return { ...statusOf(hello), serverId, node: name, cluster: { name } }
       const common = { ...statusOf(hello), serverId, node: nameServer(me, `process ${serverId}`) }
@@ -185,7 +191,7 @@ function connector(url: DatabaseUrl, { run }: RunSettings, poolSize: number): Co
         }
       },
       async setup(attempt) {
-        // Changes nothing, and tests the privilege of the cleanup.
+        // Delete a document that does not exist, to verify that the account has the privilege that the cleanup needs.
         await link.run(attempt, { delete: collection, deletes: [{ q: { _id: run }, limit: 1 }] })
         await claim(link, attempt, run, !(await exists(link, attempt)))
       },

@@ -5,7 +5,7 @@ patterns:
     setting: electionTimeoutMillis
   - match: '[Ee]lection succeeded, assuming primary role'
     phase: election
-  # The setting limits this phase, also where the member is only waiting for a heartbeat.
+  # catchUpTimeoutMillis limits this phase, even if the new primary is only waiting for a heartbeat.
   - match: 'Exited primary catch-up mode|Catchup timed out after becoming primary|Caught up to the latest .*optime'
     phase: catch-up
     setting: catchUpTimeoutMillis

@@ -1,5 +1,6 @@
-// The mode `read-only` (contributing/fault-injection.md#demotion). During the downtime, `read_only` is really set. After it,
-// triggers refuse the writes of the sessions that were open then, because MySQL cannot make another session read-only.
+// The failover mode `read-only` (contributing/fault-injection.md#demotion). During the downtime, the server really has
+// `read_only` set. Afterwards, the sessions that were already open must stay read-only. MySQL cannot make another
+// session read-only, so triggers refuse their writes.
 import type { DemotionDoubts } from '#schema/faults/database-failover.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { MysqlConnection } from './driver.ts'
@@ -16,7 +17,7 @@ const listTables = `SELECT ${quoted('table_schema')}, ${quoted('table_name')} AS
 const listTriggers = `SELECT CONCAT(${quoted('trigger_schema')}, '.', trigger_name) FROM information_schema.triggers
   WHERE trigger_name LIKE '${schema}_%'`
 
-/** `promotion` is a MEMORY table, so that a transaction which is older than its row sees that row. */
+/** `promotion` is a MEMORY table, which has no snapshots, so even a transaction that began earlier sees its new row. */
 const createSchema = `CREATE DATABASE ${schema};
   CREATE TABLE ${schema}.canary (id int PRIMARY KEY);
   CREATE TABLE ${schema}.promotion (last_session bigint PRIMARY KEY, time datetime(6)) ENGINE = MEMORY;
@@ -29,7 +30,11 @@ const refuseWrite = `IF CONNECTION_ID() <= (SELECT MAX(last_session) FROM ${sche
 
 const statement = 'CONVERT(argument USING latin1)'
 const isWrite = `${statement} REGEXP '(^|[*]/)[[:space:]]*(INSERT|UPDATE|DELETE|REPLACE|CALL)[[:space:]]'`
-/** `read_only` is untrue only in a demoted session after the downtime. Other signs of a replica, such as Aurora's, are never set. */
+/**
+ * Matches a logged query about the server's role that got a different answer than a real replica would give. For
+ * `read_only`, that happens only in a demoted session after the downtime. The other signs of a replica, such as
+ * Aurora's, are never emulated.
+ */
 const getsUntrueRole = `${statement} REGEXP '(innodb|super)_read_only|SHOW (SLAVE|REPLICA) STATUS|replica_host_status'
   OR (thread_id <= last_session AND event_time >= time AND ${statement} REGEXP '(@@(global.)?|VARIABLES.*[^_])read_only')`
 /** `user_host` has the form `ACCOUNT[LOGIN] @ HOST [ADDRESS]`. */
@@ -41,7 +46,10 @@ type ClientRow = [account: string, address: string, writes: number, getsUntrueRo
 const listExemptAccounts = `SELECT SUBSTRING_INDEX(SUBSTRING(grantee, 2), '''', 1) FROM information_schema.user_privileges
   WHERE privilege_type IN ('READ_ONLY ADMIN', 'CONNECTION_ADMIN') OR (privilege_type = 'SUPER' /*M!101100 AND FALSE */)`
 
-/** Needs an administrator. A transaction that has used a table blocks changes to its triggers. */
+/**
+ * Runs administrative statements without logging them. The lock timeout is short, because an open transaction that has
+ * used a table blocks changes to that table's triggers.
+ */
 export function alter(link: MysqlConnection, attempt: Attempt, text: string) {
   return link.query(`SET sql_log_bin = 0, sql_log_off = 1, lock_wait_timeout = 3; ${text}`, attempt)
 }
@@ -62,7 +70,10 @@ export async function promote(link: MysqlConnection, attempt: Attempt): Promise<
   await alter(link, attempt, `${armTriggers}; SET GLOBAL read_only = 0`)
 }
 
-/** A host that never writes, such as a metrics exporter, does not affect the result. */
+/**
+ * Reports how the emulation differed from a real demotion for the clients. Hosts that never write, such as a metrics
+ * exporter, are ignored.
+ */
 export async function readDoubts(link: MysqlConnection, attempt: Attempt): Promise<DemotionDoubts> {
   const exempt = (await alter(link, attempt, listExemptAccounts)).map(([account]) => account)
   const clients = (await link.run(attempt, listClients)).rows as ClientRow[]

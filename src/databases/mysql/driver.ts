@@ -1,4 +1,4 @@
-// Connections for `mysql:` and `mariadb:` URLs. The tables are those of postgres.ts.
+// Connections for `mysql:` and `mariadb:` URLs. Keys are rows of firedrill_set, and items are rows of firedrill_items.
 import { once } from 'node:events'
 import { Socket } from 'node:net'
 import { createConnection } from 'mysql2'
@@ -42,13 +42,19 @@ const clientOptions = {
   trace: false,
   flags: ['-FOUND_ROWS', '-LOCAL_FILES'],
 }
-/** A global sql_select_limit would truncate the final read. Also detects Galera and Group Replication, whose members have no replica status. */
+/**
+ * Initializes a session. It overrides sql_select_limit, because a global limit would truncate the final read. It also
+ * reads the variables that identify Galera and Group Replication, whose members have no replica status.
+ */
 const startSession = `SET autocommit = 1, sql_select_limit = 18446744073709551615; SHOW VARIABLES
   WHERE Variable_name IN ('version', 'server_uuid', 'server_uid', 'wsrep_on', 'group_replication_group_name',
     'group_replication_single_primary_mode') AND Value NOT IN ('', 'OFF')`
 /** Aurora's readers set only innodb_read_only. Since MariaDB 12, read_only is an enumeration. */
 export const isReadOnly = `(CONCAT(@@read_only) NOT IN ('0', 'OFF') OR @@innodb_read_only)`
-/** read_only does not apply to an administrator. On a read-only server, this subquery fails and aborts its batch. */
+/**
+ * Keeps an administrator, to whom read_only does not apply, from writing to a read-only server. There, this subquery
+ * returns two rows, which is an error that aborts the rest of the batch.
+ */
 const writeGuard = `(SELECT 1 UNION SELECT 2 FROM DUAL WHERE ${isReadOnly})`
 const readOnlyCodes = /^ER_(OPTION_PREVENTS_STATEMENT|CANT_EXECUTE_IN_READ_ONLY_TRANSACTION|READ_ONLY_MODE)$/
 
@@ -59,7 +65,10 @@ export class ReadOnlyServer extends DriverError {
   }
 }
 
-/** A deadlock stays unknown, because Galera also reports it for a commit that a partition interrupted. */
+/**
+ * Classifies a server error. A deadlock error leaves the write's outcome unknown, because Galera also reports it for a
+ * commit that a network partition interrupted.
+ */
 function rethrow(error: mysql.QueryError): never {
   const { code, message } = error
   if (readOnlyCodes.test(code)) throw new ReadOnlyServer(message)
@@ -121,7 +130,10 @@ function itemsOf({ run, write }: Statements, key: string): Items {
   }
 }
 
-/** Inspects the greeting instead of trying TLS, because a server counts each aborted handshake against the host. */
+/**
+ * Whether the server supports TLS. This inspects the server's greeting instead of attempting TLS, because aborted
+ * handshakes count toward max_connect_errors, after which the server blocks the host.
+ */
 async function offersTls(socket: Socket): Promise<boolean> {
   await once(socket, 'readable')
   const greeting = socket.read() as Buffer | null
@@ -179,7 +191,7 @@ export function connectMysql(
   const run = execute.bind(null, `SELECT ${nodeName}`)
   const write: Execute = (attempt, statements) =>
     execute(`SELECT ${nodeName}, ${writeGuard}`, attempt, statements).catch((error: unknown) => {
-      // A proxy or a DNS name leads only new connections to the new primary.
+      // Reconnect, because a proxy or a DNS name directs only new connections to the new primary.
       if (error instanceof ReadOnlyServer) close()
       throw error
     })
@@ -187,7 +199,7 @@ export function connectMysql(
     const { rows, columns } = await run(attempt, text)
     return rows.map(([key, value]) => (columns[1] === 'value' ? [String(key), String(value)] : [String(key)]))
   }
-  /** True if the account or the server cannot show it. */
+  /** Whether the replication threads are running. Also true if the account or the server cannot show their status. */
   async function isReplicating(attempt: Attempt): Promise<boolean> {
     try {
       if (!showsReplication) return true

@@ -31,10 +31,10 @@ interface Site extends RunSettings {
   readonly roles: MysqlRoles
   /** The tables of each replica at its latest inspection, by its name. */
   readonly replicas: Map<string, Marks>
-  /** Whether the first plan found no permanent table. */
+  /** Whether this run may create temporary tables. It may if its first call of `plan` found no permanent table. */
   mayCreate?: boolean
 }
-/** The comment of each table that exists. */
+/** The SQL comment of each of firedrill's tables that exists. The comment marks the table as firedrill's own. */
 type Marks = ReadonlyMap<TableName, unknown>
 
 const nodeName = `CONCAT('server_id ', @@server_id, ' at ', @@hostname, ':', @@port)`
@@ -73,7 +73,10 @@ function sourcesIn(rows: readonly Record<string, unknown>[]): Source[] {
   })
 }
 
-/** The cluster in which several members accept writes. Galera's view changes when a member joins or leaves. */
+/**
+ * Identifies the server's multi-primary cluster, if it has one. For Galera, the name includes the view number, which
+ * changes when a member joins or leaves.
+ */
 function clusterOf(
   variables: ReadonlyMap<string, string>,
   galera: ReadonlyMap<string, string>,
@@ -90,7 +93,10 @@ function clusterOf(
 
 const isDenied = (error: unknown): boolean => error instanceof DriverError && error.details.cause !== undefined
 
-/** Needs one request. Only the read-only mode accepts an account that cannot see the replication sources. */
+/**
+ * Returns a function that reads a server's role in one request. An account that may not see the replication sources is
+ * an error, except in the read-only mode.
+ */
 function createObserver(link: MysqlConnection, site: Site) {
   let showsSources = true
   async function observe(attempt: Attempt): Promise<Observation> {
@@ -156,7 +162,10 @@ async function describeReplicas(link: MysqlConnection, attempt: Attempt): Promis
   }
 }
 
-/** A replica stops at the first row of a table that it lacks, or that has other columns. */
+/**
+ * Checks the replicas' tables. Replication stops at the first row for a table that the replica lacks, or whose columns
+ * differ there.
+ */
 function requireMatchingReplicas({ replicas }: Site, marks: Marks): void {
   for (const [replica, own] of replicas) {
     for (const [table, mark] of own) requireOwnership(`table ${table} on the replica ${replica}`, mark)
@@ -177,7 +186,7 @@ async function plan(link: MysqlConnection, attempt: Attempt, site: Site): Promis
     if ((await link.run(attempt, triggers)).rows.length > 0)
       throw new Unsafe(`${table} has a trigger; remove it, or the table`)
   }
-  // Only the first plan has current facts about the replicas.
+  // The replicas' tables were read before this run created any, so compare them only in the first call.
   if (site.mayCreate === undefined) requireMatchingReplicas(site, marks)
   site.mayCreate ??= [...marks.values()].every((mark) => mark === ownershipMarks.temporary)
   const missing = tableNames.filter((table) => !marks.has(table))
@@ -255,7 +264,8 @@ function manageData(
         }
       }
     },
-    // mysqldump fails if a table that it has listed disappears, and an ordinary account cannot see whether one is running.
+    // Tables are dropped only on request. mysqldump fails if a table that it has listed disappears, and an ordinary
+    // account cannot see whether a dump is running.
     async release(attempt, { forcesDrop }) {
       const tables = await findTemporary(attempt)
       if (tables.length === 0) return []

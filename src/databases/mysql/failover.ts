@@ -104,7 +104,7 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
       try {
         await restore(link, attempt)
       } catch {
-        // An app may never roll back the transaction of a refused write.
+        // An app may have left a transaction open after a refused write, which blocks the restore. End its sessions.
         await disconnect(attempt)
         await restore(link, attempt)
       }

@@ -2,7 +2,7 @@
 import mysql from 'mysql2/promise'
 import { columnSeparator, type FoundRows, type RowSearch } from '../database.ts'
 
-/** Each row is TABLE/COLUMN. A table has its schema, unless that is the one of the URL. */
+/** Lists the text and binary columns as TABLE/COLUMN. TABLE is qualified unless it is in the URL's database. */
 const textColumns = `SELECT CONCAT(IF(table_schema = DATABASE(), '', CONCAT(table_schema, '.')), table_name, '/', column_name)
   FROM information_schema.columns
   WHERE data_type RLIKE 'char|text|json|blob|binary'
@@ -15,7 +15,8 @@ export async function findRows({ select, prefixes, isWanted }: RowSearch): Promi
   for (const [table, rows] of Map.groupBy(await select(textColumns), (row) => row.split('/')[0]!)) {
     if (!isWanted(table)) continue
     const columns = rows.map((row) => row.slice(table.length + 1))
-    // Columns with different collations cannot be joined. In latin1, every byte is valid, and LIKE ignores the case.
+    // Cast to binary, because columns with different collations cannot be concatenated. Then convert to latin1, in
+    // which every byte is valid and LIKE is case-insensitive.
     const list = columns.map((column) => `IFNULL(CAST(${mysql.escapeId(column, true)} AS BINARY), '')`)
     const text = `CONVERT(CONCAT_WS('${columnSeparator}', ${list.join()}) USING latin1)`
     const condition = prefixes.map((prefix) => `${text} LIKE '%${prefix}%'`).join(' OR ')

@@ -34,4 +34,3 @@ patterns:
   - match: 'is blocked because of many connection errors'
     cause: The server blocked a host after interrupted handshakes
     setting: max_connect_errors
-# Sources: the documentation of the official and Bitnami images. An emulated failover needs root.

@@ -5,8 +5,8 @@ import { shellQuote } from '#util/shell-quote.ts'
 import type { ReplicaServer, Replication } from '../replication.ts'
 
 /**
- * The account for replication, which cannot change the app's data. The administrator's password may be too long for a
- * replica.
+ * A dedicated account for replication, which cannot change the app's data. The administrator's account is not used,
+ * because its password may exceed the length that CHANGE MASTER accepts.
  */
 const account = { user: 'firedrill_replica', password: 'Only-in-a-drill-1' }
 /** A database that never exists. Dropping it is still a logged write. */
@@ -16,7 +16,10 @@ const promoteWithinS = 600
 /** No error, or a connection error, after which a replica tries again. */
 const transientErrors = ['0', '2002', '2003', '2005', '2006', '2013']
 
-/** Since version 11, MariaDB's image lacks the programs' former names. Its clients refuse a server without TLS by default. */
+/**
+ * Returns a shell expression that selects MariaDB's client program if it is installed, and otherwise MySQL's. Since
+ * version 11, MariaDB's image lacks the `mysql*` names, and its clients by default refuse a server without TLS.
+ */
 function program(mariadb: string, mysql: string): string {
   const own = `${mariadb} --no-defaults --skip-ssl-verify-server-cert`
   return `$(command -v ${mariadb} >/dev/null && echo ${own} || echo ${mysql} --no-defaults)`
@@ -26,7 +29,10 @@ const login = ({ user, hosts }: DatabaseUrl, host: string): string =>
   [`--host=${host}`, `--port=${hosts[0]!.port}`, `--user=${user || 'root'}`].map(shellQuote).join(' ')
 const variables = ({ password }: DatabaseUrl) => ({ MYSQL_PWD: password })
 
-/** Over TCP, because the official images initialize their data with a temporary server that has only a socket. The loopback address may have other accounts. */
+/**
+ * The client's command line. It uses TCP, so that it cannot reach the temporary, socket-only server with which the
+ * official images initialize their data. It uses the host name, because other accounts may apply to 127.0.0.1.
+ */
 const client = (url: DatabaseUrl, host: string): string =>
   `${program('mariadb', 'mysql')} ${login(url, host)} --connect-timeout=5 --init-command='SET autocommit = 1' --batch`
 
@@ -38,7 +44,10 @@ async function query(server: ReplicaServer, ...statements: readonly string[]): P
   return Object.fromEntries(Array.from(output.matchAll(/^ *(\w+): ?(.*)$/gm), ([, name, value]) => [name, value]))
 }
 
-/** MySQL 8.4 has only the new terms, and MariaDB lacks some of them. Statements and columns here have the former ones. */
+/**
+ * Returns a `run` function that works with every version. Callers use the old terms (MASTER, SLAVE), which it
+ * translates to SOURCE and REPLICA where needed. MySQL 8.4 has only the new terms, and MariaDB lacks some of them.
+ */
 async function connect(server: ReplicaServer) {
   const { version = '' } = await query(server, 'SELECT @@version AS version')
   const isMariadb = version.includes('MariaDB')
@@ -55,11 +64,14 @@ async function connect(server: ReplicaServer) {
   return { isMariadb, version, run }
 }
 
-/** A condition that holds once the replica has applied `position`. A timeout of 0 would be none in MySQL. */
+/** An SQL condition that is true once the replica has applied `position`. In MySQL, a timeout of 0 waits forever. */
 const waitFor = (isMariadb: boolean, position: string, timeoutS: number): string =>
   `${isMariadb ? 'MASTER_GTID_WAIT' : 'WAIT_FOR_EXECUTED_GTID_SET'}('${position}', ${timeoutS}) = 0`
 
-/** `follow` empties MariaDB's binary log, so an entry with the server's own ID is a local write. MySQL ignores the comment. */
+/**
+ * Reads the replica's status, and whether it has accepted writes of its own. `follow` empties MariaDB's binary log, so
+ * any entry with the server's own ID is such a write. Only MariaDB executes the part in the SQL comment.
+ */
 const readStatus = [
   'SHOW SLAVE STATUS',
   `SELECT /*M! @@gtid_binlog_state REGEXP CONCAT('-', @@server_id, '-') OR */ 0 AS hasDiverged`,
@@ -91,7 +103,7 @@ export const replication: Replication = {
       '--log-bin=binlog',
       '--relay-log=relay',
       '--loose-binlog-format=ROW',
-      // With a binary log, the app could otherwise no longer create triggers and functions.
+      // Without this option, enabling the binary log would keep the app from creating triggers and functions.
       '--loose-log-bin-trust-function-creators',
       '--loose-gtid-mode=ON',
       '--loose-enforce-gtid-consistency=ON',
@@ -105,7 +117,8 @@ export const replication: Replication = {
     markAsReplica: 'rm -f auto.cnf',
   },
   dumps: {
-    // The new server creates its own accounts, and the system tables would replace those of its health check.
+    // Omit the system databases. The new server creates its own accounts, and restoring the system tables would
+    // overwrite the accounts that its health check uses.
     script(url, host) {
       const list = `SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`
       const options = '--single-transaction --routines --events --hex-blob --add-drop-database --databases'
@@ -126,7 +139,8 @@ export const replication: Replication = {
       `CREATE USER IF NOT EXISTS ${user} IDENTIFIED BY '${password}'`,
       `GRANT REPLICATION SLAVE ON *.* TO ${user}`,
       `GRANT DROP ON ${markerDatabase}.* TO ${user}`,
-      // With 0, the copy's binary log would have transactions that its tables lack.
+      // If this setting were 0, a copy of the data folder would have transactions in its binary log that its tables
+      // lack.
       'SET GLOBAL innodb_flush_log_at_trx_commit = IF(@@innodb_flush_log_at_trx_commit = 1, 1, 2)',
       'FLUSH LOCAL ENGINE LOGS',
       'SELECT @@log_bin AS isLogging',
@@ -153,7 +167,8 @@ export const replication: Replication = {
       `MASTER_SSL = ${needsTls}, MASTER_SSL_VERIFY_SERVER_CERT = 0`,
     ]
     if (isMariadb) {
-      // The server began this file after its recovery. An init file may since have written to it.
+      // The server began the current binary log after its crash recovery, so the start of that file is the position of
+      // the copied data. The current position may be later, because an init file may have written since.
       const { File: file } = await run('SHOW MASTER STATUS')
       const position = `SET @copied = BINLOG_GTID_POS('${file}', 4)`
       await run(position, 'RESET MASTER', 'SET GLOBAL gtid_slave_pos = @copied')

@@ -30,7 +30,9 @@ interface Server extends Observation {
 
 export class MysqlRoles {
   readonly #servers = new Map<string, Server>()
-  /** The latest cluster that a member has reported, with the name of all writes to it. */
+  /**
+   * The latest cluster membership that a member has reported. `writer` is the node name recorded for all its writes.
+   */
   #view: { readonly name: string; writer?: string } | undefined
 
   /** Records the latest state of a server, and returns its role. */
@@ -64,7 +66,7 @@ export class MysqlRoles {
     return (this.#view.writer ??= `${this.#view.name}, first through ${server}`)
   }
 
-  /** The source, if it also replicates from `server`. */
+  /** Returns the server behind `source` if it also replicates from `server`, that is, if replication is circular. */
   #peerOf(server: Server, source: Source): Server | undefined {
     return this.#servers
       .values()

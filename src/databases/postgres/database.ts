@@ -2,7 +2,10 @@ import { databaseWorkloads } from '#schema/load/workload.ts'
 import type { Database } from '../database.ts'
 import { replication } from './replication.ts'
 
-/** In the images of Bitnami and Red Hat, the stated user is no superuser, and `postgres` has its own password. */
+/**
+ * In the Bitnami and Red Hat images, the configured user is not a superuser. These variables set the password of
+ * `postgres`.
+ */
 const adminPassword = ['POSTGRESQL_POSTGRES_PASSWORD', 'POSTGRES_POSTGRES_PASSWORD', 'POSTGRESQL_ADMIN_PASSWORD']
 const ordinaryUser = /(^POSTGRESQL|^\S*bitnami\w*\/postgresql(?!\/)[^]*^POSTGRES)_USER(NAME)?=(?!postgres$)./m
 

@@ -16,11 +16,17 @@ import { postgresColumns, quoteIdentifier } from './tables.ts'
 /** The receiver's status is null for a user without pg_read_all_stats. */
 const statusQuery = `SELECT pg_is_in_recovery(), current_setting('transaction_read_only') = 'off',
   EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')`
-/** Without pg_read_all_stats, the state is null. If an address has several streams, the last one counts. */
+/**
+ * Lists the streaming standbys by address. Without pg_read_all_stats, `state` is null and none is listed. If an address
+ * has several streams, the last one in the order of `sync_state` is used.
+ */
 const peersQuery = `SELECT host(inet_server_addr()), json_object_agg(host(client_addr),
     CASE WHEN sync_state IN ('sync', 'quorum') THEN 'synchronous' ELSE 'asynchronous' END ORDER BY sync_state)
   FROM pg_stat_replication WHERE client_addr IS NOT NULL AND state = 'streaming'`
-/** Servers behind a local proxy all have the same address, or none. */
+/**
+ * An expression that names the server by its address, or else by its start time. Servers behind a local proxy all
+ * report the same loopback address, or none.
+ */
 const nodeName = `coalesce(nullif(host(inet_server_addr()) || ':' || inet_server_port(), '127.0.0.1:5432'),
   to_char(pg_postmaster_start_time() AT TIME ZONE 'UTC', '"started "YYYY-MM-DD"T"HH24:MI:SS.MS"Z"'))`
 
@@ -28,7 +34,7 @@ const nodeName = `coalesce(nullif(host(inet_server_addr()) || ':' || inet_server
 export interface PostgresLayout {
   /** The quoted name of a table. */
   table(name: TableName): string
-  /** A select list that names the server in one column. A write may add a column that aborts it. */
+  /** A select list whose first column names the server. For a write, a second column may raise an error to abort it. */
   returning(kind: 'read' | 'write'): string
   /** Converts the first of those columns to the operation's `node`. */
   nodeOf(column: unknown): string | null
@@ -42,7 +48,10 @@ function worldLayout({ parameters: { schema } }: DatabaseUrl): PostgresLayout {
   }
 }
 
-/** One transaction, which excludes the setup and teardown of other clients and also works through PgBouncer. */
+/**
+ * Wraps the statements in one transaction with an advisory lock, so that they cannot overlap with another client's
+ * setup or teardown. A transaction-level lock also works through PgBouncer.
+ */
 export function exclusively(statements: readonly string[]): string {
   const block = `BEGIN PERFORM pg_advisory_xact_lock(hashtext('firedrill_set')); ${statements.join(' ')} END`
   return `DO ${escapeLiteral(block)}`
@@ -110,7 +119,7 @@ function rethrow(error: unknown): never {
   throw /^(42|25006|40001)/.test(code) ? new DriverError(message, { outcome: 'failed' }) : error
 }
 
-/** Whether the server may accept the connection with TLS instead of without it, or the reverse. */
+/** Whether the error suggests that a retry may succeed with TLS switched on if it was off, or off if it was on. */
 function isWrongKind(error: unknown): boolean {
   return (error as DatabaseError).code === '28000' || /does not support SSL|SSL required|pg_hba/.test(String(error))
 }
@@ -189,7 +198,8 @@ export function connectPostgres(
         return await select(attempt, text, [keys])
       } catch (error) {
         if (!(error instanceof DriverError)) throw error
-        // A table that this account can no longer see is unreadable, not lost.
+        // Report the keys as lost only if the table is gone. If it exists but this account cannot read it, fail
+        // instead.
         if ((await run(attempt, `SELECT FROM pg_class WHERE relname = 'firedrill_set'`)).length > 0) throw error
         return []
       }

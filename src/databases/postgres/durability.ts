@@ -6,7 +6,7 @@ import type { Durability, LossySetting } from '#schema/faults/crash.ts'
 const isAsynchronous = `SELECT (current_setting('synchronous_commit') = 'off' OR EXISTS (
   SELECT FROM pg_db_role_setting, unnest(setconfig) AS setting WHERE setting ~* '^synchronous_commit=(off|false|no|0)$'))::text`
 export const listUnlogged = `SELECT oid::regclass FROM pg_class WHERE relkind = 'r' AND relpersistence = 'u'`
-/** Empty for a user who may not read it. */
+/** Returns no row if the user may not read the setting `data_directory`. */
 const showFolder = `SELECT setting FROM pg_settings WHERE name = 'data_directory'`
 
 export async function readDurability(select: (query: string) => Promise<readonly string[]>): Promise<Durability> {

@@ -1,5 +1,6 @@
-// An external Postgres database. A subscriber stops at the first row of a table that it lacks, so no published table
-// is ever written. A standby cancels the queries that conflict with a drop, so tables are kept if there may be one.
+// An external Postgres database. firedrill never writes to a published table, because logical replication stops at the
+// first row for a table that the subscriber lacks. It keeps its tables if the server may have a standby, because a
+// standby cancels the queries that conflict with a DROP TABLE.
 import { DatabaseError, escapeLiteral } from 'pg'
 import type { DatabaseUrl } from '#schema/topology/database-url.ts'
 import type { WritePlan } from '#schema/load/external-data.ts'
@@ -32,18 +33,20 @@ interface Site {
   readonly run: string
   /** The schema of the tables. The first primary determines it, unless the URL does. */
   schema: string | null
-  /** Further schemas in which earlier runs may have left tables. A run that has its own data leaves them alone. */
+  /** Other schemas in which earlier runs may have left tables. They are cleaned up only if this run plans no writes. */
   otherSchemas: readonly string[]
   /** `server_version_num`. */
   version: number
-  /** Whether the first plan found no permanent table. */
+  /** Whether this run may create temporary tables. It may if its first call of `plan` found no permanent table. */
   mayCreate?: boolean
-  /** The servers that had a standby during the run. It may only have disconnected. */
+  /** The servers that had a standby at any time during the run. A standby that is gone may only have disconnected. */
   readonly withStandby: Set<string>
 }
 
 const startTime = `to_char(pg_postmaster_start_time() AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.MS"Z"')`
-/** A column that identifies the server. A pooler can send each statement to another one, so each statement has it. */
+/**
+ * A column that identifies the server. Every statement selects it, because a pooler can send each to another server.
+ */
 const nodeColumn = `ARRAY[host(inet_server_addr()) || ':' || inet_server_port(), ${startTime}]`
 const subscriptions = `pg_subscription WHERE subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())`
 const statusQuery = `SELECT pg_is_in_recovery(), current_setting('transaction_read_only') = 'off', ${startTime},
@@ -65,7 +68,9 @@ const replicationQuery = `SELECT pg_is_in_recovery(),
     UNION ALL SELECT 'any Aurora readers' WHERE EXISTS (SELECT FROM pg_proc WHERE proname = 'aurora_version')),
   ARRAY(SELECT 'publication ' || pubname FROM pg_publication
     UNION ALL SELECT format('slot %s (%s)', slot_name, plugin) FROM pg_replication_slots WHERE database = current_database())`
-/** Only pgoutput sends no more than the tables of a publication. */
+/**
+ * Lists the logical slots that may receive firedrill's rows. Only the plug-in pgoutput is limited to published tables.
+ */
 const unfilteredSlotsQuery = `SELECT slot_name FROM pg_replication_slots WHERE database = current_database() AND plugin <> 'pgoutput'`
 const eventTriggersQuery = `SELECT evtname FROM pg_event_trigger
   WHERE evtenabled <> 'D' AND evtevent = ANY ($1) AND (evttags IS NULL OR evttags && $2)`
@@ -110,7 +115,10 @@ async function findTables(run: Run, attempt: Attempt, { schema }: Site): Promise
   return rows.map(([name, mark, isPlain]) => ({ name, mark, isPlain }) as Table)
 }
 
-/** An administrator may have created the permanent tables since this run, or an earlier one, began in another schema. */
+/**
+ * Selects the schema of firedrill's tables. A schema that already has this run's marker row takes precedence, because
+ * an administrator may have created permanent tables in another schema since the run began.
+ */
 async function selectSchema(run: Run, attempt: Attempt, site: Site): Promise<void> {
   const [row] = await run(attempt, schemasQuery)
   const [defaultSchema, schemas] = row as [string, string[]]
@@ -199,7 +207,10 @@ async function plan(run: Run, attempt: Attempt, site: Site): Promise<WritePlan> 
   }
 }
 
-/** The row with the key `RUN:` keeps the teardown of another run from finding the tables empty. */
+/**
+ * Creates the tables if allowed, and inserts a marker row with the key `RUN:`. The row keeps another run's teardown
+ * from finding the tables empty and dropping them.
+ */
 async function setup(run: Run, attempt: Attempt, site: Site): Promise<void> {
   const creations = tableNames.map((name) =>
     ifMissing(tableOf(site, name), createPostgresTable(site.schema!, name, ownershipMarks.temporary)),

@@ -8,7 +8,9 @@ import { listUnlogged, readDurability } from './durability.ts'
 import { startStandby, stopStandby } from './standby.ts'
 
 const reload = 'SELECT pg_reload_conf()'
-/** A standby that does not exist. A commit that waits for it is already durable. */
+/**
+ * The name of a synchronous standby that does not exist. Commits wait for it forever, but are already durable locally.
+ */
 const absentStandby = 'firedrill_absent'
 const listSessions = `SELECT host(client_addr), client_port, pid, CASE wait_event WHEN 'SyncRep' THEN backend_xid::text END,
     query ~* '^\\s*(commit|end)'
@@ -20,21 +22,26 @@ const listTransactions = `SELECT host(client_addr), client_port, backend_xid::te
 const listAttributes = `SELECT DISTINCT host(client_addr), application_name FROM pg_stat_activity
   WHERE client_port > 0 AND application_name <> ''`
 /**
- * Postgres does not show the channels of another session, but a listener usually sends nothing after its LISTEN. One that
- * first reads what it has missed falls silent soon after it connects, with a statement that its pool does not use.
+ * Classifies the client sessions. Postgres does not show which channels another session listens on, but a listener's
+ * last statement is usually LISTEN. Some listeners then query for events that they missed. So a session is a possible
+ * listener if it has been idle since just after it connected, and no other session of its client ran the same last
+ * query.
  */
 const listSubscribers = String.raw`SELECT host(client_addr), client_port, CASE
   WHEN backend_type = 'walsender' THEN 'replication stream' WHEN query ~* '(^|;)\s*listen\s' THEN 'subscription'
   WHEN state = 'idle' AND query_start < backend_start + interval '5s' AND query !~* '^\s*(commit|rollback|;|$)'
     AND count(*) OVER (PARTITION BY client_addr, query) = 1 THEN '${possibleSubscription}' END
   FROM pg_stat_activity WHERE client_port > 0`
-/** The port is null in the sessions that this user may not end. A standby's session has no database. */
+/**
+ * Ends the client sessions. The conditions skip the sessions that this user may not end, whose port is null, and those
+ * of standbys, which have no database.
+ */
 const endSessions = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
   WHERE client_port > 0 AND pid <> pg_backend_pid() AND datname IS NOT NULL`
 
 /** Canceling the wait for a standby completes the commit with a warning. */
 function commitGate(run: Run, attempt: Attempt): CommitGate {
-  // A canceled wait can still appear in the next list.
+  // The transactions that were already released. They can still appear as waiting in the next list.
   const passed = new Set<string | null>()
   let waiting: readonly SessionRow[] = []
   return {

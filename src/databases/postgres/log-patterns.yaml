@@ -30,4 +30,3 @@ patterns:
   - match: 'relation "[^"]+" does not exist'
     when: primary-available
     cause: A table was missing, as in an empty database
-# Sources: the documentation of the official, Bitnami, Patroni and Spilo images.

@@ -16,7 +16,7 @@ const variables = ({ user, password, hosts }: DatabaseUrl) => ({
   PGCONNECT_TIMEOUT: '5',
 })
 
-/** Over TCP, because the official image initializes its data with a temporary server that has only a socket. */
+/** Connects over TCP, to avoid the temporary, socket-only server with which the official image initializes its data. */
 const psql = (database: string) => ['psql', '-qAtX', '--host=127.0.0.1', `--dbname=${database}`]
 
 function query(server: ReplicaServer, ...statements: readonly string[]): Promise<string> {
@@ -43,7 +43,8 @@ export const replication: Replication = {
     script: (_url, host) => `pg_dumpall --host=${shellQuote(host)} --clean --if-exists`,
     variables,
     async restore(server, file) {
-      // A role probe may be connected. The expression leaves the rows of the tables alone.
+      // Add WITH (FORCE) to each DROP DATABASE, because firedrill's role probe may be connected. The sed expression
+      // skips the table data in COPY blocks.
       const dropByForce = String.raw`/^COPY .* FROM stdin;$/,/^\\\.$/! s/^\(DROP DATABASE .*\);$/\1 WITH (FORCE);/`
       const script = `test -s "$1" && sed "$2" "$1" | ${psql('postgres').join(' ')} 2>&1 >/dev/null`
       const output = await server.run(['sh', '-c', script, 'sh', file, dropByForce], variables(server.url))
@@ -55,7 +56,7 @@ export const replication: Replication = {
   },
   ping: (server) => query(server, 'SELECT 1'),
   async prepareSource(source) {
-    // Only the other region's stores share the network on which a replica connects.
+    // `trust` is safe, because the network on which a replica connects is shared only with the other region's stores.
     const allow = 'rule="host replication all all trust"; grep -qxF "$rule" "$1" || printf "\\n%s\\n" "$rule" >>"$1"'
     await source.run(['sh', '-c', allow, 'sh', await query(source, 'SHOW hba_file')])
     await query(source, `ALTER SYSTEM SET wal_keep_size = '${keptWal}'`, 'SELECT pg_reload_conf()', 'CHECKPOINT')
@@ -65,7 +66,8 @@ export const replication: Replication = {
     const setting = `ALTER SYSTEM SET primary_conninfo = $$host=${host} port=${port} user='${user}'$$`
     await query(replica, setting, 'SELECT pg_reload_conf()')
   },
-  // The insert position at a page boundary lies behind the header of the next page, which nothing may ever fill.
+  // Emit a WAL message and use its position. At a page boundary, the current insert position points past the header of
+  // the next page, which a replica never reaches unless more WAL is written.
   mark: (source) => query(source, "SELECT pg_logical_emit_message(true, 'firedrill', '')"),
   hasApplied: async (replica, position) =>
     (await query(replica, `SELECT pg_last_wal_replay_lsn() >= '${position}'`)) === 't',

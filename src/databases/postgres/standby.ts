@@ -1,5 +1,6 @@
-// A real hot standby beside the server, for the mode `read-only`. libpq reads a server's role from the handshake, so no
-// setting of a primary can imitate one. The server runs the scripts itself, which gives them its user and its programs.
+// Starts a real hot standby next to the server, for the failover mode `read-only`. libpq reads a server's role from the
+// handshake, so no setting can make a primary look like a standby. The server runs the shell scripts itself (COPY TO
+// PROGRAM), so they run as its OS user and can use its binaries.
 import { failoverPorts } from '#schema/faults/database-failover.ts'
 import type { DatabaseUrl } from '#schema/topology/database-url.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'

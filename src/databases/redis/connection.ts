@@ -54,7 +54,7 @@ function itemsOf(redis: Redis, key: string, nodeOf: () => string | null): Items 
   }
 }
 
-/** @param name of the server. By default it is asked, because a host of a redis: URL may be a proxy. */
+/** @param name the server's name in results. By default, the server is asked, because the URL's host may be a proxy. */
 export function connectRedis(url: DatabaseUrl, address: DatabaseHost, name?: string): RedisConnection {
   const redis = new Redis({
     ...address,
@@ -73,7 +73,10 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost, name?: str
   const call = <Reply>(attempt: Attempt, name = '', ...rest: string[]): Promise<Reply> =>
     attempt.send(() => redis.call(name, rest) as Promise<Reply>).catch((error: Error) => rethrow(socketError ?? error))
   let node = name ?? (url.scheme === 'redis' ? null : formatHost(address))
-  /** `laddr` requires Redis 6.2, and servers behind local proxies all report the loopback address. */
+  /**
+   * Names the server by its own address (`laddr`), or else by its run ID. `laddr` requires Redis 6.2, and servers
+   * behind local proxies all report the loopback address.
+   */
   const identify = async (): Promise<void> => {
     const replies = [redis.call('CLIENT', 'INFO'), redis.call('INFO', 'server')]
     const [client, server] = await Promise.all(replies.map((reply) => reply.then(String, () => '')))
@@ -84,12 +87,12 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost, name?: str
     call,
     async open() {
       await redis.connect().catch((error: Error) => rethrow(socketError ?? error))
-      // After a failed login, the connection would continue as the default user.
+      // Wait for a named user's login, because after a failure the connection would continue as the default user.
       if (url.scheme === 'redis' && url.user !== '')
         await redis.call('AUTH', url.user, url.password).catch((error: Error) => rethrow(socketError ?? error))
       // Sentinels often need no password. If the login matters and fails, the next command reports NOAUTH.
       else if (url.password !== '') redis.call('AUTH', [url.user, url.password].filter(Boolean)).catch(() => {})
-      // The reply precedes that of the first operation, so waiting for it would only add a round trip.
+      // Do not wait for `identify`: Redis replies in order, so the name is known before the first operation completes.
       if (node === null) void identify()
       if (url.scheme === 'redis' && url.path !== '') await redis.select(url.path).catch(rethrow)
     },

@@ -18,7 +18,7 @@ export function parseDurability(info: string): Durability {
   return {
     lossySettings: hasLog ? [] : [withoutLog],
     isCache: /^maxmemory_policy:allkeys/m.test(info) || (keys > 0 && total(/^db\d+:.*expires=(\d+)/gm) === keys),
-    // The clients may have written keys since the start. Redis 6 lacks this field.
+    // Clients may have written keys since the restart, so also check how many were loaded. Redis 6 lacks that field.
     isEmpty: keys === 0 || (!hasLog && /^rdb_last_load_keys_loaded:0/m.test(info)),
   }
 }

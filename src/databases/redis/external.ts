@@ -80,11 +80,16 @@ function connector(url: DatabaseUrl, { run }: RunSettings): Connect {
   const nameServer = createServerNames()
   /** The latest INFO of each server, which the status checks of other connections keep current. */
   const infos = new Map<string, Info>()
-  /** The server's index can lack a block that was evicted. */
+  /**
+   * The key blocks that this process has used. The cleanup needs them, because the server may have evicted the index.
+   */
   const written = new Set<string>()
-  /** These keys may be absent without an eviction. */
+  /** The keys whose write was not acknowledged. If one of them is missing, that does not indicate an eviction. */
   const unacknowledged = new Set<string>()
-  /** `evicted_keys` of each server when it was first seen. A process that only finishes a watch has no earlier count. */
+  /**
+   * `evicted_keys` of each server at its first status check. A process that only finishes an interrupted `watch` does
+   * not know the count at the start of that watch, so `hasEvicted` compares with 0 instead.
+   */
   const initialEvictions = new Map<string, number>()
   let isSetUp = false
 
@@ -127,7 +132,10 @@ function connector(url: DatabaseUrl, { run }: RunSettings): Connect {
       }
     }
 
-    /** Precedes the write on the same connection, so the write does not have to wait for its reply. */
+    /**
+     * Adds the key's block to the run's index. The command is sent before the write on the same connection, so Redis
+     * runs it first and the write need not wait for the reply.
+     */
     function addToIndex(key: string): void {
       const block = blockOf(key)
       if (indexed.has(block)) return

@@ -18,7 +18,7 @@ const subscriberKinds = [
 export function connectSession(url: DatabaseUrl, address: DatabaseHost): FailoverSession {
   const link = connectRedis(url, address)
   const listWrites = (attempt: Attempt) => link.call<string[]>(attempt, 'ACL', 'CAT', 'write')
-  /** If the command is disabled, the app cannot have loaded a script with it. */
+  /** Empties the script cache. If the SCRIPT command is disabled, the app cannot have used SCRIPT LOAD either. */
   const flushScripts = (attempt: Attempt) =>
     link.call(attempt, 'SCRIPT', 'FLUSH').catch((error: Error) => {
       if (!error.message.startsWith('ERR unknown command')) throw error
@@ -41,7 +41,7 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
       ),
     check: listWrites,
     async holdCommits(attempt) {
-      // A blocking pop has usually changed nothing yet.
+      // Do not hold blocking commands such as BLPOP: they are usually still waiting, and have changed nothing yet.
       const blocking = await link.call<string[]>(attempt, 'ACL', 'CAT', 'blocking')
       const writes = (await listWrites(attempt)).filter((name) => !blocking.includes(name))
       await link.call(attempt, gateCommand, 'hold', ...writes, ...scriptCommands)
@@ -72,7 +72,7 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
       Promise.all(['normal', 'pubsub'].map((type) => link.call(attempt, 'CLIENT', 'KILL', 'TYPE', type))),
     async demote(attempt) {
       await link.call(attempt, relayCommand, 'demote', ...(await listWrites(attempt)))
-      // REPLICAOF ends each blocked command with an error, and closes its connection.
+      // Imitate a real REPLICAOF, which ends each blocked command with an error and closes its connection.
       const clients = await link.call<string>(attempt, 'CLIENT', 'LIST')
       for (const [, id] of clients.matchAll(/^id=(\d+) .* flags=\w*b/gm)) {
         await link.call(attempt, 'CLIENT', 'UNBLOCK', id!, 'ERROR')

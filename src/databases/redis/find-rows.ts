@@ -19,7 +19,7 @@ function commandFor(name: string, type: string): string | undefined {
 export async function findRows({ select, prefixes, isWanted }: RowSearch): Promise<readonly FoundRows[]> {
   const hasKey = (text: string): boolean => prefixes.some((prefix) => text.toLowerCase().includes(prefix))
   async function search(name: string): Promise<readonly FoundRows[]> {
-    // A query is split at spaces.
+    // `select` splits its command at spaces, so a key whose name contains one cannot be read. Check only its name.
     if (/\s/.test(name)) return hasKey(name) ? [{ table: name, texts: [name] }] : []
     const [type = ''] = hasKey(name) ? [] : await select(`TYPE ${name}`)
     const command = commandFor(name, type)

@@ -53,7 +53,7 @@ patterns:
   - match: 'NOSCRIPT|No matching script'
     when: primary-available
     cause: The client did not load its Lua script again, which a new primary lacks
-  # A former primary that is about to be demoted is right to refuse.
+  # `unless` excludes a former primary that is about to be demoted, because it is right to refuse writes.
   - match: 'Not enough good (replicas|slaves) to write'
     unless: 'against a read only|\+convert-to-slave'
     when: primary-available

@@ -1,14 +1,17 @@
 // The part of the relay that holds back the replies to writes (contributing/fault-injection.md#commits-in-doubt).
 import type { Socket } from 'node:net'
 
-/** Followed by `hold` and the names of the write commands, by `list` or by `pass`. A hold ends with its connection. */
+/**
+ * The relay's command for holding replies. `hold`, followed by the names of the write commands, holds the replies to
+ * those commands until the caller's connection closes. `list` reports the clients, and `pass` releases their replies.
+ */
 export const gateCommand = 'firedrill-gate'
 
 export interface GatedClient {
   readonly socket: Socket
   transaction: 'none' | 'reading' | 'writing'
   commits: number
-  /** Replies must wait for this. */
+  /** The relay forwards no reply to this client until this promise resolves. */
   hold?: PromiseWithResolvers<void>
 }
 

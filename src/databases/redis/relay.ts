@@ -1,6 +1,6 @@
-// Stands in front of a managed Redis, which cannot make single connections read-only. A refused command gets an unknown
-// name, so Redis itself keeps the replies in order and aborts a transaction. The text of its error is replaced, and so
-// is the server's role.
+// A proxy that emulates a demoted primary, because Redis cannot make individual connections read-only. To refuse a
+// command, the relay renames it to an unknown one, so that Redis itself keeps the replies in order and aborts the
+// transaction. The relay then rewrites the error to READONLY, and reports the server's role as that of a replica.
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
 import type { Refusals } from '#schema/record/connections.ts'
@@ -33,7 +33,9 @@ const replicaReplies: readonly (readonly [RegExp, string])[] = [
   // INFO. The leading zero preserves the length, which may have been sent already.
   [/role:master\r\nconnected_slaves:/g, 'role:slave\r\nconnected_slaves:0'],
 ]
-/** A replica runs a script until it writes, as the `_ro` variants of these commands do. */
+/**
+ * The commands that run scripts. On a replica, a script fails at its first write, and their `_ro` variants do the same.
+ */
 export const scriptCommands = new Set(['eval', 'evalsha', 'fcall'])
 
 interface Command {

@@ -2,7 +2,9 @@
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import type { ReplicaServer, Replication } from '../replication.ts'
 
-/** The client's exit code is 0 after an error reply, which only this output format marks. */
+/**
+ * Runs a command with redis-cli. It exits with 0 even after an error reply, so `--no-raw` is needed to detect errors.
+ */
 async function call({ url, host, run }: ReplicaServer, ...command: readonly string[]): Promise<string> {
   const client = 'exec "$(command -v redis-cli || command -v valkey-cli || echo keydb-cli)" --no-raw "$@"'
   const user = url.user === '' || url.user === 'default' ? [] : ['--user', url.user]
@@ -70,7 +72,7 @@ export const replication: Replication = {
       () => false,
       (error: unknown) => messageOf(error).includes('READONLY'),
     ),
-  // A replica applies each command as it receives it.
+  // There is no backlog to wait for, because a Redis replica applies each command as it receives it.
   async promote(replica) {
     await call(replica, 'REPLICAOF', 'NO', 'ONE')
   },

@@ -1,5 +1,6 @@
 // A drill must not write to the user's folders or reach the sockets in them. Bind mounts are therefore copied into one
-// volume, under their full paths, and mounted from there. Services that share a folder, or a part of one, still do.
+// volume, under their full paths, and mounted from there. Services that shared a folder, or a part of one, share its
+// copy.
 import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { pluginFolders } from '#databases/registry.ts'
@@ -85,8 +86,8 @@ export function planMounts(file: SourceFile, settings: TopologySettings, outline
 }
 
 /**
- * The folder of a driver command. It stays mounted, so that an edit needs no new world, unless that is impossible or
- * unsafe.
+ * The mount of a driver command's folder. The original is mounted, so that an edit needs no new world. It is copied
+ * instead if Docker is remote, or if the folder may contain a socket.
  */
 function driverMounts({ driver, file }: ComposeTopology, isRemote: boolean): readonly BindMount[] {
   if (driver !== 'command') return []
@@ -130,8 +131,9 @@ export function foldersOnDisks({ disks, instances }: ComposeTopology, { binds }:
 }
 
 /**
- * Whether a subpath of a volume can be mounted. The alternative, Docker's data folder, is the last resort, because
- * Docker Desktop rewrites bind sources. Early versions of `subpath` were faulty (docker/compose 12161).
+ * Whether Docker and Compose can mount a subpath of a volume. Early versions of `subpath` were faulty (docker/compose
+ * 12161). The fallback is a bind mount from Docker's data folder, which is a last resort because Docker Desktop
+ * rewrites the sources of bind mounts.
  */
 export function supportsSubpath(engineVersion: string, composeVersion: string): boolean {
   const { compare } = new Intl.Collator('en', { numeric: true })
@@ -152,7 +154,7 @@ export function mountOfCopy(root: string | null, volume: string, path: string, t
 
 /** The size, mode and modification time of every copied file, so that an edited configuration makes a world out of date. */
 export function mountedFileVersions(mounts: readonly CopiedMount[], emptied: readonly string[]): readonly string[] {
-  // A snapshot would keep running the former version of a library.
+  // node_modules is included, because after a library update, a snapshot would otherwise keep running the old version.
   const isSkipped = (folder: string): boolean =>
     emptied.includes(folder) || (isToolFolder(folder) && basename(folder) !== 'node_modules')
   return [...new Set(mounts.map(({ path }) => path))]

@@ -1,4 +1,5 @@
-// Fills a host's volume of copies. A container does the work, because only root can read a folder such as ./pgdata.
+// Copies the sources of the bind mounts into a volume on a Docker host. A container does the work, because only root
+// can read a folder such as ./pgdata.
 import { existsSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { addAbortSignal, type Readable } from 'node:stream'
@@ -23,9 +24,11 @@ export interface CopyRequest {
   readonly topologyFile: string
   /** The engine cannot mount this machine's files, so they are uploaded to the container. */
   readonly isRemote: boolean
-  /** The engine's file sharing lets any user access a bind mount, which the copies must imitate. */
+  /**
+   * Set if Docker runs in a VM. Its file sharing lets any user access a bind mount, so the copies must allow that too.
+   */
   readonly isVirtualMachine: boolean
-  /** These keep their mode even in a virtual machine. */
+  /** The key files that keep their restrictive mode even if Docker runs in a VM. */
   readonly privateKeys?: readonly PrivateKey[]
   readonly signal: AbortSignal
 }

@@ -45,16 +45,16 @@ const fetchWithinMs = 10_000
 /** The time from a worker's first message until it has begun its jobs. */
 const fetchMs = 200
 /**
- * The messages that a worker may send before it is stalled: enough to fetch jobs and begin them, even if the database
- * is the queue.
+ * The number of messages that a worker may send before its further ones are dropped. It is enough to fetch jobs and
+ * begin them, even if the queue is in the database.
  */
 const messagesBeforeStall = 7
 /**
- * The deadline for finding the message that produces the effect. A trial takes 1 to 2 s, so this suffices for a job
- * with at least 30 different messages.
+ * The time limit of the search for the message with which a worker produces a job's effect, such as its COMMIT. Testing
+ * one kind of message takes 1 to 2 s, so at least 30 kinds can be tested.
  */
 const stepWithinMs = 60_000
-/** The longest time that a trial's message can take to pass and to show its effect. */
+/** The longest time from the release of a worker's message until its effect is visible. */
 const settleMs = 1200
 /** `runFreely` needs more than one round, because the first new effect may be that of an older job. */
 const freeRounds = 2
@@ -76,8 +76,8 @@ const detail = z.object({
 })
 
 /**
- * The evidence of each kill. Only the process that injects the fault has it, and only that process waits for the
- * targets' return.
+ * The evidence of each kill, by ledger entry. It exists only in the process that injected the fault, so a heal by any
+ * other process does not wait for the targets to return.
  */
 const evidence = new WeakMap<
   LedgerEntry,
@@ -135,8 +135,8 @@ async function surveyWorkers(world: ComposeWorld, target?: string): Promise<z.in
 }
 
 /**
- * Holds back a worker's later messages, because a quick worker would finish its backlog before Docker has killed
- * anything.
+ * Lets a worker send a few messages, and drops all later ones. A fast worker would otherwise finish its backlog before
+ * Docker has killed anything.
  */
 async function stall(world: ComposeWorld, entry: LedgerEntry, worker: Service): Promise<void> {
   const brokers = detail.parse(entry.detail).workers[worker.service]!
@@ -165,7 +165,10 @@ async function buildBacklog(
   return resumedNs
 }
 
-/** Lets later jobs overtake any that have timed out on a held message, so that the kill is not blamed for those. */
+/**
+ * Lets the workers run normally until new effects appear. Jobs that timed out while firedrill held their messages are
+ * then older than some completed jobs, so their loss is not blamed on the kill.
+ */
 async function runFreely(world: ComposeWorld, gate: MessageGate, { countEffects, signal }: FaultStep): Promise<void> {
   await gate.lift()
   for (let round = 0; round < freeRounds; round += 1) {
@@ -193,7 +196,7 @@ async function stopBeforeEffect(world: ComposeWorld, workers: readonly Service[]
     await gate.run()
     return { steppedUntilNs, wasBeforeEffect: false }
   }
-  // A worker without a backlog would be waiting for a job, which the broker could hand to it during the pause.
+  // Refill the queue. An idle worker would be waiting for a job, which the broker could hand to it while it is paused.
   await Promise.all([gate.trap(shape), controlLoad(world, 'burst')])
   await world.sleep(refillMs)
   const wasBeforeEffect = await pauseOnceTrapped(world, workers, gate, step.signal)
@@ -210,7 +213,7 @@ async function pauseOnceTrapped(
   do {
     if (await gate.hasTrapped()) {
       await world.pause(workers)
-      // A timeout may have made the worker return its job to the queue.
+      // Check again, because just before the pause, the worker may have timed out and returned its job to the queue.
       if (await gate.hasTrapped()) return true
       await world.unpause(workers)
     }
@@ -220,8 +223,8 @@ async function pauseOnceTrapped(
 }
 
 /**
- * Discards the messages that were held back, which the kernel would send even after the kill, and so finish those jobs.
- * Returns the number of connections that are still open.
+ * Closes the workers' sockets to discard the messages that were held back. The kernel would otherwise send them even
+ * after the kill, which would finish those jobs. Returns the number of connections that are still open.
  */
 async function discardUnsent(world: ComposeWorld, workers: readonly Service[]): Promise<number> {
   await world.pause(workers)
@@ -246,8 +249,9 @@ async function awaitStore(world: ComposeWorld, store: ManagedStore): Promise<boo
 }
 
 /**
- * Whether the store is empty after its restart; undefined if the server does not report it. Whether a cache reloads a
- * snapshot depends on timing, so this empties an optional one, as the loss of a managed cache would.
+ * Whether the store is empty after its restart; undefined if the server does not report it. An optional store that was
+ * killed is flushed here, as if a managed cache had been lost, because it depends on timing whether it reloads a
+ * snapshot.
  */
 async function isEmptyAfterReturn(world: ComposeWorld, store: ManagedStore, entry: LedgerEntry) {
   if (store.port === memcachedPort) return true
@@ -298,7 +302,8 @@ export const containerCrash: Fault<ComposeTopology> = {
   async prove(world, entry) {
     const proof = await kill.prove(world, entry)
     const store = killedStore(world.topology, entry.target)
-    // A relay notices the kill at its next connection, and must not answer the heal's probe in the server's place.
+    // Connect once, so that the relay notices the kill and stops listening. It could otherwise answer the heal's probe
+    // while the server is still down.
     if (store !== undefined && hasRelay(store)) await probe(world, store, 'new').catch(() => {})
     return proof
   },
@@ -306,7 +311,8 @@ export const containerCrash: Fault<ComposeTopology> = {
   async observe(world, entry, stage) {
     const store = killedStore(world.topology, entry.target)
     const own = { ...(await kill.observe!(world, entry, stage)), ...evidence.get(entry) }
-    // Only a server's callers depend on its name and address, and the case `new-address` tests them.
+    // Omit these fields for stores and workers. Nothing connects to a worker, and the case `new-address` tests a change
+    // of a store's address.
     if (store !== undefined || own.backlog !== undefined) {
       delete own.keptNames
       delete own.keptAddresses
@@ -341,8 +347,8 @@ export const containerCrash: Fault<ComposeTopology> = {
 }
 
 /**
- * Gives the workers a backlog before the fault. They stay stalled until the heal, or they would finish their jobs in a
- * region that is only cut off.
+ * Extends a fault so that the workers have a backlog when it begins. Their messages are held back until the heal,
+ * because in a region that is only partitioned, they would otherwise finish their jobs.
  */
 function withBacklog(fault: Fault<ComposeTopology>): Fault<ComposeTopology> {
   return {

@@ -91,7 +91,7 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
   const outline = withoutOmitted(complete, stated.omit)
   refuseUnsetVariables(outline)
   const provided = { [adminPasswordVariable]: deriveAdminPassword(outline) }
-  // The services' values precede .env, because Compose itself has parsed them.
+  // The values in the services' environments override those from .env, because Compose itself has parsed them.
   const variables = {
     ...provided,
     ...inherited,
@@ -199,8 +199,8 @@ function withProduct(instance: Instance, outline: Outline): Instance {
 }
 
 /**
- * Links an instance to the service of which it is a copy. The tag of an image is disregarded, because blue and green
- * run different versions.
+ * Sets `copyOf` if an earlier service runs the same program. Image tags are ignored, because the two sides of a
+ * blue-green deployment run different versions.
  */
 function withOriginal(instance: Instance, all: readonly Instance[], outline: Outline): Instance {
   const programOf = ({ source }: Instance): string => {
@@ -212,8 +212,8 @@ function withOriginal(instance: Instance, all: readonly Instance[], outline: Out
 }
 
 /**
- * Adds a service's declared resources. One in a region must declare both CPU and memory. In Compose, 0 means no
- * declaration.
+ * Adds the CPU and memory that a service in a region declares. `reserved` is null unless it declares both. In Compose,
+ * a value of 0 means that none is declared.
  */
 function withResources(instance: Instance, outline: Outline): Instance {
   if (instance.site === null) return instance

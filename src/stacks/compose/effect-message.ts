@@ -17,7 +17,8 @@ export interface Stepper {
   /** Lets messages pass until one has this shape. Returns false if none came. */
   runUntil(shape: Shape): Promise<boolean>
   /**
-   * Lets only those messages pass that ended `runUntil`. Returns false if they have grown, or the worker has given up.
+   * Releases only the messages at which `runUntil` stopped. Returns false if they were not sent again unchanged,
+   * because the worker has appended more data or has given up.
    */
   release(shape: Shape): Promise<boolean>
   /** The number of messages that have passed. */
@@ -41,11 +42,11 @@ interface Candidate {
 }
 
 const minHits = 2
-/** A shape that is more frequent than the effect also belongs to messages that do not produce it. */
+/** A shape with more messages per effect than this is ruled out, because some of its messages produce no effect. */
 const maxMessagesPerEffect = 1.5
 /**
- * A slow commit can spoil a trial. With this small penalty, the trial is repeated before those of the rare shapes,
- * whose relative deviation is almost 1.
+ * The amount by which each trial worsens a candidate's rank. A slow commit can spoil a trial, so the penalty is small:
+ * a likely shape is retried before the rare shapes, whose relative deviation is almost 1.
  */
 const penaltyPerTrial = 0.4
 
@@ -57,8 +58,9 @@ function chooseCandidate(candidates: Iterable<Candidate>, effects: number): Cand
 }
 
 /**
- * A shape is proven if an effect appears repeatedly when it passes alone, and none while it is held.
- * Returns that shape while such a message is held, or undefined if there is no proof.
+ * Finds the shape of the message that produces a job's effect. A shape is proven if an effect appears repeatedly when
+ * only that message passes, and none appears while it is held. Returns the shape while such a message is held, or
+ * undefined if no shape was proven.
  */
 export async function advanceToEffect(stepper: Stepper): Promise<Shape | undefined> {
   const candidates = new Map<Shape, Candidate>()

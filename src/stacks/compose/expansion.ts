@@ -52,8 +52,8 @@ export class ExpansionBudget {
   }
 
   /**
-   * Reads an env file, in which a value can refer to earlier ones. @param lengths the file's own scope, unless it is a
-   * `.env`
+   * Reads an env file, and adds its expanded size to the total. A value can refer to earlier ones in the file.
+   * @param lengths receives the lengths of the file's variables. By default they are global, as those of `.env` are.
    */
   readEnvFile(path: string, lengths = this.#lengths): string {
     const text = readOptionalFile(path)

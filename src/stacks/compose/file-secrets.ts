@@ -6,7 +6,10 @@ import { findSecrets, isDistinctive, type Variable } from '#util/secrets.ts'
 const yamlFile = /^[^.]*$|\.(ya?ml|json)\b/i
 const sourceFile = /\.([cm]?[jt]s|py|rb|php|lua|exs?)$/
 const expression = /^[\w$]+[.([:-]/
-/** Unlike `parseEnv`, Compose accepts `NAME: value` and an unquoted `#`. Its errors quote lines that have no name. */
+/**
+ * Matches an entry of an env file. Unlike Node's `parseEnv`, Compose accepts `NAME: value` and an unquoted `#`. Lines
+ * without a name match too, because Compose quotes them in its error messages.
+ */
 const entry =
   /^[ \t]*(?![\s#]|[A-Z_]+$)(?:(?:export +)?([\w.-]+) *[=:] *)?(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*?)(?: #.*)?$)/gm
 /** A line of libpq's .pgpass, or of PgBouncer's userlist.txt. */
@@ -21,10 +24,10 @@ export function entriesOf(text: string): readonly Variable[] {
 function parseYaml(text: string): unknown {
   try {
     const documents = parseAllDocuments(text, { schema: 'failsafe', uniqueKeys: false, logLevel: 'silent' })
-    // A copy as JSON fails on a circular alias.
+    // The round trip through JSON throws on a circular alias, so no cycle reaches the caller.
     return JSON.parse(JSON.stringify(documents.filter(({ errors }) => errors.length === 0)))
   } catch {
-    // The file's lines are searched too.
+    // Invalid YAML is ignored, because the caller also searches the file line by line.
     return null
   }
 }
@@ -33,7 +36,10 @@ function decodeXml(text: string): string {
   return Object.entries(xmlEntities).reduce((rest, [name, sign]) => rest.replaceAll(`&${name};`, sign), text)
 }
 
-/** Omits short and ordinary values. They are still removed where a log has their name. */
+/**
+ * Finds the secrets in a file's text. Short and ordinary values are omitted, and are redacted only where a log prints
+ * them next to their name.
+ */
 export function findFileSecrets(text: string, fileName = ''): readonly string[] {
   const entries = entriesOf(text).map(([name, value]) => ({ [name]: value }))
   // A file such as db_password.txt contains only the value.

@@ -66,7 +66,7 @@ export async function readMembers(world: ComposeWorld): Promise<readonly MemberS
   )
   const standbys = statuses.find(({ role }) => role === 'primary')?.peers?.standbys
   return statuses.map(({ peers, ...member }) => {
-    // Members behind local poolers all report the loopback address.
+    // Match a standby by address only if that address is unique. Members behind local poolers all report loopback.
     const isUnique = statuses.filter((other) => other.peers?.address === peers?.address).length === 1
     if (member.role !== 'standby' || !peers?.address || !isUnique) return member
     return { ...member, replication: standbys?.[peers.address] }

@@ -34,8 +34,8 @@ export function listExtraHosts({ extra_hosts: stated = [] }: ComposeService): re
 const siteOf = ({ runsWith, site }: Service) => runsWith ?? site
 
 /**
- * A host on the networks of both generated regions would find each name twice. Returns the entries for its hosts file
- * that select one region: for a client the nearest, and for others their own or else the first.
+ * Returns /etc/hosts entries for a container on the networks of both generated regions, where each service name would
+ * resolve twice. A load client gets its nearest region. Any other container gets its own, or else region a.
  */
 export function pinAmbiguousNames(
   topology: ComposeTopology,

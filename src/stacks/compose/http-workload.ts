@@ -210,7 +210,7 @@ function toTemplates(context: Context, name: string, stated: Request | Request[]
     if (!URL.canParse(origin)) reject(file, [...path, key], 'expected a URL such as http://app:8080/notes')
     requireHost(origin.replaceAll(/^.*[/@]|:\d*$/g, ''), [...path, key])
     const headers = name === 'login' ? step.headers : { ...workload.headers, ...step.headers }
-    // Other braces in a body or a query may belong to GraphQL.
+    // Check placeholders only in the path and the headers, because braces in a body or a query may be GraphQL.
     for (const [text, used = ''] of JSON.stringify([url.split('?')[0], headers]).matchAll(placeholder))
       if (!known.has(used) && !uuidName.test(used))
         reject(

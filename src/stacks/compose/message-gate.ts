@@ -1,4 +1,5 @@
-// Holds back a worker's messages in its pod. The kernel sends a dropped one again after 0.2, 0.6, 1.4 and 3 s.
+// Holds back a worker's outgoing messages by dropping their packets in its pod. TCP retransmits a dropped packet after
+// 0.2, 0.6, 1.4 and 3 s, so a message can be released later.
 import { z } from 'zod'
 import { podsOf, runInEach, tableOf } from '#stacks/plugin.ts'
 import type { Service, Target } from '#schema/topology/service.ts'
@@ -17,7 +18,10 @@ const maxCommitBytes = 160
 const runS = 1
 /** How often `runUntil` lets the messages run. This suffices for a single thread whose jobs take several seconds. */
 const maxRunsUntilShape = 8
-/** The wait for a held message to be sent again. A longer one would hold the new messages beyond their timeouts. */
+/**
+ * How long to wait for TCP to retransmit a released message. Other messages are held meanwhile, and would time out
+ * during a longer wait.
+ */
 const resendWithinS = 1.7
 /** The time from a message until its effect is visible. */
 const reactionS = 0.25
@@ -108,7 +112,9 @@ export class MessageGate {
     return counts
   }
 
-  /** Holds only the connections that send this shape. The others catch up, for example with an early acknowledgment. */
+  /**
+   * Holds only the connections that send this shape. Other messages pass, such as an early acknowledgment of the job.
+   */
   async trap(shape: Shape): Promise<void> {
     await runInEach(this.#world, this.#pods, this.#open(trapRules(shape), ['trapped']))
   }
@@ -132,8 +138,8 @@ export class MessageGate {
   }
 
   /**
-   * Returns a command that lets all messages pass. A short run could miss one resend after another, while their
-   * intervals double.
+   * Returns a command that lets all messages pass, and waits until the held ones have been sent. A gate that opened
+   * only briefly could miss every retransmission, because their intervals double.
    */
   #passAll(): string {
     const untilSent = 'while ss -HOtni state established | grep -q notsent; do sleep 0.1; done'

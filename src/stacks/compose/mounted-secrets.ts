@@ -8,7 +8,7 @@ import { listFiles } from './host-files.ts'
 import { maxListBytes, publicNamesOf, type StackSources } from './secrets.ts'
 
 const maxFileBytes = 64 * 1024
-/** For each mount, which may be a whole source tree. */
+/** The maximum number of files to read in each mount, which may be a whole source tree. */
 const maxFiles = 200
 /** The files to read in a mounted folder, including those without an extension. */
 const configurationFile =

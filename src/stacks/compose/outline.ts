@@ -74,7 +74,11 @@ export async function readOutline(paths: readonly string[], environment: Variabl
   }
 }
 
-/** Compose prints only their names, and reads `.env` unlike Node. An added service makes it print their values. */
+/**
+ * Reads the values of the variables that `secrets` and `configs` refer to. `compose config` prints only their names,
+ * and Compose parses `.env` differently from Node. So this adds a dummy service that uses them, whose values are
+ * printed.
+ */
 async function readGrantedVariables(
   { secrets, configs }: ComposeProject,
   paths: readonly string[],

@@ -32,7 +32,11 @@ export function internetAccessOf(allow: Allowed | undefined, service: string): '
   return own.includes('internet') ? 'startup' : 'never'
 }
 
-/** A proxy or a scheduler on the host would take the copy for the original. One in the world needs the labels. */
+/**
+ * Returns the labels for firedrill's copy of a container. The user's labels are dropped, because a proxy or a scheduler
+ * on the host would mistake the copy for the original. They are kept if a service of the stack has the Docker socket,
+ * because it may need them.
+ */
 export function labelsOfCopy(allow: Allowed | undefined, labels: ComposeService['labels']): ComposeService['labels'] {
   const mayReadLabels = Object.values(allow ?? {}).some((permissions) => permissions.includes('docker-socket'))
   return mayReadLabels ? labels : optOutLabels

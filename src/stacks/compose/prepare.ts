@@ -48,7 +48,7 @@ export async function prepareStack(
     const root = supportsSubpath(engine.ServerVersion, context.composeVersion) ? null : engine.DockerRootDir
     return { host, root, mounts: copiesOn(host, definition.topology, mounts, isHubRemote) }
   })
-  // A build argument may name a base image.
+  // Search the build arguments too, because one of them may name a base image.
   const references = stringsIn(
     [...definition.outline.services.values()].map(({ image, build }) => [image, build?.['args']]),
   )
@@ -57,7 +57,7 @@ export async function prepareStack(
   const project = definition.topology.secondRegion
     ? await withSharedVolumes(definition, images, dockerAt(undefined))
     : definition.outline.project
-  // A service may mount the whole project.
+  // A service may mount the whole project. Exclude the topology file, so that editing it does not outdate the world.
   const topologyPath = realpathSync(definition.file.path)
   const versions = mountedFileVersions(
     copies.flatMap((copy) => copy.mounts),

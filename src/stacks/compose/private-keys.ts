@@ -1,5 +1,6 @@
-// A desktop engine shows a mounted file as owned by whichever user opens it. A copy has one owner, so most copies are
-// opened to all users instead. Postgres, MongoDB, Erlang and libpq refuse such a key, so a key gets a new owner.
+// Docker Desktop and similar engines show a bind-mounted file as owned by whichever user opens it. A copy has a single
+// owner, so firedrill makes most copies accessible to all users instead. Postgres, MongoDB, Erlang and libpq reject a
+// key file with such a mode, so a key keeps its mode and is given to the user that runs the service.
 import { readFileSync } from 'node:fs'
 import { mkdtempDisposable, readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -117,7 +118,10 @@ async function findUserId(docker: Dockerode, image: string, service: ComposeServ
   }
 }
 
-/** Finds the mounted keys that only their owner can read. Omits a key that several users need, which cannot stay so. */
+/**
+ * Finds the mounted key files that only their owner can read. A key that services need under several user IDs is
+ * omitted, because its copy cannot stay private.
+ */
 export async function findPrivateKeys(docker: Dockerode, sources: KeySources): Promise<readonly PrivateKey[]> {
   const uses = [...findKeyUses(sources)]
   const userIds = new Map<string, number | undefined>()
@@ -128,7 +132,8 @@ export async function findPrivateKeys(docker: Dockerode, sources: KeySources): P
     const readers = new Set((named.length > 0 ? named : usesOfKey).flatMap(({ service }) => userIds.get(service) ?? []))
     if (readers.size > 1) return []
     const { mode, uid } = usesOfKey[0]!
-    // Another owner than the calling user was chosen on purpose.
+    // If no service runs as a non-root user, root gets the key. An original owner other than the calling user is kept,
+    // because it was chosen on purpose.
     const [owner = uid === process.getuid?.() ? rootId : uid] = readers
     return { path, mode, owner }
   })

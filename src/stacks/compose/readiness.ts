@@ -36,7 +36,7 @@ import { type ComposeTopology, hasHttpWorkload } from './topology.ts'
 import { explainProblem } from './trial.ts'
 
 const callTimeoutMs = 15_000
-/** After this time, a response that may yet change is shown, so that the user need not wait for the deadline. */
+/** After this time, the app's failing response is printed while the wait continues, so that the user can act early. */
 const noticeAfterMs = 30_000
 
 const workloadHints = {
@@ -75,8 +75,8 @@ export async function verifyWorkload(
     if (written) keys.set(site, written)
     if (problem === null) return []
     const target: Target = { site, service: world.topology.driver === 'command' ? 'driver' : 'client' }
-    // An unexpected response need not be the workload's fault: the app may reject the client's address, or lack its
-    // setup.
+    // An unexpected response may not be the workload's fault: the app may reject the client's address, or not be set
+    // up.
     const hint = workloadHints[problem.request && problem.cause === 'contract' ? 'unavailable' : problem.cause]
     const message = `${hint}${areas.length > 1 ? ` (client in ${site})` : ''}: ${quoteOutput(problem.message)}`
     return [{ target, message, trial, isPermanent: problem.cause !== 'unavailable' }]
@@ -84,7 +84,10 @@ export async function verifyWorkload(
   return { problems: (await Promise.all(problems)).flat(), keys }
 }
 
-/** The final read asks each client for the keys of all clients. Returns a message for each client that lacks one. */
+/**
+ * Verifies that every load client can read the keys that the others wrote, as the final read requires. Returns a
+ * message for each client that cannot.
+ */
 export async function findUnsharedKeys(world: ComposeWorld, keys: Keys): Promise<string[]> {
   const body = { writes: [...keys.values()] }
   const call = { method: 'POST', path: '/final-read', body, reply: finalReadReply, timeoutMs: callTimeoutMs } as const
@@ -216,8 +219,9 @@ async function refusalOf(world: ComposeWorld, definition: Definition, problem: W
 }
 
 /**
- * `starting` and `edited` mean that the workload has never worked, and `edited` that the services have been running
- * for a while. A `proven` workload may be waiting for the stack to recover.
+ * With `starting`, the workload has never worked, and the services may still be starting. With `edited`, it has never
+ * worked either, but the services have been running for a while. With `proven`, it has worked before, so a failure may
+ * only mean that the stack is still recovering.
  */
 type Stage = 'starting' | 'edited' | 'proven'
 
@@ -262,14 +266,15 @@ async function waitUntilUsable(
     let mistake = [...failed, unanswered].find((problem) => problem?.isPermanent)
     if (!isRunning && stage !== 'proven') mistake = await findUnmigrated(world, problems)
     if (mistake === undefined) {
-      // A service in a crash loop also runs from time to time.
+      // Keep a container's failure on record, because a service in a crash loop also runs from time to time.
       if (!failing?.problem.isOfContainer) failing = undefined
       if (unanswered !== undefined) announceWait(unanswered)
       return unanswered === undefined ? [...problems, ...failed.slice(0, 1)] : [unanswered]
     }
     if (failing === undefined || failing.problem.isOfContainer !== mistake.isOfContainer)
       failing = { problem: mistake, sinceMs: performance.now() }
-    // Our own repetitions of a rejected login may have triggered a rate limit.
+    // Keep the earlier problem after a 429, because our own retries of a rejected login may have triggered a rate
+    // limit.
     if (responseIn(mistake)?.status !== 429) failing.problem = mistake
     const isLasting = stage === 'edited' || performance.now() - failing.sinceMs >= initializingMs
     if (isLasting) throw await refusalOf(world, definition, failing.problem)
@@ -376,7 +381,7 @@ export async function waitUntilReady(
   await proveWanPath(world)
   // With one client, the startup had no delays to remove, so the workload's test is still valid.
   if (isTested && areasOf(world.topology).length === 1) return servingRegions(world.topology)
-  // The stack has started, and a search for requests must not use up its time.
+  // Restart the `ready-within` deadline, so that the time spent searching for requests does not count against it.
   const later = { ...options, startedMs: performance.now() }
   const keys = await waitUntilUsable(world, definition, later, 'proven')
   const poll = () => findUnsharedKeys(world, keys)

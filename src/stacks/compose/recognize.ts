@@ -59,8 +59,8 @@ export function commandLine(...parts: readonly unknown[]): string {
 }
 
 /**
- * Recognizes a database by its login variables. An app often shares them, but it also has the server's address, or
- * another kind of name.
+ * Recognizes a database by its login variables. An app often has the same variables, so the service must also be named
+ * like a database, and must have no variable with a server's address.
  */
 function recognizeByLogin(name: string, { environment }: ComposeService): ServiceKind | undefined {
   const hasServerName = /^pg|(^|[-_])(db|database)[-_]?(\d*|primary|replica|standby)$/.test(name)
@@ -79,7 +79,10 @@ const clientSuffix = /[-_](app|api|web|backend|demo|example|worker|producer|cons
 const appLaunchers =
   /^(node|np[mx]|yarn|pnpm|bun|deno|python[\d.]*|gunicorn|uvicorn|flask|celery|bundle|rails|ruby|php|dotnet)$/
 
-/** The service's name, its program and its image. Each is flagged if it may mention a store that the service only uses. */
+/**
+ * The service's name, its program and its image. `isOfClient` marks a text that may name a store which the service only
+ * uses, as `kafka-consumer` does.
+ */
 function namesOf(name: string, service: ComposeService): readonly { text: string; isOfClient: boolean }[] {
   const [program = ''] = commandLine(service['entrypoint'], service['command']).split(/\s/)
   // An app's tag may name its database, as in umami:postgresql-latest.

@@ -15,7 +15,7 @@ import type { Instance } from './topology.ts'
 export const gatewayErrors = [502, 503, 504]
 /** A server that is initializing may reject a correct request for this long, even if it seems to have started. */
 export const initializingMs = 15_000
-/** A step that may work without a service is tried after this time. If it fails, the wait continues. */
+/** The longest wait for a service before a step is tried anyway. If the step then fails, the wait continues. */
 const tryAnywayAfterMs = 90_000
 const pollMs = 1000
 
@@ -26,7 +26,10 @@ export function remainingMs({ settings }: Definition, { startedMs = performance.
   return Math.max(0, startedMs + settings['ready-within'] - performance.now())
 }
 
-/** The wait before a step that may work without a service. It leaves time for the step, which may be the remedy. */
+/**
+ * How long to wait for a service before a step is tried anyway. It leaves time for the step itself, which may be what
+ * the service needs in order to start.
+ */
 export function patienceMs(definition: Definition, options: ReadyOptions): number {
   return Math.min(tryAnywayAfterMs, remainingMs(definition, options) / 2)
 }

@@ -31,10 +31,7 @@ export function steeringObstacles(topology: ComposeTopology): readonly Problem[]
   return messages.flatMap((message) => (message ? [{ path: ['steering'], message }] : [])).slice(0, 1)
 }
 
-/**
- * The origins behind the steering; null without steering. A proxy gives up just before a client with the default
- * timeout does.
- */
+/** The origins behind the steering; null without steering. The proxy's timeout is just below the clients' default. */
 export function originsOf(topology: ComposeTopology): Origins | null {
   const { entryPoints, defaults } = topology
   // A second region is steered manually, because an app reports that it is healthy on a read-only replica too.

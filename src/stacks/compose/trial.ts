@@ -70,7 +70,7 @@ export function redirectPattern(target: string): string {
     (parameter) => !isNumber(parameter) && variablePart.test(parameter.split('=').at(-1)!),
   )
   const patterns = parameters.map((parameter) => escape(parameter).replace(/=\d+$/, String.raw`=\d+`))
-  // A pattern that follows the name of a token would be taken for its value, and redacted.
+  // End with `.*` at the first token parameter. Redaction would mistake a pattern after its name for the token itself.
   const kept = fixedCount === -1 ? patterns : [...patterns.slice(0, fixedCount), '.*']
   return `${pattern}\\?${kept.join('&')}`
 }

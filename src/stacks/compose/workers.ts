@@ -19,8 +19,8 @@ function entriesOf(topology: ComposeTopology): readonly string[] {
 
 interface Worker extends Instance {
   /**
-   * The addresses of the worker's brokers that requests feed. Empty unless the worker also calls another service, whose
-   * traffic then shows its jobs.
+   * The addresses of the brokers from which the worker fetches the app's jobs. Empty if it calls nothing else, because
+   * its traffic to the brokers is then the only sign of its jobs.
    */
   readonly brokers: readonly string[]
 }

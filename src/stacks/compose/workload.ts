@@ -278,7 +278,10 @@ function hostNamesIn(workload: TopologySettings['workload']): readonly string[] 
   return text.replaceAll(/[\w+]+:\/\/([^/"]*@)?|\/[^"]*/g, ' ').split(/[^\w.-]+/)
 }
 
-/** The proxies and apps in front of the workload's hosts. Those that may be behind a host are presumed to be in use. */
+/**
+ * Finds the proxies and apps that the workload bypasses, because they are in front of the hosts that it calls. A
+ * service that may be behind one of those hosts is presumed to be in use.
+ */
 function findBypassed({ settings: { workload }, outline, instances }: Context, members: readonly Member[]): string[] {
   if (workload === undefined) return []
   const isUrl = typeof workload === 'string'

@@ -210,8 +210,9 @@ class WorldFile {
   }
 
   /**
-   * Adds the WAN, because Docker before 26 would otherwise forward queries through the host (CVE-2024-29018). Without
-   * internet access, only the servers in the stack remain. Docker uses three.
+   * Returns a container's DNS servers. The WAN is always one of them, because Docker before 26 would otherwise forward
+   * queries through the host (CVE-2024-29018). Without internet access, the user's servers are kept only if they are in
+   * the stack. Docker uses at most three.
    */
   #nameServers({ owner, settings, interfaces }: Host): readonly string[] {
     const internal = ['127.0.0.1', ...this.#hosts.flatMap((host) => host.interfaces.map(({ address }) => address))]
@@ -369,10 +370,10 @@ class WorldFile {
       if (type === 'volume') {
         const options = project.volumes[source ?? '']?.driver_opts
         const key = source === undefined ? `${composeKey(service)}-${index}` : stackKey(source)
-        // A volume that states its driver options gets no real disk, so no fault reaches it.
+        // Give an `outside` volume empty driver options. It then gets no real disk, so no disk fault affects it.
         if (source !== undefined && definition.settings.outside.includes(source) && !(source in project.services))
           return { ...mount, source: this.#volume(key, service, { driver_opts: {} }) }
-        // Other driver options could point to the user's own data.
+        // Keep only the driver options of a tmpfs, because others could point to the user's own data.
         return {
           ...mount,
           source: this.#volume(key, service, options?.['type'] === 'tmpfs' ? { driver_opts: options } : {}),
@@ -392,7 +393,8 @@ class WorldFile {
     const linked = Object.fromEntries(
       settings.links.map((link) => [link.split(':')[0], { condition: 'service_started' }]),
     )
-    // Compose only creates these containers. Version 1.29 would still wait for a job that has not started.
+    // firedrill starts these containers itself, and Compose only creates them. Their conditions are relaxed, because
+    // Compose 1.29 would still wait for a job that has not started.
     const isStartedLater = instance.isDormant === true || findHeldServices(definition).includes(instance)
     const dependencies = Object.entries({ ...linked, ...settings.depends_on }).flatMap(([name, condition]) =>
       keysOf(name).map((key) => [key, isStartedLater ? { condition: 'service_started' } : condition]),
@@ -406,7 +408,7 @@ class WorldFile {
       ...this.#joinNetwork(service, settings),
       image: image.reference,
       labels: labelsOfCopy(definition.topology.allow, settings.labels),
-      // Compose passes the proxies in ~/.docker/config.json to containers.
+      // NO_PROXY disables the proxies from ~/.docker/config.json, which Compose passes to every container.
       environment: {
         ...(this.#internetAccessOf(service) === 'never' && { NO_PROXY: '*', no_proxy: '*' }),
         ...settings.environment,

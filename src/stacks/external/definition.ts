@@ -75,8 +75,8 @@ export function sequencesOf(driver: DriverSettings): Readonly<Record<string, rea
 export const hostOf = ({ url }: HttpTemplate): string => new URL(splitUrl(url)[0]).host
 
 /**
- * Describes the HTTP requests that may change data. Unlike a database driver's writes, they can do anything, whatever
- * their key is called.
+ * Describes the HTTP requests that may change data. Unlike a database driver's writes, they can do anything, so even a
+ * `login` or `read` request is listed if it may change state.
  */
 function describeChangingRequests(driver: DriverSettings): string[] {
   const requests = Object.entries(sequencesOf(driver)).flatMap(([name, sequence]) =>

@@ -1,4 +1,4 @@
-// The members of a watch's plan that do not depend on its options.
+// The fields of the `watch` command's plan that do not depend on its options.
 import type { Runbook } from '#schema/runbook/runbook.ts'
 
 export const watchPlan = {

@@ -6,9 +6,9 @@ import { defaultPortOf, recognize } from '../recognize.ts'
 import type { Instance, ManagedStore } from '../topology.ts'
 
 /**
- * Finds the apps. An app is in a region, and names a store, receives the workload, or is the user's own program, whose
- * code may name a store. Other services, such as caches and brokers, are slow to start or would lose their data. A
- * dependency can be an app too, as a backend is.
+ * Finds the apps. A service in a region is an app if its settings name a store, if it receives the workload, or if it
+ * is built from the user's own code, which may name a store. Caches, brokers and the like are excluded, because a
+ * restart would be slow or would lose their data. A dependency, such as a backend service, can be an app too.
  */
 export function findApps(
   outline: Outline,
@@ -27,7 +27,7 @@ export function findApps(
     stringsIn(settings)
       .flatMap(({ text }) => text.split(/[^\w.-]+/))
       .flatMap((word) => findInstances(outline, instances, word))
-  // The effect's services are no entry points: they are brokers and mail servers, whose restart could lose the effect.
+  // Ignore the services named in `effect`. They are brokers and mail servers, whose restart could lose the effect.
   const entryPoints = namedIn(typeof workload === 'object' ? { ...workload, effect: null } : workload)
   const isApp = (instance: Instance): boolean => {
     const service = outline.services.get(instance.source)!

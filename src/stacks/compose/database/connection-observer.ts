@@ -45,7 +45,8 @@ async function surveyAfterFault(world: ComposeWorld, fault: FaultRecord): Promis
     const own = sockets.filter(({ peerAddress }) => addresses.includes(peerAddress))
     let hung = findHung(own, { faultMsAgo, effectMsAgo })
     if (fault.availableNs !== null && hung.length > 0) {
-      // A server that is back answers a retransmission, and the requests on the connections that it still has.
+      // The server is back, so a connection is not hung if the app is still retransmitting, which the server will
+      // answer, or if the server still has that connection.
       const ports = (await listSockets(world, store)).map(({ peerPort }) => peerPort)
       hung = hung.filter(({ isUnacknowledged, localPort }) => !isUnacknowledged && !ports.includes(localPort))
     }
@@ -54,7 +55,10 @@ async function surveyAfterFault(world: ComposeWorld, fault: FaultRecord): Promis
   return { sockets: held.flat() }
 }
 
-/** The time from which the apps could use new connections; undefined while a count would decide nothing. */
+/**
+ * The time from which the apps could open working connections again. Undefined if counting their broken connections now
+ * could not affect the result.
+ */
 function countableFromMs(record: DrillRecord, topology: ComposeTopology, fault: FaultRecord): number | undefined {
   if (fault.returnsBeforeHeal) {
     const isActive = fault.mode !== undefined && fault.healBeganNs === null && fault.endedNs === null
@@ -65,7 +69,10 @@ function countableFromMs(record: DrillRecord, topology: ComposeTopology, fault: 
   return fault.healBeganNs === null ? promotionMsOf(record, fault) : undefined
 }
 
-/** Whether broken connections have outlasted the limit without hanging, so that only their use can decide the result. */
+/**
+ * Whether to send bursts of extra requests. They are needed if idle broken connections remain after the time limit,
+ * because only using such a connection shows whether the app recovers from it.
+ */
 function needsBursts(
   { originNs, runbook }: DrillRecord,
   fault: FaultRecord,

@@ -28,7 +28,7 @@ export function podVariables(
   return {
     ...common,
     STORE: own.service,
-    // A set of nftables cannot be empty.
+    // 0.0.0.0 is a dummy element, because an nftables set cannot be empty.
     REPLICAS: ['0.0.0.0', ...replicas].join(),
     DATABASE_PORT: String(own.port),
     ADMIN_PORT: String(failoverPorts.admin),

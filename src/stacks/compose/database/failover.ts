@@ -55,7 +55,7 @@ const detail = scopeDetail.extend({
   used: z.number(),
 })
 
-/** The capability that each mode needs. In a demotion, the server closes its own sessions. */
+/** The kernel feature that each mode needs. `read-only` needs none, because the server closes its own sessions. */
 const kernelNeeds = {
   reset: 'close-connections',
   'new-address': 'edit-packets',
@@ -65,7 +65,10 @@ const kernelNeeds = {
 const proofMs = 5000
 /** A connection that lasts this long belongs to a pool, not to one slow request. */
 const pooledAfterMs = 1000
-/** Up to this many connections do not fill a server, so it is not probed for that. */
+/**
+ * firedrill checks whether the server has reached its connection limit only if the apps have more connections than
+ * this.
+ */
 const fewConnections = 20
 
 interface Cut {
@@ -75,7 +78,10 @@ interface Cut {
   readonly spare: number | undefined
   readonly closed: number
   readonly survivors: number
-  /** Set if the plan ends the downtime, because it measures the requests meanwhile. */
+  /**
+   * Resolves when the downtime may end. Set if the plan measures requests during the downtime, and so decides its
+   * length.
+   */
   readonly hold: (() => Promise<unknown>) | undefined
   /** The highest number of the apps' connections at which the server was not full. */
   tolerated: number
@@ -125,13 +131,14 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const expected = `expected at least ${formatMs(proofMs)} more than the downtime`
     return [{ key: 'for', expected, found: formatMs(durationMs) }]
   },
-  // Behind the rules of one link, only the kernel can end the server's sessions.
+  // For a link, the server is not asked to end its sessions, so the kernel must be able to close them in every mode.
   kernelNeeds: (_, { target, mode }) => (isOneWayTarget(target) ? 'close-connections' : kernelNeeds[mode]),
   async prepare(world, spec) {
     if (spec.mode !== 'read-only') return
     const store = storeOf(world.topology, spec)
     await administer(world, store, 'check')
-    // Under load, the copy could slow the app before the fault. `survey` reports an error, which then ends only this case.
+    // Create the standby before the load starts, because copying the data could slow the app. An error is ignored here:
+    // `survey` tries again and reports it, which fails only this case.
     if (sequenceOf(store, spec.mode) === 'restart') await administer(world, store, 'startStandby').catch(() => {})
   },
   findUnreachedTarget: findUnreachedStore,
@@ -145,7 +152,8 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     await scope.prepare()
     const first = await readEstablished(scope)
     const found = await scope.inspect()
-    // A cut that closes the connections must meet an idle one, if there is a pool.
+    // If the app has a pool, the cut must close at least one idle connection. Wait, to see which connections are
+    // pooled.
     if (closesConnections(scope) && first.length > 0 && world.topology.driver !== 'check')
       await world.sleep(pooledAfterMs)
     return { ...stated, ...found, ...findPooled(first, await readEstablished(scope)) }
@@ -156,10 +164,11 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const { mode, mark, pooled, downtime } = detail.parse(entry.detail)
     const hold = step?.holdDowntime
     const keepsIdle = closesConnections(scope) && pooled.length > (isMultiplexed ? 1 : 0)
-    // A pool that often replaces its connections may not have been recognized.
+    // Pause the load even if no pool was found, because a pool that often replaces its connections may have been
+    // missed.
     const pausesLoad = closesConnections(scope) && !facts.isOptional && (keepsIdle || !isMultiplexed)
-    // The load is not increased in a held downtime, where extra requests would occupy the workers and change the
-    // measurement.
+    // Send no extra requests if the plan measures during the downtime, because they would occupy the app's workers and
+    // distort that measurement.
     if (expectedStates[sequence].old === 'silent' && world.topology.driver === 'check' && hold === undefined)
       await keepConnectionsBusy(world, facts)
     const inDoubt = await scope.putCommitsInDoubt({ keepsIdle, downtime })
@@ -299,8 +308,8 @@ function closesConnections({ sequence }: Scope): boolean {
 }
 
 /**
- * Whether the apps have used up the server's connections. It probes only at a new maximum, because MySQL logs each
- * probe as an error.
+ * Whether the apps have reached the server's connection limit. The server is probed only when their number of
+ * connections reaches a new maximum, because MySQL logs each probe as an error.
  */
 async function hasFilledServer(scope: Scope, cut: Cut, sockets: readonly AppSocket[]): Promise<boolean> {
   const count = sockets.filter(({ isEstablished }) => isEstablished).length

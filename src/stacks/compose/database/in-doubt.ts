@@ -9,18 +9,18 @@ import { requestCutTransactions, requestDroppedReplies, runInPods, storePod } fr
 import { controlLoad } from './pool.ts'
 
 /**
- * The commits to skip in each mode. A client with one connection loses only one reply, so each mode chooses a different
- * commit of a request.
+ * The number of commits that pass before the first reply is dropped. A request may commit several times, and a client
+ * with one connection loses only one reply, so each mode targets a different commit.
  */
 const firstSkips = { reset: 0, silent: 1, 'new-address': 2 }
 /**
- * The delay of the store's replies. With it, even the shortest transaction waits between its statements for longer than
- * it takes to find and mute it.
+ * The delay that the WAN adds to the store's replies. It makes even the shortest transaction idle between two
+ * statements for long enough that firedrill can find it and drop its connection's packets.
  */
 const replyDelayMs = 25
 /** The WAN ends the delay after this time, in case the drill dies. */
 const maxDelayedMs = 20_000
-/** An app that repeats a statement until the store is back has answered this long after the downtime. */
+/** The time after the downtime within which an app that retries its statement is expected to have responded. */
 const retryWithinMs = 10_000
 
 export interface InDoubt {
@@ -88,8 +88,9 @@ export async function putCommitsInDoubt(
   const inDoubt = { ...dropped, firstNs: startNs + BigInt(Math.floor(quietMs * 1e6)) }
   if (delay === undefined) return inDoubt
   await controlLoad(world, 'pause', { hanging: dropped.mutedPorts.length })
-  // A partial write is a failure only if it was acknowledged, so in a reset the clients wait for the answer. In the
-  // other modes they do not, because an app may free a connection when its client leaves.
+  // A partial write is a failure only if the app acknowledged it, so in the mode `reset`, the load clients wait for the
+  // response. In the other modes they do not wait, because an app may release its database connection only when its
+  // HTTP client disconnects.
   const patienceMs = mode === 'reset' ? downtime + retryWithinMs : 0
   const cut = await cutTransactions(world, store, delay.change, patienceMs)
   // The load stays paused for a reset, which needs the pause too.

@@ -9,7 +9,8 @@ export const linkModes = ['reset', 'silent'] as const
 export function linkScope(world: ComposeWorld, target: string, { mode, mark }: ScopeDetail, survey: LinkSurvey): Scope {
   const link = new ServiceLink(world, target)
   const { service } = link.callees[0]!
-  // The judge requires a recovery even of an optional dependency. A map also judges the requests during its downtime.
+  // `isOptional` is false, because the caller must recover even if the dependency is optional. A resilience map judges
+  // the requests during the downtime separately.
   const facts = { service, port: survey.ports[0] ?? 0, isOptional: false }
   return {
     facts,
@@ -24,7 +25,7 @@ export function linkScope(world: ComposeWorld, target: string, { mode, mark }: S
     },
     prepare: async () => {},
     inspect: async () => ({}),
-    // The server would hold the commits of its other callers too.
+    // No commits are put in doubt, because the server would hold the commits of its other callers too.
     putCommitsInDoubt: async () => ({ commits: 0, mutedPorts: [] }),
     cut: () => link.fail(mode, mark, survey),
     proveDowntime: async () => [await link.proveDown(mode)],

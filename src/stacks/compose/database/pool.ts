@@ -16,11 +16,11 @@ const timeoutMs = 3000
 /** Chance decides which process of a server accepts a request, so one burst may miss a connection. */
 const maxBursts = 5
 const minBurstClients = 4
-/** A timer may fire slightly early. */
+/** A request counts as timed out after this fraction of its timeout, because a timer may fire slightly early. */
 const timeoutFraction = 0.95
 /** The time that extra requests need to take their connections. */
 const arrivalMs = 200
-/** Fewer DNS lookups than this could come from a cache that has expired a few times. */
+/** The number of DNS lookups that shows that a service has no DNS cache. Fewer could come from a cache that expired. */
 const minLookups = 10
 
 type LoadAction = 'burst' | 'suspend-probes' | 'pause' | 'resume'
@@ -36,7 +36,8 @@ type Traffic = Pick<ExtraRequests, 'clients' | 'forMs' | 'timeoutMs'>
 /** Sends extra requests through the load clients. If one does not respond, its requests count as timed out. */
 async function sendRequests(world: ComposeWorld, { isSole }: FailedDependency, traffic: Traffic) {
   const { driver, requests = [] } = world.topology
-  // A write uses the pool of an app's sole dependency. Otherwise, any of the requests may be the one that uses the pool.
+  // If the store is the app's only required dependency, a write is certain to use its pool. Otherwise it is unknown
+  // which request does, so all are sent.
   const needsAll = driver === 'check' || (!isSole && requests.length > 0)
   const names: readonly (string | undefined)[] = needsAll ? requests.map(({ name }) => name) : [undefined]
   const lost: ExtraReplies = { failed: traffic.clients, latenciesMs: Array<number>(traffic.clients).fill(Infinity) }
@@ -67,7 +68,7 @@ export async function keepConnectionsBusy(world: ComposeWorld, store: FailedDepe
   await world.sleep(arrivalMs)
 }
 
-/** Sends one request for each broken connection at once, which reaches the bottom of a last-in, first-out pool. */
+/** Sends one concurrent request for each broken connection, so that even a last-in, first-out pool uses all of them. */
 export async function useIdleConnections(
   world: ComposeWorld,
   store: FailedDependency,
@@ -79,8 +80,9 @@ export async function useIdleConnections(
 }
 
 /**
- * Sends concurrent requests until they have reached every broken connection, because a threaded server keeps one for each
- * idle thread. A burst in which requests failed is repeated, to see whether they also fail without a broken connection.
+ * Sends bursts of concurrent requests until the app has used every broken connection. A threaded app keeps one for each
+ * idle thread, and notices that it is broken only when it uses it. A burst in which requests failed is repeated, to see
+ * whether they also fail without a broken connection.
  * @param survey reads the broken connections
  */
 export async function reachBrokenConnections(

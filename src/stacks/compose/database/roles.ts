@@ -23,7 +23,8 @@ export function findReplicationSource({ services }: Outline, name: string): stri
     ([other, settings]) => other !== name && !replicaName.test(other) && recognize(other, settings) === kind,
   )
   const settings = configurationOf(service).match(followSetting)?.join('\n') ?? ''
-  // Servers that share their variables all name the primary, including the primary itself.
+  // If the servers share their variables, the primary's settings name the primary too. So a service that names itself
+  // is not a replica, unless its own name suggests that it is.
   const mayFollow = replicaName.test(name) || !namesService(settings, name, service)
   const followed = peers.find((peer) => mayFollow && namesService(settings, ...peer))
   if (followed !== undefined || !replicaName.test(name)) return followed?.[0]

@@ -18,7 +18,7 @@ export const scopeDetail = z.object({
 })
 export type ScopeDetail = z.infer<typeof scopeDetail>
 
-/** A mode, except that `read-only` follows the database's own kind of demotion. */
+/** The failover mode, with `read-only` replaced by the database's kind of demotion: `restart` or `in-place`. */
 export type Sequence = Exclude<FailoverMode, 'read-only'> | 'restart' | 'in-place'
 
 /** The methods are in the order of their use. Those that return evidence throw FaultUnproven if it is missing. */

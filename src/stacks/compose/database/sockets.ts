@@ -8,8 +8,8 @@ import type { FailoverMode } from '#schema/faults/database-failover.ts'
  */
 const recentUseMs = 2000
 /**
- * A request that had been unanswered for longer than this before a fault either expected no reply, or was a blocking
- * one.
+ * A request counts as interrupted by a fault only if it was sent at most this long before it. An older unanswered
+ * request either expects no reply, or blocks by design.
  */
 const inFlightMs = 1000
 
@@ -99,7 +99,7 @@ export function findUntouched(first: readonly AppSocket[], second: readonly AppS
   )
 }
 
-/** Counts the server's connections from the given ports on which it has answered the last request. */
+/** Counts the idle connections from the given client ports: those on which the server has answered the last request. */
 export function countSpare(atServer: readonly AppSocket[], ports: readonly number[]): number {
   return atServer.filter((socket) => ports.includes(socket.peerPort) && socket.sentMsAgo <= socket.receivedMsAgo).length
 }

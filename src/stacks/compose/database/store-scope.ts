@@ -85,9 +85,10 @@ export function storeScope(world: ComposeWorld, store: ManagedStore, detail: Sco
       const closed = sequence === 'restart' ? await runInPod('divert') : await runInPod('fail', sequence, mark)
       // Without a driver, only the kernel can end the server's sessions. A reset has already done so.
       if (failoverOf(store) === undefined) return sequence === 'reset' ? closed : runInPod('disconnect')
-      // The sessions of a lost server keep neither locks nor connection slots. In a restart, the apps receive its last error.
+      // End the old sessions, because a server that was really lost would not keep their locks and connection slots. In
+      // the sequence `restart`, the apps receive the server's termination error.
       await administer(world, store, 'disconnect')
-      // A connection that was still logging in had no session yet.
+      // Also reset the connections that were still logging in, which had no session to end.
       if (sequence === 'restart') await runInPod('fail', 'reset', mark)
       return closed
     },

@@ -12,8 +12,8 @@ const relistMs = 1000
 interface Source {
   readonly store: ManagedStore
   /**
-   * The kind of each known session, by address and port. A server may show only a session's last statement, which a
-   * later one replaces.
+   * The kind of each session that has been identified, by address and port. It is remembered because a server may show
+   * only a session's last statement, so a later query would hide a LISTEN.
    */
   readonly knownKinds: Map<string, StoreSession['kind']>
   listedMs: number

@@ -1,5 +1,5 @@
-// Tests whether a user's own requests reach the database, as the search does for a page. A write that is read back
-// needs no such test.
+// Tests whether the requests of an availability-only workload reach the database, by measuring their traffic. A
+// workload whose writes are read back needs no such test.
 import type { Target } from '#schema/topology/service.ts'
 import type { ComposeWorld } from '../health.ts'
 import { counterReaderOf, nodeOf } from '../search/counters.ts'

@@ -60,7 +60,10 @@ export class Correlator {
     return this.#sources.get(id)!
   }
 
-  /** The responses that could supply a token, in the order of the recording. A login renews tokens, so it prefers later ones. */
+  /**
+   * The responses that could supply a token, in the order of the recording. A login renews tokens, so responses from
+   * before the login are returned only if there are no others.
+   */
   suppliersOf({ name, value }: NamedValue, user: Exchange): readonly Supplier[] {
     const suppliers = this.#before(user).flatMap((exchange) => {
       const [first] = this.#sourcesIn(exchange, value)
@@ -79,7 +82,8 @@ export class Correlator {
       const found = this.#sourcesIn(exchange, value).find((source) => !isCounter || isIdName(source.name))
       return found === undefined || !this.isLoggedIn(exchange) ? [] : [{ exchange, source: found.source }]
     })
-    // A small number also appears in unrelated responses.
+    // For a numeric ID, use the last request that changed data, because a small number also appears in unrelated
+    // responses.
     const first = isCounter ? suppliers.findLast(({ exchange }) => !isReading(exchange)) : suppliers[0]
     return first === undefined || isReading(first.exchange) ? undefined : first
   }
@@ -114,7 +118,7 @@ export class Correlator {
       const endsLogin = latest !== undefined && this.#login !== undefined && latest.path === redirectOf(this.#login)
       if (endsLogin) return [latest]
       if (setters.some((setter) => included.includes(setter))) return []
-      // Without a password, the login is known only by its cookie.
+      // If no request sent a password, any request that set the cookie may be the login, so accept writes too.
       return setters.find((setter) => isReading(setter) || this.#login === undefined) ?? []
     })
   }

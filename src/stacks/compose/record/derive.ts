@@ -109,8 +109,8 @@ class Derivation {
     for (const read of findReads(this.#options.recording, choices.write).slice(0, limits.reads)) {
       this.#options.note(`trying ${read.exchange.method} ${pathOnly(read.exchange)}`)
       const { problem, requests } = await this.#try({ ...choices, read })
-      // A read whose URL has not changed took a constant for the ID. It leads to a list, which shows new items only
-      // while it is short.
+      // Reject a read whose replayed URL equals the recorded one, because a constant was mistaken for the item's ID.
+      // Such a URL leads to a list, which shows new items only while it is short.
       const isConstant =
         read.exchange.method === 'GET' &&
         requests.some(({ name, url }) => name === 'read' && url.endsWith(read.exchange.path))
@@ -151,7 +151,7 @@ class Derivation {
     note('searching the tables for the key')
     const waitMs = workers.length > 0 ? lateMs.withWorker : lateMs.withoutWorker
     const { tables } = await replayer.trial(this.#draft({ write, completion, isFresh, effect }), waitMs)
-    // A quick worker finishes before the first search.
+    // Repeat the write with the workers frozen, because a fast worker's rows would look like the write's own.
     const withoutWorkers = () => replayer.trial(this.#draft({ write, completion, isFresh }), 0)
     const early = workers.length === 0 ? tables : (await whileFrozen(workers, withoutWorkers)).tables
     const isDirect = ({ service, table, isLate }: Table): boolean =>
@@ -207,7 +207,10 @@ function continuationsOf(recording: Recording, accepted: Choices): readonly Choi
   return [...completed, { ...accepted, effect: { within: effectWithin } }]
 }
 
-/** Keeps the first page and the first API request that reach each further service. A page often loads its data by one. */
+/**
+ * For each service that is not covered yet, keeps the first HTML page and the first API request that reach it. Both are
+ * kept, because a page often loads its data through an API request.
+ */
 async function selectPages(pages: Readonly<Record<string, Exchange>>, covered: readonly string[], measure: Measure) {
   const kept: { readonly page: Exchange; readonly added: readonly string[] }[] = []
   const deadlineMs = performance.now() + limits.pagesMs

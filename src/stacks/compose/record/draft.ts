@@ -291,7 +291,7 @@ class Drafter {
   }
 
   #member(name: string, item: unknown, source: string | undefined, use: Use): unknown {
-    // An element of an array cannot be omitted, like a segment of a path.
+    // Treat an element of an array like a segment of a path, because neither can be omitted.
     const place = /^\d*$/.test(name) ? 'segment' : 'field'
     const isEmpty = item === null || (Array.isArray(item) && item.length === 0)
     if (isEmpty && place === 'field' && this.#omits('empty')) return undefined
@@ -334,7 +334,7 @@ class Drafter {
   #text(part: Part, use: Use): string | undefined {
     const { value, place } = part
     if (place === 'field' && value === '' && this.#omits('empty')) return undefined
-    // A timestamp prevents caching.
+    // A 13-digit timestamp in a parameter is a cache buster, which can be omitted.
     if (place === 'field' && /^[a-z]*1\d{12}$/.test(value) && this.#omits('generated')) return undefined
     const whole = this.#placeholder(part, use)
     if (whole !== undefined) return whole ?? undefined
@@ -363,7 +363,7 @@ class Drafter {
       ) ?? []
     if (captured !== undefined) return `{${captured}}`
     if (isPasswordName(name) && place !== 'segment' && !isPlaceholder(value)) return this.#variable(name, value)
-    // A segment's name is only the preceding segment, as in /session/create, and so is ignored.
+    // Judge a path segment by its value alone. Its `name` is just the preceding segment, as in /session/create.
     if (isToken(place === 'segment' ? { name: '', value } : part)) return this.#token(part, use)
     if (this.#mayBeToken(part, use)) return this.#token(part, use)
     const isNumber = mayBeId && /^[1-9]\d*$/.test(value)
@@ -373,13 +373,15 @@ class Drafter {
       : undefined
   }
 
-  /** Recognizes a token with an inconspicuous name and shape by its origin. */
+  /**
+   * Whether a value that does not look like a token may still be one, mainly because an earlier response supplied it.
+   */
   #mayBeToken(part: Part, { exchange }: Use): boolean {
     const { value, place } = part
     if (!/^\S{8,}$/.test(value)) return false
     const isCode = /^(?=.*\d)(?=.*[a-z])[\w.+=-]{12,}$/i.test(value)
     if (place === 'header' && isCode) return true
-    // A form's token may sign the time at which the form was shown.
+    // A Unix timestamp counts too, because a form's token may be a signature of the time at which the form was shown.
     const mayBeIssued = place === 'header' || (place === 'field' && (isCode || /^1\d{9}$/.test(value)))
     return this.#writeCorrelator.suppliersOf(part, exchange).some(({ exchange: supplier, source }) => {
       if (typeof source === 'string') return mayBeIssued || supplier === this.#login
@@ -469,7 +471,7 @@ class Drafter {
   #variable(name: string, value: string): string {
     this.#secrets.push(value)
     const all = { ...this.#project.variables, ...this.#variables }
-    // The database's password may be the same word by chance.
+    // Reuse a variable with the same value, but not a database's, whose password may be the same by chance.
     const isSame = (candidate: string): boolean =>
       all[candidate] === value &&
       (candidate in this.#variables ||

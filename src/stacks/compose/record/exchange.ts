@@ -38,7 +38,9 @@ export interface Recording {
   readonly hasWebSocket: boolean
 }
 
-/** In characters. A longer script is a bundle, and does not hold the settings of one session. */
+/**
+ * The maximum length of a script to keep, in characters. A longer one is a bundle, which has no per-session settings.
+ */
 const maxSettingsLength = 10_000
 
 export const isScript = (mediaType: string): boolean => mediaType.includes('script')
@@ -93,7 +95,7 @@ export function mapUrlParts(
     const [, name, encoded] = /^([^=]*)=(.*)$/.exec(parameter) ?? []
     if (name === undefined || encoded === undefined) return [parameter]
     const value = decodeParameter(encoded)
-    // Without rewrite rules, a front controller receives the route in a parameter.
+    // Treat a parameter that looks like a path as one. Some apps pass their route that way, as in index.php?r=/posts/1.
     if (/^\/[\w/.-]*$/.test(value)) return [`${name}=${mapSegments(value)}`]
     const changed = change({ name: decodeParameter(name), value }, encoded, false)
     return changed === undefined ? [] : [`${name}=${changed}`]

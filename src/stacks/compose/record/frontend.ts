@@ -36,7 +36,8 @@ async function frontendOf(
   const local = ['localhost', '127.0.0.1'].map(
     (name) => new URL(`${url.protocol}//${name}:${publishedPort ?? port}`).host,
   )
-  // The app's settings for CSRF and cookies are known to work under the address that its developers use.
+  // Prefer the Host that developers use, localhost with the published port. The app's CSRF and cookie settings accept
+  // it.
   const usual = publishedPort === undefined ? {} : { Host: local[0]! }
   const { value: home } = await crawl({ ...entrance, headers: usual }, crawler).next()
   const { Host: host = url.host, 'X-Forwarded-Proto': protocol } = (home as { headers: Record<string, string> }).headers
@@ -51,8 +52,8 @@ async function frontendOf(
 }
 
 /**
- * Finds the frontends. The user opens the first. The others have a published port too, as the API of a single-page app
- * has.
+ * Finds the frontends. The first is the one that the user opens. The others are the remaining published ports, such as
+ * the API of a single-page app.
  * @param selected `SERVICE` or `SERVICE:PORT`
  * @throws EnvironmentError if the selected service does not serve HTTP
  */

@@ -129,7 +129,7 @@ export class RecordingProxy implements AsyncDisposable {
   }
 
   async #forward(frontend: Frontend, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    // Another host means that a web page has rebound its name to this machine, or that a client wants a forward proxy.
+    // Accept only loopback hosts. Any other means a DNS rebinding attack, or a client that expects a forward proxy.
     const { host = '' } = request.headers
     if (!request.url!.startsWith('/') || !loopback.test(host.replace(/:\d+$/, '')))
       return void response.writeHead(421).end(`Send the request to ${this.url} itself.\n`)

@@ -17,7 +17,7 @@ import {
 import { findSources, isIdName, isPasswordName, looksRandom } from './values.ts'
 
 const maxCompletionSteps = 3
-/** A permalink with a date would find only the items of that day. */
+/** Matches a date in a URL. Such a permalink is not usable as a read, because it would find only that day's items. */
 const date = /\b20\d\d[/-][01]\d\b/
 const loginWord = /(log|sign)[-_]?(in|on)|auth|session|token/i
 /** An editor sends its text to such endpoints before the user saves it. */
@@ -107,8 +107,8 @@ function idsIn(exchange: Exchange): readonly string[] {
 }
 
 /**
- * The places of an ID in the response to a write. Members that are named like an ID come first, because a pattern may
- * match the same number by chance.
+ * The places of an ID in the response to a write. Fields that are named like an ID come first, because a regular
+ * expression may match the same number by chance.
  */
 function idSources(write: Exchange, value: string): readonly ValueSource[] {
   const sources = findSources(write, value)

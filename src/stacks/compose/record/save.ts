@@ -33,7 +33,7 @@ export function formatWorkload(workload: unknown, reached: Derived['reached']): 
   const document = new Document({ workload }, { aliasDuplicateObjects: false })
   visit(document, {
     Collection(_key, node, ancestors) {
-      // The requests themselves are at most three collections deep, each with its pair.
+      // Use the one-line style only inside a request, and never for the request itself.
       const isInsideRequest = ancestors.some(
         (parent) => isMap(parent) && ['get', 'post', 'put', 'patch'].some((method) => parent.has(method)),
       )

@@ -60,7 +60,7 @@ function patternsFor(text: string, value: string): readonly string[] {
       (words) => new RegExp(String.raw`(?<!\w)(?:[A-Za-z_]{1,30}[^\w\n]{1,6}){${words}}$`).exec(before)?.[0] ?? [],
     )
     const patterns = contexts.filter(({ length }) => length >= 4).map((context) => escapePattern(context) + group)
-    // A pattern that matches other values too depends on their order.
+    // Prefer a pattern that matches only this value. Any other works only as long as this value is its first match.
     const isExact = (pattern: string): boolean =>
       text.matchAll(new RegExp(pattern, 'g')).every((match) => match[1] === value)
     return patterns.find(isExact) ?? patterns.findLast((pattern) => new RegExp(pattern).exec(text)?.[1] === value) ?? []
@@ -99,7 +99,7 @@ export function findSources(exchange: Exchange, value: string): readonly NamedSo
   const headers = Object.entries(response.headers).filter(([name]) => name !== 'etag')
   const inCookies = cookiesSetBy(exchange).filter((cookie) => cookie.value === value)
   const inHeaders = headers.filter(([name, text]) => /token|[cx]srf|nonce|auth|id$/.test(name) && text === value)
-  // An attribute may escape some characters of a token.
+  // Search only for the value's longest plain part, because HTML may escape its other characters.
   const isInBody = response.body.includes(value.split(/[^\w.-]/).toSorted((a, b) => b.length - a.length)[0]!)
   const candidates: NamedSource[] = [
     ...inCookies.map(({ name }) => ({ name, source: { cookie: name } })),

@@ -60,8 +60,8 @@ export function parseTotals(table: string): readonly Totals[] {
 }
 
 /**
- * Whether the traffic is a real call. A probe sends no message. If the kernel has forgotten a connection, the server's
- * next reply looks like a call.
+ * Whether the traffic is a real call. A port probe is not, because it sends no data. Nor is traffic to an ephemeral
+ * port without a handshake: that is a server's reply on a connection that the kernel no longer tracks.
  */
 function isCall({ messages, connections, port }: Totals): boolean {
   return messages > 0 && (connections > 0 || port < firstEphemeralPort)
@@ -134,7 +134,10 @@ export async function findHiddenLookups(world: ComposeWorld): Promise<readonly s
   return [...new Set((await Promise.all(hidden)).flat())]
 }
 
-/** Forgets the destinations that are first called during `work`, until the service itself calls them. */
+/**
+ * Runs `work`, and then deletes the traffic counters of the destinations that were first called during it. The calls of
+ * a setup command thus do not look like dependencies of the service in which it ran.
+ */
 export async function withoutNewEdges<Result>(
   world: ComposeWorld,
   instance: Instance,

@@ -122,7 +122,7 @@ class Crawl {
     return path.startsWith('/') && !this.#seen.has(shapeOf(path)) && isHarmless(path) && !this.#crawler.isSecret(path)
   }
 
-  /** @param queue may grow meanwhile */
+  /** @param queue the paths to visit; each visit may append more */
   async *#visitEach(queue: string[], limit: number): AsyncGenerator<Page> {
     let count = 0
     while (queue.length > 0 && count < limit) {

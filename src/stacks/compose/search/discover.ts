@@ -107,7 +107,7 @@ export async function discover(
   }
 
   const measured = new Map<string, DiscoveredRequest>()
-  // In this order, late background work cannot disturb the measurement of other requests.
+  // Measure the reading requests first, so that the background work of a write cannot disturb their measurement.
   const ordered = sequences
     .toReversed()
     .toSorted(([, left], [, right]) => Number(isReading(right)) - Number(isReading(left)))

@@ -38,7 +38,7 @@ function listApps({ topology, outline }: Definition): readonly Instance[] {
   const proxies = byKind.get('balancer') ?? []
   // A tool that queries the database reveals nothing about the app, so tools count only if there is no other service.
   const found = [...proxies, ...(byKind.get(undefined) ?? byKind.get('tool') ?? [])]
-  // The app's name may resemble that of a store.
+  // If no app was recognized, try every candidate, because an app's name may resemble that of a store.
   return found.length > 0 ? found : candidates
 }
 

@@ -22,8 +22,8 @@ const timeoutMs = 60_000
 const worstFirst = ['error-page', 'accepted-error-page', 'degraded']
 
 /**
- * The changes whose conditions could not be saved, by topology file. They are kept, because a restored world gets its
- * workload again.
+ * The conditions that could not be saved in the topology file, by that file's path. They are kept in memory, because
+ * the workload is installed again whenever the world is restored.
  */
 const unsaved = new Map<string, readonly ResponseChange[]>()
 

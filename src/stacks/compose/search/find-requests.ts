@@ -21,8 +21,8 @@ import { counterReaderOf, nodeOf } from './counters.ts'
 import { calleesOf, TrafficMeter } from './request-traffic.ts'
 
 /**
- * The time limits of the search. Other dependencies get less time than the databases, and further combinations of
- * dependencies get still less.
+ * The limits of the search. Once a request reaches a database, the search continues for at most `otherStoresMs` to
+ * reach the other dependencies. Once all are reached, it spends at most `varietyMs` on other combinations of them.
  */
 const limits = { totalMs: 90_000, otherStoresMs: 30_000, varietyMs: 5000, pages: 150 }
 /**
@@ -143,7 +143,7 @@ class RequestSearch {
       if (this.#isOver) break
     }
     for (const [index, page] of postponed.entries()) {
-      // Slow pages must not use up the time for the health check.
+      // If no page was suitable, measure the first postponed one, usually a health check, even after the deadline.
       const isDue = index === 0 && !this.#isSufficient
       const isUseful = !page.response?.hasRateLimit || this.unreached.length > 0
       if (isDue || (isUseful && !this.#isOver)) await this.#measure(meter, server, page)
@@ -248,8 +248,8 @@ function formatFindings(findings: readonly Finding[]): readonly string[] {
 }
 
 /**
- * Waits for the apps to listen. An app without a health check may still be starting, but it looks like a service that
- * never listens and is not needed.
+ * Waits for the apps to listen, but only for a limited time. An app without a health check that is still starting
+ * cannot be distinguished from a service that never listens.
  */
 export async function waitForApps(world: ComposeWorld, definition: Definition, options: ReadyOptions) {
   const findSigns = async (): Promise<readonly string[]> => {

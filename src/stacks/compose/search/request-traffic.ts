@@ -57,7 +57,7 @@ function periodBetween(before: Reading, after: Reading, requests = 0): Period {
     const growthOf = (counter: TrafficCounter): number => totalOf(after, edge, counter) - totalOf(before, edge, counter)
     const sum = counts.get(idOf(edge)) ?? { caller: edge.caller, callee: edge.callee, messages: 0, roundTrips: 0 }
     sum.messages += growthOf('messages')
-    // A question or an answer may take several segments, and a handshake is a round trip too.
+    // A request or a reply may take several TCP segments, so use the smaller count. A handshake is a round trip too.
     sum.roundTrips += Math.min(growthOf('messages'), growthOf('replies')) + growthOf('connections')
     counts.set(idOf(edge), sum)
   }
@@ -156,7 +156,7 @@ function findDirectUses(entries: readonly string[], observation: Observation): U
       const frequency = counts.caller === service ? frequencyInRounds(traffic, observation) : 'never'
       if (frequency === 'never') continue
       const use = toUse(counts, median(rounds.map((round) => traffic.perRequest(round, 'roundTrips'))), frequency)
-      // Nothing waits for a message that is never answered.
+      // If the callee never replies, the caller cannot be waiting for it, so this counts as background work.
       if (counts.roundTrips === 0) use.isBackground = true
       uses.push(use)
       reached.add(counts.callee)

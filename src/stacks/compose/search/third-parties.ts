@@ -4,17 +4,19 @@ import { otherHosts } from '#schema/world/third-parties.ts'
 
 type Requests = Discovery['requests']
 
-/** The limit for each caller. Every named host costs a case. */
+/** The maximum number of third-party hosts that a map lists for each caller. Each one adds a case to the drill. */
 const maxNamedHosts = 4
 
-/** Selects the hosts to name. Those that no request uses come and go, so they are named only if all fit. */
+/**
+ * Selects the hosts to list by name. Hosts that no request uses vary between runs, so they are listed only if all fit.
+ */
 function selectNamed(own: readonly Dependency[], requests: Requests): readonly Dependency[] {
   if (own.length <= maxNamedHosts) return own
   const certain = requests.flatMap(({ uses }) => uses.filter(({ isUncertain }) => !isUncertain))
   return own.filter((dependency) => certain.some((use) => isSameDependency(use, dependency))).slice(0, maxNamedHosts)
 }
 
-/** Of a request's uses of the unnamed hosts, the most certain one stands for all. */
+/** Merges a request's uses of the unlisted hosts into one entry for each caller, preferring a use that is certain. */
 function mergeUses(uses: readonly Use[], unnamed: readonly Dependency[]): readonly Use[] {
   const renamed = uses.map((use) =>
     unnamed.some((dependency) => isSameDependency(use, dependency)) ? { ...use, callee: otherHosts } : use,

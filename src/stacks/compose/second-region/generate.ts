@@ -18,7 +18,7 @@ const replicationNetwork = 'between-regions'
 
 /** The name of a service of region a on the replication network, where its own name would be ambiguous. */
 export const homeNameOf = (service: string): string => `${service}-a`
-/** The name of the service that runs rsync with another service's volumes. It has a twin. */
+/** The name of the service that runs rsync on another service's volumes. Region b has a copy of it, its twin. */
 export const copierOf = (service: string): string => `${service}-copy`
 /**
  * The name of the service that dumps a store. It runs beside the store, because a dump takes hundreds of round trips. A
@@ -56,7 +56,7 @@ function fillsVolume({ services }: ComposeProject, { jobs }: RegionPlan, job: st
   )
 }
 
-/** The services that have a twin in region b. */
+/** The services that have a twin, that is, a copy in region b. */
 export function listTwinned(project: ComposeProject, plan: RegionPlan): readonly string[] {
   const single = [...plan.firstRegionOnly, ...plan.outside]
   return Object.keys(project.services).filter(

@@ -153,7 +153,7 @@ export class RegionOperator {
   async #createReplicas(from: Region, to: Region): Promise<void> {
     const names = list(namesOf(this.#storesIn(to)))
     await this.#step('replication', `Make ${names} a replica, from a snapshot of region ${from}`, async () => {
-      // A heal must not start a server whose data is being replaced.
+      // Release the servers only after their data has been replaced, so that no heal can start them earlier.
       for (const store of this.#stores) await store.createReplica(from, to)
       await this.#release(this.#storesIn(to))
     })

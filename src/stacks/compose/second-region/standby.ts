@@ -22,7 +22,7 @@ type Input = AnalysisInput<ComposeTopology>
 
 /** For this long after its start, a service connects and checks its schema. That does not count as background work. */
 const startupMs = 5000
-/** A service that is not called during this many requests of each kind is not called by requests. */
+/** If this many requests of each kind complete without a call to a service, the requests do not cause its calls. */
 const minSilentRequests = 5
 /** Matches the errors with which Postgres, MySQL and Redis refuse a write. Only Postgres also logs the error itself. */
 const refusedWrite = /in a read-only transaction|running with the --(super-)?read-only|READONLY You can't write/
@@ -51,7 +51,10 @@ function latenciesOf({ operations }: Input, untilMs: number): RegionResults['lat
   }))
 }
 
-/** Whether the edge was silent for a while in which its region answered every kind of request. */
+/**
+ * Whether the edge's traffic is independent of the load: it had a silent period in which the caller's region answered
+ * every kind of request.
+ */
 function isIndependentOfRequests({ topology, operations }: Input, edge: Edge, untilMs: number): boolean {
   const { site } = topology.instances.find(({ service }) => service === edge.caller)!
   const served = operations.filter(({ area, outcome }) => outcome === 'ok' && topology.areas[area] === site)
@@ -94,7 +97,7 @@ function backgroundOf(input: Input, untilMs: number): RegionResults['background'
       const readings = edge.endsMs.map((endMs, index) => ({ endMs, count: edge.replies[index]! }))
       if (!isWorker(name) && isIndependentOfRequests(input, edge, untilMs))
         return sum(readings.filter(isActive).map(({ count }) => count)) > 1
-      // A single exchange may be the closing of a connection that a request opened.
+      // Require more than one reading with traffic, because a single one may be the close of a request's connection.
       return (isWorker(name) ? readings : map.idleReadingsOf([edge], observed.fromMs)).filter(isActive).length > 1
     })
     return [...new Set(edges.map(nameOf))]

@@ -20,7 +20,7 @@ const isWithin = (folder: string, path: string): boolean => `${path}/`.startsWit
  */
 async function findNearestFolder(docker: Dockerode, image: string, path: string): Promise<string> {
   const container = await docker.createContainer({ Image: image, Entrypoint: ['none'], NetworkDisabled: true })
-  // The suffix makes Docker refuse a file.
+  // The suffix `/.` makes the request fail if the path is a file.
   const isFolder = async (candidate: string): Promise<boolean> => {
     const response = (await container.infoArchive({ path: `${candidate}/.` }).catch(() => null)) as Readable | null
     response?.resume()
@@ -52,7 +52,7 @@ export async function withSharedVolumes(
     const mounted = [...project.services[service]!.volumes.map(({ target }) => target), ...image.volumes]
     if (mounted.some((target) => isWithin(target, path))) continue
     const target = await findNearestFolder(docker, image.reference, path)
-    // A database that has another data folder reports that when it runs.
+    // Add no volume if the image lacks the default data folder. The running database reports its real folder later.
     if (index >= copies.length && target !== path) continue
     if (target === '/') {
       const message = `${path} is neither in a volume nor in a folder of the image. Correct the path, or mount a volume there.`

@@ -22,7 +22,7 @@ const maxOutputLength = 20_000
 const pollIntervalMs = 500
 /** How long to wait for the health check of a service that listens. It may pass only after the setup command. */
 const healthGraceMs = 15_000
-/** Docker reports the end of a command before the exit of its container. */
+/** How long to wait for a container's exit after a command has failed. Docker reports the end of the command first. */
 const exitReportMs = 2000
 /** A shorter captured value, such as an ID, is no secret: redacting it would hide ordinary words and numbers. */
 const minSecretLength = 6
@@ -44,8 +44,8 @@ function hasCrashed(facts: ContainerFacts | undefined): boolean {
 }
 
 /**
- * Keeps both ends of an output, because the error precedes a usage text or a Java stack trace, and follows a log or a
- * Python trace.
+ * Shortens an output to its first and last lines. The error comes first in a usage text or a Java stack trace, and last
+ * in a log or a Python traceback.
  */
 function bothEnds(output: string): string {
   const lines = output.split('\n').map((line) => line.slice(0, 500))
@@ -137,8 +137,8 @@ class Setup {
   }
 
   /**
-   * Waits for a limited time, and ends without an error, because the command may be the remedy. Otherwise its output
-   * shows the problem.
+   * Waits for `isReady` for a limited time, and does not fail if that runs out, because the setup command may be what
+   * makes the service ready. If it is not, the command's own output shows the problem.
    */
   async #waitAWhile(text: string, isReady: (containers: readonly ContainerFacts[]) => Promise<boolean>): Promise<void> {
     const poll = async (): Promise<readonly string[]> => {
@@ -161,7 +161,7 @@ class Setup {
     const { apps = [] } = world.topology
     const dependencies = activeDependenciesOf(world.topology)
     const stores = dependencies.filter(({ service, isPrimary }) => !isPrimary && !apps.includes(service))
-    // A store's own commands may be those that another store needs.
+    // A command that runs in a store does not wait for the other stores, because they may need it in order to start.
     if (!dependencies.some(({ service }) => service === instance.service && !apps.includes(service)))
       for (const store of stores)
         await this.#waitAWhile(`setup waits for ${store.service}`, async () =>
@@ -181,7 +181,8 @@ class Setup {
   }
 
   /**
-   * Runs a command in a service. One that cannot run yet is replaced by a temporary copy, as in `docker compose run`.
+   * Runs a command in a service. If the service is not running or crashes, the command runs in a temporary copy of its
+   * container, as with `docker compose run`.
    */
   async #runIn(instance: Instance, argv: readonly string[]) {
     const world = this.#world

@@ -13,7 +13,10 @@ function dependenciesOf({ outline }: Definition, source: string) {
   return Object.entries(outline.services.get(source)?.depends_on ?? {})
 }
 
-/** The containers that Compose only creates. It would wait forever for a dependency that is healthy only after `setup`. */
+/**
+ * The containers that Compose creates but must not start. They depend on a service that may become healthy only after
+ * `setup`, for which Compose would wait forever.
+ */
 export function findHeldServices(definition: Definition): readonly Instance[] {
   const { settings, topology } = definition
   const isHeld = (source: string): boolean =>

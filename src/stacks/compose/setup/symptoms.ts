@@ -33,7 +33,8 @@ export async function findSetupHint(world: ComposeWorld, response: ResponseSumma
   if (isInstaller(response))
     return `The app is not set up: it shows an installer. Add a command that installs it:\n${example(app)}`
   if (response.status < 500) return undefined
-  // A proxy answers for an app that is still starting, and a migration tool logs a missing table at its first run.
+  // Search the logs only after a 500, because other 5xx statuses may come from a proxy whose app is still starting.
+  // Skip the jobs, because a migration tool logs a missing table at its first run.
   const logged = response.status === 500 ? instances.filter(({ role }) => role !== 'job') : []
   const logs = await Promise.all(logged.map((instance) => world.logs(instance, 30).catch(() => '')))
   return [response.body, ...logs].some(lacksSchema) ? migrationHint(app) : undefined

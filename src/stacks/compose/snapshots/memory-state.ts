@@ -25,8 +25,8 @@ export function findTmpfs({ outline, settings }: Definition, service: ComposeSer
 }
 
 /**
- * The services that a job may have reached. A job's traffic is not counted, so these are all that it names. An app
- * passes such data on.
+ * The services in which a job may have stored data. A job's traffic is not counted, so this takes every service that
+ * its settings name. Apps and proxies are excluded, because they pass the data on to a store.
  */
 function namedByJobs({ outline, topology: { instances } }: Definition): readonly Instance[] {
   const jobs = instances.filter(({ role }) => role === 'job').map(({ source }) => outline.services.get(source)!)
@@ -37,8 +37,8 @@ function namedByJobs({ outline, topology: { instances } }: Definition): readonly
 }
 
 /**
- * Names a service that the setup has used, although it has neither written a file nor called another service. The
- * services must have been stopped, because Redis, for example, saves its data only then.
+ * Finds a service that holds setup data only in memory: the setup used it, but it has neither written a file nor called
+ * another service. Stop the services first, because Redis, for example, saves its data only then.
  */
 export async function findMemoryState(
   world: ComposeWorld,

@@ -20,8 +20,8 @@ const maxRedirects = 5
 const minTimeoutMs = 5000
 
 /**
- * Returns a browser that follows redirects, whichever host they name. Their targets may expire, so only the page's own
- * address is kept.
+ * Returns a browser that follows redirects within the app, whichever host they name. A redirect's target may expire, so
+ * each visit starts again from the page's own address.
  */
 export function browserOf(world: ComposeWorld, area: Area, loadTimeoutMs: number, signal: AbortSignal): Browse {
   const timeoutMs = Math.max(minTimeoutMs, loadTimeoutMs)

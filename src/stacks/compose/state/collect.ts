@@ -9,7 +9,7 @@ import type { Address, Browse, Visit } from './browser.ts'
 
 export interface CollectedPage {
   readonly address: Address
-  /** The responses from before the move, all of which were successful. */
+  /** The responses from before other containers took over, all of which were successful. */
   readonly visits: readonly Visit[]
 }
 
@@ -101,7 +101,8 @@ class Frontier {
     const costs = open.map(({ path }) => this.#costOf(path!))
     const cheapest = open[costs.indexOf(Math.min(...costs))]
     if (cheapest === undefined) return undefined
-    // The oldest item comes from `setup`, and may have files. A list leads with the workload's own writes.
+    // Of similar paths, take the one with the lowest ID. The oldest item comes from `setup` and may have attached
+    // files, whereas a list shows the workload's own writes first.
     const alike = open.filter(({ path }) => shapeOf(path!) === shapeOf(cheapest.path!))
     const address = alike.toSorted((left, right) => idOf(left) - idOf(right))[0]!
     this.#queue.splice(this.#queue.indexOf(address), 1)
@@ -161,7 +162,7 @@ export async function collectPages(
     if (address === undefined) break
     if (address.path !== undefined && performance.now() > deadlineMs) return { pages, isCutShort: true }
     const visit = await browse(address, { login: 'current' })
-    // Further requests would count against the limit of the load.
+    // Stop at the app's rate limit, because further requests would use up the quota that the load needs.
     if (visit.response?.status === tooManyRequests) return { pages, isCutShort: true }
     if (!isSuccessful(visit, address)) continue
     const isOfWorkload = address.path === undefined

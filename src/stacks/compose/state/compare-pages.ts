@@ -23,7 +23,7 @@ const maxErrorLength = 100
 const retryAfterMs = 1000
 /** A pass ends after this many requests without a response, because each takes a whole timeout. */
 const maxUnanswered = 3
-/** A few pages show whether the old login is lost. */
+/** The number of pages that are requested again to find out whether the session from before the takeover was lost. */
 const maxLoginChecks = 5
 
 const ratioOf = (part: number, whole: number): number => (whole === 0 ? 1 : Math.floor((100 * part) / whole) / 100)
@@ -41,7 +41,7 @@ function readingOf({ address, visits }: CollectedPage, visit: Visit, redact: Red
   if (address.path === undefined && !visit.isAccepted) reading.isRejected = true
   if (asksForPassword(body) && !bodies.some(asksForPassword)) reading.isLoginPage = true
   if (visits.every((earlierVisit) => placeOf(earlierVisit) !== placeOf(visit))) reading.isElsewhere = true
-  // The load has made a list too long to read.
+  // Skip the comparison if the page now exceeds the size limit, because the load's writes have made its list grow.
   if (response.isOversized && !earlier[0]!.isOversized) return reading
   if (earlier.some((earlierVisit) => earlierVisit.body === null))
     return { ...reading, sizeRatio: ratioOf(response.length, Math.min(...earlier.map(({ length }) => length))) }
@@ -132,7 +132,8 @@ export async function revisitPages(
     const readings = await visitEach(pagesOf(wanted), loginError === undefined ? login : 'new')
     for (const comparison of wanted) Object.assign(comparison, readings.get(comparison.page))
   }
-  // The pages may have recovered with time, and not through the new login.
+  // Retry the recovered pages with the old login, because they may have recovered with time and not through the new
+  // one.
   const repaired = hasLogin ? suspects.filter((suspect) => !isBroken(suspect)).slice(0, maxLoginChecks) : []
   const readings = await visitEach(pagesOf(repaired), 'old')
   for (const comparison of repaired)

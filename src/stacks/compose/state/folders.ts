@@ -1,4 +1,5 @@
-// Compares the files of a service with those of its successor, and groups them into the folders that a plan must carry.
+// Compares the files of a service with those of its successor, and groups them into the folders that a recovery plan
+// must copy.
 import { posix } from 'node:path'
 import { unescape } from 'node:querystring'
 import type { FileCounts, StateItem } from '#schema/record/app-state.ts'
@@ -21,13 +22,19 @@ const sessionPath = /\/(sessions?(\/|$)|sess_\w+$)/i
 const derivedPath = /\/(te?mp|index(es|ers?)|indices|compiled|thumb(nail)?s)(\/|$)|\/\w+[-_]te?mp(\/|$)/i
 /** Matches the files that an app keeps in a folder that is otherwise empty. */
 const placeholderName = /^(\.|index\.(html?|php)$|readme|web\.config$)/i
-/** Matches dates, IDs and hashes. The next such file will have another name, so a plan must carry the whole folder. */
+/**
+ * Matches file names with dates, IDs or hashes. The next file will have another name, so the whole folder must be
+ * copied.
+ */
 const generatedName = /^\d|\d\D*\d\D*\d|^sess_/
-/** If more files than this contain a key, they are the app's data, and not its configuration. */
+/** If more files than this contain a secret key, they count as the app's data, and not as its configuration. */
 const maxKeyFiles = 12
-/** The most files of one folder that a plan names singly. With more, it would miss the next new file. */
+/**
+ * The maximum number of files in one folder that are reported individually. With more, the whole folder is reported,
+ * because a list would miss the next new file.
+ */
 const maxSingleFiles = 8
-/** The names within this depth show how an app divides a folder. */
+/** The number of levels below a folder that are inspected to decide whether it holds more than one kind of data. */
 const layoutDepth = 2
 const systemFolder = /^\/(etc|home|opt|usr|var)?$/
 const temporaryFolder = /^(\/var)?\/tmp$/
@@ -149,7 +156,7 @@ export function compareFolders(before: Listing, after: Listing | undefined, copi
   const roots = [...before.mounts.toSorted((left, right) => right.length - left.length), '/']
   const rootOf = (path: string): string => roots.find((root) => isWithin(root, path))!
   const uncopied = [...before.files.keys()].filter((path) => !isCopied(path))
-  // A copy or a volume keeps the folder around it from being a unit.
+  // Include the copied paths and inner volumes, so that a folder which contains one is not reported as a whole.
   const known = [...uncopied, ...before.imagePaths.filter((path) => rootOf(path) === '/'), ...copies]
   const units = roots.flatMap((root) => {
     const inner = before.mounts.filter((mount) => mount !== root && isWithin(root, mount))

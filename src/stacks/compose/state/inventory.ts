@@ -12,7 +12,7 @@ import type { Instance } from '../topology.ts'
 import { compareFolders, keepOwnVolumes } from './folders.ts'
 import { type Listing, listFiles } from './list-files.ts'
 
-/** The containers that serve, with their files. Those of a store are not listed. */
+/** The containers that currently serve the app, each with its file listing. A store has no listing. */
 export type Holders = ReadonlyMap<Instance, Listing | undefined>
 export type InventoryItem = StateItem & { readonly missingNames?: ReadonlySet<string> }
 
@@ -82,7 +82,10 @@ function findSuccessor(lost: Instance, serving: readonly Instance[], namesOf: Na
   return { successor, name: namesOf(lost)[0]! }
 }
 
-/** Lists the unlogged tables. A dump has their rows, but a failback uses a replica even in the pattern `backup`. */
+/**
+ * Lists the unlogged tables whose rows the successor lacks. A dump includes those rows, so the pattern `backup` loses
+ * them only in a failback, which uses a replica.
+ */
 async function listUnloggedTables(
   world: ComposeWorld,
   definition: Definition,

@@ -1,5 +1,5 @@
-// Finds the text that a page lacks in one region. Time and the load also remove text from a page, but they do not bring
-// it back, so the page after the next move is the control.
+// Finds the text that a page lacks in one region. Text can also vanish because time passes or the load writes, but then
+// it does not return. So text counts as missing only if it reappears after the next move to another region.
 import type { PageReading } from '#schema/record/app-state.ts'
 import { withoutVariableText } from '#util/page-phrases.ts'
 import { readPage, shorten } from '#util/page-text.ts'
@@ -19,7 +19,9 @@ export interface AbsentBlock {
  */
 const circumstance =
   /\b(ago|now|(sec|second|min|minute|hour)s?|\d+(\.\d+)? ?[mµ]?s|\d+:\d\d|\d+(\.\d+){3}|[\da-f]{12})\b/i
-/** The responses in a row that must have a text. One that a page chooses at random is unlikely to be in so many. */
+/**
+ * The number of consecutive responses that must contain a text. Randomly chosen content is unlikely to be in so many.
+ */
 const confirmations = 8
 const maxQuoteLength = 60
 

@@ -26,8 +26,8 @@ const timeoutMs = 60_000
 const keyPattern = String.raw`PRIVATE KEY-----|(secret|key|salt|token|passw)[a-z_]*[^a-z0-9]{1,8}[^[:space:]"']{32}|^[a-z0-9+/=_-]{32,}$`
 
 /**
- * Selects files by the time of their last change, which, unlike `docker diff`, also reveals those in the layer of a
- * snapshot. In an overlay, a folder from the image contains nothing newer than itself.
+ * Lists the files whose ctime is later than the container's creation. Unlike `docker diff`, this also finds the files
+ * in a snapshot's layer. On overlayfs, older folders are skipped, because they contain no newer files.
  */
 const script = String.raw`
 cd /proc/1/root || exit 1

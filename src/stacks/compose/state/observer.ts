@@ -21,12 +21,14 @@ import { findReturnedText } from './lacked-text.ts'
 
 /** The limits on collecting pages. After a move, only the pages of one further write are added. */
 const budgets = { first: { pages: 80, withinMs: 60_000 }, later: { pages: 8, withinMs: 10_000 } }
-/** The load's operations in this period show whether a comparison is worth delaying a step for. */
+/**
+ * The period of recent operations that shows whether the app is serving. If it is not, no step waits for a comparison.
+ */
 const recentMs = 3000
 
 /**
- * The part of the app's measured capacity, in requests per second, that is allowed for one visitor. A visitor mostly
- * waits for the WAN.
+ * One concurrent page request is allowed for each this many requests per second of the app's measured capacity. A page
+ * request spends most of its time waiting for the WAN.
  */
 const capacityPerVisitor = 8
 const maxVisitors = 4
@@ -47,7 +49,7 @@ export function mayLeaveStateBehind(topology: ComposeTopology, runbook: Runbook)
   })
 }
 
-/** The steps after which the state may be elsewhere. */
+/** Counts the completed steps that may have moved the app to other containers. */
 function countChanges({ steps }: DrillRecord): number {
   const taken = steps.filter(({ skipped, failed }) => skipped === undefined && failed === null)
   return taken.filter(({ kind }) => !['hold', 'wait-for', 'heal', 'note'].includes(kind)).length
@@ -86,7 +88,8 @@ class StateObservation implements Observation {
     await this.#attempt(async () => {
       const site = this.#siteIn(this.#areas[0]!)
       const { pages, isCutShort } = await collectPages(site, [], budgets.first)
-      // The second visit shows what a write changes. Under load, it could overload the app and spoil the baseline.
+      // Write once more and revisit the pages, to learn what a write changes. This happens before the load starts,
+      // because it could otherwise overload the app and distort the baseline.
       await sendFirstRequest(site)
       this.#pages = await keepStablePages(pages, site)
       this.#isCutShort = isCutShort
@@ -209,7 +212,7 @@ class StateObservation implements Observation {
     // The names of folders are not redacted, or a word that also occurs in a cookie would vanish from the suggested
     // fix.
     const items = await compareHolders(world, record, this.#holders, this.#scope.signal)
-    // This is another attempt at the same move.
+    // If the app was not serving at the previous comparison, this one covers the same move and replaces it.
     if (this.#comparisons.at(-1)?.isServing === false) this.#comparisons.pop()
     if (isServing) await this.#addLackedText(revisited, site)
     this.#comparisons.push({
@@ -223,7 +226,7 @@ class StateObservation implements Observation {
     if (isServing) this.#comparedChanges = countChanges(record)
   }
 
-  /** Completes the previous comparison, for which this one is the control. */
+  /** Adds to the previous comparison the text that its pages lacked, and that has now reappeared. */
   async #addLackedText(revisited: readonly RevisitedPage[], { browse }: Site): Promise<void> {
     for (const [index, { page, reading, absent }] of this.#revisited.entries()) {
       if (findDefect(reading) !== null) continue
