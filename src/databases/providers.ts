@@ -75,7 +75,7 @@ export const providers: Readonly<Record<string, Provider>> = {
     sources: {
       'A flexible server for Postgres changes its DNS record after 60 to 120 s':
         'https://learn.microsoft.com/azure/postgresql/flexible-server/concepts-high-availability',
-      'One for MySQL does the same':
+      'A flexible server for MySQL also changes its DNS record after 60 to 120 s':
         'https://learn.microsoft.com/azure/mysql/flexible-server/concepts-high-availability',
     },
   },

@@ -387,7 +387,7 @@ export async function waitUntilReady(
   const poll = () => findUnsharedKeys(world, keys)
   const [unshared] = await waitUntil(poll, remainingMs(definition, later), options.signal, options.note)
   if (unshared !== undefined) {
-    const message = `the driver was refused: after ${definition.settings['ready-within'] / 1000} s, ${unshared}. A read must find any client's key in the store, without state in the driver's memory. If replication takes longer, raise "ready-within".`
+    const message = `the clients cannot read each other's keys: after ${definition.settings['ready-within'] / 1000} s, ${unshared}. A read must find any client's key in the store, without state in the driver's memory. If replication takes longer, raise "ready-within".`
     throw new EnvironmentError(definition.file.describe({ path: ['workload'], message }))
   }
   return servingRegions(world.topology)

@@ -21,7 +21,7 @@ export function steeringObstacles(topology: ComposeTopology): readonly Problem[]
   const taken = topology.instances.find((instance) => includesTarget(steeringContainers(topology), instance))
   const messages = [
     servingRegions(topology).length < 2 &&
-      'steering requires HTTP templates with a host in at least two regions. Use the same http:// host and port in every request, as in http://{local:app1,app2}:8080/. For a database name that moves, use "database" and the fault database-failover with mode: new-address.',
+      'steering requires HTTP templates with a host in at least two regions. Use the same http:// host and port in every request, as in http://{local:app1,app2}:8080/. For a database name that moves, list the database under "dependencies", and use the fault database-failover with mode: new-address.',
     remoteAreasOf(topology).length === 0 &&
       `only client areas outside the regions are steered. Add one, as in "areas: { users: ${topology.home} }".`,
     settings['health-check'].url === undefined &&
