@@ -166,7 +166,7 @@ void test('every report gives the reason for an unknown metric, and the terminal
 void test('uncollected operations are reported with their period and reason', async () => {
   const journal = journalWithMissingOperations()
   const warning =
-    'In the client area na, 160 (from 7.10 s to 15.40 s) were not collected and 4 (from 6.00 s to 6.50 s) were sent late: client.na was restarted'
+    'In the client area na, 160 operations (from 7.10 s to 15.40 s) were not collected and 4 operations (from 6.00 s to 6.50 s) were sent late: client.na was restarted'
   const screen = renderTerminalReport(journal, 'drills/x')
   assert.match(
     screen,

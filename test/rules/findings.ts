@@ -134,7 +134,7 @@ export const findingExamples: Examples = {
   ],
   'outage-on-heal': [
     isSilent('the heal goes unnoticed'),
-    warns('the heal causes an outage', drill([failover, ['down', 31, 33]]), 'while kill healed'),
+    warns('the heal causes an outage', drill([failover, ['down', 31, 33]]), 'while the fault "kill" was being healed'),
   ],
   'standby-behind': [
     isSilent('the standby has every write', withReads(good, { standbyLacks: { db3: [] } })),

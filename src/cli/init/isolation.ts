@@ -15,7 +15,10 @@ function isAccessory({ kind, source, settings }: Candidate): boolean {
   return (kind === 'balancer' || kind === 'tool') && settings.volumes.some(isDockerSocket)
 }
 
-/** The value of `omit`: the accessories that no other service needs, and the others' mounts of the Docker socket. */
+/**
+ * Returns the value of `omit`. It lists the test runners and Docker tools that no other service needs, and the mounts
+ * of the Docker socket in the remaining services.
+ */
 export function findOmissions(all: Group): readonly string[] {
   const isNeeded = (candidate: Candidate): boolean =>
     all.some(

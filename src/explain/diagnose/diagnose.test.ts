@@ -285,7 +285,7 @@ void test('timeouts after a takeover suggest a hung connection, and neither the 
   const journal = measure(recordWithRoles(neverServed, oldPrimaryReturns))
   assert.match(textOf(journal), /after db2 took over, which suggests a hung connection to db1/)
   assert.doesNotMatch(textOf(journal), /while db1 was primary/)
-  assert.match(journal.incidents[1]!.title, /^service stayed down after cut healed/)
+  assert.match(journal.incidents[1]!.title, /^service stayed down after the fault "cut" was healed/)
   assert.equal(resultOf(journal, 'outage-on-heal').status, 'pass')
 })
 

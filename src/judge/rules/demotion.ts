@@ -11,7 +11,8 @@ const needsDemotion = (drill: Drill) => (demotionsOf(drill).length > 0 ? null : 
 export const demotionFindings = [
   finding({
     id: 'rate-dependent',
-    summary: 'An app that recovers from the mode `read-only` has rejected or discarded its read-only connections.',
+    summary:
+      'If an app recovers from the mode `read-only`, it does so by closing the connections to the read-only server. If it only waits until its pool replaces them, its recovery time depends on the request rate.',
     remedy: "Repeat the case at your lowest request rate, and make the client check the server's role.",
     notApplicable: needsDemotion,
     find(drill) {

@@ -284,11 +284,11 @@ const coverageFindings = [
   }),
   finding({
     id: 'emulated',
-    summary: 'Every failover of the database is real, and not emulated.',
+    summary: 'Every failover of a dependency is real, and not emulated.',
     remedy: 'Drill the cluster itself, or measure a real failover with `watch`.',
     find: (drill) =>
       needsEmulation(drill) === null
-        ? "The database's own failover was emulated, so its real duration and data loss were not tested."
+        ? "The dependency's own failover was emulated, so its real duration and data loss were not tested."
         : null,
   }),
   finding({

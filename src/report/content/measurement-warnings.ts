@@ -20,7 +20,7 @@ function describeDeviation(kind: (typeof loadDeviationKinds)[number], count: num
   return `${wasOrWere(count)} ${outcomes[kind]}`
 }
 
-/** Example: `160 (from 12.10 s to 20.40 s)`. */
+/** Example: `160 operations (from 12.10 s to 20.40 s)`. */
 function formatCountWithSpans(
   { spans, ...counts }: AreaCollection,
   kind: (typeof loadDeviationKinds)[number],
@@ -29,7 +29,8 @@ function formatCountWithSpans(
   const own = spans.filter((candidate) => candidate.kind === kind)
   const shown = own.slice(0, maxSpans).map(({ fromNs, toNs }) => span(fromNs, toNs))
   const rest = own.length > maxSpans ? [`${own.length - maxSpans} more`] : []
-  return own.length === 0 ? String(counts[kind]) : `${counts[kind]} (${[...shown, ...rest].join(', ')})`
+  const count = formatCount(counts[kind], 'operation')
+  return own.length === 0 ? count : `${count} (${[...shown, ...rest].join(', ')})`
 }
 
 /** Returns a message for each client area with missing, late, shed or duplicate operations. */

@@ -106,7 +106,10 @@ export class BaselineWait {
     if (problem !== null) throw new NoBaseline(problem)
   }
 
-  /** Waits if this step is the first to disturb the system, so that the results reflect it alone. @throws as `wait` */
+  /**
+   * Waits for a healthy baseline if this step is the first to disturb the system, so that earlier errors are not
+   * attributed to the step. @throws as `wait`
+   */
   async beforeStep(step: SingleStep, signal: AbortSignal): Promise<void> {
     const { collector, progress, runbook } = this.#context
     if ((step.fault ?? step.action ?? step.exec ?? step.http ?? step.start ?? trafficCommandOf(step)) === undefined)

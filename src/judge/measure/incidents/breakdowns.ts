@@ -214,12 +214,16 @@ function causeOf(
     outside ? 'outside' : kind
   const [kind, id, why] =
     end !== undefined
-      ? ([ofFault(end.fault, 'heal'), `heal-of-${end.fault.id}`, `while ${end.fault.id} healed`] as const)
+      ? ([
+          ofFault(end.fault, 'heal'),
+          `heal-of-${end.fault.id}`,
+          `while the fault "${end.fault.id}" was being healed`,
+        ] as const)
       : during !== undefined
         ? ([
             ofFault(during.fault, 'during'),
             `during-${during.fault.id}`,
-            `while ${during.fault.id} was active`,
+            `while the fault "${during.fault.id}" was active`,
           ] as const)
         : (['unexplained', 'unexplained', 'without a fault or an operator command'] as const)
   // Find the areas that were never served after the heal. Only their isolation ends exactly at the time of the heal.
@@ -227,7 +231,7 @@ function causeOf(
     ({ fault, afterHeal, toMs, healMs }) => fault === end?.fault && afterHeal.ms === null && toMs === healMs,
   )
   if (end !== undefined && areas.isSubsetOf(new Set(unserved.map(({ area }) => area)))) {
-    const title = `service stayed down after ${end.fault.id} healed (${where})`
+    const title = `service stayed down after the fault "${end.fault.id}" was healed (${where})`
     return { ...observedCause(originNs, fromMs, { id, kind, title }), hasStayedDown: true }
   }
   const problem = isFromStart ? 'service was down from the start of the load' : `service went down ${why}`
