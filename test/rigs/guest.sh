@@ -51,7 +51,8 @@ install_firedrill() {
   install "${node[0]}" "$prefix/bin/node"
   tarball=$(npm --prefix "$checkout" run --silent package -- "$state")
   npm install --global --ignore-scripts --prefix "$prefix" "$state/$tarball"
-  XDG_CACHE_HOME=$home/.cache PATH=$prefix/bin:$PATH firedrill doctor --smoke
+  local installed=(env "XDG_CACHE_HOME=$home/.cache" "PATH=$prefix/bin:$PATH" firedrill)
+  "${installed[@]}" doctor --smoke
 
   rm -rf "$home/app"
   cp -r "$checkout/test/fixtures/hardened" "$home/app"
@@ -62,11 +63,13 @@ services:
 END
   sed -i 's/^compose: .*/compose: [compose.yaml, compose.guest.yaml]/' "$home/app/firedrill.yaml"
   docker compose --project-name guest --file "$home/app/compose.yaml" build
-  chroot "$root" chown -R user: /home/user
 
-  local bases images
+  # Another checkout may have moved the tag "latest", so the images are selected by the tag of their source version.
+  local bases images tag
+  tag=$("${installed[@]}" up --build-only --topology "$home/app/firedrill.yaml" | sed -n 's/.*, tag //p')
+  chroot "$root" chown -R user: /home/user
   bases=$(docker images --format '{{.Repository}}:{{.Tag}}' -f reference=debian:trixie-slim -f reference=firedrill-base)
-  images=$(docker image inspect --format '{{join .RepoTags " "}}' firedrill-{debian,runtime,node,pod,disks})
+  images=$(docker image inspect --format '{{join .RepoTags " "}}' firedrill-{debian,runtime,node,pod,disks}:"$tag")
   # shellcheck disable=SC2086 # Both variables are lists of names.
   docker save --output "$root/images.tar" $bases $images guest-app guest-db
   docker rmi guest-app guest-db
