@@ -1,12 +1,14 @@
 // Injects the further examples of each fault kind. test/rigs/every-fault.ts covers the first ones.
+import '#cli/stacks.ts'
 import { after, before, beforeEach, describe, test } from 'node:test'
-import { allFaults } from '#chaos/library.ts'
+import { supportedFaults } from '#chaos/library.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { faultVariantName } from '#test/rigs/fault-forms.ts'
 import { acquireSharedWorld, releaseSharedWorld } from '#test/rigs/take-world.ts'
 import { tryFault, waitUntilHealthy } from '#test/rigs/try-fault.ts'
 
-const furtherExamples = allFaults().flatMap(({ kind, examples }) =>
+const furtherExamples = supportedFaults(referenceTopology.parse({ clocks: true })).flatMap(({ kind, examples }) =>
   examples.slice(1).map((options) => ({ kind, options })),
 )
 
