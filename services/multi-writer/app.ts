@@ -34,8 +34,8 @@ interface AppOptions extends CacheOptions {
 function addControlRoutes(control: FastifyInstance, store: Store, cache: Cache): void {
   control.get('/status', async () => ({ ...(await store.query('status', monotonicMs()))[0], cache: cache.counts }))
   control.get('/report', async ({ query }) => {
-    const { drill } = expectShape(z.object({ drill: z.string() }), query)
-    return (await store.query('report', drill))[0]
+    const { keys } = expectShape(z.object({ keys: z.string() }), query)
+    return (await store.query('report', keys))[0]
   })
   control.post('/final-read', async ({ body }) => {
     const { entries } = await store.load(expectShape(finalReadRequest, body).writes.map(({ key }) => key))

@@ -4,6 +4,7 @@ import type { FinalStateReader } from '#stacks/plugin.ts'
 import type { ResultTable } from '#schema/journal/consistency.ts'
 import { reportReply } from '#services/shared/multi-writer/api.ts'
 import { messageOf } from '#util/errors.ts'
+import { keyPrefixOf } from '#util/keys.ts'
 import { beginDelivery } from './bus/bus.ts'
 import { deliveryTable } from './bus/delivery.ts'
 import type { MultiWriterEvidence } from './evidence.ts'
@@ -14,7 +15,8 @@ export type RegionResult = z.infer<typeof reportReply> & Readonly<{ before: Stat
 const examplesPerRegion = 3
 
 async function readRegion(world: World, before: Status, drill: string): Promise<RegionResult> {
-  const call = { method: 'GET', path: `/report?drill=${drill}`, reply: reportReply, timeoutMs: 10_000 } as const
+  const path = `/report?keys=${keyPrefixOf(drill)}`
+  const call = { method: 'GET', path, reply: reportReply, timeoutMs: 10_000 } as const
   const report = await world.gateway.control(`app.${before.region}`, call)
   return { ...report, before, after: await readStatus(world, before.region) }
 }

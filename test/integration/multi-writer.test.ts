@@ -146,7 +146,7 @@ test('concurrent writes converge after a partition, invalidate the caches and ar
   cutOff.clear()
   await converged('counter:1', 'count', 120)
   await converged('register:1', 'get', [2])
-  const { conflicts } = reportReply.parse((await at(a).control.inject('/report?drill=register')).json())
+  const { conflicts } = reportReply.parse((await at(a).control.inject('/report?keys=register')).json())
   assert.deepEqual(conflicts, {
     count: 1,
     examples: [{ key: 'register:1', local: '[1]', remote: '[2]', winner: '[2]' }],

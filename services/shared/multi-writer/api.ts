@@ -72,7 +72,7 @@ export const statusReply = z.object({
   cache: z.object({ hits: z.number(), misses: z.number(), sinceMs: z.number() }),
 })
 
-/** GET /report?drill=NAME on the control port covers the keys that contain NAME. */
+/** GET /report?keys=TEXT on the control port covers the keys that contain TEXT. */
 export const reportReply = z.object({
   conflicts: z.object({
     count: z.number(),
