@@ -49,7 +49,7 @@ await sql(`SELECT firedrill.begin_write(); WITH placed AS (
 ) INSERT INTO outbox (order_id, payload) SELECT id, to_jsonb(placed) FROM placed`)
 
 void test('bad-delete and bad-deploy are healed directly after a switchover', async (context) => {
-  await succeed('failover', '--to', b)
+  await succeed('switchover', '--to', b)
   for (const kind of ['bad-delete', 'bad-deploy'] as const) {
     await tryFault(world, { kind, options: { target: 'table orders' } }, context)
     assert.equal(await sql(`${countSql} AND item = 'lamp'`), '50')
