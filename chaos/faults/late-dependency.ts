@@ -186,7 +186,7 @@ export const lateDependency: Fault = {
     const isServer = await detectServer(world, entry, callers)
     return world.wan.time(async () => {
       // The dependency is still up, so that the caller can finish its work.
-      await world.stop(callers)
+      await world.stop(callers, undefined, 'firedrill')
       if (await isCancelled(world, entry)) return
       await Promise.all([
         link.fail('reset', admitsNone, linkSurvey.parse(entry.detail['link'])),
@@ -224,7 +224,7 @@ export const lateDependency: Fault = {
     const callers = restartedBy(world.topology, entry.target)
     await Promise.all([linkOf(world, entry).heal(), removeTable(world, entry, podsOf(callers))])
     const free = unclaimedTargets(unclaimedTargets(callers, 'dead', claimOwners), 'paused', claimOwners)
-    await world.stop(await findNotYetStopped(world, entry, free))
+    await world.stop(await findNotYetStopped(world, entry, free), undefined, 'firedrill')
     await startAgain(world, entry, free)
     return world.wan.clockNs()
   },

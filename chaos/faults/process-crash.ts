@@ -160,7 +160,7 @@ export const processCrash: Fault<Topology, typeof options> = {
         (await world.wan.clockNs()) > BigInt(entry.injectedNs) + supervisorWaitNs &&
         (await needsRestart(world, service, crash))
       )
-        await world.stop([service])
+        await world.stop([service], undefined, 'firedrill')
     await startStoppedContainers(world, targets, claimOwners)
   },
 

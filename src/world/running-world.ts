@@ -57,8 +57,11 @@ export interface EventStream {
  */
 export type StartPriority = 'spare' | 'normal'
 
-/** Whether a stop or a start imitates Compose or the Docker daemon. Only Compose runs a service's lifecycle hooks. */
-export type Supervisor = 'compose' | 'docker'
+/**
+ * Whether a stop or a start imitates Compose or the Docker daemon. Only Compose runs a service's lifecycle hooks.
+ * A stop by `firedrill` is housekeeping. It skips `pre_stop`, whose effects would remain for the next drill.
+ */
+export type Supervisor = 'compose' | 'docker' | 'firedrill'
 
 /**
  * Runs an image once, without a network. It reads `input` from /input.json and prints its result as JSON.

@@ -41,7 +41,7 @@ export async function restartApps(
   const startMs = performance.now()
   await progress.step(`Restart ${apps.map(({ service }) => service).join(', ')}: ${reason}`, async (note) => {
     try {
-      await world.stop(apps, graceSeconds)
+      await world.stop(apps, graceSeconds, 'firedrill')
     } finally {
       await world.start(apps, 'normal')
     }

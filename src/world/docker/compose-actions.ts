@@ -79,7 +79,7 @@ export class ComposeActor {
       return
     }
     this.#interrupted.delete(targetName(target))
-    await runHooks(container, (await this.actionsOf(target))?.preStop ?? [])
+    if (supervisor === 'compose') await runHooks(container, (await this.actionsOf(target))?.preStop ?? [])
   }
 
   async start(container: Dockerode.Container, target: Target, supervisor: Supervisor): Promise<void> {

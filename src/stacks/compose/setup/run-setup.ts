@@ -131,7 +131,7 @@ class Setup {
     const containers = await this.#world.containers()
     for (const instance of instances.filter((candidate) => hasCrashed(findContainer(containers, candidate)))) {
       // A restart policy may wait up to a minute, so the service is restarted here.
-      await this.#world.stop([instance])
+      await this.#world.stop([instance], undefined, 'firedrill')
       await this.#world.launch(instance)
     }
   }

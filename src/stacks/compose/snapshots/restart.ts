@@ -20,8 +20,8 @@ export async function stopServices(world: ComposeWorld): Promise<void> {
   const { app = [], store = [] } = Object.groupBy(listStarted(world.topology), ({ product }) =>
     product === undefined ? 'app' : 'store',
   )
-  await world.stop(app, graceSeconds.app)
-  await world.stop(store, graceSeconds.store)
+  await world.stop(app, graceSeconds.app, 'firedrill')
+  await world.stop(store, graceSeconds.store, 'firedrill')
 }
 
 /**

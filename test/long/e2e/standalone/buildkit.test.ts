@@ -101,6 +101,9 @@ for (const [compose, variables] of [
         await opened.stop([app])
         await opened.start([app])
         assert.equal(await runInApp('cat /tmp/hooks'), 'started 0\nstopping 9\nstarted 0\n')
+        await opened.stop([app], undefined, 'firedrill')
+        await opened.start([app])
+        assert.equal(await runInApp('cat /tmp/hooks'), 'started 0\nstopping 9\nstarted 0\nstarted 0\n')
       })
     },
   )
