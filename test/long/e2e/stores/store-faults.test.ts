@@ -68,10 +68,13 @@ describe('store faults', () => {
         fromTheStart,
         new EventTable([region]),
       )
-      await eventually(`every order in kafka.${region}`, async () => {
-        await kafka.readToEnd()
-        return placed.every((id) => kafka.writeIds.has(id))
-      })
+      // A broker that the heal has restarted may not accept connections yet.
+      await eventually(`every order in kafka.${region}`, () =>
+        kafka.readToEnd().then(
+          () => placed.every((id) => kafka.writeIds.has(id)),
+          () => false,
+        ),
+      )
     }
   }
 
