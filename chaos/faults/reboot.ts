@@ -42,6 +42,11 @@ export function withReboot(fault: Fault): Fault {
   return {
     ...fault,
     options: { ...fault.options, [key]: z.enum(['clean', 'hard']).optional().meta({ description }) },
+    describe(_, spec) {
+      if (spec[key] === undefined) return fault.summary
+      const shutdown = spec[key] === 'clean' ? 'stop the services gracefully, then cut the power' : 'cut the power'
+      return `${shutdown}; the heal starts only the services with a restart policy`
+    },
     validate(topology, spec) {
       const errors = fault.validate!(topology, spec)
       if (spec[key] === undefined) return errors

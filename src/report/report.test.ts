@@ -148,7 +148,7 @@ void test('every report gives the reason for an unknown metric, and the terminal
   assert.equal(reasons.length, 2)
   assert.match(
     reasons[0] ?? '',
-    /lost in Postgres, lost in Kafka, lost in Redis, split brain, requests: 160 operations of na/,
+    /lost writes in Postgres, lost writes in Kafka, lost writes in Redis, split brain, requests: 160 operations of na/,
   )
   assert.match(screen, /RPO +Postgres unknown, at least 3 lost; Kafka unknown/)
   assert.match(screen, /requests +unknown\n/)

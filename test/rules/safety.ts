@@ -152,7 +152,7 @@ export const safetyExamples: Examples = {
       'lagged behind',
     ),
     isUnknown('the first write is lost, and there is no marker', emptied, 'no marker key was acked'),
-    isUnknown('the store was not read', marked(unread), 'could not be read'),
+    isUnknown('the store was not read', marked(unread), 'not read back'),
     doesNotApply('there are no markers', good, 'no marker keys'),
   ],
   'no-corruption': [
@@ -170,7 +170,7 @@ export const safetyExamples: Examples = {
     passes('no rejected write exists', rejections, 'applied is 0'),
     fails('rejected writes exist', withReads(rejections, drill([]).finalReads), 'applied is 20'),
     isUnknown('operations are missing', incomplete, 'not collected'),
-    isUnknown('the store was not read', unread, 'not measured'),
+    isUnknown('the store was not read', unread, 'not read back'),
     doesNotApply('keys are shared', registers([]), 'its own checker'),
     doesNotApply('nothing is written', withoutWrites(good), 'does not write'),
   ],

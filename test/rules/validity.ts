@@ -148,7 +148,7 @@ const drillExamples: Examples = {
   'stores-read': [
     passes('the store is read', good, 'the primary'),
     fails('the store does not answer', readFailing(true), 'db2: timeout'),
-    fails('the reader skips a store', unread, 'Database of the primary was not read'),
+    fails('the reader skips a store', unread, 'Database was not read after the drill'),
     isUnknown('the testbed may be at fault', readFailing(false), 'db2: timeout'),
     isUnknown('the drill ended early', interrupted(readFailing(true)), 'db2: timeout'),
     isUnknown('the evidence is missing', withEvidence(good, { readFailures: undefined }), missing),

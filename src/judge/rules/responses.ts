@@ -20,12 +20,16 @@ export function hasMiscountedKeys(drill: Drill): boolean {
 
 /** Whole sentences about a response that the drill was right to count as a success, and how to reject it. */
 export function explainAcceptedChange(change: ResponseChange): Record<'text' | 'fix', string> {
-  const { request, kind, condition } = change
+  const { request, kind, condition, text: message, missing } = change
   const isErrorPage = kind === 'accepted-error-page'
-  const verdict = isErrorPage ? 'That error page meets its stated condition' : 'That counted as a success'
+  const verdict = isErrorPage
+    ? 'That error page meets its stated condition'
+    : 'firedrill counted that response as a success'
   const addition = condition === undefined ? 'a stricter condition' : formatCondition(condition)
-  const text = `${request} ${describeChange(change)}. ${verdict}`
-  if (request === 'write' && !isErrorPage) return { text, fix: 'Return status 503 if a write is not stored.' }
+  const comparison = message === '' && missing !== '' ? ', which its responses before the fault contained' : ''
+  const text = `${request} ${describeChange(change)}${comparison}. ${verdict}`
+  if (request === 'write' && !isErrorPage)
+    return { text, fix: 'If the app has not stored a write, it should return status 503.' }
   return { text, fix: `To count it as a failure, give the request ${addition}.` }
 }
 
@@ -58,5 +62,5 @@ export const changedResponses = finding({
     changesOf(drill)
       .filter(({ kind }) => kind !== 'error-page')
       .map(explainAcceptedChange)
-      .map(({ text, fix }) => `The request ${text}. ${fix}`),
+      .map(({ text, fix }) => `The request named ${text}. ${fix}`),
 })

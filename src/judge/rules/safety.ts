@@ -147,6 +147,8 @@ function countBackupGaps({ record, lost, acks }: History): number {
   return [...missing].filter(({ doneMs }) => doneMs < newest.sentMs - policy.backupSkewMs).length
 }
 
+const notReadBack = 'the data was not read back after the drill'
+
 const earlierDataSurvives: Rule = {
   id: 'earlier-data-survives',
   kind: 'safety',
@@ -162,7 +164,8 @@ const earlierDataSurvives: Rule = {
   judge({ context: { record, lostMarkers, lost, acks } }) {
     const count = record.markers?.filter(({ outcome }) => outcome === 'ok').length ?? 0
     if (count === 0) return unknown('no marker key was acked before the load')
-    if (record.finalReads.primary === null) return unknown('the marker keys could not be read')
+    if (record.finalReads.primary === null)
+      return unknown(`${notReadBack}, so it is unknown whether the data from before the load survived`)
     if (lostMarkers.length === 0) return pass(`all ${count} marker keys from before the load were found`)
 
     const reason = `earlier data was lost: ${lostMarkers.length} of ${count} marker keys from before the load are gone`
@@ -231,7 +234,10 @@ const noRejectedWriteApplied: Rule = {
   excusedBy: [],
   notApplicable: whyNoUniqueKeys,
   judge: ({ context: { missing, appliedRejections } }) =>
-    noneOf('rejected writes that were applied', countOrLowerBound(missing, appliedRejections?.length ?? null)),
+    noneOf(
+      'rejected writes that were applied',
+      countOrLowerBound(missing, appliedRejections?.length ?? null, notReadBack),
+    ),
 }
 
 const oneIdPerWrite: Rule = {

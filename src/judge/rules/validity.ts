@@ -10,6 +10,7 @@ import { faultsKeepingUnsyncedData } from '../measure/metrics/unsynced-data.ts'
 import type { DrillRecord } from '../measure/record.ts'
 import { policy } from '../policy.ts'
 import { notRecorded, whyNotCollected } from './evidence.ts'
+import { describeReadFailure } from '../measure/metrics/loss.ts'
 import { alwaysApplies, eventAt, fail, type Outcome, outcomeOf, pass, passUnless, type Rule, unknown } from './rule.ts'
 
 const drillComplete: Rule = {
@@ -209,7 +210,8 @@ const noInterference: Rule = {
   id: 'no-interference',
   kind: 'validity',
   summary: 'Nothing but the drill disturbs the world, and the drill can monitor it throughout.',
-  remedy: 'Do not stop, pause or change containers during a drill.',
+  remedy:
+    'Do not stop, pause or change containers during a drill. If the world could not be monitored, Docker was probably overloaded; stop other work on the machine, and run the drill again.',
   excusedBy: [],
   notApplicable: ({ context: { record } }) => whyNotCollected(record, record.evidence.unmonitoredMs),
   judge({ context: { record } }) {
@@ -272,7 +274,8 @@ const storesRead: Rule = {
     if (failures === undefined) return notRecorded()
     // The reader may have skipped a store without noticing.
     const skipped = losses.flatMap(({ unread }) => (unread === null ? [] : { reason: unread, isSystemAtFault: true }))
-    const problems = (failures.length > 0 ? failures : skipped).map((failure) =>
+    const described = failures.map((failure) => ({ ...failure, reason: describeReadFailure(record, failure.reason) }))
+    const problems = (failures.length > 0 ? described : skipped).map((failure) =>
       record.interruption === null ? outcomeOf(failure) : unknown(failure.reason),
     )
     return passUnless(problems, 'the primary, and any other stores in every region that has them')

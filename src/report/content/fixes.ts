@@ -197,7 +197,8 @@ function fixForOutage(journal: Journal): string | undefined {
   if (cause !== undefined) return `Check the setting ${cause.setting}.`
   const longest = diagnosis?.rows.find(({ isLongest }) => isLongest)
   if (longest?.setting) return `Shorten the longest phase, ${longest.phase}, with the setting ${longest.setting}.`
-  const start = diagnosis?.sentences.some(({ isCause }) => isCause) ? 'Remove the cause above' : 'Find the cause'
+  const hasCause = diagnosis?.sentences.some(({ isCause }) => isCause)
+  const start = hasCause ? 'firedrill knows no specific fix for the cause of this outage' : 'Find the cause'
   return `${start}. The report has every service's log on a timeline.`
 }
 

@@ -85,8 +85,18 @@ function describeOutage(journal: Journal): string {
   const worst = counted.find(({ id }) => id === journal.rto.incident)
   const isOneOfSeveral = worst !== undefined && counted.length > 1 && worst.restoredMs !== 0
   const scope = isOneOfSeveral ? ` in "${worst.id}", the worst of ${counted.length} incidents` : ''
-  const held = worst?.heldMs && `of which the ${formatMs(worst.heldMs)} before the heal do not count`
+  const held =
+    worst?.heldMs &&
+    `of which the first ${formatMs(worst.heldMs)} do not count, because the drill had not yet ended the fault`
   return [describeDowntime(journal) + scope, held, describeRequest(worst)].filter(Boolean).join(', ')
+}
+
+/** Explains a count of lost writes that would otherwise seem too high for the rate of the load. */
+function describeLostProbes(lostCount: number, probeCount = 0): string {
+  if (probeCount === 0) return ''
+  const subject = lostCount === 1 ? 'it' : `${probeCount} of them`
+  const writes = probeCount === 1 ? 'was an extra write' : 'were extra writes'
+  return `, and ${subject} ${writes} that firedrill sent around the fault`
 }
 
 function describeLoss(journal: Journal): string {
@@ -97,8 +107,8 @@ function describeLoss(journal: Journal): string {
     if (loss.lostCount === null) return `the number of lost writes${store} is ${text}: ${why}`
     if (loss.lostCount === 0)
       return loss.windowRange?.highMs === null ? `writes from before the load were lost${store}` : []
-    const window = loss.windowMs === null ? '' : `, spanning ${formatLossWindow(loss)}`
-    const probes = loss.lostProbeCount ? `, including ${loss.lostProbeCount} that firedrill added to the load` : ''
+    const window = loss.windowMs === null ? '' : `, spanning a period of ${formatLossWindow(loss)}`
+    const probes = describeLostProbes(loss.lostCount, loss.lostProbeCount)
     return `${formatCount(loss.lostCount, 'acknowledged write')} ${wasOrWere(loss.lostCount)} lost${store}${window}${probes}`
   })
   const isUnverified = losses.some(({ name }) => journal.unverified?.[`rpo.${name}.lostCount`])

@@ -10,7 +10,7 @@ const names: readonly (readonly [RegExp, replacement: string])[] = [
   [/^areas\.([\w-]+)\.restoredMs$/, 'restored from $1'],
   [/^failback\.outageMs$/, 'failback gap'],
   [/^failback\.failed$/, 'failback failed'],
-  [/^rpo\.([^.]+)(\.lostCount)?$/, 'lost in $1'],
+  [/^rpo\.([^.]+)(\.lostCount)?$/, 'lost writes in $1'],
   [/^rpo\.([^.]+)\.windowMs$/, 'RPO window of $1'],
   [/^splitBrain(\.\w+)?$/, 'split brain'],
   [/^requests(\.\w+)?$/, 'requests'],

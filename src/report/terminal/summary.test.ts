@@ -203,7 +203,7 @@ void test('every cause of a missed objective is shown, with its setting', () => 
 
 void test('the promotion of a stale server explains the loss, and blames no election', () => {
   const summary = summarize(recorded('stale-primary'))
-  assert.match(summary, /190 acknowledged writes were lost, spanning 10\.59-11\.07 s, including 33 that firedrill/)
+  assert.match(summary, /190 acknowledged writes were lost, spanning a period of 10\.59-11\.07 s, and 33 of them were/)
   assert.match(summary, /Why +redis3 acknowledged 190 writes that redis1 lacked.*returned with stale data/)
   assert.match(summary, /Not tested +Only one standby was tried/)
   assert.doesNotMatch(summary, /election/)

@@ -82,13 +82,13 @@ export function describeThirdParties(outline: Outline): string | null {
       .filter(({ host }) => host.includes('.') && host !== dockerHostName)
       .map(({ variable, host }) => {
         const isPublic = redact(stated).includes(host) && redact(host) === host
-        return `${isPublic ? host : 'a host'} (${variable} of ${service})`
+        return isPublic ? `${host} (${variable} of ${service})` : `the host in the variable ${variable} of ${service}`
       }),
   )
   if (uses.length === 0) return null
   const rest = uses.length - maxNamedUses
   const listed = uses.slice(0, maxNamedUses).join(', ') + (rest > 0 ? ` and ${rest} more` : '')
-  return `a drill cannot reach these outside hosts: ${listed}. If a service calls one, ${firedrill} map tests what happens when it never answers.`
+  return `a drill has no internet access, so it cannot reach ${listed}. If a service calls such a host, ${firedrill} map tests what happens when it never answers.`
 }
 
 const accessTexts = {

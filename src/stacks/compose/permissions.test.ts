@@ -70,7 +70,10 @@ test('init names the outside hosts that a compose file states, and only the vari
   const files = { 'compose.yaml': `${threeDatabases}    environment: ${environment}` }
   const path = join(writeProject(context, files), 'compose.yaml')
   const outline = await readOutline([path], { HOOK_URL: 'https://private.example/hook' })
-  assert.match(describeThirdParties(outline)!, /: rates.example \(RATES_URL of db3\), a host \(HOOK_URL of db3\)\. /)
+  assert.match(
+    describeThirdParties(outline)!,
+    /reach rates.example \(RATES_URL of db3\), the host in the variable HOOK_URL of db3\. /,
+  )
 })
 
 test('the external hosts of a service with internet access must be confirmed', async (context) => {

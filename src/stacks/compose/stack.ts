@@ -53,14 +53,16 @@ async function findProblems(world: ComposeWorld): Promise<readonly string[]> {
 
 function summarize(topology: ComposeTopology): string {
   const members = membersOf(topology).map(({ service }) => service)
-  const listed = members.length === 0 ? '' : `, members ${members.join(', ')}`
+  const noun = members.length === 1 ? 'database service' : 'database services'
+  const listed = members.length === 0 ? '' : `, ${noun} ${members.join(', ')}`
   const steering = topology.steering ? `; steering ${modeOf(topology.steering)}` : ''
   const hosts = formatSettingValue(topology.hosts ?? {})
   const placement = hosts && `; hosts ${hosts}${topology.encrypted ? '; encrypted' : ''}`
   const allowed = Object.entries(topology.allow ?? {}).map(
     ([service, permissions]) => `; ${service} is allowed ${permissions.join(', ')}`,
   )
-  return `${topology.label}, ${topology.driver} driver${listed}${steering}${placement}${allowed.join('')}`
+  const workload = topology.driver === 'check' ? 'HTTP workload without writes' : `${topology.driver} driver`
+  return `${topology.label}, ${workload}${listed}${steering}${placement}${allowed.join('')}`
 }
 
 async function definitionOf(topology: ComposeTopology): Promise<Definition> {

@@ -5,6 +5,7 @@ import type { Store } from '#schema/record/stack-facts.ts'
 import { type AckedWrite, type ClientOperation, identityOf } from '../history/operations.ts'
 import { type MeasurementContext, writesOf } from '../incidents/context.ts'
 import { attributeLoss, type LossByCause } from '../incidents/lost-writes.ts'
+import type { DrillRecord } from '../record.ts'
 import { lossWindows } from './loss-windows.ts'
 
 export interface LossReport {
@@ -59,11 +60,24 @@ function summarize(context: MeasurementContext, groups: LossByCause | null): Pic
   return { loss: lostProbeCount === 0 ? loss : { ...loss, lostProbeCount }, byIncident }
 }
 
+/** Describes a final read that failed. A `verify` query would bypass the app that could not answer. */
+export function describeReadFailure({ stack, finalReads }: DrillRecord, reason: string): string {
+  const text = `the data could not be read back after the drill (${reason})`
+  if (!stack.isReadIndirectly || finalReads.primary !== null) return text
+  return `${text}; add a "verify" query to count lost writes directly in the database`
+}
+
+function whyPrimaryIsUnread(record: DrillRecord, label: string): string {
+  const failure = record.evidence.readFailures?.[0]
+  if (failure !== undefined && record.stack.isReadIndirectly) return describeReadFailure(record, failure.reason)
+  return `${label} was not read after the drill`
+}
+
 function primaryLoss(context: MeasurementContext, { name, label }: Store): LossReport {
   const { lost, lossDoubt, lostByCause, record } = context
   return {
     name,
-    unread: lost === null && lossDoubt === undefined ? `${label} of the primary was not read` : null,
+    unread: lost === null && lossDoubt === undefined ? whyPrimaryIsUnread(record, label) : null,
     listed: (lost ?? []).map((write) => ({ id: identityOf(write, record.finalReads), region: null })),
     ...summarize(context, lost === null ? null : lostByCause),
   }

@@ -50,7 +50,7 @@ void test('the summary states the whole outage, and the part that does not count
   const journal = measure(withObjectives(blackout([['down', 10, 34]]), { rto: '5s' }))
   assert.match(
     statementsOf(journal).others[0]!.text,
-    /was down for 24\.\d+ s, of which the 20\.00 s before the heal do not/,
+    /was down for 24\.\d+ s, of which the first 20\.00 s do not count/,
   )
 })
 

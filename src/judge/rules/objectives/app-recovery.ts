@@ -198,9 +198,13 @@ function describeRecovery({ context: { record } }: Drill, { timing, lateErrors, 
   }
   const subject = isOfDependency(fault) ? nameOfStore(fault) : fault.backlog?.workers.join(', ')
   const event = subject === undefined ? 'the fault ended' : `${subject} returned`
-  const limit = fault.store?.isOptional ? '' : ` (limit ${formatMs(appRecoveryLimitMs(record.runbook.objectives))})`
-  if (timing.ongoingOutageMs !== null)
-    return `requests had still not recovered ${formatMs(timing.lowMs)} after ${event}${limit}`
+  const limitMs = appRecoveryLimitMs(record.runbook.objectives)
+  const limit = fault.store?.isOptional ? '' : ` (limit ${formatMs(limitMs)})`
+  if (timing.ongoingOutageMs !== null) {
+    const text = `requests had still not recovered ${formatMs(timing.lowMs)} after ${event}`
+    const endedEarly = limit !== '' && timing.lowMs < limitMs
+    return endedEarly ? `${text}, and firedrill did not wait for the limit of ${formatMs(limitMs)}` : text + limit
+  }
   const isMeasured = timing.unknown === null && timing.unverified === undefined
   return isMeasured
     ? `requests recovered ${formatTiming(timing)} after ${event}${limit}`
