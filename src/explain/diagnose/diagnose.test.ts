@@ -171,7 +171,7 @@ void test('the time until a heal is not attributed to a timer', () => {
     promoted: 31,
     served: 31.5,
   })
-  assert.deepEqual(waits, [[30, 'wait for heal', null]])
+  assert.deepEqual(waits, [[30, 'waiting for the heal', null]])
   assert.match(causes[0]!.summary, /^No other member became primary/)
 })
 

@@ -58,7 +58,7 @@ function interventions(outage: Outage): readonly Boundary[] {
     ends.push({ name: 'restore', atMs: toMs, text: 'the restore ended' })
   }
   if (stuckUntilMs !== null && hasEnded)
-    ends.push({ name: 'wait for heal', atMs: stuckUntilMs, text: 'the heal began' })
+    ends.push({ name: 'waiting for the heal', atMs: stuckUntilMs, text: 'the heal began' })
   return ends.map((end) => boundaryAt({ ...end, service: 'runbook' }))
 }
 

@@ -113,9 +113,8 @@ function breakdownRows(journal: Journal): readonly Row[] {
   if (otherMs >= totalMs(phases) / 2) return []
   const parts = named
     .filter((group) => longest.includes(group))
-    .map(([name, phaseSpans]) => `"${name}" (${formatMs(totalMs(phaseSpans))})`)
-  const subject = parts.length === 1 ? "The outage's main phase was" : "The outage's main phases were"
-  return [{ label: '', text: `${subject} ${listOf(parts)}.`, style: 'dim' }]
+    .map(([name, phaseSpans]) => `${name} (${formatMs(totalMs(phaseSpans))})`)
+  return [{ label: '', text: `Most of that time went to ${listOf(parts)}.`, style: 'dim' }]
 }
 
 function shareRows(journal: Journal): readonly Row[] {
