@@ -208,6 +208,8 @@ void test('the response timeout grows with each attempt until a slow source resp
   for (let attempt = 1; ; attempt += 1) {
     assert.ok(attempt <= 10, 'the timeout never grew long enough')
     const { walreceiver, walsender } = await rig.connect()
+    // The link may close this socket just before the answer is written.
+    walsender.on('error', () => {})
     walreceiver.write(startup)
     const timer = setTimeout(() => walsender.write(welcome), answerAfterMs)
     const [chunk] = (await Promise.race([once(walreceiver, 'data'), once(walreceiver, 'close')])) as [Buffer | boolean]
