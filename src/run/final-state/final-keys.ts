@@ -48,7 +48,7 @@ interface Reading extends Side, BadRows {
   readonly diverged: readonly Side[]
 }
 
-/** @throws if the place is unreadable */
+/** @throws if the keys cannot be read */
 async function readKeys(
   world: RunningWorld,
   { service, port }: KeySource,
