@@ -3,17 +3,27 @@ import type { Topology } from '#schema/topology/topology.ts'
 import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#schema/faults/claims.ts'
 import { containerFaultStatus } from '#schema/faults/fault-status.ts'
 import { targetName } from '#schema/topology/service.ts'
-import { checkContainersRunning, inspectContainers, startStoppedContainers } from '../proof/containers.ts'
+import {
+  checkContainersRunning,
+  inspectContainers,
+  isInForce,
+  requireReplaceable,
+  startStoppedContainers,
+} from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
 import { containersOf, regionsOfServices, servicesOf, targetableServices } from '../proof/targets.ts'
 
-const killDetail = z.object({ signal: z.enum(['kill', 'stop']) })
+const killDetail = z.object({ signal: z.enum(['kill', 'stop']), replace: z.boolean().optional() })
 
 const options = {
   signal: z
     .enum(['kill', 'stop'])
     .default('kill')
     .meta({ description: '`kill` terminates the container immediately; `stop` lets it shut down gracefully.' }),
+  replace: z.boolean().optional().meta({
+    description:
+      'The services return in new containers, as after a deployment. They keep their volumes and lose all other files. Only for compose stacks.',
+  }),
   backlog: z.boolean().optional().meta({
     description:
       'Pause the workers for 2 s first, so that jobs are queued and running at the moment of the kill. With `wait-out`, the objective `app-recovery` then limits the recovery after the heal. Only for compose stacks.',
@@ -27,29 +37,40 @@ export const containerKill: Fault<Topology, typeof options> = {
   offers: () => ({ Kill: {}, 'Stop gracefully': { signal: 'stop' } }),
   examples: [{ target: 'app.b, bridge.b' }, { target: 'controller.b, postgres.b', signal: 'stop' }],
   summary: 'kill containers (signal: kill) or stop them gracefully (signal: stop); healing restarts them',
-  describe(_, { target, signal, backlog }) {
+  describe(_, { target, signal, replace, backlog }) {
+    const files = replace ? 'only the volumes are preserved' : 'the disk is preserved'
     const effect =
       signal === 'kill'
-        ? `${target}: killed immediately; connections are reset and the disk is preserved`
-        : `${target}: stopped gracefully, as for maintenance; the disk is preserved`
+        ? `${target}: killed immediately; connections are reset and ${files}`
+        : `${target}: stopped gracefully, as for maintenance; ${files}`
     return backlog ? `${effect}; any workers are first paused for 2 s` : effect
   },
-  validate: ({ stack }, { backlog, target }) =>
-    backlog && stack !== 'compose'
-      ? [{ key: 'backlog', expected: 'expected services of a compose stack', found: target }]
-      : [],
+  validate(topology, { replace, backlog, target }) {
+    const problem = { expected: 'expected services of a compose stack', found: target }
+    if (backlog && topology.stack !== 'compose') return [{ key: 'backlog', ...problem }]
+    if (replace && !servicesOf(topology, target).every(({ isWatched, pod }) => isWatched && pod))
+      return [{ key: 'replace', ...problem }]
+    return []
+  },
   affectedRegions: regionsOfServices,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
 
-  inject(world, entry) {
-    const { signal } = killDetail.parse(entry.detail)
+  async survey(world, { replace, target }) {
+    if (replace) await requireReplaceable(world, servicesOf(world.topology, target))
+    return {}
+  },
+
+  async inject(world, entry) {
+    const { signal, replace } = killDetail.parse(entry.detail)
     const targets = servicesOf(world.topology, entry.target)
-    return world.wan.time(() => (signal === 'kill' ? world.kill(targets) : world.stop(targets)))
+    const onset = await world.wan.time(() => (signal === 'kill' ? world.kill(targets) : world.stop(targets)))
+    for (const target of replace ? targets : []) if (await isInForce(world, entry)) await world.replace(target)
+    return onset
   },
 
   async prove(world, { target }) {
     const facts = await inspectContainers(world, servicesOf(world.topology, target))
-    const alive = facts.filter((container) => container.state !== 'exited' && container.state !== 'dead')
+    const alive = facts.filter(({ state }) => !['exited', 'dead', 'created'].includes(state))
     if (alive.length > 0)
       throw new FaultUnproven(
         `could not stop ${target}; still running: ${alive.map((container) => container.label).join(', ')}`,

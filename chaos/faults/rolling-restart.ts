@@ -7,7 +7,7 @@ import type { LedgerEntry } from '#schema/world/wan.ts'
 import { pollFor } from '#util/wait.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, type FaultStep, FaultUnproven } from '../fault.ts'
-import { inspectContainers, startStoppedContainers } from '../proof/containers.ts'
+import { inspectContainers, requireReplaceable, startStoppedContainers } from '../proof/containers.ts'
 import { podsOf, removeTable } from '../proof/pod-rules.ts'
 import {
   countMessages,
@@ -68,6 +68,8 @@ async function restart(world: ContainerWorld, entry: LedgerEntry, replica: Servi
   await world.stop([replica])
   const stopMs = Math.round(performance.now() - beganMs)
   const exitCode = (await inspectContainers(world, [replica]))[0]?.exitCode ?? null
+  // The hook may leave a file that marks the replica as draining, which a deployment would discard.
+  if ((await world.hasPreStopHook(replica)) && !(await isCancelled(world, entry, step))) await world.replace(replica)
   await world.launch(replica)
   const isReady = await waitUntilReady(world, entry, replica, step)
   return { service: replica.service, stopMs, exitCode, wasKilled: exitCode === killedExitCode, isReady }
@@ -85,7 +87,12 @@ export const rollingRestart: Fault = {
   examples: [{ target: 'app-1, app-2' }],
   affectedRegions: regionsOfServices,
   restarts: (topology, { target }) => servicesOf(topology, target),
-  survey: (world, { target }) => surveyRestart(world, servicesOf(world.topology, target)),
+
+  async survey(world, { target }) {
+    const replicas = servicesOf(world.topology, target)
+    for (const replica of replicas) if (await world.hasPreStopHook(replica)) await requireReplaceable(world, [replica])
+    return surveyRestart(world, replicas)
+  },
 
   async inject(world, entry, step) {
     const replicas = servicesOf(world.topology, entry.target)
@@ -120,7 +127,8 @@ export const rollingRestart: Fault = {
 
   async heal(world, entry, claimOwners = noClaims) {
     const replicas = servicesOf(world.topology, entry.target)
-    if (!rollouts.has(entry)) await world.stop((await findNotYetStopped(world, entry, replicas)).slice(0, 1))
+    if (!rollouts.has(entry))
+      await world.stop((await findNotYetStopped(world, entry, replicas)).slice(0, 1), undefined, 'firedrill')
     await Promise.all([
       removeTable(world, entry, podsOf(replicas)),
       startStoppedContainers(world, replicas, claimOwners),

@@ -6,7 +6,7 @@ import { claimOn, type ClaimOwners, unclaimedTargets } from '#schema/faults/clai
 import type { Topology } from '#schema/topology/topology.ts'
 import type { LedgerEntry } from '#schema/world/wan.ts'
 import { listServices } from '#world/registry.ts'
-import type { Fault } from '../fault.ts'
+import { type Fault, FaultImpossible } from '../fault.ts'
 
 /** Whether the fault is still active. The watchdog may heal a short fault while it is still being injected. */
 export async function isInForce(world: RunningWorld, entry: LedgerEntry): Promise<boolean> {
@@ -30,6 +30,17 @@ export async function inspectContainers(
 
 export async function containersInState(world: RunningWorld, targets: readonly Target[], state: 'running' | 'exited') {
   return (await inspectContainers(world, targets)).filter((container) => container.state === state)
+}
+
+/** @throws FaultImpossible if a new container of one of the services could fail for a reason that only a drill has */
+export async function requireReplaceable(world: ContainerWorld, services: readonly Service[]): Promise<void> {
+  for (const service of services) {
+    const refusal = (reason: string) => new FaultImpossible(`${service.service} cannot be replaced, because ${reason}`)
+    if (service.isOnlineAtStartup)
+      throw refusal('a new container may need the internet, which it has only while the world starts')
+    if (await world.sharesContainer(service))
+      throw refusal('it shares volumes or a namespace with another service through volumes_from, pid or ipc')
+  }
 }
 
 /** Starts the targets, except those that another fault keeps stopped. */

@@ -107,6 +107,16 @@ export interface Containers {
   start(targets: readonly Target[], priority?: StartPriority): Promise<void>
   /** Starts one container, even a job, and waits only for its hooks. Its pod must be running. */
   launch(target: Target): Promise<void>
+  /**
+   * Replaces a stopped container with a new one from its image, which has the same volumes and is not started. Only
+   * this object's `streamLog` still has the end of the old log.
+   */
+  replace(target: Target): Promise<void>
+  /** Whether Docker links this container and another one by ID, other than its pod. It then cannot be replaced. */
+  sharesContainer(target: Target): Promise<boolean>
+  hasPreStopHook(target: Target): Promise<boolean>
+  /** Receives a sentence for each lifecycle hook that fails. */
+  onHookFailure?: ((reason: string) => void) | undefined
   pause(targets: readonly Target[]): Promise<void>
   unpause(targets: readonly Target[]): Promise<void>
   /** @param limitMs timeout (default: three minutes), after which the command may still be running */

@@ -131,6 +131,9 @@ export class LiveFaults {
 
   /** Starts monitoring the world, including for external faults. */
   start(): Promise<void> {
+    const { world, collector } = this.#context
+    if (hasContainers(world))
+      world.onHookFailure = (reason) => void collector.note('hook-failed', reason).catch(() => {})
     return this.#monitor.start()
   }
 
@@ -172,6 +175,8 @@ export class LiveFaults {
 
   /** Polls a last time and returns the longest gap in the monitoring, in ms. External faults are listed in `records`. */
   async stop(): Promise<number> {
+    const { world } = this.#context
+    if (hasContainers(world)) world.onHookFailure = undefined
     this.#stopped = true
     clearTimeout(this.#renewing)
     await this.#monitor.poll()

@@ -102,6 +102,8 @@ export interface Service extends Target {
    * parties that it calls.
    */
   readonly isOffline?: boolean
+  /** True if it has internet access only while the world starts. */
+  readonly isOnlineAtStartup?: boolean
   /** The kind of store or coordinator that it appears to be, such as `redis`. */
   readonly product?: string | undefined
   /**

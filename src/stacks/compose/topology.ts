@@ -190,6 +190,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     copyOf: instance.copyOf,
     isWatched: instance.isGenerated !== true,
     isOffline: internetAccessOf(topology.allow, instance.source) !== 'always',
+    isOnlineAtStartup: internetAccessOf(topology.allow, instance.source) === 'startup',
     isDormant: instance.isDormant,
     restartPolicy: instance.restartPolicy,
     hasComposeActions: instance.hasComposeActions,

@@ -4,11 +4,10 @@ import { buffer } from 'node:stream/consumers'
 import type Dockerode from 'dockerode'
 import { pack } from 'tar-fs'
 import { type Service, type Target, targetName } from '#schema/topology/service.ts'
-import type { Topology } from '#schema/topology/topology.ts'
 import type { ComposeActions, GrantedFile, Hook } from '#schema/world/compose-actions.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { findService } from '../registry.ts'
-import type { Supervisor } from '../running-world.ts'
+import type { ContainerWorld, Supervisor } from '../running-world.ts'
 import { recreateCommand } from '../topology-environment.ts'
 import { ignoreStatus } from './docker-client.ts'
 import { runInContainer } from './docker-output.ts'
@@ -25,22 +24,7 @@ export async function writeGrantedFiles(container: Dockerode.Container, files: r
   }
 }
 
-/**
- * Runs the hooks in order, and stops at the first that fails. The failure is ignored, because a fault may have caused
- * it, and the drill must still measure what the service does then.
- */
-async function runHooks(container: Dockerode.Container, hooks: readonly Hook[]): Promise<void> {
-  for (const { argv, ...settings } of hooks) {
-    const limits = { what: 'a hook did not finish', limitMs: hookTimeoutMs, maxBytes: undefined }
-    const result = await runInContainer(container, argv, { ...settings, ...limits }).catch(() => null)
-    if (result?.exitCode !== 0) return
-  }
-}
-
-interface World {
-  readonly name: string
-  readonly topology: Topology
-}
+type World = Pick<ContainerWorld, 'name' | 'topology' | 'onHookFailure'>
 
 export class ComposeActor {
   readonly #world: World
@@ -79,7 +63,12 @@ export class ComposeActor {
       return
     }
     this.#interrupted.delete(targetName(target))
-    if (supervisor === 'compose') await runHooks(container, (await this.actionsOf(target))?.preStop ?? [])
+    if (supervisor === 'compose')
+      await this.#runHooks(
+        container,
+        `pre_stop hook of ${targetName(target)}`,
+        (await this.actionsOf(target))?.preStop ?? [],
+      )
   }
 
   async start(container: Dockerode.Container, target: Target, supervisor: Supervisor): Promise<void> {
@@ -90,6 +79,22 @@ export class ComposeActor {
     await container.start().catch(ignoreStatus(304))
     this.#interrupted.delete(targetName(target))
     const isStartedByCompose = state === 'created' || (state === 'exited' && supervisor === 'compose')
-    if (actions && isStartedByCompose) await runHooks(container, actions.postStart)
+    if (actions && isStartedByCompose)
+      await this.#runHooks(container, `post_start hook of ${targetName(target)}`, actions.postStart)
+  }
+
+  /**
+   * Runs the hooks in order, and stops at the first that fails. The failure is only reported, because a fault may have
+   * caused it, and the drill must still measure what the service does then.
+   */
+  async #runHooks(container: Dockerode.Container, title: string, hooks: readonly Hook[]): Promise<void> {
+    for (const { argv, ...settings } of hooks) {
+      const limits = { what: 'a hook did not finish', limitMs: hookTimeoutMs, maxBytes: undefined }
+      const result = await runInContainer(container, argv, { ...settings, ...limits }).catch(() => null)
+      if (result?.exitCode === 0) continue
+      const outcome = result === null ? 'could not run to its end' : `exited with code ${result.exitCode}`
+      this.#world.onHookFailure?.(`a ${title} ${outcome}`)
+      return
+    }
   }
 }

@@ -1,6 +1,7 @@
 // The gateway over the WAN's published port: calls to the WAN itself, and HTTP CONNECT tunnels to any host of any site.
 import net from 'node:net'
 import { once } from 'node:events'
+import type Dockerode from 'dockerode'
 import type { Dispatcher } from 'undici'
 import type { z } from 'zod'
 import { ports } from '#schema/topology/sites.ts'
@@ -186,4 +187,8 @@ async function sendCall<Shape extends z.ZodType>(
   } catch (error) {
     throw toGatewayError(name, error as Error)
   }
+}
+
+export function publishedGateway(facts: Dockerode.ContainerInspectInfo): number | null {
+  return Number(facts.NetworkSettings.Ports[`${ports.gateway}/tcp`]?.[0]?.HostPort) || null
 }

@@ -42,7 +42,7 @@ import { WanClient } from '../wan-client.ts'
 import { DockerDisks } from '../disks/docker-disks.ts'
 import { readAddresses, replaceAddresses } from './addresses.ts'
 import { ComposeActor } from './compose-actions.ts'
-import { waitUntilListed } from './container-state.ts'
+import { healthCheckOf, waitUntilListed } from './container-state.ts'
 import { startCpuMonitor } from './cpu-monitor.ts'
 import { spareCpuShares } from './cpu-shares.ts'
 import { findEndpoint } from './docker-endpoint.ts'
@@ -52,16 +52,18 @@ import { readContainerFile, writeContainerFile } from './docker-files.ts'
 import { limitContainer, readContainerLimits, readContainerStatistics } from './docker-limits.ts'
 import { readContainerOutput, runInContainer } from './docker-output.ts'
 import { copyFolder } from './copy-folder.ts'
-import { DockerGateway } from './docker-gateway.ts'
+import { DockerGateway, publishedGateway } from './docker-gateway.ts'
 import { forwardOverSsh } from './ssh-forward.ts'
 import { setInternetAccess } from './internet.ts'
 import { streamLog } from './log-stream.ts'
+import { ContainerReplacer, sharesContainer } from './replace-container.ts'
 import { freeze, thaw } from './freeze.ts'
 import {
   creationIdLabel,
   findContainer,
   invalidSettingsError,
   parseTarget,
+  readDeclarations,
   readInventory,
   readStorage,
   worldLabel,
@@ -83,8 +85,6 @@ export const listenTimeoutMs = 15_000
 /** Timeout for `exec`. In a CPU-starved container, even a trivial program can take almost a minute. */
 const execTimeoutMs = 180_000
 const listenPauseMs = 200
-/** Docker's default. */
-const healthCheckTimeoutMs = 30_000
 
 /** A ContainerWorld with the Docker-specific members that only `src/world/` and `src/cli/` need. */
 export class DockerWorld implements ContainerWorld {
@@ -96,12 +96,14 @@ export class DockerWorld implements ContainerWorld {
   readonly wan: WanClient
   readonly disks: DockerDisks
   readonly docker: Dockerode
+  onHookFailure: ContainerWorld['onHookFailure']
   private redactStated: Redact
   private redactKnown: Redact
   private secretsUpdate: Promise<Redact> | null = null
   private ids = new Map<string, string>()
   /** The containers that passed `runHealthCheck` and have been running since, by ID. */
   private readonly provenHealthy = new Set<string>()
+  private readonly replacer = new ContainerReplacer()
   private readonly actor = new ComposeActor(this, () =>
     this.on(wanTarget, (wan) => readContainerFile(wan, composeActionsFile)),
   )
@@ -170,7 +172,7 @@ export class DockerWorld implements ContainerWorld {
       const wanted = new Set([...requested, ...stranded])
       for (const guest of services) {
         const owner = services.find(({ service }) => service === guest.sharesNetworkWith)
-        if (!owner || !(wanted.has(owner) || wanted.has(guest)) || (await this.stateOf(owner)).Running) continue
+        if (!owner || !(wanted.has(owner) || wanted.has(guest)) || (await this.inspect(owner)).State.Running) continue
         // The guest shares the owner's network namespace. A stopped owner gets a new one when it starts, and the guest
         // must be restarted to join it.
         await this.kill([guest])
@@ -194,10 +196,10 @@ export class DockerWorld implements ContainerWorld {
       throw new EnvironmentError(
         `${targetName(pod)} could not set up its routes (${stderr.trim()}); see: ${firedrill} logs ${targetName(pod)} --world ${this.name}`,
       )
-    const podStartMs = Date.parse((await this.stateOf(pod)).StartedAt)
+    const podStartMs = Date.parse((await this.inspect(pod)).State.StartedAt)
     const stranded: Service[] = []
     for (const service of siteServices.filter((candidate) => candidate.pod === pod.service)) {
-      const { Running, StartedAt } = await this.stateOf(service)
+      const { Running, StartedAt } = (await this.inspect(service)).State
       if (Running && Date.parse(StartedAt) < podStartMs) stranded.push(service)
     }
     await this.kill(stranded)
@@ -207,7 +209,7 @@ export class DockerWorld implements ContainerWorld {
   private async startInOrder(services: readonly Service[], priority: StartPriority): Promise<void> {
     const booting = new Set<Service>()
     const launchIfStopped = async (service: Service): Promise<void> => {
-      const { Running, Restarting } = await this.stateOf(service)
+      const { Running, Restarting } = (await this.inspect(service)).State
       if (Running && !Restarting) return
       // Stop a container that Docker is about to restart, and start it now. Docker's back-off can last up to a minute.
       if (Restarting) await this.stop([service], undefined, 'docker')
@@ -239,8 +241,22 @@ export class DockerWorld implements ContainerWorld {
     await this.applyTo([target], (container) => this.actor.start(container, target, supervisor))
   }
 
-  private async stateOf(target: Target): Promise<Dockerode.ContainerInspectInfo['State']> {
-    return (await this.on(target, (container) => container.inspect())).State
+  async replace(target: Target): Promise<void> {
+    await this.on(target, (container, docker) => this.replacer.replace(docker, container, target))
+    await this.containers()
+  }
+
+  async sharesContainer(target: Target): Promise<boolean> {
+    const services = listServices(this.topology).filter(({ kind }) => kind === 'stack')
+    return sharesContainer(await this.inspect(target), await Promise.all(services.map((other) => this.inspect(other))))
+  }
+
+  async hasPreStopHook(target: Target): Promise<boolean> {
+    return Boolean((await this.actor.actionsOf(target))?.preStop.length)
+  }
+
+  private async inspect(target: Target): Promise<Dockerode.ContainerInspectInfo> {
+    return this.on(target, (container) => container.inspect())
   }
 
   private async setPriority(service: Service, priority: StartPriority): Promise<void> {
@@ -258,7 +274,7 @@ export class DockerWorld implements ContainerWorld {
     const listensOrExited = (): Promise<unknown> =>
       this.gateway.connect(targetName(target), port).then(
         (socket) => socket.destroy(),
-        async () => !(await this.stateOf(target)).Running,
+        async () => !(await this.inspect(target)).State.Running,
       )
     await pollFor(listensOrExited, withinMs, listenPauseMs)
   }
@@ -296,9 +312,7 @@ export class DockerWorld implements ContainerWorld {
   ): ReturnType<ContainerWorld['exec']> {
     const pod = findService(this.topology, target)?.pod
     if (pod === undefined) return this.exec(target, argv, limitMs)
-    const { Image: image, Config } = await this.on({ site: target.site, service: pod }, (container) =>
-      container.inspect(),
-    )
+    const { Image: image, Config } = await this.inspect({ site: target.site, service: pod })
     const what = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
     const labels = { [worldLabel]: this.name, [creationIdLabel]: Config.Labels[creationIdLabel] ?? '' }
     return this.on(target, ({ id }, docker) => runInToolbox(docker, { labels, image, id, argv, what, limitMs }))
@@ -318,7 +332,7 @@ export class DockerWorld implements ContainerWorld {
 
   async snapshotFolder(source: Target, destination: Target, path: string): Promise<void> {
     const locate = (target: Target) => this.on(target, async ({ id }, docker) => ({ docker, id }))
-    const { Config } = await this.on(wanTarget, (container) => container.inspect())
+    const { Config } = await this.inspect(wanTarget)
     await copyFolder({ from: await locate(source), to: await locate(destination), path, image: Config.Image })
   }
 
@@ -339,7 +353,7 @@ export class DockerWorld implements ContainerWorld {
   }
 
   async runningSinceMs(target: Target): Promise<number | null> {
-    const { State: state } = await this.on(target, (container) => container.inspect())
+    const { State: state } = await this.inspect(target)
     return state.Running && !state.Restarting ? Date.parse(state.StartedAt) : null
   }
 
@@ -404,6 +418,7 @@ export class DockerWorld implements ContainerWorld {
 
   async streamLog(target: Target, request: LogRequest): Promise<void> {
     await this.updateSecrets()
+    this.replacer.replayLog(target, request)
     await this.on(target, (container) => streamLog(container, request))
   }
 
@@ -422,24 +437,18 @@ export class DockerWorld implements ContainerWorld {
   }
 
   async declarationsOf(target: Target): ReturnType<ContainerWorld['declarationsOf']> {
-    const { Config: config } = await this.on(target, (container) => container.inspect())
-    const exposed = Object.keys(config.ExposedPorts ?? {}).filter((port) => port.endsWith('/tcp'))
-    return {
-      ports: exposed.map((port) => Number.parseInt(port)),
-      healthCheck: config.Healthcheck?.Test?.join(' ') ?? '',
-    }
+    return readDeclarations(await this.inspect(target))
   }
 
   async storageOf(target: Target): ReturnType<ContainerWorld['storageOf']> {
-    return readStorage(await this.on(target, (container) => container.inspect()))
+    return readStorage(await this.inspect(target))
   }
 
   async runHealthCheck(target: Target): Promise<boolean> {
-    const { Id, Config } = await this.on(target, (container) => container.inspect())
-    const { Test: [kind = 'NONE', ...words] = [], Timeout: timeoutNs } = Config.Healthcheck ?? {}
-    if (kind === 'NONE') return true
-    const argv = kind === 'CMD-SHELL' ? ['/bin/sh', '-c', ...words] : words
-    const result = await this.exec(target, argv, timeoutNs ? timeoutNs / 1e6 : healthCheckTimeoutMs).catch(() => null)
+    const { Id, Config } = await this.inspect(target)
+    const check = healthCheckOf(Config)
+    if (check === null) return true
+    const result = await this.exec(target, check.argv, check.limitMs).catch(() => null)
     if (result?.exitCode === 0) this.provenHealthy.add(Id)
     return result?.exitCode === 0
   }
@@ -515,10 +524,6 @@ export async function openWorldOn(docker: Dockerode, name: string): Promise<Dock
     gateway: new DockerGateway(address),
     docker,
   })
-}
-
-function publishedGateway(facts: Dockerode.ContainerInspectInfo): number | null {
-  return Number(facts.NetworkSettings.Ports[`${ports.gateway}/tcp`]?.[0]?.HostPort) || null
 }
 
 /** Docker responds with 304 if the container is already in the requested state. */

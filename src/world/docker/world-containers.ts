@@ -24,6 +24,10 @@ export const creationIdLabel = 'firedrill.made'
 export const firstCreationLabel = 'firedrill.first-creation'
 export const firstCreationOf = ({ Config, Created }: Dockerode.ContainerInspectInfo): string =>
   Config.Labels[firstCreationLabel] ?? Created
+/** A label on a snapshot's image, with the image from which the original container was created. */
+export const firstImageLabel = 'firedrill.first-image'
+export const firstImageOf = ({ Config }: Dockerode.ContainerInspectInfo): string =>
+  Config.Labels[firstImageLabel] ?? Config.Image
 export const projectLabel = 'com.docker.compose.project'
 /** The label with the assignment of sites to hosts, as JSON. The hub's containers and the overlay networks have it. */
 export const swarmLabel = 'firedrill.swarm'
@@ -302,4 +306,13 @@ export async function findImageOf(
 export function readStorage(container: Dockerode.ContainerInspectInfo) {
   const mounts = container.Mounts.filter(({ RW, Type }) => RW && Type !== 'tmpfs')
   return { mounts: mounts.map(({ Destination }) => Destination), createdMs: Date.parse(firstCreationOf(container)) }
+}
+
+/** See `Containers.declarationsOf`. */
+export function readDeclarations({ Config: config }: Dockerode.ContainerInspectInfo) {
+  const exposed = Object.keys(config.ExposedPorts ?? {}).filter((port) => port.endsWith('/tcp'))
+  return {
+    ports: exposed.map((port) => Number.parseInt(port)),
+    healthCheck: config.Healthcheck?.Test?.join(' ') ?? '',
+  }
 }

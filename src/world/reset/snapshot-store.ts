@@ -8,7 +8,14 @@ import { EnvironmentError } from '#util/errors.ts'
 import { volumeName } from '../disks/plan.ts'
 import { ignoreStatus } from '../docker/docker-client.ts'
 import { runToEnd } from '../docker/toolbox.ts'
-import { creationIdLabel, firstCreationLabel, firstCreationOf, worldLabel } from '../docker/world-containers.ts'
+import {
+  creationIdLabel,
+  firstCreationLabel,
+  firstCreationOf,
+  firstImageLabel,
+  firstImageOf,
+  worldLabel,
+} from '../docker/world-containers.ts'
 import { createFromSpec, specOf } from './container-spec.ts'
 import type { Snapshot } from './data-state.ts'
 
@@ -62,7 +69,8 @@ export class SnapshotStore {
       const [repo, tag] = [repositoryOf(this.#world), randomUUID()]
       // Overwrite the creation ID in the image. A restored container with the same ID as its image would be ignored as
       // a user's copy (see `withoutCopies`).
-      const changes = `LABEL ${creationIdLabel}=snapshot ${firstCreationLabel}=${firstCreationOf(original)}`
+      const origin = `${firstCreationLabel}=${firstCreationOf(original)} ${firstImageLabel}=${firstImageOf(original)}`
+      const changes = `LABEL ${creationIdLabel}=snapshot ${origin}`
       await docker.getContainer(original.Id).commit({ repo, tag, changes })
       return specOf(original, `${repo}:${tag}`)
     })
