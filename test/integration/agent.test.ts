@@ -59,9 +59,10 @@ void test('three fresh nodes: promise, promote, follow, and a quorum commit', as
 
 void test('rule 1: after a promise, a node receives no WAL and confirms no commit', async () => {
   epoch += 1
-  const [fromB, fromC] = await Promise.all([b.promise(epoch), c.promise(epoch)])
+  const promiseBoth = () => Promise.all([promiseWithPosition(b, epoch), promiseWithPosition(c, epoch)])
+  const [fromB, fromC] = await promiseBoth()
   await writeAlone(a, 'CREATE TABLE unseen ()')
-  const later = await Promise.all([b.promise(epoch), c.promise(epoch)])
+  const later = await promiseBoth()
   assert.deepEqual(
     later.map((reply) => reply.position),
     [fromB.position, fromC.position],
@@ -75,7 +76,6 @@ void test('rule 1: after a promise, a node receives no WAL and confirms no commi
   assert.equal((await a.status()).state, 'standby')
   assert.doesNotMatch(await a.log(), /the database system is (starting up|not yet accepting)/, 'a backend was wasted')
   assert.doesNotMatch(await waiting, /INSERT/)
-  assert.ok(fromB.position !== null)
   assert.ok(lsnToBigInt(fromA.position.lsn) > lsnToBigInt(fromB.position.lsn))
 })
 
