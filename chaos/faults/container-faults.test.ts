@@ -165,3 +165,12 @@ void describe('a crash of one process', () => {
     assert.deepEqual(world.ledger, [])
   })
 })
+
+void test('a service that shares the volumes of another one is not stopped for a replacement', async () => {
+  const world = { ...createFakeWorld(), sharesContainer: async () => true }
+  const replacement = spec({ kind: 'container-kill', target: 'app.a', signal: 'stop', replace: true })
+  await assert.rejects(injectFault(world, 'drill', replacement), (error) => {
+    return error instanceof FaultImpossible && error.message.includes('app cannot be replaced')
+  })
+  assert.deepEqual([world.ledger, world.stateOf('app.a')], [[], 'running'])
+})

@@ -8,6 +8,7 @@ import { doesNotApply, type Examples, passes, warns } from './examples.ts'
 import { failedWriteExamples, withTables } from './key-tables.ts'
 import {
   acceptingLoss,
+  at,
   claimingPrimary,
   crash,
   drill,
@@ -36,6 +37,13 @@ const survivors = (present: string[], absent: string[]) => ({
   ...good,
   survivorReads: [{ faults: [kill.id], present, absent }],
 })
+const hookFailure = {
+  source: 'harness',
+  site: 'local',
+  kind: 'hook-failed',
+  reason: 'a pre_stop hook of app.local exited with code 7',
+  atNs: at(10),
+} as const
 const conflicting = withoutPrimary(registers([['lost', 20, 21]]))
 
 const staleRead = drill([failover, ['stale', 20, 20.2]], { hasReads: true })
@@ -230,6 +238,10 @@ export const findingExamples: Examples = {
   'manual-start': [
     isSilent('every service has a restart policy'),
     warns('one has none', withFault(good, { withoutRestartPolicy: ['db1'] }), 'firedrill started db1'),
+  ],
+  'failed-hooks': [
+    isSilent('no hook fails'),
+    warns('one fails', { ...good, events: [...good.events, hookFailure] }, `after ${hookFailure.reason}`),
   ],
   'small-sample': [
     isSilent('the interval is below the limit', lenient),

@@ -370,6 +370,15 @@ const coverageFindings = [
 
 const serviceFindings = [
   finding({
+    id: 'failed-hooks',
+    summary: 'Every `pre_stop` and `post_start` hook succeeds.',
+    remedy: 'Run the command of the hook in its container to see why it fails.',
+    find({ context: { record } }) {
+      const failures = record.events.filter(({ source, kind }) => source === 'harness' && kind === 'hook-failed')
+      return [...new Set(failures.map(({ reason }) => `The drill continued after ${reason}.`))]
+    },
+  }),
+  finding({
     id: 'jobs-unchecked',
     summary: 'If an app has a busy worker, the drill counts its jobs.',
     remedy: 'Add an `effect` to the workload.',

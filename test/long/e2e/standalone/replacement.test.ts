@@ -39,7 +39,7 @@ test('an app fails if it needs a file that its first start wrote to the containe
 test('an app passes if its pre_stop hook leaves a file in the container', { skip: lacksHooks }, async (context) => {
   const { run, readCase } = openApp(context, 'drains')
   await run(0, 'container-replacement')
-  assert.match(readCase('timeline.ndjson'), /a pre_stop hook of app.local exited with code 7/)
+  assert.match(readCase('journal.json'), /continued after a pre_stop hook of app.local exited with code 7/)
   // Only the container that was removed can have served before the new one listened.
   assert.match(readCase('logs.ndjson'), /"served".*"listening"/s)
   await run(0, `${fixtures}/rollout.yaml`)
