@@ -277,3 +277,17 @@ test('only the owner of a broken connection gets advice, and a sound app none', 
   )
   assert.equal((await drill({}, 'pypi/acme')).advice, undefined)
 })
+
+test('reads that miss existing keys do not blame the connections of an app that has recovered', async () => {
+  const record = await recordOf({})
+  const { key } = record.operations.find(({ kind, outcome }) => kind === 'write' && outcome === 'ok')!
+  const backNs = BigInt(record.faults[0]!.availableNs!)
+  const operations = record.operations.map((operation) =>
+    operation.kind === 'read' && BigInt(operation.intendedNs) > backNs ? { ...operation, key, stale: true } : operation,
+  )
+  const { traffic } = application({ 'app>db': () => 1 }).evidence
+  const missing = { ...record, operations, evidence: { ...record.evidence, traffic } }
+  const journal = measure(missing)
+  assert.deepEqual(resultOf(journal, 'app-recovery').impacts, ['missing-data'])
+  assert.deepEqual(findFailedClients(missing, journal), [])
+})

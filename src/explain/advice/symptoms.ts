@@ -88,6 +88,18 @@ function symptomsOfHeld(mode: FailoverMode, state: HeldState, hasRecovered: bool
   return symptomsOfMode[mode].filter((symptom) => symptom !== 'old-address' || state === 'connecting' || !hasRecovered)
 }
 
+/**
+ * Whether acknowledged writes were lost, or the app's only failure is that its reads miss existing keys. No setting of
+ * its connections explains either.
+ */
+function isDataMissing(journal: Journal): boolean {
+  const { impacts } = resultOf(journal, 'app-recovery')
+  return (
+    Object.values(journal.rpo).some(({ lostCount }) => lostCount) ||
+    (impacts?.length === 1 && impacts[0] === 'missing-data')
+  )
+}
+
 function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
   const { mode = killedMode, store, target } = fault
   const connections = connectionsOf(record, fault)
@@ -105,8 +117,7 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
   const observed = [...crashes]
   for (const { service, state } of held) observed.push({ service, symptoms: symptomsOfHeld(mode, state, hasRecovered) })
   if (connections?.isServerFull) for (const service of handlers) observed.push({ service, symptoms: ['unlimited'] })
-  // No client setting explains a write that was acknowledged without being stored.
-  if (observed.length > 0 || Object.values(journal.rpo).some(({ lostCount }) => lostCount)) return observed
+  if (observed.length > 0 || isDataMissing(journal)) return observed
   if (hasBacklog(record, fault)) return []
   const symptoms = inferSymptoms(mode, hasRecovered)
   return handlers.map((service) => ({ service, symptoms }))
