@@ -2,5 +2,5 @@
 import { testClient } from '#test/rigs/client-drills.ts'
 
 testClient('ioredis', { failingCase: 'reset', library: 'ioredis' })
-testClient('sqlalchemy', { failingCase: 'silent', library: 'psycopg' })
+testClient('sqlalchemy', { failingCase: 'silent', library: 'SQLAlchemy' })
 testClient('active-record', { failingCase: 'read-only', library: 'Active Record' })
