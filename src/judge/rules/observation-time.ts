@@ -2,7 +2,7 @@
 import { isRateLowered } from '#schema/runbook/calibration.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
-import { isBadOperation } from '../measure/history/operations.ts'
+import { type ClientOperation, isBadOperation } from '../measure/history/operations.ts'
 import type { AreaAvailability } from '../measure/incidents/availability.ts'
 import type { MeasurementContext } from '../measure/incidents/context.ts'
 import { findUnsteadyAreas, servableAreas } from '../measure/incidents/steady-state.ts'
@@ -77,14 +77,21 @@ export function findSampleNeed(context: MeasurementContext, span: Span): string 
     return `${formatMs(policy.stableRecoveryMs)} without another outage`
   const size = sampleSize(record.runbook, areas.length)
   const sinceOutage = { ...span, fromMs: Math.max(...areas.map((area) => lastOutageMs(area, span))) }
-  const sample = takeSample(areas, span, size)
+  // Stale reads of lost writes are left out of the sample. Until the final read, any stale read may be one of them.
+  const mayBeLeftOut = ({ stale, outcome }: ClientOperation): boolean =>
+    context.lost === null && stale === true && outcome === 'ok'
+  const sampleIn = (period: Span): readonly ClientOperation[] =>
+    takeSample(areas, period, Infinity)
+      .filter((operation) => !mayBeLeftOut(operation))
+      .slice(-size)
+  const sample = sampleIn(span)
   const failed = sample.filter(({ outcome }) => outcome !== 'ok').length
   const slow = sample.filter((operation) => isBadOperation(operation, thresholds.p99Ms)).length - failed
   const passesEarly =
     record.runbook.load.sample === undefined &&
     passesStage(failed, sample.length, 1 - thresholds.successRate) &&
     passesStage(slow, sample.length, policy.slowRatio)
-  const isComplete = passesEarly || takeSample(areas, sinceOutage, size).length >= size
+  const isComplete = passesEarly || sampleIn(sinceOutage).length >= size
   return isComplete ? undefined : `up to ${size} operations without an outage`
 }
 

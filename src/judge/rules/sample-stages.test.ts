@@ -60,6 +60,18 @@ void test('a flawless service is watched for the minimum time', () => {
   assert.deepEqual(sampleClients(0, 1), { isPass: true, endMs: policy.minObservationMs })
 })
 
+void test('reads that miss their keys complete the sample only once the lost writes are known', () => {
+  const history = successes
+    .slice(0, 255)
+    .map((success, seq) => (seq % 20 === 19 ? { ...success, stale: true } : success))
+  const availability = new Map([[areas[0], observeAvailability(history, runbook, false, [])]])
+  const needWith = (lost: MeasurementContext['lost']) => {
+    const context = { record: { runbook }, thresholds: thresholdsOf(runbook), availability, isolations: [], lost }
+    return findSampleNeed(context as unknown as MeasurementContext, { fromMs: 0, toMs: history.length * intervalMs })
+  }
+  assert.deepEqual([needWith(null), needWith([])], ['up to 790 operations without an outage', undefined])
+})
+
 void test('twice the allowed error rate passes at most 3 % of the time', (context) => {
   const passes = passesIn1000Runs(0.02)
   context.diagnostic(`${passes} passes`)
