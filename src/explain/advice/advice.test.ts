@@ -283,7 +283,9 @@ test('reads that miss existing keys do not blame the connections of an app that 
   const { key } = record.operations.find(({ kind, outcome }) => kind === 'write' && outcome === 'ok')!
   const backNs = BigInt(record.faults[0]!.availableNs!)
   const operations = record.operations.map((operation) =>
-    operation.kind === 'read' && BigInt(operation.intendedNs) > backNs ? { ...operation, key, stale: true } : operation,
+    operation.kind === 'read' && BigInt(operation.intendedNs) > backNs
+      ? { ...operation, key, stale: true as const }
+      : operation,
   )
   const { traffic } = application({ 'app>db': () => 1 }).evidence
   const missing = { ...record, operations, evidence: { ...record.evidence, traffic } }

@@ -63,7 +63,7 @@ void test('a flawless service is watched for the minimum time', () => {
 void test('reads that miss their keys complete the sample only once the lost writes are known', () => {
   const history = successes
     .slice(0, 255)
-    .map((success, seq) => (seq % 20 === 19 ? { ...success, stale: true } : success))
+    .map((success, seq): ClientOperation => (seq % 20 === 19 ? { ...success, stale: true } : success))
   const availability = new Map([[areas[0], observeAvailability(history, runbook, false, [])]])
   const needWith = (lost: MeasurementContext['lost']) => {
     const context = { record: { runbook }, thresholds: thresholdsOf(runbook), availability, isolations: [], lost }
