@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { standardLayout } from '#schema/topology/layout.ts'
 import { wideLayout } from '#test/fixtures/layouts.ts'
 import { topologyWith } from '#test/fixtures/reference-layouts.ts'
-import { checkHostResources, dnsFindings } from './prerequisites.ts'
+import { checkHostResources } from './prerequisites.ts'
 
 const gibibyte = 2 ** 30
 const product = { name: 'Docker Engine', hasOwnMachine: false, caveat: null } as const
@@ -21,14 +21,6 @@ test('finds no problem on a sufficient or a remote host', () => {
   assert.deepEqual(
     problems(engine, topologyWith(standardLayout), true, { freeDiskBytes: 2 * gibibyte, lacksTun: false }),
     [],
-  )
-})
-
-test('warns of the releases of Docker that hide third parties', () => {
-  const versions = ['20.10.24+dfsg1', '25.0.5', '26.0.0', '26.1.2-ce', '26.1.3', '26.1.10', '28.5.0']
-  assert.deepEqual(
-    versions.filter((version) => dnsFindings(version).length > 0),
-    ['25.0.5', '26.0.0', '26.1.2-ce'],
   )
 })
 

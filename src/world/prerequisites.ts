@@ -49,7 +49,6 @@ export async function checkPrerequisites(config: HostConfig, topology: Topology)
     findings.push(
       ...checkHostResources(engine, topology, missing.length === 0),
       ...faultFindings(engine),
-      ...dnsFindings(engine.version),
       ...leakedDiskFindings(),
       imageFinding(topology, missing),
     )
@@ -160,24 +159,6 @@ export function faultFindings({ unsupportedFaults }: Engine): readonly Finding[]
   return unsupportedFaults.map(({ kind, reason }) =>
     finding('warning', `fault ${kind} is not supported: ${reason}`, fix),
   )
-}
-
-/**
- * The ranges of Docker releases (first and last) that do not forward DNS queries from internal networks (moby/moby
- * issue 47822). `doctor` compares only the version, whereas a map tests the actual behavior.
- */
-const releasesWithoutForwarding = [
-  ['25.0.5', '25.0.5'],
-  ['26.0.0', '26.1.2'],
-] as const
-
-export function dnsFindings(engineVersion: string): readonly Finding[] {
-  const { compare } = new Intl.Collator('en', { numeric: true })
-  const release = engineVersion.replace(/[^\d.].*/, '')
-  if (!releasesWithoutForwarding.some(([first, last]) => compare(release, first) >= 0 && compare(release, last) <= 0))
-    return []
-  const problem = `Docker ${release} does not forward DNS queries from internal networks, so third parties are neither found nor tested`
-  return [finding('warning', problem, 'upgrade to Docker 26.1.3 or later')]
 }
 
 /** The findings about the kernel; empty without Docker. A drill probes the kernel of each of its hosts itself. */

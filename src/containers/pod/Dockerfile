@@ -5,7 +5,7 @@ ARG DEBIAN=firedrill-debian
 FROM ${DEBIAN}
 RUN unpack-packages iproute2 nftables busybox-static \
  && mkdir -p /opt/firedrill && mv /usr/bin/busybox /opt/firedrill/busybox
-COPY src/containers/pod/firedrill-sockets /usr/local/bin/
+COPY src/containers/pod/firedrill-sockets src/containers/pod/firedrill-resolver /usr/local/bin/
 COPY src/containers/pod/firedrill-pod src/containers/pod/firedrill-database src/containers/pod/firedrill-traffic src/containers/pod/firedrill-packages /usr/local/bin/
 RUN chmod 755 /usr/local/bin/firedrill-*
 STOPSIGNAL SIGKILL

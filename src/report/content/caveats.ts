@@ -199,7 +199,7 @@ function mapGaps(whole: Journal): readonly string[] {
     gaps.push(`The background work of ${listOf(workers)} was not observed. Add an \`effect\` to the workload.`)
   if (discovery.hiddenLookups !== undefined)
     gaps.push(
-      `The third parties of ${listOf(discovery.hiddenLookups)} are unknown, because Docker did not forward their DNS queries. Use Docker 26.1.3 or later.`,
+      `The third parties of ${listOf(discovery.hiddenLookups)} are unknown, because their DNS queries did not reach firedrill. Use Docker 26.1.3 or later.`,
     )
   const hosts = discovery.thirdParties?.map(({ callee }) => callee) ?? []
   const seen = journals.flatMap(({ thirdParties = [] }) => thirdParties)

@@ -15,7 +15,7 @@ import { resetSupportOf } from './snapshots/support.ts'
 import { startStack } from './startup.ts'
 import { originsOf } from './steering.ts'
 import { type ComposeTopology, hasHttpWorkload } from './topology.ts'
-import { buildWorldFile } from './world-file.ts'
+import { buildWorldFile, forwardsInternalDns } from './world-file.ts'
 
 /** The modification times of the files that a driver command names. A reused world would keep running the old ones. */
 function driverVersions({ file, settings: { workload } }: Definition): readonly (number | undefined)[] {
@@ -43,9 +43,13 @@ export async function prepareStack(
   refuseSharing(definition)
   const actions = listComposeActions(definition.outline, definition.topology.instances)
   const hosts = [undefined, ...remoteHostsOf(definition.topology).map(({ name }) => name)]
-  const copies = await Array.fromAsync(hosts, async (host) => {
+  const engines = await Array.fromAsync(hosts, async (host) => {
     const engine = (await dockerAt(host).info()) as Readonly<{ DockerRootDir: string; ServerVersion: string }>
-    const root = supportsSubpath(engine.ServerVersion, context.composeVersion) ? null : engine.DockerRootDir
+    return { host, dataFolder: engine.DockerRootDir, version: engine.ServerVersion }
+  })
+  const podsForwardDns = !engines.every(({ version }) => forwardsInternalDns(version))
+  const copies = engines.map(({ host, dataFolder, version }) => {
+    const root = supportsSubpath(version, context.composeVersion) ? null : dataFolder
     return { host, root, mounts: copiesOn(host, definition.topology, mounts, isHubRemote) }
   })
   // Search the build arguments too, because one of them may name a base image.
@@ -77,7 +81,7 @@ export async function prepareStack(
   context.addInputs([inputs, images])
   const diskFolders = foldersOnDisks(definition.topology, mounts)
   const composeFile: PreparedStack['composeFile'] = (allocation) =>
-    buildWorldFile({ definition, project, images, copies, diskFolders, secrets }, allocation)
+    buildWorldFile({ definition, project, images, copies, diskFolders, secrets, podsForwardDns }, allocation)
   return {
     composeFile,
     reset: resetSupportOf(definition, {

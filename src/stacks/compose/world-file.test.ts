@@ -9,7 +9,7 @@ import { composeYaml } from '#world/docker/compose-yaml.ts'
 import { copiesOn, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
 import { composeProject } from './compose-model.ts'
 import { loadDefinition } from './definition.ts'
-import { buildWorldFile } from './world-file.ts'
+import { buildWorldFile, forwardsInternalDns } from './world-file.ts'
 
 async function derive(context: TestContext, more: string, topology = threeRegions, root: string | null = '/docker') {
   const folder = writeProject(context, { 'docker-compose.yml': threeDatabases + more, 'topology.yaml': topology })
@@ -197,4 +197,9 @@ test('labels stay if a service of the world may read them through the Docker soc
     `${threeRegions}\nallow: { db3: [docker-socket] }`,
   )
   assert.deepEqual(services['db3-south']?.['labels'], { 'traefik.enable': 'true' })
+})
+
+test('an engine before 26.1.3 may not forward DNS queries, whatever its distribution appends to the version', () => {
+  const versions = ['20.10.24+dfsg1', '25.0.5', '26.1.2-ce', '26.1.3', '26.1.10', '28.5.2+dfsg4']
+  assert.deepEqual(versions.filter(forwardsInternalDns), ['26.1.3', '26.1.10', '28.5.2+dfsg4'])
 })

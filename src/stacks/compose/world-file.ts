@@ -49,6 +49,8 @@ export interface WorldFileInput {
   /** The paths of the copies that become real disks. */
   readonly diskFolders?: readonly string[]
   readonly secrets: readonly string[]
+  /** Whether the pods must forward DNS queries themselves, because an engine may not. */
+  readonly podsForwardDns?: boolean
 }
 
 /** The keys that Docker accepts only on the container that owns the network namespace. */
@@ -70,6 +72,14 @@ const driverLimits = { mem_limit: '1024m', pids_limit: 4096 }
 
 function filterKeys(entry: object, keep: (key: string) => boolean): ComposeEntry {
   return Object.fromEntries(Object.entries(entry).filter(([key]) => keep(key)))
+}
+
+/**
+ * Whether every release of Docker with this version forwards DNS queries from an internal network. The first fix of
+ * CVE-2024-29018 stopped that (moby/moby issue 47822), and distributions have added that fix to older releases.
+ */
+export function forwardsInternalDns(engineVersion: string): boolean {
+  return new Intl.Collator('en', { numeric: true }).compare(engineVersion, '26.1.3') >= 0
 }
 
 /** The prefix keeps the user's networks and volumes apart from the testbed's. */
@@ -294,8 +304,11 @@ class WorldFile {
         : this.#clockMounts(owner),
     }
     const gateways = interfaces.map(({ network }) => `${network.gateway}=${network.wan}`)
-    if (!['client', 'steering'].includes(owner.role))
+    if (!['client', 'steering'].includes(owner.role)) {
       Object.assign(entry.environment, { FIREDRILL_GATEWAYS: gateways.join(' ') })
+      if (this.#input.podsForwardDns === true && this.#internetAccessOf(owner) !== 'always')
+        Object.assign(entry.environment, { FIREDRILL_NAME_SERVERS: this.#nameServers(host).join(' ') })
+    }
     const { dependencies } = this.#input.definition.topology
     const reachable = this.#storeInterfaces.filter(({ network }) =>
       interfaces.some((hostInterface) => hostInterface.network === network),

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { copyMappedApp, describeRows, expectExit } from '#test/rigs/mapped-app.ts'
 import { runAndInterrupt } from '#test/rigs/run-and-interrupt.ts'
-import { docker } from '#test/rigs/take-world.ts'
 
 void test('a map is interrupted, resumed and saved, and then fails a worse app that calls a third party', async (context) => {
   const { stack, map, out, inApp, readLatest } = copyMappedApp(context)
@@ -33,19 +32,9 @@ void test('a map is interrupted, resumed and saved, and then fails a worse app t
   await expectExit(0, 'report', '--out', out, '--recompute')
 
   await inApp('touch /tmp/fails /tmp/hides-status /tmp/calls-out')
-  // Some older engines forward no DNS queries from an internal network (CVE-2024-29018), which the map must report.
-  const hidesLookups = whole.map!.discovery.hiddenLookups !== undefined
-  const output = await expectExit(1, ...map, '--case', hidesLookups ? 'reset' : 'reset,app-api-rates-example-silent')
-  if (hidesLookups) {
-    const { Version: version } = await docker.version()
-    assert.ok(Number.parseInt(version) < 27, `Docker ${version} forwards DNS queries`)
-    context.diagnostic(`The third party was not drilled, because Docker ${version} does not forward DNS queries.`)
-    assert.deepEqual(describeRows(readLatest()), ['reset: fail, ok fails'])
-    assert.match(output, /The third parties of app.* are unknown, because Docker did not forward/)
-  } else {
-    assert.deepEqual(describeRows(readLatest()), ['reset: fail, ok fails', 'silent: unknown, ok hangs'])
-    assert.match(output, /app -> api.rates.example is a new dependency.*api.rates.example is silent, product hangs/)
-  }
+  const output = await expectExit(1, ...map, '--case', 'reset,app-api-rates-example-silent')
+  assert.deepEqual(describeRows(readLatest()), ['reset: fail, ok fails', 'silent: unknown, ok hangs'])
+  assert.match(output, /app -> api.rates.example is a new dependency.*api.rates.example is silent, product hangs/)
   assert.match(output, /repeating the case app-prices-reset.*When prices failed, product answered "Internal Error"/)
   assert.match(readFileSync(stack[1]!, 'utf8'), /product: { get: '\S+', lacks: \[ ?Internal Error ?\] }/)
 })

@@ -121,7 +121,7 @@ export async function counterReaderOf(world: ComposeWorld): Promise<ReadCounters
   }
 }
 
-/** The services whose DNS queries Docker does not forward to the WAN. Those with internet access are not asked. */
+/** The services whose DNS queries do not reach the WAN. Those with internet access are not asked. */
 export async function findHiddenLookups(world: ComposeWorld): Promise<readonly string[]> {
   const { topology } = world
   const offline = listNetworkOwners(topology).filter(
