@@ -30,6 +30,7 @@ const stepped = withFault(killed, {
   firstNs: at(2),
   backlog: { workers: ['db1'], resumedNs: at(4), wasBeforeEffect: true, steppedUntilNs: at(9) },
 })
+const impatient = withFault(stepped, { backlog: { ...stepped.faults[0]!.backlog!, abandonedMessages: 2 } })
 
 /** Adds a failover that ends at 5 s. */
 function afterFailover(record: DrillRecord): DrillRecord {
@@ -109,6 +110,8 @@ export const crashExamples: Examples = {
       '2 jobs went missing before',
     ),
     fails('jobs die with the stepped worker', withEffects(stepped, delaying(8.8, 9)), '2 were either lost'),
+    isUnknown('it gives up on the last held messages', withEffects(impatient, delaying(8.8, 9)), '2 jobs went missing'),
+    fails('more jobs die than it gave up', withEffects(impatient, delaying(8.7, 9)), '3 were either lost'),
     fails('some time out and others die', withEffects(stepped, delaying(5, 9)), '40 were either lost'),
     fails('jobs were lost before the stepping', withEffects(stepped, delaying(1, 1.2)), '2 were either lost'),
     passes('it was about to produce an effect', withEffects(killedWorker(true), delaying(10, 30, 31)), 'none was lost'),

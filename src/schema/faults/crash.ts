@@ -47,6 +47,8 @@ export const crashEvidence = z.object({
        * this time, the workers had finished or abandoned the jobs that this delayed.
        */
       steppedUntilNs: z.string().optional(),
+      /** The number of messages that were held back for the kill, and whose connection a worker had closed by then. */
+      abandonedMessages: z.int().optional(),
     })
     .optional(),
   /**

@@ -200,7 +200,7 @@ async function stopBeforeEffect(world: ComposeWorld, workers: readonly Service[]
   await Promise.all([gate.trap(shape), controlLoad(world, 'burst')])
   await world.sleep(refillMs)
   const wasBeforeEffect = await pauseOnceTrapped(world, workers, gate, step.signal)
-  return { steppedUntilNs, wasBeforeEffect }
+  return { steppedUntilNs, wasBeforeEffect, abandonedMessages: await gate.countAbandoned() }
 }
 
 async function pauseOnceTrapped(

@@ -121,13 +121,32 @@ export class MessageGate {
 
   /** Whether a worker waits for a trapped message, and has sent all others. */
   async hasTrapped(): Promise<boolean> {
-    const script = `nft -j list set ${this.#table} trapped; ss -HOtni state established`
-    const listings = await Promise.all(this.#pods.map((pod) => runInEach(this.#world, [pod], script)))
-    const waiting = listings.flatMap(([trapped, ...sockets]) => {
-      const ports = sockets.flatMap((socket) => /^\d+ +\d+ +\S+:(\d+) .*notsent/.exec(socket)?.[1] ?? [])
-      return ports.map((port) => elementsOf(trapped!).includes(Number(port)))
-    })
+    const waiting = (await this.#listTrapped()).flatMap(({ trapped, sockets }) =>
+      sockets.filter(({ isWaiting }) => isWaiting).map(({ port }) => trapped.includes(port)),
+    )
     return waiting.length > 0 && waiting.every((isTrapped) => isTrapped)
+  }
+
+  /** The number of trapped connections that the workers have closed, as they do after a timeout. */
+  async countAbandoned(): Promise<number> {
+    const abandoned = (await this.#listTrapped()).flatMap(({ trapped, sockets }) =>
+      trapped.filter((port) => !sockets.some((socket) => socket.port === port)),
+    )
+    return abandoned.length
+  }
+
+  /** For each pod, the trapped ports and the established connections. */
+  #listTrapped() {
+    const script = `nft -j list set ${this.#table} trapped; ss -HOtni state established`
+    const listings = this.#pods.map(async (pod) => {
+      const [set, ...lines] = await runInEach(this.#world, [pod], script)
+      const sockets = lines.map((line) => ({
+        port: Number(/^\d+ +\d+ +\S+:(\d+) /.exec(line)?.[1]),
+        isWaiting: line.includes('notsent'),
+      }))
+      return { trapped: elementsOf(set!), sockets }
+    })
+    return Promise.all(listings)
   }
 
   /** Returns a command that replaces the gate's rules at once. */

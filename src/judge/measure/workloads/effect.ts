@@ -131,7 +131,7 @@ function drainTimeOf(record: DrillRecord, waits: readonly Wait[]): EffectResult[
 /**
  * The jobs that timed out while firedrill was stepping their worker, that is, holding back its messages to time the
  * kill. Later jobs finish ahead of such a job before the kill, which distinguishes it from a job that dies with the
- * worker.
+ * worker. Each message that the worker abandoned just before the kill may explain one more job, the oldest first.
  */
 function findTimedOut({ faults, originNs }: DrillRecord, waits: readonly Wait[], skipped: readonly Wait[]) {
   const newestDoneBy = (ns: string): number =>
@@ -139,7 +139,10 @@ function findTimedOut({ faults, originNs }: DrillRecord, waits: readonly Wait[],
   return faults.flatMap(({ backlog, firstNs }) => {
     if (backlog?.steppedUntilNs === undefined) return []
     const span = { fromMs: newestDoneBy(firstNs), toMs: newestDoneBy(backlog.steppedUntilNs) }
-    return skipped.flatMap(({ write, foundMs }) => (foundMs === Infinity && isWithin(write.doneMs, span) ? write : []))
+    const neverDone = skipped.flatMap(({ write, foundMs }) => (foundMs === Infinity ? write : []))
+    const atKill = neverDone.filter(({ doneMs }) => doneMs > span.fromMs && !isWithin(doneMs, span))
+    const overtaken = neverDone.filter(({ doneMs }) => isWithin(doneMs, span))
+    return [...overtaken, ...atKill.slice(0, backlog.abandonedMessages ?? 0)]
   })
 }
 

@@ -209,7 +209,7 @@ export const effect: Rule = {
     if (misses.length > 0) return blameStepping(drill, effects, reason) ?? { ...fail(reason, misses), defects }
     if (skipped > 0)
       return unknown(
-        `${formatCount(skipped, 'job')} went missing before the kill, while firedrill delayed the worker's messages, and none went missing at the kill; make the worker retry a job that times out, and repeat the case`,
+        `${formatCount(skipped, 'job')} went missing before the kill, while firedrill delayed the worker's messages, and the kill is not known to have lost any; make the worker retry a job that times out, or raise its timeout, and repeat the case`,
       )
     if (missing !== null) return unknown(`${reason}, but ${missing}`)
     if (undecided > 0 || doubt !== null) return unknown(reason)
