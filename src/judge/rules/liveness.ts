@@ -325,7 +325,8 @@ const worldRecovered: Rule = {
   id: 'world-recovered',
   kind: 'liveness',
   summary: 'After the heal, all containers run, the members have their roles and replicate, and no fault remains.',
-  remedy: 'Read the logs of the named member. Make a restarted member rejoin without manual steps.',
+  remedy:
+    'Read the logs of the named container. A service must start again, and a member rejoin, without manual steps.',
   excusedBy: ['cpu'],
   notApplicable: ({ context: { record } }) => whyNotCollected(record, record.evidence.world),
   judge({ context: { record, load } }) {
