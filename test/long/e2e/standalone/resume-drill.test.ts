@@ -8,7 +8,7 @@ void test('run is interrupted, and resumed with another case, but only with the 
   const { stack, out, readLatest } = copyMappedApp(context)
   const prices = 'topology.dependencies={ prices: { port: 8080, optional: true } }'
   const run = ['run', 'database-failover', ...stack, '--set', prices, '--out', out]
-  const { exitCode, stderr } = await runAndInterrupt(run, { at: /❯ Fault: database-failover \(silent\)/, by: 'SIGINT' })
+  const { exitCode, stderr } = await runAndInterrupt(run, { at: /✓ prices-reset/, by: 'SIGINT' })
   assert.equal(exitCode, 2, stderr)
   assert.match(stderr, /3 cases: about \d min.*to finish the drill, run .*--resume/s)
   const [reset] = readLatest().cases!
