@@ -16,8 +16,10 @@ export function testClient(client: string, expected: Readonly<{ failingCase: str
   void test(`${client} fails ${failingCase} with its defaults, and passes with the advice for ${library}`, async () => {
     const { verdict, advice = [] } = await drill(client, failingCase, 'defaults')
     assert.equal(verdict, 'fail')
-    assert.deepEqual(new Set(advice.map((entry) => entry.library)), new Set([library]))
-    assert.ok(advice.every(({ remedy }) => remedy?.tested))
+    // The summary leaves out the advice for a driver that lies below another library.
+    const printed = advice.filter(({ wrapper }) => wrapper === undefined)
+    assert.deepEqual(new Set(printed.map((entry) => entry.library)), new Set([library]))
+    assert.ok(printed.every(({ remedy }) => remedy?.tested))
     const fixed = await drill(client, failingCase, 'advised')
     const problems = fixed.rules.filter(({ status }) => status === 'fail' || status === 'unknown')
     assert.equal(fixed.verdict, 'pass', JSON.stringify(problems))
