@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { findDrill, operationsOf, readObservations } from '#report/stored/past-drill.ts'
 import { journal as journalShape } from '#schema/journal/journal.ts'
-import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
@@ -18,7 +17,14 @@ void test('a flood, binary data, escapes, HTML and a disabled log break neither 
   const { stdout, stderr } = await firedrill('run', `${stack}/runbook.yaml`, ...options)
   assert.notEqual(stdout, '', stderr)
   const journal = journalShape.parse(JSON.parse(stdout))
-  assertPassed(journal)
+  const problems = journal.rules.filter(({ status }) => status === 'fail' || status === 'unknown')
+  assert.deepEqual(
+    problems.map(({ status, reason }) => `${status}: ${reason}`),
+    [
+      'unknown: the log of silent could not be read; use a logging driver that Docker can read',
+      'unknown: the fault "kill" tested nothing, because no request used hostile',
+    ],
+  )
   const folder = await findDrill('drills', journal.drill)
   const { logs } = await readObservations(folder)
   const textsOf = (name: string) => logs.filter(({ service }) => service === name).map(({ text }) => text)
