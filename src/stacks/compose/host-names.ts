@@ -55,3 +55,11 @@ export function pinAmbiguousNames(
     return own !== undefined && entries.some(({ site }) => site !== region) ? `${name}:${own.address}` : []
   })
 }
+
+/**
+ * Whether every release of Docker with this version forwards DNS queries from an internal network. The first fix of
+ * CVE-2024-29018 stopped that (moby/moby issue 47822), and distributions have added that fix to older releases.
+ */
+export function forwardsInternalDns(engineVersion: string): boolean {
+  return new Intl.Collator('en', { numeric: true }).compare(engineVersion, '26.1.3') >= 0
+}

@@ -15,7 +15,8 @@ import { resetSupportOf } from './snapshots/support.ts'
 import { startStack } from './startup.ts'
 import { originsOf } from './steering.ts'
 import { type ComposeTopology, hasHttpWorkload } from './topology.ts'
-import { buildWorldFile, forwardsInternalDns } from './world-file.ts'
+import { forwardsInternalDns } from './host-names.ts'
+import { buildWorldFile } from './world-file.ts'
 
 /** The modification times of the files that a driver command names. A reused world would keep running the old ones. */
 function driverVersions({ file, settings: { workload } }: Definition): readonly (number | undefined)[] {

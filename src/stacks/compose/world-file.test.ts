@@ -9,7 +9,8 @@ import { composeYaml } from '#world/docker/compose-yaml.ts'
 import { copiesOn, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
 import { composeProject } from './compose-model.ts'
 import { loadDefinition } from './definition.ts'
-import { buildWorldFile, forwardsInternalDns } from './world-file.ts'
+import { forwardsInternalDns } from './host-names.ts'
+import { buildWorldFile } from './world-file.ts'
 
 async function derive(context: TestContext, more: string, topology = threeRegions, root: string | null = '/docker') {
   const folder = writeProject(context, { 'docker-compose.yml': threeDatabases + more, 'topology.yaml': topology })

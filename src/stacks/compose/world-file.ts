@@ -74,14 +74,6 @@ function filterKeys(entry: object, keep: (key: string) => boolean): ComposeEntry
   return Object.fromEntries(Object.entries(entry).filter(([key]) => keep(key)))
 }
 
-/**
- * Whether every release of Docker with this version forwards DNS queries from an internal network. The first fix of
- * CVE-2024-29018 stopped that (moby/moby issue 47822), and distributions have added that fix to older releases.
- */
-export function forwardsInternalDns(engineVersion: string): boolean {
-  return new Intl.Collator('en', { numeric: true }).compare(engineVersion, '26.1.3') >= 0
-}
-
 /** The prefix keeps the user's networks and volumes apart from the testbed's. */
 const stackKey = (name: string): string => `stack-${name}`
 
