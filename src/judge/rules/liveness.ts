@@ -326,7 +326,7 @@ const worldRecovered: Rule = {
   kind: 'liveness',
   summary: 'After the heal, all containers run, the members have their roles and replicate, and no fault remains.',
   remedy:
-    'Read the logs of the named container. A service must start again, and a member rejoin, without manual steps.',
+    'Read the logs of the named container. Make it restart, and rejoin its cluster if it has one, without manual steps.',
   excusedBy: ['cpu'],
   notApplicable: ({ context: { record } }) => whyNotCollected(record, record.evidence.world),
   judge({ context: { record, load } }) {
