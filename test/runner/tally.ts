@@ -83,11 +83,11 @@ export class Tally {
     const slowest = files.toSorted(([, left], [, right]) => right - left).slice(0, shownSlowFiles)
     const lines = [
       ...this.#coverage,
-      ...failures,
       'groups:',
       ...groups.map(formatTiming),
       'slowest files:',
       ...slowest.map(formatTiming),
+      ...failures,
       ...Object.entries(totals).map(([name, count]) => `${name} ${count}`),
     ]
     return lines.map((message) => ({ type: 'test:diagnostic', data: { nesting: 0, message, level: 'info' } }))

@@ -60,7 +60,7 @@ void test('sums the totals of all groups', async () => {
 
 void test('repeats each failure and its message before the totals', async () => {
   const { stdout } = await runGroups(['bad.test.mjs'], ['two.test.mjs'])
-  assert.match(stdout, /^ℹ failed: breaks \(bad\.test\.mjs\): broken on purpose\nℹ groups:$/m)
+  assert.match(stdout, /^ℹ failed: breaks \(bad\.test\.mjs\): broken on purpose\nℹ tests /m)
 })
 
 void test('truncates the middle of a long failure message', async () => {
@@ -166,7 +166,7 @@ void test('runs that share a file add up their totals, failures and times', asyn
   const options = { totalsFile: join(folder, 'totals.json') }
   const level = (name: string) => [[{ name, files: [`${name}.test.mjs`], concurrency: 1 }], options] as const
   const [, second = ''] = (await runProgram(level('bad'), level('two'))).split('passed: false')
-  assert.match(second, /ℹ failed: breaks .*\nℹ groups:\nℹ +[\d.]+ s {2}bad\nℹ +[\d.]+ s {2}two\n/)
+  assert.match(second, /ℹ groups:\nℹ +[\d.]+ s {2}bad\nℹ +[\d.]+ s {2}two\n[^]*ℹ failed: breaks /)
   assert.match(second, /ℹ tests 3\nℹ suites 0\nℹ pass 1\nℹ fail 1\n/)
 })
 
