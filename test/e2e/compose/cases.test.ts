@@ -65,6 +65,7 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
   const { commitsInDoubt = 0, commitGateError, emptiedTables } = reset!.faults[0]!
   assert.ok(commitsInDoubt > 0, commitGateError)
   assert.deepEqual(emptiedTables, ['cache'])
+  assert.doesNotMatch(JSON.stringify(reset), /\d\/udp/, "firedrill's own datagrams are not traffic")
   assert.partialDeepStrictEqual(crash!.faults[0]!.crash, {
     lossySettings: [{ setting: 'unlogged tables (cache)' }],
     hasReturned: true,
