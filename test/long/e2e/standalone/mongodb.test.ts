@@ -6,12 +6,13 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { journal as journalShape } from '#schema/journal/journal.ts'
 import { operation } from '#schema/load/operation.ts'
+import { anyKey } from '#util/keys.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { openWorld } from '#test/rigs/open-world.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
 const entry = 'examples/pitfalls/mongodb-write-concern'
-const listRolledBack = ['grep', '-rahoE', '[[:alnum:]-]{30,}', '/data/db/rollback']
+const listRolledBack = ['grep', '-rahoP', anyKey.source, '/data/db/rollback']
 
 for (const variant of ['broken', 'fixed'])
   test(`${variant}: the lost writes are the acknowledged or observed ones that were rolled back`, async (context) => {
