@@ -160,6 +160,11 @@ export function formatCount(number: number, noun: string): string {
   return `${number.toLocaleString('en-US')} ${noun}${number === 1 ? '' : 's'}`
 }
 
+/** Examples: `a, b and c`, or `a, b or c` for a disjunction. */
+export function formatList(items: Iterable<string>, type: Intl.ListFormatType = 'conjunction'): string {
+  return new Intl.ListFormat('en-GB', { type }).format(items)
+}
+
 export const wasOrWere = (count: number): string => (count === 1 ? 'was' : 'were')
 
 /** Formats a limit without rounding away milliseconds: `8.824 s`, `215 ms`. */

@@ -34,7 +34,7 @@ export const mapExamples: Examples = {
       '',
     ),
     isUnknown('no traffic on a used one', modelledCase(healthy, { evidence: { matchedPackets: 0 } }), 'met no traffic'),
-    isUnknown('a rate limit', modelledCase(product({ status: 429 }, 3)), 'product: the app limited'),
+    isUnknown('a rate limit', modelledCase(product({ status: 429 }, 3)), 'for product, the app limited'),
     isUnknown(
       'a request that always fails',
       beforeFault(({ name }) => (name === 'ping' ? error : {})),
@@ -48,7 +48,7 @@ export const mapExamples: Examples = {
     isUnknown(
       'a rate limit after the heal',
       modelledCase(({ phase, sinceHealMs }) => (phase === 'after' && sinceHealMs < 500 ? { status: 429 } : {})),
-      'healed, but the app limited',
+      'the recovery is unknown, because the app limited',
     ),
     isUnknown(
       'a request that is always slow',
@@ -93,20 +93,20 @@ export const mapExamples: Examples = {
     fails(
       'a hang in place of an error',
       gated(hang, { ...allOk, product: 'fails' }),
-      'product: was fails, now hangs',
+      'for product, the result changed from "fails" to "hangs"',
       ...excuses,
       'rate-limit',
     ),
-    fails('a longer timeout', gated(product({ ms: 1010 })), 'was ok, now slow', ...excuses),
-    fails('every third request', gated(product(error, 3)), 'was ok, now fails', ...excuses, 'rate-limit'),
+    fails('a longer timeout', gated(product({ ms: 1010 })), '"ok" to "slow"', ...excuses),
+    fails('every third request', gated(product(error, 3)), '"ok" to "fails"', ...excuses, 'rate-limit'),
     fails('a new need', gated(hang, allOk, cannotStart), 'now needs cache to start'),
     isUnknown('a latency near the threshold', gated(product({ ms: 800 })), 'not clearly'),
     isUnknown('a single error', gated(failsOnce, allOk, { minBaselineMs: 5000 }), 'not clearly'),
-    isUnknown('a bad cell that was never saved', gated(hang, {}), 'product: not in the saved map'),
+    isUnknown('a bad cell that was never saved', gated(hang, {}), 'the saved map has no result'),
     isUnknown(
       'effects that became unreadable',
       unreadable(gated(healthy, { ...allOk, effect: 'ok' }, { job: () => 0 })),
-      'effect: was ok, but',
+      'for effect, the saved map has "ok", but',
     ),
     doesNotApply('no saved map', modelledCase(hang), 'no map is saved'),
   ],

@@ -1,6 +1,7 @@
 // Builds the dashboard's one-line status summary.
 import type { Region } from '#schema/topology/sites.ts'
 import type { StackState } from '#schema/world/stack-state.ts'
+import { formatList } from '#schema/values.ts'
 import {
   isDormant,
   isFenced,
@@ -32,18 +33,16 @@ export function headlineOf(state: WorldStatus): StackState['headline'] {
   return { tone: 'calm', text, detail: `${describeServing(state)}, nothing is broken` }
 }
 
-const list = new Intl.ListFormat('en-GB')
-
 function describePrimaries({ dataSets, topology }: WorldStatus, primary: Region | null): string {
   const named = Object.entries(dataSets)
   const all = named.length > 0 ? named : [['', { primary, home: topology.home }] as const]
   const regions = [...new Set(all.flatMap(([, dataSet]) => dataSet.primary ?? []))].toSorted()
   if (regions.length === 0) return 'No region is primary'
-  const where = regions.length === 1 ? `Region ${regions[0]} is primary` : `Regions ${list.format(regions)} are primary`
+  const where = regions.length === 1 ? `Region ${regions[0]} is primary` : `Regions ${formatList(regions)} are primary`
   const away = all
     .filter(([, dataSet]) => dataSet.primary !== null && dataSet.primary !== dataSet.home)
     .map(([name]) => name)
-  return away.length === 0 ? where : `${where}, ${`${list.format(away)} away from home`.trimStart()}`
+  return away.length === 0 ? where : `${where}, ${`${formatList(away)} away from home`.trimStart()}`
 }
 
 function describeServing({ topology: { regions }, containersIn }: WorldStatus): string {

@@ -3,9 +3,9 @@ import { type ClientOperation, toClientOperation } from '#judge/measure/history/
 import { findReusedIds } from '#judge/measure/metrics/reused-ids.ts'
 import { findDuplicated, wasCut } from '#judge/measure/workloads/key-tables.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
-import { formatCount, formatMs } from '#schema/values.ts'
+import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { rowsLostInCrash } from './crash.ts'
-import { asCauses, coincidingErrors, describeAcceptance, type Explanation, listOf } from './damage.ts'
+import { asCauses, coincidingErrors, describeAcceptance, type Explanation } from './damage.ts'
 import type { Outage } from './outage.ts'
 import { explainRepeats } from './repeats.ts'
 import { findServiceRoles } from './service-roles.ts'
@@ -77,7 +77,7 @@ function splitTransactions(
   if (partial.length + lost.length === 0) return []
   const roles = findServiceRoles(outage)
   const services = roles?.handlers.filter((name) => roles.callers.includes(name)) ?? []
-  const app = services.length === 0 ? 'the app' : listOf(services)
+  const app = services.length === 0 ? 'the app' : formatList(services)
   const cut = `The fault interrupted ${formatCount(outage.failover!.transactionsCut!, 'transaction')} between two statements`
   const outcome =
     partial.length > 0

@@ -3,7 +3,7 @@ import type { ClientOperation } from '#judge/measure/history/operations.ts'
 import { isErrorLine, isStackFrame } from '#judge/measure/services/error-lines.ts'
 import { wasCut } from '#judge/measure/workloads/key-tables.ts'
 import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
-import { formatMs } from '#schema/values.ts'
+import { formatList, formatMs } from '#schema/values.ts'
 import { evidenceOf, type Line } from './logs.ts'
 import type { Outage } from './outage.ts'
 import { isWhileDown, type ServiceRoles, findServiceRoles } from './service-roles.ts'
@@ -19,8 +19,6 @@ const errorDelayMs = 10_000
  * Matches an error about one job, as in `job 17 failed` or `Task mail[…] raised`, but not an error about fetching jobs.
  */
 const aboutOneJob = /\b(?:task|job|jid)(?:_?id)?\b"?[ =:#]*[^\s\d*]*[\d*]/i
-
-export const listOf = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
 
 /** @param subject such as `2 late jobs` @param writes in chronological order */
 export function describeAcceptance({ t0Ms }: Outage, subject: string, writes: Writes): string {
@@ -91,7 +89,7 @@ export function explainLoss(outage: Outage, lost: Writes): readonly Explanation[
   const { length } = lost.filter((write) => isWhileDown(roles, write))
   return [
     {
-      summary: `${listOf(services)} acknowledged ${length} of them while it could not write to ${roles.dependency}`,
+      summary: `${formatList(services)} acknowledged ${length} of them while it could not write to ${roles.dependency}`,
       blame: { symptom: 'unconfirmed', services, store: roles.dependency },
       ...quoteError(errorsAround(outage, roles, services, lost), lost),
     },

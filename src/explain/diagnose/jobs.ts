@@ -5,7 +5,7 @@ import { intervalMs } from '#judge/measure/services/dependencies.ts'
 import type { EffectResult } from '#judge/measure/workloads/effect.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { formatCount, formatMs } from '#schema/values.ts'
+import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { jobsLostInCrash } from './crash.ts'
 import {
   asCauses,
@@ -14,7 +14,6 @@ import {
   errorsAround,
   type Explanation,
   jobErrorsIn,
-  listOf,
   quoteError,
   runningMs,
   wereAcknowledgedBlindly,
@@ -110,7 +109,7 @@ const unconfirmed: Finder = (drillCase, missing) => {
     ? `acknowledged ${whileDown.length} of them while it could not reach ${store}`
     : `never gets a reply to the jobs that it sends to ${store}`
   const explanation: Explanation = {
-    summary: `${describeMissing(outage, jobs)}. ${listOf(services)} ${proof}, so it publishes without a confirmation`,
+    summary: `${describeMissing(outage, jobs)}. ${formatList(services)} ${proof}, so it publishes without a confirmation`,
     blame: { symptom: 'unconfirmed', services, store },
     ...quoteError(errorsAround(outage, roles, services, jobs), jobs),
   }
@@ -149,13 +148,13 @@ function findDeaths({ outage, roles }: Case) {
  */
 function explainPause({ outage, roles }: Case, jobs: Writes, predicate: string): readonly Explanation[] {
   if (wereKilled(roles, roles.workers))
-    return [{ summary: `${listOf(roles.targets)} ${predicate}` }, ...coincidingErrors(outage, roles, jobs)]
+    return [{ summary: `${formatList(roles.targets)} ${predicate}` }, ...coincidingErrors(outage, roles, jobs)]
   const services = roles.workers.filter((name) => roles.callers.includes(name))
   if (services.length === 0) return []
   const errors = errorsAround(outage, roles, services, jobs)
   const afterwards = errors.filter(({ atMs }) => outage.t0Ms + atMs > roles.backMs)
   const quote = quoteError(afterwards.length > 0 ? afterwards : errors, jobs)
-  return [{ summary: `${listOf(services)} ${predicate}`, blame: { symptom: 'stopped', services }, ...quote }]
+  return [{ summary: `${formatList(services)} ${predicate}`, blame: { symptom: 'stopped', services }, ...quote }]
 }
 
 /**
@@ -186,7 +185,7 @@ const notQueued: Finder = (drillCase, missing) => {
   const isCutOff = areOnlyWorkers && roles.sharedStores.includes(roles.dependency!) && mayHoldJobs(drillCase)
   if (!isKilled && (!isCutOff || jobErrorsOf(drillCase, jobs).length > 0)) return undefined
   const services = isKilled ? roles.targets : roles.callers
-  const summary = `${jobs.length} of the ${accepted.length} jobs that were accepted while ${listOf(services)} was unavailable are missing, so no queue kept them for it`
+  const summary = `${jobs.length} of the ${accepted.length} jobs that were accepted while ${formatList(services)} was unavailable are missing, so no queue kept them for it`
   return { jobs, explanations: [{ summary, blame: { symptom: 'not-queued', services } }] }
 }
 
@@ -209,7 +208,7 @@ const reserved: Finder = (drillCase, missing) => {
   const { services, event } = death
   const jobs = held.filter(({ key }) => key in queue.rows)
   const them = jobs.length === 1 ? 'it' : 'them'
-  const summary = `${describeMissing(drillCase.outage, jobs)}. ${listOf(services)} ${event} before finishing ${them}. Later jobs are done and ${queue.name} still has ${them}, so the queue reserves ${them} for the dead worker`
+  const summary = `${describeMissing(drillCase.outage, jobs)}. ${formatList(services)} ${event} before finishing ${them}. Later jobs are done and ${queue.name} still has ${them}, so the queue reserves ${them} for the dead worker`
   return { jobs, explanations: [{ summary, blame: { symptom: 'redelivered-late', services } }] }
 }
 
@@ -222,7 +221,7 @@ const diedWithWorker: Finder = (drillCase, missing) => {
   const wasQueueKilled = wereKilled(drillCase.roles, drillCase.roles.sharedStores) && mayHoldJobs(drillCase)
   if (death === undefined || length === 0 || wasQueueKilled) return undefined
   const { services, event } = death
-  const worker = listOf(services)
+  const worker = formatList(services)
   const them = held.length === 1 ? 'it' : 'them'
   const early = `${worker} acknowledges a job before it is done`
   // Only the queue's length distinguishes an early acknowledgment from a long lease.
@@ -240,7 +239,7 @@ const diedWithWorker: Finder = (drillCase, missing) => {
 const diedWithHandler: Finder = ({ outage, roles, effects }, missing) => {
   const jobs = missing.filter(({ sentMs }) => sentMs < roles.down.fromMs)
   if (!wereKilled(roles, roles.handlers) || jobs.length === 0 || effects.backlog) return undefined
-  const summary = `${describeMissing(outage, jobs)}. ${listOf(roles.targets)} was killed then, which suggests that ${jobs.length === 1 ? 'the job was' : 'they were'} only in its memory`
+  const summary = `${describeMissing(outage, jobs)}. ${formatList(roles.targets)} was killed then, which suggests that ${jobs.length === 1 ? 'the job was' : 'they were'} only in its memory`
   return { jobs, explanations: [{ summary, blame: { symptom: 'unconfirmed', services: roles.targets } }] }
 }
 
@@ -259,7 +258,7 @@ const dropped: Finder = (drillCase, jobs) => {
   if (errors.length === 0) return undefined
   const services = [...new Set(errors.map(({ service }) => service))]
   const explanation: Explanation = {
-    summary: `${describeMissing(outage, jobs)}. ${listOf(services)} failed at that time, and did not try again`,
+    summary: `${describeMissing(outage, jobs)}. ${formatList(services)} failed at that time, and did not try again`,
     blame: { symptom: 'dropped', services },
     ...quoteError(errors, jobs),
   }
@@ -277,7 +276,7 @@ const timedOut: Finder = ({ outage, roles, effects }, missing) => {
   const jobs = missing.filter(({ key }) => keys.has(key))
   if (jobs.length === 0) return undefined
   const explanation: Explanation = {
-    summary: `${describeMissing(outage, jobs)}. ${listOf(roles.targets)} gave up while firedrill delayed its messages before the kill, and did not try again`,
+    summary: `${describeMissing(outage, jobs)}. ${formatList(roles.targets)} gave up while firedrill delayed its messages before the kill, and did not try again`,
     blame: { symptom: 'dropped', services: roles.targets },
     ...quoteError(errorsAround(outage, roles, roles.targets, jobs), jobs),
   }
@@ -351,7 +350,7 @@ function explainLate(outage: Outage, roles: ServiceRoles | undefined, effects: E
   if (death === undefined || !meanwhile.some(({ write }) => write.sentMs > jobs.at(-1)!.doneMs))
     return [{ summary }, ...coincidingErrors(outage, roles, jobs)]
   const { services, event } = death
-  const redelivery = `${listOf(services)} ${event}, and the queue delivered them again only after later jobs`
+  const redelivery = `${formatList(services)} ${event}, and the queue delivered them again only after later jobs`
   return [{ summary: `${summary}. ${redelivery}`, blame: { symptom: 'redelivered-late', services } }]
 }
 

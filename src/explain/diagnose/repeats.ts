@@ -1,8 +1,8 @@
 // Distinguishes the causes of repeated jobs. A retry repeats only the jobs that the fault interrupted, whereas two
 // active leaders repeat other jobs too.
 import type { ClientOperation } from '#judge/measure/history/operations.ts'
-import { formatCount } from '#schema/values.ts'
-import { coincidingErrors, describeAcceptance, type Explanation, listOf, runningMs, type Writes } from './damage.ts'
+import { formatCount, formatList } from '#schema/values.ts'
+import { coincidingErrors, describeAcceptance, type Explanation, runningMs, type Writes } from './damage.ts'
 import { evidenceOf } from './logs.ts'
 import type { Outage } from './outage.ts'
 import type { ServiceRoles } from './service-roles.ts'
@@ -49,7 +49,7 @@ export function explainRepeats(outage: Outage, roles: ServiceRoles | undefined, 
   if (uninterrupted.length < minLastingRepeats || hasEarlier || services === undefined)
     return [{ summary }, ...coincidingErrors(outage, roles, jobs)]
   const explanation: Explanation = {
-    summary: `${summary}. The repeats began with the fault and include jobs that it did not interrupt, which suggests that ${listOf(services)} worked as two leaders`,
+    summary: `${summary}. The repeats began with the fault and include jobs that it did not interrupt, which suggests that ${formatList(services)} worked as two leaders`,
     blame: { symptom: 'two-leaders', services },
   }
   const line = outage.lines.findLast(

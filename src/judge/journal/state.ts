@@ -3,7 +3,7 @@
 import type { StateReport, StateRow } from '#schema/journal/state.ts'
 import { locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { regionB, type SecondRegion } from '#schema/topology/second-region.ts'
-import { formatCount, wasOrWere } from '#schema/values.ts'
+import { formatCount, formatList, wasOrWere } from '#schema/values.ts'
 import type { Drill } from '../measure/measure.ts'
 import { planWith } from '../measure/state/plan.ts'
 import { distinctItems, isCarried, lostFilesOf, type Move } from '../measure/state/state.ts'
@@ -20,7 +20,7 @@ const names: Readonly<Record<StateItem['kind'], string>> = {
   service: 'Service',
 }
 
-const listOf = (items: readonly StateItem[]): string => new Intl.ListFormat('en-GB').format(items.map(locationOf))
+const listOf = (items: readonly StateItem[]): string => formatList(items.map(locationOf))
 
 function describeTransfer(item: StateItem, plan: SecondRegion | undefined): string {
   const { kind, holder, successor } = item
@@ -145,7 +145,7 @@ function fixesOf({ moves, context: { record } }: Drill): StateReport['fixes'] {
     return isCarried(item, plan) ? 'late' : 'left'
   })
   const fixes: { text: string; isCommand?: true }[] = []
-  const services = new Intl.ListFormat('en-GB').format(new Set(absent.map(({ service }) => service)))
+  const services = formatList(new Set(absent.map(({ service }) => service)))
   if (absent.length > 0) fixes.push({ text: `Run ${services} in every region, or let the app work without it.` })
   if (late.length > 0)
     fixes.push({

@@ -18,7 +18,7 @@ import {
 } from '#schema/journal/map.ts'
 import { resultOf, wasViolated } from '#schema/journal/rules.ts'
 import { otherHosts } from '#schema/world/third-parties.ts'
-import { formatCount, formatMs } from '#schema/values.ts'
+import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { canLoseWrites } from '../measure/history/accepted-loss.ts'
 import { explainAcceptedChange } from '../rules/responses.ts'
 import { coreRules } from '../rules/table.ts'
@@ -45,13 +45,12 @@ type Finder = (drillCase: Case) => Finding | null
 /** Draining a queue can explain a recovery time up to this limit. A longer recovery is reported as a weakness. */
 const slowRecoveryMs = 5000
 
-const list = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
 const flagged = (cells: readonly MapCell[], flag: MapCell['flags'][number]) =>
   cells.filter(({ flags }) => flags.includes(flag))
 
 /** Returns a clause such as "ping and product hang". */
 function clause(cells: readonly MapCell[], verb: string): string {
-  return `${list(cells.map(({ request }) => request))} ${verb}${cells.length === 1 ? 's' : ''}`
+  return `${formatList(cells.map(({ request }) => request))} ${verb}${cells.length === 1 ? 's' : ''}`
 }
 
 const problems: Readonly<Record<string, string>> = {
@@ -146,7 +145,7 @@ const lossySettings: Finder = (drillCase) => {
   const { lossySettings: settings, isCache } = drillCase.journal.faults.find(canLoseWrites)?.crash ?? {}
   if (settings === undefined || isCache || loss(drillCase) !== null) return null
   return {
-    text: `it can lose acknowledged writes, because it runs with ${list(settings.map(({ setting }) => setting))}`,
+    text: `it can lose acknowledged writes, because it runs with ${formatList(settings.map(({ setting }) => setting))}`,
     fix: settings.map(({ remedy }) => remedy).join(' '),
   }
 }
@@ -154,7 +153,7 @@ const lossySettings: Finder = (drillCase) => {
 const crash: Finder = ({ row: { exited } }) =>
   exited
     ? {
-        text: `${list(exited)} exited`,
+        text: `${formatList(exited)} exited`,
         symptom: 'exited',
         fix: 'Handle connection errors, including those of idle connections, and reconnect.',
       }
@@ -329,8 +328,9 @@ export function findWeaknesses(
     const groups = Map.groupBy(findings, ({ row, text }) => JSON.stringify([row.caller, row.callee, text]))
     return [...groups.values()].map((same) => {
       const { row, text, symptom } = same[0]!
-      const states = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(
+      const states = formatList(
         same.map((finding) => conditions[finding.row.fault]),
+        'disjunction',
       )
       const isNamedHost = isThirdParty(discovery, row) && row.callee !== otherHosts
       const callee = isNamedHost ? `third party ${row.callee}` : row.callee

@@ -1,21 +1,19 @@
 // Every table that holds the written keys has each acknowledged write, and has it once.
 import { ignoreTableHint } from '#schema/load/key-tables.ts'
-import { formatCount } from '#schema/values.ts'
+import { formatCount, formatList } from '#schema/values.ts'
 import type { Drill } from '../measure/measure.ts'
 import { classifyRepeats, findDuplicated, type PartialWrites } from '../measure/workloads/key-tables.ts'
 import { fail, finding, type Outcome, pass, passUnless, type Rule, unknown } from './rule.ts'
 
 const maxGroups = 3
-const list = (names: readonly string[], type: Intl.ListFormatType = 'conjunction'): string =>
-  new Intl.ListFormat('en-GB', { type }).format(names)
 
 function describePartial({ writes, presentIn, absentFrom, incompleteIn }: PartialWrites, noun: string): string {
   const [is, lacks] = writes.length === 1 ? ['is', 'lacks'] : ['are', 'lack']
   const subject = formatCount(writes.length, noun)
-  if (absentFrom.length === 0) return `${subject} ${lacks} some rows in ${list(incompleteIn)}`
+  if (absentFrom.length === 0) return `${subject} ${lacks} some rows in ${formatList(incompleteIn)}`
   const places = [...presentIn, ...incompleteIn]
-  const found = places.length === 0 ? 'found by the read' : `in ${list(places)}`
-  return `${subject} ${is} ${found} but not in ${list(absentFrom, 'disjunction')}`
+  const found = places.length === 0 ? 'found by the read' : `in ${formatList(places)}`
+  return `${subject} ${is} ${found} but not in ${formatList(absentFrom, 'disjunction')}`
 }
 
 function describeGroups(groups: readonly PartialWrites[], noun: string): string {
@@ -39,7 +37,7 @@ export const noPartialWrites: Rule = {
   judge({ context: { tables } }) {
     const { verified, partial, problem } = tables!
     if (partial.length === 0)
-      return problem === undefined ? pass(`none in ${list(verified.map(({ name }) => name))}`) : unknown(problem)
+      return problem === undefined ? pass(`none in ${formatList(verified.map(({ name }) => name))}`) : unknown(problem)
     const reason = describeGroups(partial, 'acknowledged write')
     return problem === undefined ? fail(reason) : unknown(`${reason}, but ${problem}`)
   },
@@ -84,7 +82,7 @@ export function judgeDuplicates({ context: { record, tables } }: Drill): readonl
       ),
     )
   const keys = findDuplicated(record, tables)
-  const place = duplicates.length === 0 ? '' : ` in ${list(duplicates.map(({ name }) => name))}`
+  const place = duplicates.length === 0 ? '' : ` in ${formatList(duplicates.map(({ name }) => name))}`
   const rows = duplicates.some(({ rowsPerKey }) => rowsPerKey !== 1) ? 'more rows than usual' : 'duplicate rows'
   if (keys.length > 0)
     outcomes.unshift(fail(`${formatCount(keys.length, 'write')} left ${rows}${place}, such as ${keys[0]}`))

@@ -9,7 +9,7 @@ import {
   worstAllowed,
 } from '#schema/journal/map.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
-import { formatCount, formatMs } from '#schema/values.ts'
+import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { type ClientOperation, hasTimedOut, isBadOperation } from '../measure/history/operations.ts'
 import { requestOf } from '../measure/incidents/series.ts'
 import { classify, type Column, hasFailed, latencyOf } from '../measure/map/columns.ts'
@@ -45,7 +45,7 @@ function mapRule({ notApplicable, judge, ...texts }: MapRule): Rule {
 }
 
 const planOf = ({ context }: Drill) => context.record.runbook.map!
-const namesOf = (cells: readonly MapCell[]): string => cells.map(({ request }) => request).join(', ')
+const namesOf = (cells: readonly MapCell[]): string => formatList(cells.map(({ request }) => request))
 /** The excuses of the map's rules, which also make a cell unknown. */
 const cellExcuses = ['outside-fault', 'cpu', 'rate-limit'] as const
 const ungraceful = 'the restart is not graceful'
@@ -63,7 +63,7 @@ function judgeCells(cells: readonly MapCell[], judge: (cell: MapCell) => Outcome
   const groups = Map.groupBy(cells, (cell) => JSON.stringify(judge(cell)))
   return [...groups.values()].flatMap((same) => {
     const outcome = judge(same[0]!)
-    return outcome === null ? [] : { ...outcome, reason: `${namesOf(same)}: ${outcome.reason}` }
+    return outcome === null ? [] : { ...outcome, reason: `for ${namesOf(same)}, ${outcome.reason}` }
   })
 }
 
@@ -133,7 +133,7 @@ const cellsMeasured = mapRule({
     const problems = judgeCells(row.cells, ({ request, behavior, reason }) => {
       if (behavior === 'unknown') return unknown(reason)
       const doubt = columns.find(({ name }) => name === request)?.doubts.after
-      return doubt === undefined ? null : unknown(`healed, but ${doubt}`)
+      return doubt === undefined ? null : unknown(`the recovery is unknown, because ${doubt}`)
     })
     return passUnless(problems, 'no cell is unknown')
   },
@@ -222,11 +222,12 @@ const maxLatency = mapRule({
 })
 
 function compareCell({ behavior, range, reason }: MapCell, saved: string | undefined): Outcome | null {
-  if (saved === undefined) return behavior === 'ok' || behavior === 'untested' ? null : unknown('not in the saved map')
-  if (behavior === 'unknown' || behavior === 'untested') return unknown(`was ${saved}, but ${reason}`)
+  if (saved === undefined)
+    return behavior === 'ok' || behavior === 'untested' ? null : unknown('the saved map has no result')
+  if (behavior === 'unknown' || behavior === 'untested') return unknown(`the saved map has "${saved}", but ${reason}`)
   const allowed = worstAllowed(saved)
   if (!isWorse(behavior, allowed)) return null
-  const change = `was ${saved}, now ${behavior}`
+  const change = `the result changed from "${saved}" to "${behavior}"`
   return isWorse(range![0], allowed) ? fail(change) : unknown(`${change}, but not clearly: ${reason}`)
 }
 

@@ -10,15 +10,13 @@ import { disturbanceOf } from '#judge/measure/services/symptom.ts'
 import { regionInTarget } from '#schema/faults/fault-target.ts'
 import { hasTarget } from '#schema/journal/journal.ts'
 import { isWithin } from '#schema/nanoseconds.ts'
-import { formatCount, formatMs } from '#schema/values.ts'
+import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { policy } from '../policy.ts'
 import type { Drill } from '../measure/measure.ts'
 import { type FaultSpan, faultSpans } from '../measure/history/fault-spans.ts'
 import type { DrillRecord } from '../measure/record.ts'
 import { notRecorded, stepHint, whyNotCollected } from './evidence.ts'
 import { defect, fail, type Outcome, pass, passUnless, provisional, type Rule, unknown } from './rule.ts'
-
-const list = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
 
 /**
  * Describes a service's symptoms without quoting a log line, because a rule's reason also appears in the summaries for
@@ -28,9 +26,10 @@ function describeSymptoms(service: AffectedService, record: DrillRecord): string
   const { name, state, error, stopped, keepsExiting } = service
   if (keepsExiting) return `${name} kept exiting`
   const symptoms = error === undefined ? [] : [`kept logging ${state === 'failed' ? 'a new' : 'an'} error`]
-  if (stopped.length > 0) symptoms.push(`stopped using ${list(stopped.map(({ dependency }) => dependency.join('/')))}`)
+  if (stopped.length > 0)
+    symptoms.push(`stopped using ${formatList(stopped.map(({ dependency }) => dependency.join('/')))}`)
   for (const [store, lost] of Map.groupBy(service.lostSubscriptions, (subscription) => subscription.store))
-    symptoms.push(`lacked its ${list(lost.map(({ kind }) => kind))} on ${store}`)
+    symptoms.push(`lacked its ${formatList(lost.map(({ kind }) => kind))} on ${store}`)
   const clients = clientsBehindError(service, record)
   const cause = clients.length === 0 ? '' : `${clients.join(', ')} kept using a read-only connection, and `
   return `${cause}${name} ${symptoms.join(', and ')}`
@@ -108,7 +107,7 @@ export const serviceRecovery = {
     const open = drill.affectedServices.filter(({ state }) => state !== 'failed' && state !== 'fading')
     const last = failures.at(-1)
     if (last !== undefined && open.length > 0) {
-      const reason = `${last.reason}; whether ${list(open.map(({ name }) => name))} recovered is unknown`
+      const reason = `${last.reason}; whether ${formatList(open.map(({ name }) => name))} recovered is unknown`
       failures[failures.length - 1] = { ...last, reason }
     }
     return passUnless([...failures, ...undecided, ...findUnobserved(record)], passed)

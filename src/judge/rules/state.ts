@@ -1,7 +1,7 @@
 // The state of an app that stays behind when other containers, or a restored store, take over.
 import { type ComparedPage, locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { expectsFinalOutage } from '#schema/runbook/runbook-steps.ts'
-import { formatCount } from '#schema/values.ts'
+import { formatCount, formatList } from '#schema/values.ts'
 import type { Drill } from '../measure/measure.ts'
 import { findDefect } from '../measure/state/pages.ts'
 import { planWith } from '../measure/state/plan.ts'
@@ -15,7 +15,7 @@ const maxNamed = 4
 function nameAll(items: readonly StateItem[], type: 'conjunction' | 'disjunction' = 'conjunction'): string {
   const names = distinctItems(items).map(locationOf)
   const shown = names.length > maxNamed + 1 ? [...names.slice(0, maxNamed), `${names.length - maxNamed} more`] : names
-  return new Intl.ListFormat('en-GB', { type }).format(shown)
+  return formatList(shown, type)
 }
 
 function whyNotCompared({ context: { record } }: Drill): string | null {
@@ -56,9 +56,7 @@ function describeCauses(move: Move, subject: string): string {
   else if (needed.length > 0) sentences.push(`The missing files are in ${nameAll(needed)}`)
   if (absent.length > 0) sentences.push(`${may} ${nameAll(absent)}, which nothing has replaced`)
   for (const { service } of absent.filter((item) => callers.has(item.service)))
-    sentences.push(
-      `The traffic shows that ${new Intl.ListFormat('en-GB').format(callers.get(service)!)} used ${service}`,
-    )
+    sentences.push(`The traffic shows that ${formatList(callers.get(service)!)} used ${service}`)
   if (present.length > 0) sentences.push(`${may} ${nameAll(present)}, which stayed behind`)
   if (isUnexplained)
     sentences.push("The data may be in the app's memory, or in a folder whose name suggests logs or a cache")

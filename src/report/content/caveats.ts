@@ -5,11 +5,11 @@ import { nameOfStore } from '#schema/faults/database-failover.ts'
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import { effectColumn, isOfWorker } from '#schema/journal/map.ts'
 import { resultOf, type RuleResult, wasViolated } from '#schema/journal/rules.ts'
-import { formatCount } from '#schema/values.ts'
+import { formatCount, formatList } from '#schema/values.ts'
 import { otherHosts } from '#schema/world/third-parties.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { caseJournals } from './cases.ts'
-import { listOf, type Section } from './content.ts'
+import { type Section } from './content.ts'
 import { findingsOf, objectivesOf } from './rules.ts'
 
 /** The findings that are gaps, the most important first. Their reasons explain how to close them. */
@@ -78,7 +78,7 @@ const maxNames = 5
 /** Lists the first few names, such as `a, b, c, d, e and 2 more`. */
 function nameSome(names: readonly string[]): string {
   const all = distinct(names)
-  return listOf(all.length > maxNames + 1 ? [...all.slice(0, maxNames), `${all.length - maxNames} more`] : all)
+  return formatList(all.length > maxNames + 1 ? [...all.slice(0, maxNames), `${all.length - maxNames} more`] : all)
 }
 
 const nameCases = (names: readonly string[]): string => `the case${names.length === 1 ? '' : 's'} ${nameSome(names)}`
@@ -97,7 +97,7 @@ function missingWrite(journals: readonly Journal[]): readonly string[] {
 function unusedServices(journal: Journal, names: readonly string[]): readonly string[] {
   // A workload that goes straight to a database has no requests to add. The caveat `own-client` covers that.
   if (names.length === 0 || journal.stack.hasOwnClient) return []
-  const unused = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(names)
+  const unused = formatList(names, 'disjunction')
   return [`No request used ${unused}. Add one that does ${howToAdd(journal)}.`]
 }
 
@@ -143,7 +143,7 @@ function unverifiedTables(journals: readonly Journal[]): readonly string[] {
   const names = [...namesOf('unverified').difference(namesOf('verified'))]
   if (names.length === 0) return []
   return [
-    `firedrill found only some of the writes in ${listOf(names)}, so it did not count a loss there. If that is normal, as in a queue, list the name under \`ignore.tables\`.`,
+    `firedrill found only some of the writes in ${formatList(names)}, so it did not count a loss there. If that is normal, as in a queue, list the name under \`ignore.tables\`.`,
   ]
 }
 
@@ -157,7 +157,7 @@ function planGaps(journal: Journal): readonly string[] {
   const isolated = Object.entries(rto.areas).flatMap(([area, times]) => (times.isolated ? area : []))
   if (isolated.length > 0 && objectivesOf(journal).every(({ id }) => id !== 'region-return'))
     gaps.push(
-      `The drill did not wait for ${listOf(isolated)} to return. To test that, heal the fault, and add \`wait-for: steady\`.`,
+      `The drill did not wait for ${formatList(isolated)} to return. To test that, heal the fault, and add \`wait-for: steady\`.`,
     )
   if (rpoIsLowerBound)
     gaps.push(
@@ -196,10 +196,10 @@ function mapGaps(whole: Journal): readonly string[] {
   const unobserved = discovery.requests.filter(({ name }) => name !== 'write' || stack.effect === undefined)
   const workers = distinct(unobserved.flatMap(({ uses }) => uses.filter(isOfWorker).map(({ caller }) => caller)))
   if (workers.length > 0)
-    gaps.push(`The background work of ${listOf(workers)} was not observed. Add an \`effect\` to the workload.`)
+    gaps.push(`The background work of ${formatList(workers)} was not observed. Add an \`effect\` to the workload.`)
   if (discovery.hiddenLookups !== undefined)
     gaps.push(
-      `The third parties of ${listOf(discovery.hiddenLookups)} are unknown, because their DNS queries did not reach firedrill. Use Docker 26.1.3 or later.`,
+      `The third parties of ${formatList(discovery.hiddenLookups)} are unknown, because their DNS queries did not reach firedrill. Use Docker 26.1.3 or later.`,
     )
   const hosts = discovery.thirdParties?.map(({ callee }) => callee) ?? []
   const seen = journals.flatMap(({ thirdParties = [] }) => thirdParties)

@@ -3,10 +3,10 @@ import type { ResultTable } from '#schema/journal/consistency.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatConvergence, formatLinearizability, formatTally } from '#judge/measure/format.ts'
-import { formatMs } from '#schema/values.ts'
+import { formatList, formatMs } from '#schema/values.ts'
 import { renderTable } from '#util/text-table.ts'
 import { clockOf } from '../format/clock.ts'
-import { listOf, type Section, tableLines } from './content.ts'
+import { type Section, tableLines } from './content.ts'
 import { steeringTables, summarizeSteering } from './steering.ts'
 
 function metricsTable({ consistency }: Journal): ResultTable | null {
@@ -89,7 +89,7 @@ export function summarizeConsistency({ consistency }: Journal): readonly string[
   if (consistency === undefined) return []
   const { lostUpdates, counts, linearizability } = consistency
   const found = Object.entries(counts).flatMap(([kind, { count }]) => (count === 0 ? [] : `${count} ${kind}`))
-  const anomalies = `The checker found ${listOf([`${formatTally(lostUpdates)} lost-updates`, ...found])}.`
+  const anomalies = `The checker found ${formatList([`${formatTally(lostUpdates)} lost-updates`, ...found])}.`
   if (linearizability === undefined) return [anomalies]
   const { isLinearizable } = linearizability
   if (isLinearizable === null) return [`It is unknown whether the history is linearizable. ${anomalies}`]

@@ -46,8 +46,6 @@ export function toSentence(clause: string): string {
   return /[.?]$/.test(text) ? text : `${text}.`
 }
 
-export const listOf = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
-
 export const serverHeading =
   'Also run this once on the database, with your own role in place of "app". To rehearse it, add it to "setup":'
 

@@ -6,10 +6,9 @@ import { faultName } from '#schema/faults/faults.ts'
 import { type FaultRecord, isUnproven, type Journal } from '#schema/journal/journal.ts'
 import { implicitRegion } from '#schema/topology/layout.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { formatMs } from '#schema/values.ts'
+import { formatList, formatMs } from '#schema/values.ts'
 import { nameOfThirdParty } from '#schema/world/third-parties.ts'
 import { storeLosses } from '../format/format-metrics.ts'
-import { listOf } from './content.ts'
 import { describeDowntime, isAppDrill, type Statement, statementsOf } from './statements.ts'
 
 const maxNamedEvents = 3
@@ -52,7 +51,7 @@ type NamedFault = Pick<FaultRecord, 'id' | 'kind' | 'target' | 'requestedTarget'
 function subjectOf({ target, requestedTarget, mode }: NamedFault, shorten: (name: string) => string): string {
   const parsed = parseFaultTarget(target)
   const list = (names: readonly string[]): string =>
-    listOf(names.map((name) => (name === implicitRegion ? 'the other services' : shorten(name))))
+    formatList(names.map((name) => (name === implicitRegion ? 'the other services' : shorten(name))))
   if (parsed.form === 'all-links') return 'every link'
   if (parsed.form === 'groups') return `the link from ${parsed.groups.map(list).join(' to ')}`
   if ('from' in parsed) return `the link from ${list(parsed.from)} to ${list(parsed.to)}`
@@ -96,11 +95,11 @@ function describeEvents(journal: Journal): string {
   const injected = plannedFaults(journal)
   if (injected.length === 1) return detailedClause(journal, injected[0]!)
   const events = injected.length > 0 ? clausesOf(injected) : incidents.map(({ title }) => title)
-  if (events.length === 0) return listOf(clausesOf(faults)) || 'No fault was injected'
+  if (events.length === 0) return formatList(clausesOf(faults)) || 'No fault was injected'
   if (events.length <= maxNamedEvents) return events.join(', then ')
   const count = `${events.length} ${injected.length > 0 ? 'faults' : 'incidents'}`
   const worst = injected.filter(({ id }) => rto.incident?.split('+').includes(id))
-  return worst.length === 0 ? count : `In a series of ${count}, ${listOf(clausesOf(worst))}`
+  return worst.length === 0 ? count : `In a series of ${count}, ${formatList(clausesOf(worst))}`
 }
 
 /** Converts a statement to a clause of the report's opening sentence, which names no incident ID. */

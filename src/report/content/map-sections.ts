@@ -14,9 +14,10 @@ import {
   type Weakness,
 } from '#schema/journal/map.ts'
 import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
+import { formatList } from '#schema/values.ts'
 import { caseJournals } from './cases.ts'
 import { scopeSections } from './caveats.ts'
-import { type Fact, listOf, type ReportTable, type Section, statusOf, toSentence } from './content.ts'
+import { type Fact, type ReportTable, type Section, statusOf, toSentence } from './content.ts'
 import { distinctFixes, type Fix, fixesForClients, fixesForDamage } from './fixes.ts'
 import { withoutImplicitRegion } from './lead.ts'
 import { describeAppErrors, formatCell, formatRecovery, formatRemoteLatency, whyUnmeasured } from './map-text.ts'
@@ -79,7 +80,7 @@ export function newFixesOfWeakness(whole: Journal, weakness: Weakness): readonly
 }
 
 function nameCases(names: readonly string[]): string {
-  return names.length > maxNamedCases ? `${names[0]} and ${names.length - 1} more cases` : names.join(', ')
+  return names.length > maxNamedCases ? `${names[0]} and ${names.length - 1} more cases` : formatList(names)
 }
 
 /** The results that keep a case from passing, without those that follow from another. */
@@ -168,7 +169,7 @@ function sentencesByCaller(
 ): string {
   const callers = [...Map.groupBy(links, ({ caller }) => caller)]
   return callers
-    .map(([caller, dependencies]) => `${caller} ${describe(listOf(dependencies.map(({ callee }) => callee)))}.`)
+    .map(([caller, dependencies]) => `${caller} ${describe(formatList(dependencies.map(({ callee }) => callee)))}.`)
     .join(' ')
 }
 

@@ -9,8 +9,7 @@ import {
   slowRoundTripMs,
   type Use,
 } from '#schema/journal/map.ts'
-import { formatMs } from '#schema/values.ts'
-import { listOf } from './content.ts'
+import { formatList, formatMs } from '#schema/values.ts'
 
 export const flagLabels: Readonly<Record<MapCell['flags'][number], string>> = {
   collateral: 'never uses this dependency',
@@ -53,7 +52,7 @@ export function describeAppErrors({ rows }: ResilienceMap): readonly string[] {
     }),
   )
   const answers = [...Map.groupBy(shown, ({ row, text }) => `${row.callee} ${text}`).values()].map((same) => {
-    const requests = listOf([...new Set(same.map(({ request }) => request))])
+    const requests = formatList([...new Set(same.map(({ request }) => request))])
     return `When ${same[0]!.row.callee} failed, ${requests} answered "${same[0]!.text}".`
   })
   const logged = rows
@@ -81,7 +80,7 @@ function describeCell(cell: MapCell): string {
 
 export function describeRow(row: MapRow): string {
   const affected = row.cells.filter((cell) => !isUneventful(cell))
-  if (affected.length > 0) return whyUnmeasured(row) ?? listOf(affected.map(describeCell))
+  if (affected.length > 0) return whyUnmeasured(row) ?? formatList(affected.map(describeCell))
   const success = row.callerError ? `requests succeed, but ${describeCallerError(row)}` : 'every request works'
   return whyUnmeasured(row) ?? success
 }

@@ -2,13 +2,13 @@
 import type { AreaCollection, FaultRecord, Journal, Stall } from '#schema/journal/journal.ts'
 import { formatFaultPeriod } from '#judge/measure/format.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { formatCount, formatMs, wasOrWere } from '#schema/values.ts'
+import { formatCount, formatList, formatMs, wasOrWere } from '#schema/values.ts'
 import { sum } from '#util/distribution.ts'
 import { clockOf, type ReportClock } from '../format/clock.ts'
 import { busyMachineWarning } from '../format/format.ts'
 import { caseJournals } from './cases.ts'
 import { qualifiersOf } from './caveats.ts'
-import { type Fact, listOf, type ReportTable } from './content.ts'
+import { type Fact, type ReportTable } from './content.ts'
 
 const maxSpans = 3
 const maxStalls = 5
@@ -47,7 +47,7 @@ function areaProblems(journal: Journal): readonly string[] {
       ...(counts.repeated === 0 ? [] : [`${counts.repeated} ${wasOrWere(counts.repeated)} collected twice`]),
     ]
     if (all.length === 0) return []
-    return `In the client area ${area}, ${listOf(all)}${counts.reason === null ? '' : `: ${counts.reason}`}.`
+    return `In the client area ${area}, ${formatList(all)}${counts.reason === null ? '' : `: ${counts.reason}`}.`
   })
 }
 
@@ -62,7 +62,7 @@ function describeLoadDeviations(journal: Journal): readonly string[] {
     return total === 0 ? [] : [`${total} ${describeDeviation(kind, total)}`]
   })
   const planned = totalOf((counts) => counts.planned)
-  const totals = listOf([`${totalOf((counts) => counts.collected)} have a result`, ...kinds])
+  const totals = formatList([`${totalOf((counts) => counts.collected)} have a result`, ...kinds])
   return [`Of ${planned} planned operations, ${totals}. Times are from ${clockOf(journal).zero}.`, ...problems]
 }
 

@@ -2,9 +2,9 @@
 import type { Journal } from '#schema/journal/journal.ts'
 import type { PlanStep, RegionMove, RegionResults } from '#schema/journal/regions.ts'
 import { regionA, regionB } from '#schema/topology/second-region.ts'
-import { formatBytes, formatCount, formatMs } from '#schema/values.ts'
+import { formatBytes, formatCount, formatList, formatMs } from '#schema/values.ts'
 import { sum } from '#util/distribution.ts'
-import { type Fact, listOf, type ReportTable, type Section } from './content.ts'
+import { type Fact, type ReportTable, type Section } from './content.ts'
 
 const maxNamedRequests = 2
 /** The shortest interval of cron, and of most other schedulers. */
@@ -42,7 +42,7 @@ export function describeShares({ regions, incidents }: Journal, incidentId: stri
   const parts = shares.map(({ name, ms }) => `${name} (${formatMs(ms)})`)
   const [longest] = stepsOfKind(move, 'measured').toSorted((left, right) => durationOf([right]) - durationOf([left]))
   const detail = longest ? `, including ${formatMs(durationOf([longest]))} for "${longest.title}"` : ''
-  return `The recovery itself took ${formatMs(restMs)}${detail}. The rest is ${listOf(parts)}.`
+  return `The recovery itself took ${formatMs(restMs)}${detail}. The rest is ${formatList(parts)}.`
 }
 
 function describeLoss({ incidents }: Journal, { incident }: RegionMove): string {
@@ -78,7 +78,7 @@ function describeLatencies(latencies: RegionResults['latencies']): readonly stri
 
 function describeBackground(services: RegionResults['background'], observedMs: number): string {
   if (services.length > 0) {
-    const uses = listOf(services.map(({ service, callees }) => `${service} called ${listOf(callees)}`))
+    const uses = formatList(services.map(({ service, callees }) => `${service} called ${formatList(callees)}`))
     return `In both regions, ${uses} outside any request. Unless that is a health check, a cache refresh or a shared queue, the same work may be done twice.`
   }
   const text = `In ${formatMs(observedMs)} of load, no service was seen working in the background in both regions.`
@@ -172,7 +172,7 @@ function standbyTables({ standby = [], latencies, background }: RegionResults): 
       columns: ['service', 'called', 'evidence'],
       rows: background.map(({ service, callees, isWorker }) => [
         service,
-        listOf(callees),
+        formatList(callees),
         isWorker ? 'No request reaches it' : 'The calls did not follow the requests',
       ]),
     },

@@ -3,7 +3,7 @@ import { describeLoweredRate } from '#schema/runbook/calibration.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatErrorRate } from '#judge/measure/metrics/error-rate.ts'
-import { formatBytes, formatCount, formatMs } from '#schema/values.ts'
+import { formatBytes, formatCount, formatList, formatMs } from '#schema/values.ts'
 import { clockOf } from '../format/clock.ts'
 import {
   formatFailbackGap,
@@ -18,7 +18,7 @@ import {
 } from '../format/format-metrics.ts'
 import { faultLabel } from '../format/format.ts'
 import { conflictCaveat } from './consistency.ts'
-import { type Fact, listOf, type ReportTable } from './content.ts'
+import { type Fact, type ReportTable } from './content.ts'
 import { describeRequest, recoveryScopeSuffix } from './incidents.ts'
 import { describeNotes, faultEndNs } from './measurement-warnings.ts'
 
@@ -102,7 +102,9 @@ export function metricFacts(journal: Journal): readonly Fact[] {
     { label: 'load', text: loadNs === null ? 'none' : `${span(loadNs.from, loadNs.to)}, relative to ${zero}` },
     ...(lowered === null ? [] : [{ label: 'rate', text: lowered }]),
     ...measuredFacts(journal),
-    ...(tables.length === 0 ? [] : [{ label: 'tables', text: `firedrill looked up each write in ${listOf(tables)}.` }]),
+    ...(tables.length === 0
+      ? []
+      : [{ label: 'tables', text: `firedrill looked up each write in ${formatList(tables)}.` }]),
     ...describeUnknownMetrics(journal).map((text): Fact => ({ label: 'unknown', text, level: 'unknown' })),
     ...describeNotes(journal).map((text) => ({ label: 'note', text })),
   ]

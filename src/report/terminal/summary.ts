@@ -3,12 +3,12 @@ import { isDeepStrictEqual } from 'node:util'
 import { isStackFrame } from '#judge/measure/services/error-lines.ts'
 import { unackedPartialWrites } from '#judge/rules/key-tables.ts'
 import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#schema/journal/journal.ts'
-import { formatCount, formatMs } from '#schema/values.ts'
+import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { plainScreen, type Screen, type Style } from '#world/host/terminal.ts'
 import { describeProviders, suspectOf } from '../content/cases.ts'
 import { doubtsOf, gapsOf, hasNotBegun } from '../content/caveats.ts'
 import { summarizeConsistency, summarizeTables } from '../content/consistency.ts'
-import { listOf, toSentence } from '../content/content.ts'
+import { toSentence } from '../content/content.ts'
 import { diagnosesOf, type DiagnosisSummary, totalMs } from '../content/diagnosis.ts'
 import { exerciseFacts } from '../content/exercise.ts'
 import { formatRestored } from '../format/format-metrics.ts'
@@ -114,7 +114,7 @@ function breakdownRows(journal: Journal): readonly Row[] {
   const parts = named
     .filter((group) => longest.includes(group))
     .map(([name, phaseSpans]) => `${name} (${formatMs(totalMs(phaseSpans))})`)
-  return [{ label: '', text: `Most of that time went to ${listOf(parts)}.`, style: 'dim' }]
+  return [{ label: '', text: `Most of that time went to ${formatList(parts)}.`, style: 'dim' }]
 }
 
 function shareRows(journal: Journal): readonly Row[] {
@@ -149,7 +149,7 @@ function exitRows(journal: Journal): readonly Row[] {
     {
       level: 'warning',
       label: 'exit',
-      text: withoutImplicitRegion(`${first.text}.${others.length > 0 ? ` ${listOf(others)} also exited.` : ''}`),
+      text: withoutImplicitRegion(`${first.text}.${others.length > 0 ? ` ${formatList(others)} also exited.` : ''}`),
     },
     ...log.map((line): Row => ({ label: '', text: `| ${line.trim()}`, style: 'dim' })),
   ]
@@ -183,7 +183,7 @@ function otherRows(journal: Journal): readonly Row[] {
   ])
   if (minor.length === 1) rows.push(rowOf(minor[0]!))
   if (minor.length > 1)
-    rows.push({ level: 'pass', label: 'others', text: `The drill also met ${listOf(minor.map(({ id }) => id))}.` })
+    rows.push({ level: 'pass', label: 'others', text: `The drill also met ${formatList(minor.map(({ id }) => id))}.` })
   for (const text of summarizeConsistency(journal)) rows.push({ label: 'Consistency', text })
   for (const text of summarizeSteering(journal)) rows.push({ label: 'Steering', text })
   return rows
@@ -291,9 +291,9 @@ function intactWritesRows(results: readonly NamedResult[]): readonly Row[] {
     return problems.every(isAboutRecovery) && others.some(({ text }) => text === noWriteLost)
   })
   if (intact.length === 0) return []
-  const scope = intact.length === ran.length ? '' : ` in ${listOf(intact.map(({ name }) => name))}`
+  const scope = intact.length === ran.length ? '' : ` in ${formatList(intact.map(({ name }) => name))}`
   const tables = [...new Set(intact.flatMap(({ journal }) => journal.keyTables?.verified ?? []))]
-  const place = `the ${tables.length === 1 ? 'table' : 'tables'} ${listOf(tables)}`
+  const place = `the ${tables.length === 1 ? 'table' : 'tables'} ${formatList(tables)}`
   const aside = tables.length === 0 ? undefined : `firedrill looked up each one in ${place}.`
   return [{ label: 'Writes', text: toSentence(noWriteLost + scope), aside }]
 }

@@ -3,6 +3,7 @@ import { type Region, siteNamePattern } from '../topology/sites.ts'
 import { electorateOf, isElector, isRegion, type Layout } from '../topology/layout.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { Service } from '../topology/service.ts'
+import { formatList } from '../values.ts'
 
 /** A syntactically valid target. chaos/proof/targets.ts checks that the names exist in a world. */
 export type FaultTarget =
@@ -99,7 +100,7 @@ export function linkEndpointsOf(target: FaultTarget): readonly string[] {
 }
 
 /** The formatter is created on demand, because loading the locale data slows every start. */
-const oneOf = (items: Iterable<string>): string => new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(items)
+const oneOf = (items: Iterable<string>): string => formatList(items, 'disjunction')
 
 /** Parses `region X` or a bare region name. @throws RangeError if the layout has no such region */
 export function regionOf(layout: Layout, target: string): Region {

@@ -15,6 +15,7 @@ import { type Derived, type DeriveOptions, deriveWorkload } from './derive.ts'
 import type { Recording } from './exchange.ts'
 import { createReplayer } from './replay.ts'
 import { requireNoSecrets, saveWorkload, uploadNameOf } from './save.ts'
+import { formatList } from '#schema/values.ts'
 
 export interface RecordOptions extends ReadyOptions {
   readonly note: (text: string) => void
@@ -31,7 +32,7 @@ function statedUrlsOf({ file }: Definition): DeriveOptions['databaseUrls'] {
 }
 
 function describeFindings({ draft: { workload }, tables: { direct, late } }: Derived): readonly string[] {
-  const list = (tables: typeof direct): string => new Intl.ListFormat('en-GB').format(tables.map(({ table }) => table))
+  const list = (tables: typeof direct): string => formatList(tables.map(({ table }) => table))
   const sentences: string[] = []
   if (direct.length > 0) sentences.push(`The write stores its key in ${list(direct)}.`)
   if (workload['effect'] !== undefined && late.length > 0)

@@ -6,6 +6,7 @@ import type { CommandStep } from '#schema/record/timeline.ts'
 import { regionA, regionB, type SecondRegion } from '#schema/topology/second-region.ts'
 import { includesTarget } from '#schema/topology/service.ts'
 import type { Region } from '#schema/topology/sites.ts'
+import { formatList } from '#schema/values.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { retryUntilSuccess, throwIfInterrupted, waitUntil } from '#util/wait.ts'
@@ -26,7 +27,6 @@ const drainMs = { counted: 30_000, uncounted: 2000 }
 
 const otherRegion = (region: Region): Region => (region === regionA ? regionB : regionA)
 const namesOf = (instances: readonly Instance[]): string[] => instances.map(({ service }) => service)
-const list = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
 
 export class RegionOperator {
   readonly #world: ComposeWorld
@@ -103,11 +103,11 @@ export class RegionOperator {
       await this.#createReplicas(from, to)
       await this.#startCopying(from, to)
     }
-    await this.#step('drain', `Stop the app in region ${list(this.#state.serving)}`, () => this.#stopApps())
+    await this.#step('drain', `Stop the app in region ${formatList(this.#state.serving)}`, () => this.#stopApps())
     await this.#step('catch-up', `Wait until region ${to} has every write and file`, () =>
       settleAllOrThrow([...this.#stores.map((store) => store.catchUp(from, to)), this.#copyNow(to)]),
     )
-    await this.#step('fence', `Stop ${list(namesOf(this.#storesIn(from)))}`, async () => {
+    await this.#step('fence', `Stop ${formatList(namesOf(this.#storesIn(from)))}`, async () => {
       await this.#save({ primary: to, hasStandby: false, serving: [to] })
       await this.#stop(this.#storesIn(from))
       await this.#inCopiers(to, 'unfollow')
@@ -151,7 +151,7 @@ export class RegionOperator {
   }
 
   async #createReplicas(from: Region, to: Region): Promise<void> {
-    const names = list(namesOf(this.#storesIn(to)))
+    const names = formatList(namesOf(this.#storesIn(to)))
     await this.#step('replication', `Make ${names} a replica, from a snapshot of region ${from}`, async () => {
       // Release the servers only after their data has been replaced, so that no heal can start them earlier.
       for (const store of this.#stores) await store.createReplica(from, to)
@@ -160,7 +160,7 @@ export class RegionOperator {
   }
 
   async #startDumping(): Promise<void> {
-    const title = `Dump ${list(this.#plan.replicated)} to region ${regionB} periodically`
+    const title = `Dump ${formatList(this.#plan.replicated)} to region ${regionB} periodically`
     await this.#step('replication', title, async () => {
       await this.#release(this.#named(this.#plan.replicated.map(dumperOf)))
       for (const store of this.#stores) await store.startDumping()
@@ -171,7 +171,7 @@ export class RegionOperator {
   }
 
   async #restoreDumps(region: Region): Promise<void> {
-    const title = `Start ${list(namesOf(this.#storesIn(region)))}, and load the latest dump`
+    const title = `Start ${formatList(namesOf(this.#storesIn(region)))}, and load the latest dump`
     await this.#step('restore', title, async () => {
       await this.#inCopiers(region, 'unfollow', this.#plan.replicated.map(dumperOf))
       await this.#release(this.#storesIn(region))
@@ -181,8 +181,10 @@ export class RegionOperator {
   }
 
   async #promote(region: Region): Promise<void> {
-    await this.#step('promotion', `Apply the received log, and promote ${list(namesOf(this.#storesIn(region)))}`, () =>
-      settleAllOrThrow(this.#stores.map((store) => store.promote(region))),
+    await this.#step(
+      'promotion',
+      `Apply the received log, and promote ${formatList(namesOf(this.#storesIn(region)))}`,
+      () => settleAllOrThrow(this.#stores.map((store) => store.promote(region))),
     )
     await this.#listener.promoted?.(this.#storesIn(region)[0]!.service, region)
     if (this.#plan.pattern === 'one-writer' && region === regionB) await this.#pointWritersAt(region)
@@ -193,7 +195,7 @@ export class RegionOperator {
    * writer endpoint does.
    */
   async #pointWritersAt(region: Region): Promise<void> {
-    const title = `Point the name ${list(this.#plan.replicated)} in region ${regionB} at the primary in region ${region}`
+    const title = `Point the name ${formatList(this.#plan.replicated)} in region ${regionB} at the primary in region ${region}`
     await this.#step('writer endpoint', title, async () => {
       for (const store of this.#stores) {
         const writers = this.#named([writerOf(store.name)])
@@ -225,7 +227,7 @@ export class RegionOperator {
     const stopped = this.#appsIn(region).filter(({ service }) => this.#state.stopped.includes(service))
     const instances = [...jobs, ...stopped]
     if (instances.length === 0) return
-    await this.#step('app start', `Start ${list(namesOf(instances))}`, async () => {
+    await this.#step('app start', `Start ${formatList(namesOf(instances))}`, async () => {
       await this.#release(instances)
       const { defaults, entryPoints } = this.#world.topology
       const ports = { [entryPoints!.hosts[region]!]: entryPoints!.port }
@@ -288,7 +290,7 @@ export class RegionOperator {
     if (copies.length === 0) return
     await this.#step(
       'replication',
-      `Copy ${list(copies.map(({ service, path }) => `${service}:${path}`))} to region ${to} periodically`,
+      `Copy ${formatList(copies.map(({ service, path }) => `${service}:${path}`))} to region ${to} periodically`,
       async () => {
         await this.#launch([...this.#copiersIn(from), ...this.#copiersIn(to)])
         for (const [index, { service, path }] of copies.entries()) {

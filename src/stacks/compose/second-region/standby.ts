@@ -13,6 +13,7 @@ import type { RegionResults } from '#schema/journal/regions.ts'
 import { regionB, twinOf } from '#schema/topology/second-region.ts'
 import { loadClients } from '#schema/record/traffic.ts'
 import { includesTarget } from '#schema/topology/service.ts'
+import { formatList } from '#schema/values.ts'
 import { median, sum } from '#util/distribution.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { ComposeWorld } from '../health.ts'
@@ -83,8 +84,9 @@ function backgroundOf(input: Input, untilMs: number): RegionResults['background'
 
   // A service outside the regions has no pod, so its callers know only its address.
   const outside = topology.instances.filter(({ site, role }) => site === null && role !== 'job')
-  const outsideName = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(
+  const outsideName = formatList(
     outside.map(({ service }) => service),
+    'disjunction',
   )
   const nameOf = ({ callee }: Edge): string => (isIP(callee) === 0 ? callee : outsideName || callee)
 

@@ -38,5 +38,6 @@ void test("the shop's timeouts improve its map, and removing them fails the gate
   assert.match(rates!, /^silent: pass, ok ok ok (ok|slow) ok$/)
 
   const reverted = await expectExit(1, ...map, ...silent, '--recreate', '--yes')
-  assert.match(reverted, /app-cache-silent, [^.]*was ok, now hangs.*app-rates-silent/s)
+  for (const name of ['cache', 'rates'])
+    assert.match(reverted, new RegExp(`✗ app-${name}-silent For [^.]*changed from "ok" to "hangs"`))
 })
