@@ -39,7 +39,7 @@ export function statusOf({ verdict, map }: Journal): Exclude<ShownVerdict, 'erro
  * first word may be the name of a service, a request or a fault, and must keep its case.
  */
 const ordinaryStart =
-  /^(?=(?:the|there|no|not|every|all|only|too|two|requests|reads|writes|clients|service|earlier|in|killing|calls|container|region|external|could) )./
+  /^(?=(?:the|there|no|not|every|all|only|too|two|requests|reads|writes|clients|service|earlier|in|for|killing|calls|container|region|external|could) )./
 
 export function toSentence(clause: string): string {
   const text = clause.replace(ordinaryStart, (letter) => letter.toUpperCase())

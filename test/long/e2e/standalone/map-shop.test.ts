@@ -38,6 +38,6 @@ void test("the shop's timeouts improve its map, and removing them fails the gate
   assert.match(rates!, /^silent: pass, ok ok ok (ok|slow) ok$/)
 
   const reverted = await expectExit(1, ...map, ...silent, '--recreate', '--yes')
-  for (const name of ['cache', 'rates'])
-    assert.match(reverted, new RegExp(`✗ app-${name}-silent For [^.]*changed from "ok" to "hangs"`))
+  assert.match(reverted, /no-worse-cell In app-cache-silent[^.]*"ok" to "hangs"/)
+  assert.match(reverted, /no-worse-cell In [^.]*app-rates-silent[^.]*"ok" to "hangs"/)
 })
