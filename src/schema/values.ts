@@ -162,6 +162,7 @@ export function formatCount(number: number, noun: string): string {
 
 /** Examples: `a, b and c`, or `a, b or c` for a disjunction. */
 export function formatList(items: Iterable<string>, type: Intl.ListFormatType = 'conjunction'): string {
+  // The formatter is created on demand, because loading the locale data slows every start.
   return new Intl.ListFormat('en-GB', { type }).format(items)
 }
 

@@ -99,7 +99,6 @@ export function linkEndpointsOf(target: FaultTarget): readonly string[] {
   return 'from' in target ? [...target.from, ...target.to] : []
 }
 
-/** The formatter is created on demand, because loading the locale data slows every start. */
 const oneOf = (items: Iterable<string>): string => formatList(items, 'disjunction')
 
 /** Parses `region X` or a bare region name. @throws RangeError if the layout has no such region */
