@@ -10,7 +10,7 @@ import { appsOf } from '#plugins/registry.ts'
 import { nominalTarget } from '#plan/runbook/role-targets.ts'
 import { type ConnectionCount, totalOf } from '#schema/record/connections.ts'
 import type { AppRestart } from '#schema/record/evidence.ts'
-import type { FaultRecord, Journal } from '#schema/journal/journal.ts'
+import { type FaultRecord, isUnproven, type Journal } from '#schema/journal/journal.ts'
 import { loadAreasOf } from '#schema/topology/layout.ts'
 import { extraRequestsCall } from '#schema/load/operation.ts'
 import { resultOf, wasViolated } from '#schema/journal/rules.ts'
@@ -111,7 +111,8 @@ export async function repairApps(
   // Close the calls to a third party that still hang, or they would occupy the app's workers during the next drill.
   if (faults.some(({ kind }) => kind === 'third-party-hang') && hasContainers(context.world))
     await context.world.wan.closeHungConnections().catch(() => {})
-  const failover = faults.findLast(({ mode, crash }) => (mode ?? crash) !== undefined)
+  // A failover that could not be verified has no mode, but it may still have damaged the apps.
+  const failover = faults.findLast(({ kind, crash }) => kind === 'database-failover' || crash !== undefined)
   const repairs = await repairServices(context, runbook, faults).catch(() => [])
   if (failover === undefined || repairs.length > 0) return { restarts: repairs }
 
@@ -126,8 +127,9 @@ export async function repairApps(
   if (held !== null) {
     // Closing the connections can replace a slow restart, but only if there is one database, because successful
     // requests then prove that its pool works. If the server was full, the app leaks connections and would fill it
-    // again.
-    const mayReconnect = startsSlowly(context) && isOfSoleDatabase(failover) && !count?.isServerFull
+    // again. The record of an unproven failover does not say whether there are other databases.
+    const isSole = isOfSoleDatabase(failover) && !isUnproven(failover)
+    const mayReconnect = startsSlowly(context) && isSole && !count?.isServerFull
     if (mayReconnect && (await reconnect(context, runbook, failover).catch(() => false)))
       return { restarts: [], hasReconnected: true }
     return { restarts: await restart(held) }
