@@ -8,6 +8,8 @@ import { type Call, classify, type Finding, isServed, type Demands, defaultLimit
 export interface Requests {
   /** Requests per second. With both kinds, half of them are reads. */
   readonly rate: number
+  /** Set to send no request while the failure begins, so that it finds the app's connections idle. */
+  readonly isIdleAtFailure?: boolean | undefined
   readonly write?: (key: string) => Dispatcher.RequestOptions
   readonly read?: (key: string) => Dispatcher.RequestOptions
 }
@@ -51,6 +53,7 @@ async function readFinalRows(app: RunningApp): Promise<readonly string[]> {
 async function connect(app: RunningApp, resources: AsyncDisposableStack) {
   const pool = resources.adopt(new Pool(`http://${await app.address()}`), (pool) => pool.destroy())
   const calls: Call[] = []
+  let isPaused = false
   const keyOf = (index: number | 'first'): string => `${app.name}-${index}`
 
   /** Returns whether the request succeeded, or null if the connection failed, even in the middle of the body. */
@@ -77,10 +80,17 @@ async function connect(app: RunningApp, resources: AsyncDisposableStack) {
   async function load(signal: AbortSignal): Promise<void> {
     let nextMs = performance.now()
     while (!signal.aborted) {
-      void call()
+      if (!isPaused) void call()
       nextMs -= (Math.log(1 - Math.random()) * 1000) / app.rate
       await delay(Math.max(0, nextMs - performance.now()))
     }
+  }
+
+  /** Returns once every request has been answered. The load resumes when the result is disposed. */
+  async function pause(): Promise<Disposable> {
+    isPaused = true
+    await eventually(`${app.name} to answer`, async () => calls.every(({ answeredMs }) => answeredMs < Infinity))
+    return { [Symbol.dispose]: () => void (isPaused = false) }
   }
 
   const isListening = async () => (await app.address()) && (await send({ method: 'GET', path: '/' })) !== null
@@ -88,7 +98,7 @@ async function connect(app: RunningApp, resources: AsyncDisposableStack) {
   await app.prepare?.()
   if (app.write !== undefined)
     assert.ok(await send(app.write(keyOf('first'))), `${app.name} refused its first write: ${await app.log()}`)
-  return { app, calls, load }
+  return { app, calls, load, pause }
 }
 
 /**
@@ -112,8 +122,11 @@ export async function underLoad(
     assert.fail(`${unsteady().join(', ')} failed requests before the event. The machine may be too busy.`)
   })
 
+  const pauses = new DisposableStack()
+  for (const { app, pause } of running) if (app.isIdleAtFailure) pauses.use(await pause())
   const failingMs = performance.now()
   await sequence.fail()
+  pauses.dispose()
   const failedMs = performance.now()
   await sequence.repair()
   const backMs = performance.now()

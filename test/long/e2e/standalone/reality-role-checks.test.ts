@@ -14,7 +14,7 @@ import { checkout } from '#world/host/checkout.ts'
 
 interface Expectation extends ClientVariant {
   readonly real: Outcome
-  readonly realRate?: number
+  readonly isIdleAtFailure?: boolean
   readonly verdicts: readonly Journal['verdict'][]
 }
 
@@ -33,8 +33,8 @@ const expectations: readonly Expectation[] = [
     settings: 'defaults',
     database: 'postgres',
     real: 'crash',
-    // The crash needs an idle connection, which only a low rate makes likely.
-    realRate: 1,
+    // The app crashes only if the server closes an idle connection.
+    isIdleAtFailure: true,
     verdicts: ['fail'],
   },
   {
@@ -62,7 +62,7 @@ after(() => rmSync(examples, { recursive: true }))
 void test('a real demotion spares the apps that check the role, and breaks the others', async (context) => {
   const apps = []
   for (const variant of expectations)
-    apps.push({ ...(await buildClientApp(variant, clients)), rate: variant.realRate ?? clientRate })
+    apps.push({ ...(await buildClientApp(variant, clients)), isIdleAtFailure: variant.isIdleAtFailure })
   const findings = await perform(events['read-only'], apps)
   for (const [app, { outcome, evidence }] of findings) context.diagnostic(`${app}: ${outcome} (${evidence})`)
   assert.deepEqual(
