@@ -40,6 +40,7 @@ export type ImageName =
   | 'resolver'
   | 'anycast'
   | 'clock-objects'
+  | 'copy'
   | `test-${string}`
 export type PublishedPort = number | `${number}/udp`
 
@@ -127,7 +128,7 @@ const builds = new Map<ImageName, Promise<unknown>>()
 /** The test runner builds only the images of the default steering mode. */
 async function buildOnDemand(image: ImageName): Promise<void> {
   const build = async () => buildImages(await connectEngine(hostConfig(), printNotice), hostConfig(), [image])
-  if (['resolver', 'anycast', 'clock-objects'].includes(image) && !builds.has(image)) builds.set(image, build())
+  if (['resolver', 'anycast', 'clock-objects', 'copy'].includes(image) && !builds.has(image)) builds.set(image, build())
   await builds.get(image)
 }
 
