@@ -91,6 +91,13 @@ function brokenWorker(name: string, cause: RegExp, why: string): Entry {
   return { name, command: ['run', runbook, '--topology', topology], truth: { verdict: 'fail', cause, why } }
 }
 
+/** @param settings each as `KEY=VALUE`, under `second-region` */
+function secondRegion(name: string, runbook: string, settings: readonly string[], truth: Truth): Entry {
+  const topology = ['--topology', 'examples/apps/attachments/topology.yaml']
+  const options = settings.flatMap((setting) => ['--set', `topology.second-region.${setting}`])
+  return { name: `second-region-${name}`, command: ['run', runbook, ...topology, '--rate', '10', ...options], truth }
+}
+
 /** The rates are those of docs/applications.md. */
 function realAppEntries(app: string, rate: number): Entry[] {
   const command = ['run', '--topology', `examples/apps/${app}/topology.yaml`, '--rate', String(rate)]
@@ -288,6 +295,24 @@ export const entries: readonly Entry[] = [
       why: 'The synchronous standby takes over. The survivors log errors only about reaching the lost region.',
     },
   },
+  secondRegion('files-copied', 'region-loss', [], {
+    verdict: 'pass',
+    why: 'Region b has a standby of the database and a copy of the files.',
+  }),
+  secondRegion('files-left-behind', 'region-loss', ['copy=[]'], {
+    verdict: 'fail',
+    caughtBy: /^pages-survive /,
+    why: 'Nothing copies the files, so region b cannot show a note that was written in region a.',
+  }),
+  secondRegion('fenced', 'region-partition', ['pattern=active-passive'], {
+    verdict: 'pass',
+    why: 'The old primary is stopped before the standby is promoted.',
+  }),
+  secondRegion('unfenced', 'test/fixtures/partition-with-users.yaml', ['pattern=active-passive', 'fence=false'], {
+    verdict: 'fail',
+    caughtBy: /^no-split-brain /,
+    why: 'The old primary accepts the writes of the clients in region a after the standby has been promoted.',
+  }),
   watch('failover', {
     verdict: 'pass',
     why: 'The primary stops cleanly, and its standby is promoted and gets the name within the RTO.',

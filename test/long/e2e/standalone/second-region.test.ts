@@ -1,6 +1,8 @@
 // The patterns of a generated second region, and its fence.
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { test } from 'node:test'
+import { checkout } from '#world/host/checkout.ts'
 import { AttachmentsApp } from '#test/rigs/second-region.ts'
 
 void test('the pattern backup restores the latest dump, and counts the writes after it', async (context) => {
@@ -17,24 +19,11 @@ void test('with one writer, a planned switchover and its failback lose nothing',
   await app.assertFailedBack(journal)
 })
 
-/** The clients in region a can still reach it. */
-const partition = `title: Cut region a off, together with some of its users
-topology: { second-region: { active: true } }
-objectives: { rto: 120s }
-load: { rate: 10/s, from: [a, users] }
-method:
-  - hold: 2s
-  - fault: { id: cut, kind: partition, target: region a }
-  - action: failover
-  - hold: 10s
-  - heal: cut
-  - hold: 3s
-`
+const partition = join(checkout, 'test/fixtures/partition-with-users.yaml')
 
 void test('without the fence, a partition causes a split brain', async (context) => {
   const app = new AttachmentsApp(context)
-  app.write('partition.yaml', partition)
-  const journal = await app.drill(1, 'partition.yaml', 'pattern=active-passive', 'fence=false')
+  const journal = await app.drill(1, partition, 'pattern=active-passive', 'fence=false')
   assert.equal(journal.rules.find(({ id }) => id === 'no-split-brain')!.status, 'fail')
   // The promoted server is the source of truth, although the old primary has more writes.
   assert.notEqual(journal.rto.restoredMs, null)
