@@ -3,6 +3,7 @@
 import { effectHint } from '#schema/load/effect.ts'
 import { findBusyWorkers, findUnexercised, findUnexercisedOriginals } from '#judge/measure/services/exercised.ts'
 import { isOfOptionalStores, nameOfStore } from '#schema/faults/database-failover.ts'
+import { regionInTarget } from '#schema/faults/fault-target.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { methodLeaves } from '#schema/runbook/runbook-steps.ts'
 import { connectionsOf } from '#judge/measure/services/pools.ts'
@@ -49,7 +50,7 @@ function needsObservedOutage({ context }: Drill): string | null {
 
 function needsSurvivingCaller({ context: { record } }: Drill): string | null {
   const isSelfContained = record.runbook.topology.secondRegion?.firstRegionOnly.length === 0
-  const areWholeRegionsLost = record.faults.every(({ kind }) => kind === 'power-loss')
+  const areWholeRegionsLost = record.faults.every(({ target }) => regionInTarget(target) !== null)
   return isSelfContained && areWholeRegionsLost ? 'no surviving service calls the lost region' : null
 }
 
