@@ -25,7 +25,7 @@ import { findKernelObstacles } from './kernel-obstacles.ts'
 import { LiveDrillFile } from './live-drill.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
 import { DrillRefused } from './reset/preflight.ts'
-import { hasLostData, isFlawless, readUptimeMs } from './reset/repair-apps.ts'
+import { isFlawless, mayHaveDamagedData, readUptimeMs } from './reset/repair-apps.ts'
 import { restartApps, staysBroken } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
 import { describeUnreachedStore } from './steps/baseline.ts'
@@ -224,7 +224,7 @@ class CaseRunner {
     const { loaded, discardData, canRestore } = this.#options
     const { repairsServices, topology } = loaded.runbook
     const reason = `the case ${previous.case} did not pass`
-    if ((this.#needsRestart || hasLostData(previous)) && (await canRestore?.())) {
+    if ((this.#needsRestart || mayHaveDamagedData(previous)) && (await canRestore?.())) {
       const startMs = performance.now()
       const replacement = await discardData?.(reason)
       return {

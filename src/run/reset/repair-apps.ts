@@ -142,9 +142,17 @@ export async function repairApps(
 /** Whether a case passed without any known defect. */
 export const isFlawless = ({ verdict, rules }: Journal): boolean => verdict === 'pass' && !rules.some(wasViolated)
 
-/** Whether a case had lost writes or stale reads. That can be so even if every request succeeded. */
-export const hasLostData = ({ staleReads, rpo }: Journal): boolean =>
-  Boolean(staleReads) || Object.values(rpo).some(({ lostCount }) => lostCount)
+const isSatisfied = (journal: Journal, rule: string): boolean =>
+  ['pass', 'not-applicable'].includes(resultOf(journal, rule).status)
+
+/**
+ * Whether a case may have left damage that a restart does not repair: lost writes, stale reads, or jobs in a queue. That
+ * can be so even if every request succeeded.
+ */
+export const mayHaveDamagedData = (journal: Journal): boolean =>
+  Boolean(journal.staleReads) ||
+  Object.values(journal.rpo).some(({ lostCount }) => lostCount) ||
+  !isSatisfied(journal, 'effect')
 
 /**
  * Whether the apps may still be damaged after this case. Some failures, such as a duplicated write, leave them intact.
@@ -152,9 +160,8 @@ export const hasLostData = ({ staleReads, rpo }: Journal): boolean =>
 export function mayBeDamaged(journal: Journal, hasReconnected: boolean): boolean {
   const { restarts, faults } = journal
   if (isFlawless(journal) || restarts.some(({ when }) => when === 'after')) return false
-  if (hasLostData(journal) || !faults.every(isOfSoleDatabase)) return true
-  if (['effect', 'world-recovered'].some((id) => !['pass', 'not-applicable'].includes(resultOf(journal, id).status)))
-    return true
+  if (mayHaveDamagedData(journal) || !faults.every(isOfSoleDatabase)) return true
+  if (!isSatisfied(journal, 'world-recovered')) return true
   if (hasReconnected) return false
   return ['stable-at-end', 'error-rate', 'latency-after-recovery', 'service-recovery'].some(
     (id) => resultOf(journal, id).status !== 'pass',

@@ -41,3 +41,12 @@ void test("the shop's timeouts improve its map, and removing them fails the gate
   assert.match(reverted, /no-worse-cell In app-cache-silent[^.]*"ok" to "hangs"/)
   assert.match(reverted, /no-worse-cell In [^.]*app-rates-silent[^.]*"ok" to "hangs"/)
 })
+
+void test('the jobs that a stuck worker had fetched do not remain in the queue for the next case', async (context) => {
+  const { map, readLatest } = copyMappedApp(context, 'examples/apps', 'shop/topology.yaml')
+  await expectExit(1, ...map, '--case', 'worker-db-silent,app-broker-slow')
+  assert.deepEqual(
+    readLatest().cases!.flatMap(({ name, status }) => (status === 'not-selected' ? [] : `${name} ${status}`)),
+    ['worker-db-silent fail', 'app-broker-slow pass'],
+  )
+})
