@@ -9,11 +9,12 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { readLiveDrill } from '#run/live-drill.ts'
+import { runProcess } from '#util/child-process.ts'
 import { checkout, stateFolder } from '#world/host/checkout.ts'
 import { cutPrimaryRegion, playGameDay } from '../rigs/browser-game-day.ts'
 import { openChromium } from '../rigs/chromium.ts'
 import { button } from '../rigs/dashboard-page.ts'
-import { firedrill } from '../rigs/firedrill.ts'
+import { cliEntryPoint, firedrill } from '../rigs/firedrill.ts'
 
 const world = 'pictures'
 const folder = join(checkout, 'docs', 'pictures')
@@ -55,7 +56,9 @@ async function takeSavedReport(browser: Browser, drillFolder: string, name: stri
 }
 
 async function takeReport(browser: Browser, name: string, verdict: string, command: readonly string[]): Promise<void> {
-  const { stdout, stderr } = await firedrill(...command, '--world', world)
+  // A whole map takes longer than the limit that the tests have for one command.
+  const argv = [process.execPath, cliEntryPoint, ...command, '--world', world] as const
+  const { stdout, stderr } = await runProcess(argv, { cwd: checkout })
   const drill = await readLiveDrill(world)
   assert.ok(drill?.verdict === verdict, stdout + stderr)
   await takeSavedReport(browser, drill.folder, name, name === 'map' ? 1450 : 1020)
