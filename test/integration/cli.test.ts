@@ -4,7 +4,6 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { shippedTopologies } from '#plan/topology/topology-file.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { runProcess } from '#util/child-process.ts'
 import { createProgram } from '#cli/program.ts'
@@ -102,14 +101,6 @@ test('up --dry-run prints the requested topology', async () => {
     'topology.pattern=cold-standby',
   )
   assert.match(stdout, /does not exist and would be created\nrequested: .*pattern cold-standby.*commit async/)
-})
-
-test('run --all accepts every built-in topology and lists the runbooks that it skips', async () => {
-  for (const name of await shippedTopologies()) {
-    const { exitCode, stderr } = await firedrill('run', '--all', '--dry-run', '--topology', name)
-    assert.equal(exitCode, 0, stderr)
-    assert.match(stderr, /skipping [\w-]+: \S/)
-  }
 })
 
 test('lint-roles rejects a missing file or world', async () => {

@@ -14,16 +14,19 @@ export interface TestPlan {
 
 const drillCheck = 'test/checker/every-drill.test.ts'
 /** The slowest tests of a concurrent group start first, so that the concurrent files finish at about the same time. */
-const slowest =
-  /\/(agent|harmless-advice|agent-rebuild|two-drivers|watchdog|relay|bridge|worker|redis-faults|optional-cache)\.test\.ts$/
-const slowestFirst = (left: string, right: string): number => Number(slowest.test(right)) - Number(slowest.test(left))
+const slowest = {
+  integration: ['agent', 'agent-rebuild', 'bridge', 'harmless-advice', 'relay', 'two-drivers', 'watchdog'],
+  compose: ['cases', 'map', 'miniflux', 'optional-cache', 'redis-faults', 'second-region', 'worker'],
+}
+const isSlow = (file: string): boolean => Object.values(slowest).flat().includes(basename(file, '.test.ts'))
+const slowestFirst = (left: string, right: string): number => Number(isSlow(right)) - Number(isSlow(left))
 
 export const isLong = (file: string): boolean => file.startsWith('test/long/')
 const kindOf = (file: string): string => /^test\/(?:long\/)?(integration|e2e)\//.exec(file)?.[1] ?? 'unit'
 
 /** The unit tests that generate many cases. They take most of the unit tests' time. */
 export const generatesCases = (file: string): boolean =>
-  /^test\/(property|consistency)\/|(\.property|checker\/agreement|earned-pass|\/mutations|\/simulator|fuzz\/(schedule|plan)|soak\/generate)\.test\.ts$/.test(
+  /^test\/(property|consistency)\/|(\.property|checker-agreement|earned-pass|\/mutations|\/simulator|fuzz\/(schedule|plan)|soak\/generate)\.test\.ts$/.test(
     file,
   )
 

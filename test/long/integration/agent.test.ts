@@ -9,8 +9,8 @@ import { historyFileName, segmentBytes, segmentName } from '#services/shared/ref
 import { CallRefused } from '#util/errors.ts'
 import { a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
 import { ordersDataSet } from '#test/fixtures/reference-layouts.ts'
-import { type AgentNode, AgentNodes, failOverTo, promiseWithPosition, writeAlone } from '../rigs/agent-nodes.ts'
-import { eventually } from '../rigs/rig.ts'
+import { type AgentNode, AgentNodes, failOverTo, promiseWithPosition, writeAlone } from '#test/rigs/agent-nodes.ts'
+import { eventually } from '#test/rigs/rig.ts'
 
 let nodes: AgentNodes | undefined
 let a: AgentNode

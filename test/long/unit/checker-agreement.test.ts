@@ -1,7 +1,7 @@
 // Compares the product's metrics with an independent implementation, on generated histories with planted anomalies.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compareHistories, families } from './agreement.ts'
+import { compareHistories, families } from '#test/checker/agreement.ts'
 
 /** `npm run -s check-histories` does the same with 10,000. */
 const sampleSizes = { epochs: 500, plain: 550 }
