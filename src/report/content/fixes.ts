@@ -144,7 +144,7 @@ export function distinctFixes(fixes: readonly Fix[]): readonly Fix[] {
   return [...new Map(fixes.map((fix) => [JSON.stringify(fix), fix])).values()]
 }
 
-function fixForBlame({ symptom, services, store = 'a store' }: Blame): Fix {
+export function fixForBlame({ symptom, services, store = 'a store' }: Blame): Fix {
   return { text: `In ${services.join(', ')}, ${damageRemedies[symptom](store)}.` }
 }
 

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { coreRules } from '#judge/rules/table.ts'
 import { isDamage } from '#schema/journal/client-library.ts'
+import { blamesOf } from '#schema/journal/diagnosis.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import {
   formatDependency,
@@ -18,7 +19,7 @@ import { formatList } from '#schema/values.ts'
 import { caseJournals } from './cases.ts'
 import { scopeSections } from './caveats.ts'
 import { type Fact, type ReportTable, type Section, statusOf, toSentence } from './content.ts'
-import { distinctFixes, type Fix, fixesForClients, fixesForDamage } from './fixes.ts'
+import { distinctFixes, type Fix, fixesForClients, fixesForDamage, fixForBlame } from './fixes.ts'
 import { withoutImplicitRegion } from './lead.ts'
 import { describeAppErrors, formatCell, formatRecovery, formatRemoteLatency, whyUnmeasured } from './map-text.ts'
 
@@ -63,10 +64,16 @@ export function fixesOfWeakness(whole: Journal, { cases, fix, symptom }: Weaknes
   const forDamage =
     symptom && isDamage(symptom) ? journals.flatMap((caseJournal) => fixesForDamage(caseJournal, drill)) : []
   if (forDamage.length > 0) return distinctFixes(forDamage)
-  const advice = journals.flatMap((caseJournal) => caseJournal.advice ?? [])
-  const specific = advice.filter(
-    (entry) => entry.symptom === symptom && (entry.remedy !== null || entry.requirements.length > 0),
-  )
+  const advice = journals
+    .flatMap((caseJournal) => caseJournal.advice ?? [])
+    .filter(({ remedy, requirements }) => remedy !== null || requirements.length > 0)
+  if (symptom === 'stopped') {
+    // The advice for a worker's client library is filed under the reason why it stopped, such as a hung connection.
+    const blames = journals.flatMap(blamesOf).filter((blame) => blame.symptom === symptom)
+    const causes = advice.filter((entry) => !isDamage(entry.symptom))
+    return distinctFixes([...blames.map(fixForBlame), ...fixesForClients(causes, drill)])
+  }
+  const specific = advice.filter((entry) => entry.symptom === symptom)
   return [{ text: fix }, ...fixesForClients(specific, drill)]
 }
 
