@@ -11,7 +11,9 @@ void test("the weakness of a worker that has stopped gets the settings of the wo
   using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-map-fixes-'))
   const journal = { ...(await judgeRecording(join(records, 'celery-hung'), folder.path)), case: 'silent' }
   const weakness = { cases: ['silent'], summary: 'Jobs are late.', fix: 'Read the logs.', symptom: 'stopped' as const }
-  const [general, settings] = fixesOfWeakness(journal, weakness)
+  const [general, settings, ...others] = fixesOfWeakness(journal, weakness)
   assert.match(general!.text, /^In worker, notice a lost connection/)
-  assert.match(settings!.instructions!.snippet, /socket_timeout/)
+  assert.match(settings!.instructions!.snippet, /broker_transport_options/)
+  // The app of this drill hangs too, but its settings do not cure the worker.
+  assert.deepEqual(others, [])
 })

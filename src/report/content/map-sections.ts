@@ -70,7 +70,10 @@ export function fixesOfWeakness(whole: Journal, { cases, fix, symptom }: Weaknes
   if (symptom === 'stopped') {
     // The advice for a worker's client library is filed under the reason why it stopped, such as a hung connection.
     const blames = journals.flatMap(blamesOf).filter((blame) => blame.symptom === symptom)
-    const causes = advice.filter((entry) => !isDamage(entry.symptom))
+    const workers = blames.flatMap(({ services }) => services)
+    const causes = advice.filter(
+      (entry) => !isDamage(entry.symptom) && entry.services.some((name) => workers.includes(name)),
+    )
     return distinctFixes([...blames.map(fixForBlame), ...fixesForClients(causes, drill)])
   }
   const specific = advice.filter((entry) => entry.symptom === symptom)
