@@ -18,13 +18,9 @@ advice:
     nor acknowledges a write that failed, and its retries store nothing twice. While an optional dependency is down,
     the app keeps serving.
   if-it-fails: >-
-    The diagnosis quotes the app's error or counts its hung connections. Prefer the fix that it prints for your client
-    library. For `reset`, handle the error and validate pooled connections. For `silent`, set `tcp_user_timeout`, or a
-    timeout that closes its connection and resends no write. A timeout that returns its connection to the pool can
-    commit half of a transaction. For `read-only`, check the server's role when you connect, and discard a connection
-    after a read-only error. For `new-address`, limit DNS caching and set a connect timeout. For `long-outage`, never
-    stop reconnecting, and limit the backoff. For `crash`, make the store durable, and let concurrent cache misses
-    share one query. Acknowledge a job after it has run, and make it idempotent, because it can then run twice.
+    The diagnosis quotes the app's error or counts its hung connections, and names the setting of your client library
+    that cures what the drill saw. Change only that, and repeat the drill. A timeout must close its connection and
+    resend no write; one that returns its connection to the pool can commit half of a transaction.
   variations: >-
     To allow more time for the recovery, add `--set objectives.app-recovery=30s`.
   manual-response:

@@ -1,51 +1,51 @@
-// Ties the advice that is marked as tested to the apps in examples/clients, and to their stored drills.
+// Ties the advice that has code to the apps in examples/clients, and to their stored drills.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { librariesOf } from '#explain/advice/libraries.ts'
-import { instructionsOf } from '#explain/advice/remedies.ts'
 import { loadDefinition } from '#experiments/definition.ts'
 import { readResult } from '#experiments/result.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { confirmChannel, proofs, remedyOf } from '../harm/workers.ts'
-import { casesOf, clientsOf, findUnprovenAdvice, readAppFile } from './client-tables.ts'
+import { patternOf, snippetOf, testedRemedies } from '../harm/clients.ts'
+import { confirmChannel, proofs, remediesOf } from '../harm/workers.ts'
+import { casesOf, clientsOf, readAppFile } from './client-tables.ts'
 
 const clients = clientsOf(await readResult(join(checkout, 'docs/results/clients.json')))
 
-const unindent = (code: string): string => code.replaceAll(/^\s+/gm, '')
-
 for (const client of clients)
   void test(`${client.id} is recognized, and its advice has passed a drill`, () => {
-    const { defaults, advised, remedy } = client
+    const { defaults, advised } = client
     const verdicts = advised.runs.map(({ verdict }) => verdict)
     assert.ok(verdicts.includes('pass') && !verdicts.includes('fail'), verdicts.join())
     for (const { name, status, advice } of casesOf(defaults))
       assert.ok(status !== 'fail' || advice.length > 0, `${name} failed without advice`)
 
-    if (remedy.tested) {
-      assert.deepEqual(findUnprovenAdvice(client), [])
-      const source = unindent(readAppFile(client, 'advised.*'))
-      assert.ok(source.includes(unindent(instructionsOf(remedy).snippet)), 'the advised app lacks the snippet')
-    }
+    const remedies = testedRemedies(client.id)
+    for (const remedy of remedies) assert.match(readAppFile(client, 'advised.*'), patternOf(snippetOf(remedy)))
+    for (const { symptom } of casesOf(defaults).flatMap(({ advice }) => advice))
+      assert.ok(
+        remedies.some(({ cures }) => cures.includes(symptom)),
+        `no code cures ${symptom}`,
+      )
 
     const pins = readAppFile(client, '{package.json,go.mod,*.txt}')
     for (const { facts } of [defaults, advised])
       assert.ok(pins.includes(facts!['version']!), 'another version is pinned; repeat its drills')
   })
 
-void test('no other advice is marked as tested', () => {
+void test('no other advice has code', () => {
   const remedies = Object.values(librariesOf({})).flatMap((library) => library.remedies)
-  const proven = [...clients.map(({ remedy }) => remedy), ...proofs.map(remedyOf), confirmChannel]
+  const proven = [...clients.flatMap(({ id }) => testedRemedies(id)), ...proofs.flatMap(remediesOf), confirmChannel]
   assert.deepEqual(
-    remedies.filter((remedy) => remedy.tested && !proven.includes(remedy)),
+    remedies.filter((remedy) => remedy.code !== undefined && !proven.includes(remedy)),
     [],
   )
 })
 
 void test("the fixed variant of publisher-confirms follows amqplib's advice", () => {
   const source = readFileSync(join(checkout, 'examples/pitfalls/publisher-confirms/shop.cjs'), 'utf8')
-  assert.ok(unindent(source).includes(unindent(confirmChannel.snippet)))
+  assert.match(source, patternOf(snippetOf(confirmChannel)))
 })
 
 void test('the stored result has every client of the experiment', async () => {

@@ -6,13 +6,14 @@ import { join } from 'node:path'
 import { librariesOf } from '#explain/advice/libraries.ts'
 import { isOutage } from '#report/content/impacts.ts'
 import { type Impact, impacts } from '#schema/journal/rules.ts'
-import { instructionsOf, retryWarning } from '#explain/advice/remedies.ts'
-import { describeMinimum } from '#report/content/fixes.ts'
+import { changeOf } from '#explain/advice/remedies.ts'
+import { describeMinimum, instructionsOf } from '#report/content/fixes.ts'
 import { markdownInstructions } from '#report/ci/markdown.ts'
 import type { Remedy } from '#schema/journal/client-library.ts'
 import { describeRuns } from '#experiments/content.ts'
 import type { CaseOutcome, Result, Series } from '#experiments/result.ts'
 import { checkout } from '#world/host/checkout.ts'
+import { testedRemedies } from '../harm/clients.ts'
 import { agreementSection } from '../reality/agreement.ts'
 
 const libraries = librariesOf({})
@@ -23,8 +24,6 @@ export interface Client {
   readonly folder: string
   readonly defaults: Series
   readonly advised: Series
-  /** The library's first remedy, which the advised app follows. */
-  readonly remedy: Remedy
 }
 
 export function clientsOf({ series }: Result): readonly Client[] {
@@ -33,7 +32,6 @@ export function clientsOf({ series }: Result): readonly Client[] {
     folder: globSync(`examples/clients/*/${id}`, { cwd: checkout })[0]!,
     defaults: clientSeries.find(({ variant }) => variant.endsWith('=defaults'))!,
     advised: clientSeries.find(({ variant }) => variant.endsWith('=advised'))!,
-    remedy: libraries[id]!.remedies[0]!,
   }))
 }
 
@@ -42,15 +40,6 @@ export function readAppFile({ folder }: Client, pattern: string): string {
 }
 
 export const casesOf = ({ runs }: Series): readonly CaseOutcome[] => runs.flatMap(({ cases = [] }) => cases)
-
-/** Names the advice that was printed although the advised app follows neither it nor an alternative. */
-export function findUnprovenAdvice({ defaults, remedy }: Client): readonly string[] {
-  const printed = casesOf(defaults).flatMap(({ advice }) => advice)
-  const followed = printed.filter(({ library, symptom }) => library !== null && remedy.cures.includes(symptom))
-  return printed
-    .filter(({ symptom }) => !followed.some((advice) => advice.symptom === symptom))
-    .map(({ library, symptom }) => `${library}: ${symptom}`)
-}
 
 function impactsIn(outcomes: readonly CaseOutcome[]): readonly Impact[] {
   return impacts.filter((impact) => outcomes.some((outcome) => outcome.impacts?.includes(impact)))
@@ -99,20 +88,25 @@ function survivalTable(result: Result): readonly string[] {
   return [headlineOf(clients), '', ...table(['Client', 'Database', ...names, 'With the fix'], rows)]
 }
 
-function describeFix({ id, remedy }: Client): readonly string[] {
-  const instructions = instructionsOf(remedy)
-  // The page states this warning once.
-  const notes = instructions.notes.filter((note) => note !== retryWarning)
+function describeRemedy(remedy: Remedy): readonly string[] {
+  const { code, ...change } = changeOf(remedy)
+  // The page explains the timeouts once.
+  const notes = code!.notes.slice(0, remedy.code!.notes.length)
   const versions = Object.entries(remedy.since).map(
-    ([name, minimum]) => `This needs ${describeMinimum(name, minimum)}. `,
+    ([name, minimum]) => `This needs ${describeMinimum(name, minimum)}.`,
   )
-  const introduction = `${versions.join('')}Paste this ${instructions.where}:`
-  return [`### ${libraries[id]!.name}`, '', introduction, ...markdownInstructions({ ...instructions, notes })]
+  const symptoms = remedy.cures.filter((symptom) => symptom !== 'blocking').join(', ')
+  const instructions = instructionsOf([{ ...change, code: { ...code!, notes } }], { isPackaged: false })
+  return [[`**${symptoms}:**`, change.change, ...versions].join(' '), ...markdownInstructions(instructions)]
+}
+
+function describeFixes({ id }: Client): readonly string[] {
+  return [`### ${libraries[id]!.name}`, '', ...testedRemedies(id).flatMap(describeRemedy)]
 }
 
 /** By the text of their marker. */
 export const clientTables: Readonly<Record<string, (result: Result) => readonly string[]>> = {
   'clients survival': survivalTable,
   'clients agreement': agreementSection,
-  'clients fixes': (result) => [retryWarning, '', ...clientsOf(result).flatMap(describeFix)],
+  'clients fixes': (result) => clientsOf(result).flatMap(describeFixes),
 }

@@ -6,7 +6,11 @@ export interface Write {
 }
 
 export interface Damage {
-  readonly kind: 'partial' | 'lost' | 'repeated'
+  /**
+   * `refused` is a request that a client with default settings completes, and `orphaned` an abandoned transaction that
+   * keeps its locks.
+   */
+  readonly kind: 'partial' | 'lost' | 'repeated' | 'refused' | 'orphaned'
   readonly write: string
 }
 

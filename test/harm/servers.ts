@@ -5,7 +5,7 @@ import mysql from 'mysql2/promise'
 import { Client } from 'pg'
 import { z } from 'zod'
 import { buildImage } from '#test/reality/images.ts'
-import { eventually, type ImageName, type StartedRigContainer } from '#test/rigs/rig.ts'
+import { eventually, type ImageName, type RigContainer, type StartedRigContainer } from '#test/rigs/rig.ts'
 
 export const password = 'not-a-real-password'
 /** The first note of this length meets the trouble. A transaction has written a short one by then. */
@@ -17,9 +17,11 @@ export const slowStatementMs = 12_000
 export type StartTrouble = () => Promise<() => Promise<number | null>>
 
 export interface Session extends AsyncDisposable {
-  run(statement: string): Promise<unknown>
+  run(statement: string): Promise<unknown[]>
   readonly holdLock: StartTrouble
   readonly slowDown: StartTrouble
+  /** Ends the sessions that wait for the lock of `holdLock`, and returns their number. */
+  endWaitingSessions(): Promise<number>
   /** Waits for the statements that clients have abandoned, and returns the notes without their padding. */
   readKeys(): Promise<string[]>
 }
@@ -27,7 +29,7 @@ export interface Session extends AsyncDisposable {
 type Query = (statement: string) => Promise<unknown[]>
 
 /** A trigger counts each troubled note in a sequence, which no rollback undoes, and makes it wait as `gate` says. */
-async function sqlSession(query: Query, sql: Record<'trigger' | 'arrivals' | 'running' | 'keys', string>) {
+async function sqlSession(query: Query, sql: Record<'trigger' | 'arrivals' | 'running' | 'keys' | 'endings', string>) {
   await query(`CREATE TABLE notes (body text); CREATE SEQUENCE arrivals;
     CREATE TABLE gate (seconds int); INSERT INTO gate VALUES (0)`)
   await query(sql.trigger)
@@ -44,6 +46,11 @@ async function sqlSession(query: Query, sql: Record<'trigger' | 'arrivals' | 'ru
     run: query,
     holdLock: between('BEGIN; SELECT * FROM gate FOR UPDATE', 'COMMIT'),
     slowDown: between(`UPDATE gate SET seconds = ${slowStatementMs / 1000}`, 'UPDATE gate SET seconds = 0'),
+    async endWaitingSessions() {
+      const statements = await query(sql.endings)
+      for (const statement of statements) await query(String(statement))
+      return statements.length
+    },
     async readKeys() {
       await eventually('abandoned statements to end', async () => (await query(sql.running)).length === 1)
       return (await query(sql.keys)).map(String)
@@ -65,6 +72,7 @@ async function openPostgres(address: string): Promise<Session> {
     arrivals: "SELECT nextval('arrivals')",
     running: `SELECT pid FROM pg_stat_activity
       WHERE backend_type = 'client backend' AND state = 'active' AND wait_event IS DISTINCT FROM 'ClientRead'`,
+    endings: `SELECT format('SELECT pg_terminate_backend(%s, 10000)', pid) FROM pg_locks WHERE NOT granted`,
     keys: "SELECT split_part(body, '.', 1) FROM notes",
   })
   return { ...session, [Symbol.asyncDispose]: () => client.end() }
@@ -80,6 +88,7 @@ async function openMariadb(address: string): Promise<Session> {
       END IF`,
     arrivals: 'SELECT NEXTVAL(arrivals)',
     running: "SELECT id FROM information_schema.processlist WHERE command IN ('Query', 'Execute')",
+    endings: "SELECT CONCAT('KILL ', id) FROM information_schema.processlist WHERE info LIKE 'SELECT seconds INTO%'",
     keys: "SELECT SUBSTRING_INDEX(body, '.', 1) FROM notes",
   })
   return { ...session, [Symbol.asyncDispose]: () => client.end() }
@@ -103,6 +112,11 @@ async function openRedis(address: string, container: StartedRigContainer): Promi
       await container.pause()
       return () => container.unpause().then(() => null)
     },
+    async endWaitingSessions() {
+      const waiting = [...String(await client.call('CLIENT', 'LIST')).matchAll(/^id=(\d+) .* flags=\w*b/gm)]
+      for (const [, id] of waiting) await client.call('CLIENT', 'KILL', 'ID', id!)
+      return waiting.length
+    },
     readKeys: async () => z.array(z.string()).parse(await client.eval(readKeys, 0)),
     [Symbol.asyncDispose]: async () => void (await client.quit()),
   }
@@ -115,6 +129,17 @@ export interface Server {
   readonly port: number
   readonly readyLine: RegExp
   open(address: string, container: StartedRigContainer): Promise<Session>
+}
+
+/** Returns once the server accepts connections. */
+export async function startServer(server: Server, container: RigContainer): Promise<StartedRigContainer> {
+  const started = await container
+    .withEnvironment(server.environment)
+    .withCommand(server.command)
+    .withExposedPorts(server.port)
+    .run()
+  await eventually('the database', async () => server.readyLine.test(await started.log()), 180_000)
+  return started
 }
 
 /** By the name in the facts of the experiment `clients`. */

@@ -1,9 +1,10 @@
 // Runs an app of examples/clients through ordinary trouble, and compares its answers with the server's rows.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { eventually, type ImageName, Rig, type StartedRigContainer } from '#test/rigs/rig.ts'
-import { type Damage, findDamage, type Write } from './damage.ts'
-import { longNoteBytes, password, type Server } from './servers.ts'
+import { eventually, type ImageName, Rig } from '#test/rigs/rig.ts'
+import { App } from './app.ts'
+import { type Damage, findDamage } from './damage.ts'
+import { longNoteBytes, type Server, type Session, startServer } from './servers.ts'
 import { type Trouble, type TroubleName, troublesOf } from './troubles.ts'
 
 /** The padding of each note of a request. The bulk load is larger than the socket buffers. */
@@ -12,85 +13,62 @@ const operations = {
   transaction: [0, longNoteBytes, 0],
   bulk: [0, ...Array.from({ length: 200 }, () => 60_000)],
 }
-const answerLimitMs = 90_000
+type Operation = keyof typeof operations
+
+/** A transaction that is idle for this long outlasts each timeout that firedrill has ever advised. */
+const longTransactionSeconds = 65
+/** The advised keepalive of the server follows 30 s after the last packet. */
+const orphanLimitMs = 60_000
 /** Timers of the kernel and of Node are not exact. */
 const timerTolerance = 0.9
 
-/**
- * The app under test. Each operation has its own, so that the requests after it get the connection that met the
- * trouble.
- */
-class App {
-  readonly writes: Write[] = []
-  readonly operation: string
+/** Each operation has its own app, so that the requests after it get the connection that met the trouble. */
+interface Sender {
+  readonly app: App
   readonly paddings: readonly number[]
-  readonly #container: StartedRigContainer
-
-  constructor(container: StartedRigContainer, operation: string, paddings: readonly number[]) {
-    this.#container = container
-    this.operation = operation
-    this.paddings = paddings
-  }
-
-  async isReady(): Promise<boolean> {
-    const response = await fetch(`http://${await this.#container.at(8080)}/none`).catch(() => null)
-    return response?.status === 404
-  }
-
-  /** @returns whether the app acknowledged the write. It must answer. */
-  async send(label: string, paddings: readonly number[]): Promise<boolean> {
-    const name = `${this.operation}-${this.writes.length}-${label}`
-    const troubled = paddings.findIndex((bytes) => bytes > 0)
-    const keys = paddings.map((_, index) => `${name}-${index === troubled ? 'troubled' : index}`)
-    const notes = keys.map((key, index) => key + '.'.repeat(paddings[index]!))
-    const url = `http://${await this.#container.at(8080)}/`
-    const options = { signal: AbortSignal.timeout(answerLimitMs), headers: { connection: 'close' } }
-    const request =
-      notes.length === 1
-        ? fetch(url + notes[0], { ...options, method: 'POST' })
-        : fetch(url, { ...options, method: 'PUT', body: notes.join('\n') })
-    const { ok } = await request.catch(async (error: unknown) =>
-      assert.fail(`${name} got no answer (${String(error)}):\n${await this.#container.log()}`),
-    )
-    this.writes.push({ name, keys, isAcknowledged: ok })
-    return ok
-  }
-
-  /** Sends new notes until the app acknowledges some. It may still be reconnecting. */
-  async store(label: string, paddings: readonly number[]): Promise<void> {
-    await eventually(`the ${this.operation} app to store a note ${label}`, () => this.send(label, paddings))
-  }
 }
 
 /** Sends each app's operation into the trouble. It is proven if the server saw each, and each failed or was delayed. */
-async function meet(apps: readonly App[], name: string, { start, delayMs, limitMs }: Trouble) {
+async function meet(senders: readonly Sender[], name: string, { start, delayMs, limitMs }: Trouble) {
   const end = await start()
   const startMs = performance.now()
   const answers = Promise.all(
-    apps.map(async (app) => {
-      const isAcknowledged = await app.send(name, app.paddings)
+    senders.map(async ({ app, paddings }) => {
+      const isAcknowledged = await app.send(name, paddings)
       const elapsedMs = Math.round(performance.now() - startMs)
       return {
         isAffected: !isAcknowledged || elapsedMs >= delayMs * timerTolerance,
-        text: `${app.operation} ${isAcknowledged ? 'succeeded' : 'failed'} after ${elapsedMs} ms`,
+        text: `${app.name} ${isAcknowledged ? 'succeeded' : 'failed'} after ${elapsedMs} ms`,
       }
     }),
   )
   await Promise.race([Promise.allSettled([answers]), once(AbortSignal.timeout(limitMs), 'abort')])
   const arrivals = await end()
   const outcomes = await answers
-  const haveArrived = arrivals === null || arrivals >= apps.length
+  const haveArrived = arrivals === null || arrivals >= senders.length
   return {
     isProven: haveArrived && outcomes.every(({ isAffected }) => isAffected),
     summary: `${name}: ${outcomes.map(({ text }) => text).join(', ')}`,
   }
 }
 
+/** Whether Postgres ends the transactions that clients at these addresses have abandoned. */
+async function endsOrphans(session: Session, addresses: readonly string[]): Promise<boolean> {
+  const orphans = `SELECT pid FROM pg_stat_activity
+    WHERE xact_start IS NOT NULL AND host(client_addr) = ANY ('{${addresses.join()}}')`
+  const deadline = performance.now() + orphanLimitMs
+  const haveEnded = async () => (await session.run(orphans)).length === 0
+  await eventually('a verdict', async () => (await haveEnded()) || performance.now() > deadline, Infinity)
+  return haveEnded()
+}
+
 export interface Plan {
-  /** The statements that the advice tells the administrator to run. */
-  readonly serverSettings: string | null
-  readonly operations: readonly (keyof typeof operations)[]
+  /** The statement that the advice tells the administrator to run. */
+  readonly serverSettings: string | undefined
+  readonly operations: readonly Operation[]
   readonly troubles: readonly TroubleName[]
+  /** Set if a further app keeps a transaction open, which must then commit. */
+  readonly hasLongTransaction?: boolean
 }
 
 interface Trial extends Plan {
@@ -100,46 +78,35 @@ interface Trial extends Plan {
 }
 
 export async function runTrial(trial: Trial, log: (line: string) => void): Promise<Damage[]> {
-  const { server } = trial
   await using rig = await Rig.open('harm')
   const network = await rig.network()
   const db = `${network.net}.100`
-  const database = await rig
-    .container(trial.serverImage)
-    .withAddress(network, db)
-    .withEnvironment(server.environment)
-    .withCommand(server.command)
-    .withExposedPorts(server.port)
-    .run()
+  const database = await startServer(trial.server, rig.container(trial.serverImage).withAddress(network, db))
   const firewall = await rig
     .container('pod')
     .withNetworkMode(`container:${database.id}`)
     .withAddedCapabilities('NET_ADMIN')
     .withCommand(['sleep', 'infinity'])
     .run()
-  await eventually('the database', async () => server.readyLine.test(await database.log()), 180_000)
-  await using session = await server.open(await database.at(server.port), database)
-  if (trial.serverSettings !== null) await session.run(trial.serverSettings)
+  await using session = await trial.server.open(await database.at(trial.server.port), database)
+  if (trial.serverSettings !== undefined) await session.run(trial.serverSettings)
 
-  const apps: App[] = []
+  const slowApp = trial.hasLongTransaction ? await App.start('long', trial.image, rig, network, db) : undefined
+  const longTransaction = slowApp?.send('transaction', [0, 0], longTransactionSeconds).catch(() => false)
+  const senders: Sender[] = []
   for (const operation of trial.operations) {
-    const container = await rig
-      .container(trial.image)
-      .withNetwork(network.started)
-      .withHosts({ db })
-      .withEnvironment({ DB_PASSWORD: password, DATABASE_URL: `postgresql://notes:${password}@db/notes` })
-      .withExposedPorts(8080)
-      .run()
-    const app = new App(container, operation, operations[operation])
-    await eventually(`the ${operation} app`, () => app.isReady(), 180_000)
-    await app.store('before', app.paddings)
-    apps.push(app)
+    const app = await App.start(operation, trial.image, rig, network, db)
+    await app.store('before', operations[operation])
+    senders.push({ app, paddings: operations[operation] })
   }
+  const apps = senders.map(({ app }) => app)
 
   const damage: Damage[] = []
   for (const name of trial.troubles) {
-    const { isProven, summary } = await meet(apps, name, troublesOf(session, firewall)[name])
+    const { isProven, summary } = await meet(senders, name, troublesOf(session, firewall, apps.length)[name])
     log(summary)
+    const addresses = apps.map(({ container }) => container.address(network))
+    if (name === 'partition' && !(await endsOrphans(session, addresses))) damage.push({ kind: 'orphaned', write: name })
     // In a transaction that was left open, a plain write is lost, and the next COMMIT stores the failed part.
     for (const paddings of [[0], [0, 0]]) {
       await Promise.all(apps.map((app) => app.store(`after-${name}`, paddings)))
@@ -149,5 +116,6 @@ export async function runTrial(trial: Trial, log: (line: string) => void): Promi
     // A client that resends can succeed without a delay.
     assert.ok(isProven || damage.length > 0, `a request missed the ${summary}`)
   }
-  return damage
+  if ((await longTransaction) === false) damage.push({ kind: 'refused', write: 'long transaction' })
+  return [...damage, ...findDamage(slowApp?.writes ?? [], await session.readKeys())]
 }

@@ -1,6 +1,6 @@
-// The ordinary events that make a client's timeouts expire without any failover.
+// The ordinary events that end a client's connection, or make its timeouts expire, without any failover.
 import assert from 'node:assert/strict'
-import type { StartedRigContainer } from '#test/rigs/rig.ts'
+import { eventually, type StartedRigContainer } from '#test/rigs/rig.ts'
 import { longNoteBytes, type Session, slowStatementMs, type StartTrouble } from './servers.ts'
 
 /** Outlasts the timeouts of both a statement and its ROLLBACK. */
@@ -16,10 +16,11 @@ export interface Trouble {
 }
 
 /**
- * The server receives each app's first long note, and the kernel then drops all replies on that connection. Other
- * connections work, so a client that resends succeeds.
+ * Stalls the connection that carries each app's first long note. Other connections work, so a client that resends
+ * succeeds.
+ * @param dropped with `replies`, the server receives the note; with `packets`, it notices nothing
  */
-function stall(firewall: StartedRigContainer, durationMs: number): Trouble {
+function stall(firewall: StartedRigContainer, durationMs: number, dropped: 'replies' | 'packets'): Trouble {
   async function nft(command: string): Promise<string> {
     const { exitCode, output } = await firewall.exec(['nft', command])
     assert.equal(exitCode, 0, output)
@@ -31,6 +32,7 @@ function stall(firewall: StartedRigContainer, durationMs: number): Trouble {
     chain requests {
       type filter hook input priority 0
       meta length > ${longNoteBytes} ip saddr != @apps add @apps { ip saddr } add @stalled { ip saddr . tcp sport } counter
+      ${dropped === 'packets' ? 'ip saddr . tcp sport @stalled drop' : ''}
     }
     chain replies { type filter hook output priority 0; ip daddr . tcp dport @stalled drop; }
   }`
@@ -42,13 +44,29 @@ function stall(firewall: StartedRigContainer, durationMs: number): Trouble {
   return { start: () => nft(table).then(() => end), delayMs: durationMs, limitMs: longWaitMs }
 }
 
+/** Ends each app's session in the middle of its request, as an administrator or a restart of a pooler does. */
+function endSessions(session: Session, appCount: number): Trouble {
+  async function start() {
+    const releaseLock = await session.holdLock()
+    let endedCount = 0
+    const ending = eventually('the sessions to end', async () => {
+      endedCount += await session.endWaitingSessions()
+      return endedCount >= appCount
+    })
+    return () => ending.then(releaseLock)
+  }
+  return { start, delayMs: longWaitMs, limitMs: longWaitMs }
+}
+
 /** @param firewall a container in the server's network namespace */
-export function troublesOf(session: Session, firewall: StartedRigContainer) {
+export function troublesOf(session: Session, firewall: StartedRigContainer, appCount: number) {
   return {
-    'short-stall': stall(firewall, shortStallMs),
+    'short-stall': stall(firewall, shortStallMs, 'replies'),
+    'session-ends': endSessions(session, appCount),
     'lock-wait': { start: session.holdLock, delayMs: longWaitMs, limitMs: longWaitMs },
     'slow-statement': { start: session.slowDown, delayMs: slowStatementMs, limitMs: longWaitMs },
-    'long-stall': stall(firewall, longWaitMs),
+    'long-stall': stall(firewall, longWaitMs, 'replies'),
+    partition: stall(firewall, longWaitMs, 'packets'),
   } satisfies Record<string, Trouble>
 }
 

@@ -70,10 +70,11 @@ export const proofs: readonly Proof[] = [
   },
 ]
 
-/** The last remedy for a symptom is that for workers, if there are two. */
-export function remedyOf({ library, symptom }: Pick<Proof, 'library' | 'symptom'>): Remedy {
-  return librariesOf({})[library]!.remedies.findLast(({ cures }) => cures.includes(symptom))!
+/** The remedies that a worker gets for a symptom. */
+export function remediesOf({ library, symptom }: Pick<Proof, 'library' | 'symptom'>): readonly Remedy[] {
+  const { remedies } = librariesOf({})[library]!
+  return remedies.filter(({ cures, callers }) => cures.includes(symptom) && callers !== 'handlers')
 }
 
 /** The pitfall publisher-confirms proves it. */
-export const confirmChannel = remedyOf({ library: 'amqplib', symptom: 'unconfirmed' })
+export const confirmChannel = remediesOf({ library: 'amqplib', symptom: 'unconfirmed' })[0]!

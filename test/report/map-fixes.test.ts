@@ -13,7 +13,7 @@ void test("the weakness of a worker that has stopped gets the settings of the wo
   const weakness = { cases: ['silent'], summary: 'Jobs are late.', fix: 'Read the logs.', symptom: 'stopped' as const }
   const [general, settings, ...others] = fixesOfWeakness(journal, weakness)
   assert.match(general!.text, /^In worker, notice a lost connection/)
-  assert.match(settings!.instructions!.snippet, /broker_transport_options/)
+  assert.match(settings!.instructions!.code!.snippet, /broker_transport_options/)
   // The app of this drill hangs too, but its settings do not cure the worker.
   assert.deepEqual(others, [])
 })

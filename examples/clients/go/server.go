@@ -7,7 +7,9 @@ import (
 	"io"
 	"log"
 	"net/http"
+	"strconv"
 	"strings"
+	"time"
 )
 
 func main() {
@@ -44,6 +46,11 @@ func addAll(db *sql.DB, bodies []string) error {
 	}
 	defer tx.Rollback()
 	for _, body := range bodies {
+		// A line such as "+65" stands for 65 s of other work.
+		if seconds, err := strconv.Atoi(body); err == nil {
+			time.Sleep(time.Duration(seconds) * time.Second)
+			continue
+		}
 		if _, err := tx.Exec("INSERT INTO notes VALUES ("+placeholder+")", body); err != nil {
 			return err
 		}

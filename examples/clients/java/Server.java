@@ -24,7 +24,7 @@ class Server {
       else if (exchange.getRequestMethod().equals("PUT"))
         notes.addAll(new String(exchange.getRequestBody().readAllBytes()).split("\n"));
       else if (!notes.has(body)) status = 404;
-    } catch (SQLException error) {
+    } catch (SQLException | InterruptedException error) {
       System.err.println(error);
       status = 500;
     }

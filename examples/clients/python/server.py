@@ -1,9 +1,19 @@
 """POST /TEXT adds a note, and GET /TEXT finds it. PUT / adds each line of its body, in one transaction."""
 import sys
+import time
 import traceback
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import notes
+
+
+def notes_in(lines):
+    """A line such as "+65" stands for 65 s of other work within the transaction."""
+    for line in lines.split("\n"):
+        if line.startswith("+"):
+            time.sleep(int(line))
+        else:
+            yield line
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -17,7 +27,7 @@ class Handler(BaseHTTPRequestHandler):
             if self.command == "POST":
                 notes.add(body)
             elif self.command == "PUT":
-                notes.add_all(self.rfile.read(int(self.headers["Content-Length"])).decode().split("\n"))
+                notes.add_all(notes_in(self.rfile.read(int(self.headers["Content-Length"])).decode()))
             elif not notes.has(body):
                 status = 404
         except Exception as error:

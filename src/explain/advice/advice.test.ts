@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { DrillRecord } from '#judge/measure/record.ts'
-import { fixesOf } from '#report/content/fixes.ts'
+import { fixesOf, fixesOfCases } from '#report/content/fixes.ts'
 import { renderJunit } from '#report/ci/junit.ts'
 import { renderMarkdown } from '#report/ci/markdown.ts'
 import { renderTerminalReport } from '#report/terminal/screen.ts'
 import { renderTerminalSummary } from '#report/terminal/summary.ts'
-import { type ClientFacts, clientLibrary, placeholder } from '#schema/journal/client-library.ts'
+import { type ClientFacts, clientLibrary } from '#schema/journal/client-library.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import { resultOf } from '#schema/journal/rules.ts'
 import { application, every, logs, withFreshWorld } from '#test/rules/services.ts'
@@ -16,7 +16,6 @@ import { healthy, modelledCase, product } from '#test/fixtures/modelled-map.ts'
 import { withAdvice } from './advice.ts'
 import { librariesOf } from './libraries.ts'
 import { findPackages } from './recognize.ts'
-import { timeoutsOf } from './remedies.ts'
 import { findFailedClients } from './symptoms.ts'
 
 const longLine = ' option=1,'.repeat(12)
@@ -28,24 +27,26 @@ const acme = clientLibrary.parse({
   recognize: { packages: ['pypi/acme'] },
   remedies: [
     {
-      cures: ['hung', 'old-address'],
+      cures: ['hung'],
       since: { 'pypi/acme': '3.3' },
-      where: 'in pool.py',
-      snippet: `pool = Pool(\n    read_timeout={{client_ms}},${longLine}\n)`,
-      server: 'SET timeout = {{server}}',
-      timeouts: { client: { seconds: 10, min: 5 }, server: { seconds: 8, min: 4 } },
-      costs: ['A query fails after {{server}} s.'],
+      change: 'Set `read_timeout`.',
+      caution: 'A query fails after {{read}} s.',
       docs,
-      tested: true,
+      code: {
+        where: 'in pool.py',
+        snippet: `pool = Pool(\n    read_timeout={{read_ms}},${longLine}\n)`,
+        server: 'SET keepalive = 30',
+        timeouts: { read: { seconds: 10, min: 5 } },
+        notes: ['A cursor fails too.'],
+      },
     },
     {
-      cures: ['hung'],
-      since: { 'pypi/acme': '2' },
-      where: 'in the URL',
-      snippet: 'legacy=1',
-      costs: ['It is slow.'],
+      cures: ['old-address'],
+      change: 'Set `connect_timeout`.',
       docs,
+      code: { where: 'in pool.py', snippet: 'pool.connect_timeout = 3' },
     },
+    { cures: ['exited'], change: 'Set `on_error`.', docs },
   ],
 })
 const hangs: AppModel = { connections: { hung: 1 } }
@@ -60,42 +61,73 @@ async function recordOf(model: AppModel, ...packages: string[]): Promise<DrillRe
 }
 
 const drill = async (model: AppModel, ...packages: string[]) => measure(await recordOf(model, ...packages))
-const snippetsOf = (journal: Journal) => fixesOf(journal).flatMap(({ instructions }) => instructions?.snippet ?? [])
+const snippetsOf = (journal: Journal) =>
+  fixesOf(journal).flatMap(({ instructions }) => instructions?.code?.snippet ?? [])
 
 const textOf = (journal: Journal): string =>
   fixesOf(journal)
     .map(({ text }) => text)
     .join('\n')
 
-test('every output has the snippet once and unwrapped, with its costs', async () => {
+const screen = { columns: 60, hasColor: false }
+const summaryOf = (journal: Journal): string => renderTerminalSummary(journal, { report: '', screen })
+const moves: AppModel = { connections: { connecting: 1 }, case: 'new-address' }
+const exits: AppModel = { respond: recoversAfter(Infinity), case: 'reset', exitsAfterMs: -4000 }
+
+test('every output has the snippet once and unwrapped, and only a report has its notes', async () => {
   const silent = await drill(hangs, 'pypi/acme 3.3')
-  const moved = await drill({ ...hangs, case: 'new-address', respond: recoversAfter(Infinity) }, 'pypi/acme 3.3')
+  const moved = await drill(moves, 'pypi/acme 3.3')
   const cases = [silent, moved].map((journal, index) => ({ name: `case-${index}`, status: journal.verdict, journal }))
-  const screen = { columns: 60, hasColor: false }
   for (const journal of [moved, { ...silent, cases }]) {
-    const terminal = [
-      renderTerminalSummary(journal, { report: '', screen }),
+    const report = renderMarkdown(journal)
+    const snippet = `\npool = Pool(\n    read_timeout=10000,${longLine}\n)\npool.connect_timeout = 3\n`
+    for (const output of [
+      summaryOf(journal),
       renderTerminalReport(journal, '', [], screen),
-    ]
-    for (const output of [...terminal, renderMarkdown(journal), renderJunit(journal)]) {
-      assert.equal(output.split(`\npool = Pool(\n    read_timeout=10000,${longLine}\n)\n`).length, 2, output)
-      assert.match(output, /\nSET timeout = 8\n.*fails after 8 s.*objective.*idempotent.*example\.com\/pool#timeout/s)
+      renderJunit(journal),
+      report,
+    ]) {
+      assert.equal(output.split('pool = Pool(').length, 2, output)
+      assert.ok(output.includes(snippet), output)
+      assert.match(output, /\nSET keepalive = 30\n.*fails after 10 s.*idempotent.*example\.com\/pool#timeout/s)
+      assert.equal(output.includes('A cursor fails too.'), output === report)
     }
   }
 })
 
+test('a service gets only the lines for its own symptoms', async () => {
+  const silent = await drill(hangs, 'pypi/acme 3.3')
+  assert.doesNotMatch(summaryOf(silent), /connect_timeout|on_error/)
+  const moved = await drill(moves, 'pypi/acme 3.3')
+  const ofWorker = { ...moved, advice: moved.advice!.map((entry) => ({ ...entry, services: ['worker'] })) }
+  assert.deepEqual(
+    fixesOfCases([silent, ofWorker]).map(({ fix }) => fix.text),
+    ['Acme in app: Set `read_timeout`.', 'Acme in worker: Set `read_timeout`. Set `connect_timeout`.'],
+  )
+})
+
+test('advice without tested code names the setting and its documentation', async () => {
+  const summary = summaryOf(await drill(exits, 'pypi/acme 3.3'))
+  assert.match(summary, /Set `on_error`\.\s+firedrill\s+has\s+not\s+tested.*example\.com/s)
+  assert.doesNotMatch(summary, /paste/i)
+})
+
+test('a packaged app is told what to look for, and only its report has the code', async () => {
+  const record = await recordOf(hangs, 'pypi/acme 3.3')
+  const clients = record.evidence.clients!.map((facts) => ({ ...facts, isPackaged: true }))
+  const journal = measure({ ...record, evidence: { ...record.evidence, clients } })
+  assert.match(textOf(journal), /^Acme in app: Set `read_timeout`\. .*look for that in its configuration/)
+  assert.doesNotMatch(summaryOf(journal), /Pool\(/)
+  assert.match(renderMarkdown(journal), /Pool\(/)
+})
+
 for (const [versions, snippet, text] of [
-  [['3.10.0'], /^pool/, /^Acme in app: Paste this in pool\.py:$/],
-  [['3.1.0'], /^legacy/, /^Acme in app \(untested\): Paste this in the URL:$/],
-  [['3.3.0', '2.0.0rc1'], /^legacy/, /in the URL/],
-  [
-    ['1.9'],
-    /^$/,
-    /general advice.*No known setting helps in the installed version, 1\.9\..*upgrade to acme 2 or later/,
-  ],
-  [[''], /^legacy/, /needs acme 2 or later; check your version/],
+  [['3.10.0'], /^pool/, /^Acme in app: Set `read_timeout`\.$/],
+  [['3.1.0'], /^$/, /No known setting helps in the installed version, 3\.1\.0\. Upgrade to acme 3\.3 or later/],
+  [['3.3.0', '2.0.0rc1'], /^$/, /installed version, 2\.0\.0/],
+  [[''], /^pool/, /needs acme 3\.3 or later; check your version/],
 ] as const)
-  test(`the snippet fits version ${versions.join(' beside ') || 'unknown'}`, async () => {
+  test(`the advice fits version ${versions.join(' beside ') || 'unknown'}`, async () => {
     const journal = await drill(hangs, ...versions.map((version) => `pypi/acme ${version}`))
     assert.match(snippetsOf(journal).join(), snippet)
     assert.match(textOf(journal), text)
@@ -105,47 +137,33 @@ test('a timeout follows the objective, down to its floor', async () => {
   const record = await recordOf(hangs, 'pypi/acme 3.3')
   const outputFor = (limitMs: number) =>
     renderMarkdown(measure({ ...record, runbook: { ...record.runbook, objectives: { 'app-recovery': limitMs } } }))
-  assert.match(outputFor(7000), /read_timeout=7000.*timeout = 5.*objective `app-recovery: 7s`/s)
+  assert.match(outputFor(7000), /read_timeout=7000.*after 7 s.*objective `app-recovery: 7s`/s)
   assert.match(outputFor(1000), /read_timeout=5000.*nothing shorter/s)
 })
 
-test("a built-in timeout on the server is shorter than the client's for every objective", () => {
-  for (const remedy of Object.values(librariesOf({})).flatMap(({ remedies }) => remedies))
-    for (let limitMs = 0; limitMs <= 60_000; limitMs += 500) {
-      const timeouts = timeoutsOf(remedy, limitMs)
-      const longest = Math.max(...Object.values(timeouts))
-      for (const [, name] of remedy.server?.matchAll(placeholder) ?? [])
-        assert.ok(timeouts[name!]! < longest, `${remedy.snippet} at ${limitMs} ms`)
-    }
-})
-
-test("a wrapper's snippet fits its driver and the database", async () => {
-  const moved: AppModel = { ...hangs, case: 'new-address', respond: recoversAfter(Infinity) }
-  const snippetWith = async (driver: string) =>
-    (await drill(moved, 'pypi/sqlalchemy 2.1', 'pypi/pymysql', driver))
-      .advice!.flatMap(({ library, remedy }) => (library === 'SQLAlchemy' ? (remedy?.snippet ?? []) : []))
+test("a wrapper's advice fits its driver and the database", async () => {
+  const changesWith = async (driver: string) =>
+    (await drill(moves, 'pypi/sqlalchemy 2.1', 'pypi/pymysql', driver))
+      .advice!.flatMap(({ library, changes }) => (library === 'SQLAlchemy' ? changes.map(({ change }) => change) : []))
       .join()
-  assert.match(await snippetWith('pypi/psycopg2'), /tcp_user_timeout/)
-  assert.match(await snippetWith('pypi/asyncpg 0.30'), /create_async_engine/)
-  assert.doesNotMatch(await snippetWith('pypi/asyncpg 0.30'), /connect_timeout/)
-  assert.equal(await snippetWith('pypi/pg8000'), '')
+  assert.match(await changesWith('pypi/psycopg2'), /tcp_user_timeout/)
+  assert.equal(await changesWith('pypi/asyncpg 0.30'), 'Give up on a dead address with `timeout` in `connect_args`.')
+  assert.equal(await changesWith('pypi/pg8000'), '')
 })
 
 test('a library and the driver under it do not get competing snippets', async () => {
   const journal = await drill(hangs, 'npm/knex 3.1.0', 'npm/pg 8.16.3')
-  assert.match(textOf(journal), /^Knex in app: If the app uses node-postgres without Knex, .* Paste this .*:$/)
-  assert.match(snippetsOf(journal).join(), /createKnex/)
+  assert.match(textOf(journal), /^Knex in app: .* If the app uses node-postgres without Knex, .*$/)
+  assert.match(snippetsOf(journal).join(), /^knex\./)
   assert.equal(snippetsOf(journal).length, 1)
-  assert.match(journal.advice!.find(({ wrapper }) => wrapper === 'Knex')!.remedy!.snippet, /new Pool/)
+  assert.match(journal.advice!.find(({ wrapper }) => wrapper === 'Knex')!.changes[0]!.code!.snippet, /^pool\./)
   assert.equal(snippetsOf(await drill(hangs, 'pypi/django', 'pypi/psycopg-pool', 'pypi/psycopg')).length, 1)
-  const old = await drill(hangs, 'npm/sequelize 5.22.0', 'npm/pg 8.16.3')
-  assert.match(textOf(old), /for Sequelize in app.*No known setting helps in the installed version, 5\.22\.0\./)
-  assert.deepEqual(snippetsOf(old), [])
+  assert.deepEqual(snippetsOf(await drill(hangs, 'npm/sequelize 6.37.0', 'npm/pg 8.16.3')), [])
 })
 
 test('of two unrelated libraries, the one whose use another case shows is advised', async () => {
   const journal = await drill(hangs, 'pypi/psycopg2', 'pypi/asyncpg 0.30')
-  assert.equal(snippetsOf(journal).length, 2)
+  assert.equal(fixesOf(journal).length, 2)
   const other = { ...journal, advice: [{ ...journal.advice![0]!, isAmbiguous: false }] }
   assert.deepEqual(fixesOf(journal, [journal, other]), fixesOf(other))
 })
@@ -250,7 +268,6 @@ test('a worker that an emptied store answers with errors gets no connection sett
 })
 
 test('general advice names no library that may only be installed', async () => {
-  const exits: AppModel = { respond: recoversAfter(Infinity), case: 'reset', exitsAfterMs: -4000 }
   assert.match(textOf(await drill(exits, 'pypi/psycopg2')), /general advice for psycopg2 in app/)
   assert.doesNotMatch(textOf(await drill(exits, 'pypi/psycopg2', 'pypi/asyncpg')), /psycopg2|asyncpg/)
   const record = await recordOf(exits, 'pypi/django', 'pypi/psycopg-pool', 'pypi/psycopg')

@@ -13,7 +13,7 @@ import type { Journal } from '#schema/journal/journal.ts'
 import { appRecoveryLimitMs } from '#schema/runbook/runbook.ts'
 import { librariesOf } from './libraries.ts'
 import { type Layers, prefer, recognizeLibrary, showsUse, type Signs } from './recognize.ts'
-import { chooseByVersion, instructionsOf } from './remedies.ts'
+import { changeOf, openRequirements } from './remedies.ts'
 import { type FailedClient, findFailedClients, productOf } from './symptoms.ts'
 
 type Client = Pick<FailedClient, 'service' | 'store'>
@@ -103,17 +103,18 @@ function findCandidates(record: DrillRecord, client: FailedClient, symptom: Symp
   return isInDoubt || hasOnlyGuesses ? [...candidates, { library: null, remedies: [] }] : candidates
 }
 
-type Option = Pick<Advice, 'library' | 'remedy' | 'requirements'>
+type Option = Pick<Advice, 'library' | 'changes' | 'requirements'>
 
-const unrecognized: Option = { library: null, remedy: null, requirements: [] }
+const unrecognized: Option = { library: null, changes: [], requirements: [] }
 
-const isSpecific = ({ remedy, requirements }: Option): boolean => remedy !== null || requirements.length > 0
+const isSpecific = ({ changes, requirements }: Option): boolean => changes.length > 0 || requirements.length > 0
 
 function adviseClient(record: DrillRecord, client: FailedClient): readonly Advice[] {
   const { runbook, evidence } = record
   const facts = evidence.clients?.find(({ service, store }) => service === client.service && store === client.store)
   const { workers: all } = new DependencyMap(evidence.services?.services ?? [], evidence.traffic ?? [])
-  const isWorker = all.includes(client.service)
+  const caller = all.includes(client.service) ? 'workers' : 'handlers'
+  const isPackaged = facts?.isPackaged ?? false
   const mustFailFast =
     runbook.map !== undefined || client.symptoms.some((symptom) => ['not-optional', 'no-fallback'].includes(symptom))
   const goal = mustFailFast ? 'shortest' : appRecoveryLimitMs(runbook.objectives)
@@ -124,10 +125,11 @@ function adviseClient(record: DrillRecord, client: FailedClient): readonly Advic
   return client.symptoms.flatMap((symptom) => {
     const candidates = findCandidates(record, client, symptom)
     const options = candidates.map(({ library, remedies }): Option => {
-      const fitting = remedies.filter(({ cures, workers }) => cures.includes(symptom) && (isWorker || !workers))
-      const curing = prefer(fitting, ({ workers }) => workers)
-      const { remedy, requirements } = chooseByVersion(curing, facts?.versions)
-      return { library, remedy: remedy && instructionsOf(remedy, goal), requirements }
+      const needed = remedies.filter(({ cures, callers = caller }) => cures.includes(symptom) && callers === caller)
+      const requirements = needed.flatMap((remedy) => openRequirements(remedy, facts?.versions))
+      // The remedies of a symptom may be safe only together, so an old version gets none of them.
+      const isTooOld = requirements.some(({ installed }) => installed !== null)
+      return { library, changes: isTooOld ? [] : needed.map((remedy) => changeOf(remedy, goal)), requirements }
     })
     const distinct = [...new Map(options.map((option) => [JSON.stringify(option), option])).values()]
     // The general remedy is the same for every library.
@@ -142,7 +144,7 @@ function adviseClient(record: DrillRecord, client: FailedClient): readonly Advic
     return chosen
       .filter((option) => !isDamage(symptom) || isSpecific(option))
       .map((option): Advice => {
-        const entry = { services: [client.service], symptom, isAmbiguous, ...option }
+        const entry = { services: [client.service], store: client.store, isPackaged, symptom, isAmbiguous, ...option }
         const wrapper = wrapperOf(option)
         return wrapper === undefined ? entry : { ...entry, wrapper }
       })

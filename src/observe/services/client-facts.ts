@@ -60,7 +60,7 @@ export async function withClientFacts(
       readAttributes(world, find(service), find(store)).catch(() => []),
       readPackages(world, find(service)).catch(() => ({ packages: [] })),
     ])
-    return { service, store, attributes, ...installed }
+    return { service, store, isPackaged: find(service).isPackaged, attributes, ...installed }
   })
   return { ...record, evidence: { ...record.evidence, clients: await Promise.all(readings) } }
 }

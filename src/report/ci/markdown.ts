@@ -1,6 +1,5 @@
 // Renders a Markdown report for a pull request, a chat or a wiki.
 import type { IntegrityResult } from '#record/drill-manifest.ts'
-import type { Instructions } from '#schema/journal/client-library.ts'
 import { sanitizeLine } from '#schema/names.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import {
@@ -8,6 +7,8 @@ import {
   type Fact,
   type ReportTable,
   type Section,
+  type Instructions,
+  introduceCode,
   serverHeading,
   statusOf,
   textOf,
@@ -63,11 +64,13 @@ export function markdownTable({ title, note, columns, rows }: ReportTable): read
   return [...headingLines(title), escapeParagraph(note), '', ...grid, '']
 }
 
-export function markdownInstructions({ snippet, server, notes, docs }: Instructions): readonly string[] {
-  const block = (code: string) => ['', '```', ...codeLines(code), '```', '']
-  const lines = block(snippet)
-  if (server !== null) lines.push(serverHeading, ...block(server))
-  return [...lines, ...notes.map((note) => `- ${escapeAroundCode(note)}`), '', `Documentation: <${docs}>`, '']
+export function markdownInstructions({ code, cautions, docs }: Instructions): readonly string[] {
+  const block = (text: string) => ['', '```', ...codeLines(text), '```', '']
+  const lines = ['']
+  if (code !== undefined) lines.push(escapeAroundCode(introduceCode(code)), ...block(code.snippet))
+  if (code?.server !== undefined) lines.push(serverHeading, ...block(code.server))
+  const notes = [...cautions, ...(code?.notes ?? [])].map((note) => `- ${escapeAroundCode(note)}`)
+  return [...lines, ...notes, `- Documentation: ${docs.map((link) => `<${link}>`).join(', ')}`, '']
 }
 
 function factLines({ label, text, level, isCommand, file, instructions, lines = [] }: Fact): readonly string[] {

@@ -1,5 +1,5 @@
 // The building blocks that the terminal, Markdown and HTML reports share. All text is plain; each renderer escapes it.
-import type { Instructions } from '#schema/journal/client-library.ts'
+import type { Change } from '#schema/journal/client-library.ts'
 import { sanitizeLine } from '#schema/names.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import type { RuleStatus } from '#schema/journal/rules.ts'
@@ -46,8 +46,21 @@ export function toSentence(clause: string): string {
   return /[.?]$/.test(text) ? text : `${text}.`
 }
 
+/** The details of a change to a client library, which follow its text. */
+export interface Instructions {
+  readonly code: Change['code']
+  /** Set if the user may be unable to change the app's code, so that a summary omits it. */
+  readonly isPackaged: boolean
+  readonly cautions: readonly string[]
+  readonly docs: readonly string[]
+}
+
+export function introduceCode({ workaround, where }: NonNullable<Change['code']>): string {
+  return workaround ? `As a workaround, paste this ${where}:` : `Paste this ${where}:`
+}
+
 export const serverHeading =
-  'Also run this once on the database, with your own role in place of "app". To rehearse it, add it to "setup":'
+  'So that the server frees the locks of an abandoned session, run this once, with your role in place of "app":'
 
 export const codeLines = (code: string): readonly string[] =>
   code.replaceAll('\t', '    ').split('\n').map(sanitizeLine)

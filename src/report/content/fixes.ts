@@ -1,14 +1,13 @@
 // Suggests what to change after a drill that did not pass.
 import { isDeepStrictEqual } from 'node:util'
 import { prefer } from '#explain/advice/recognize.ts'
-import { retryWarning } from '#explain/advice/remedies.ts'
 import { registeredStacks } from '#plugins/registry.ts'
 import { rpo } from '#judge/rules/objectives/loss.ts'
 import { coreRules } from '#judge/rules/table.ts'
 import {
   type Advice,
+  type Change,
   type DamageSymptom,
-  type Instructions,
   isDamage,
   type Requirement,
   type Symptom,
@@ -18,7 +17,7 @@ import type { Journal } from '#schema/journal/journal.ts'
 import type { RuleResult } from '#schema/journal/rules.ts'
 import { storeLosses } from '../format/format-metrics.ts'
 import { caseJournals } from './cases.ts'
-import type { Fact } from './content.ts'
+import type { Fact, Instructions } from './content.ts'
 import { diagnosesOf } from './diagnosis.ts'
 import { rootProblemsOf } from './statements.ts'
 
@@ -74,8 +73,8 @@ export function describeMinimum(packageName: string, version: string): string {
 function describeRequirement({ name, minimum, installed }: Requirement): string {
   const needed = describeMinimum(name, minimum)
   return installed === null
-    ? `The snippet needs ${needed}; check your version, which firedrill could not read.`
-    : `No known setting helps in the installed version, ${installed}. For a snippet, upgrade to ${needed}.`
+    ? `This needs ${needed}; check your version, which firedrill could not read.`
+    : `No known setting helps in the installed version, ${installed}. Upgrade to ${needed}.`
 }
 
 /**
@@ -83,30 +82,80 @@ function describeRequirement({ name, minimum, installed }: Requirement): string 
  * ORM. The wrapper may be installed but unused. The driver's snippet is not shown too, because the two would conflict.
  */
 function describeBypass({ library }: Advice, all: readonly Advice[]): readonly string[] {
-  const lower = new Set(all.flatMap((other) => (other.wrapper === library && other.remedy ? other.library! : [])))
+  const lower = new Set(
+    all.flatMap((other) => (other.wrapper === library && other.changes.length > 0 ? other.library! : [])),
+  )
   if (lower.size === 0) return []
   return [`If the app uses ${[...lower].join(' or ')} without ${library}, see "advice" in journal.json instead.`]
 }
 
-function fixForClient(entry: Advice, all: readonly Advice[]): Fix {
-  const { services, symptom, library, isAmbiguous, remedy, requirements } = entry
+function fixWithoutChange(entry: Advice, all: readonly Advice[]): Fix {
+  const { services, symptom, library, isAmbiguous, requirements } = entry
   const users = services.join(', ')
   const caveats = [...requirements.map(describeRequirement), ...describeBypass(entry, all)]
-  if (remedy === null) {
-    if (isDamage(symptom)) return { text: [`${library} in ${users}:`, ...caveats].join(' ') }
-    let scope = `; the client library of ${users} was not recognized`
-    if (library !== null) scope = isAmbiguous ? ` for ${users}` : ` for ${library} in ${users}`
-    const warnings = symptom === 'hung' ? [retryWarning] : []
-    return { text: [`${generalRemedies[symptom]} (general advice${scope}).`, ...warnings, ...caveats].join(' ') }
-  }
-  const subject = `${library} in ${users}${isAmbiguous ? ', if used directly' : ''}${remedy.tested ? '' : ' (untested)'}`
-  return {
-    text: [`${subject}:`, remedy.limitation ?? [], caveats, `Paste this ${remedy.where}:`].flat().join(' '),
-    instructions: remedy,
-  }
+  if (isDamage(symptom)) return { text: [`${library} in ${users}:`, ...caveats].join(' ') }
+  let scope = `; the client library of ${users} was not recognized`
+  if (library !== null) scope = isAmbiguous ? ` for ${users}` : ` for ${library} in ${users}`
+  return { text: [`${generalRemedies[symptom]} (general advice${scope}).`, ...caveats].join(' ') }
 }
 
-const snippetKey = ({ library, remedy }: Advice): string => `${library} ${remedy?.snippet}`
+const retryWarning = 'A write that times out may still be applied, so retry it only if it is idempotent.'
+
+/** Combines the changes that belong at one place in the code. */
+export function instructionsOf(changes: readonly Change[], { isPackaged }: Pick<Advice, 'isPackaged'>): Instructions {
+  const codes = changes.flatMap(({ code }) => code ?? [])
+  const code = codes[0] && {
+    workaround: codes.some(({ workaround }) => workaround),
+    where: codes[0].where,
+    snippet: codes.map(({ snippet }) => snippet).join('\n'),
+    server: codes.find(({ server }) => server !== undefined)?.server,
+    notes: [...new Set(codes.flatMap(({ notes }) => notes))],
+  }
+  const cautions = [...new Set(changes.flatMap(({ caution }) => caution ?? []))]
+  return { code, isPackaged, cautions, docs: [...new Set(changes.map(({ docs }) => docs))] }
+}
+
+/** The changes that one service needs at one place in its code, for all symptoms of the drill. */
+interface Edit {
+  readonly service: string
+  readonly changes: readonly Change[]
+  readonly entries: readonly Advice[]
+}
+
+function editsOf(all: readonly Advice[]): readonly Edit[] {
+  const needs = all
+    .filter(({ wrapper }) => wrapper === undefined)
+    .flatMap((entry) =>
+      entry.services.flatMap((service) => entry.changes.map((change) => ({ service, change, entry }))),
+    )
+  const places = Map.groupBy(needs, ({ service, change, entry }) =>
+    JSON.stringify([service, entry.store, entry.library, change.code?.where]),
+  )
+  return [...places.values()].map((same) => ({
+    service: same[0]!.service,
+    changes: [...new Map(same.map(({ change }) => [change.change, change])).values()],
+    entries: same.map(({ entry }) => entry),
+  }))
+}
+
+/** @param edits the same edit in each service that needs it */
+function fixForEdits(edits: readonly Edit[], all: readonly Advice[]): Fix {
+  const { changes } = edits[0]!
+  const entries = edits.flatMap((edit) => edit.entries)
+  const { library, isPackaged } = entries[0]!
+  const services = [...new Set(edits.map(({ service }) => service))].join(', ')
+  const condition = entries.every(({ isAmbiguous }) => isAmbiguous) ? ', if used directly' : ''
+  const sentences = [`${library} in ${services}${condition}:`, ...changes.map(({ change }) => change)]
+  if (isPackaged) sentences.push('The project does not build this image, so look for that in its configuration.')
+  if (changes[0]!.code === undefined) sentences.push('firedrill has not tested this.')
+  const requirements = new Set(entries.flatMap((entry) => entry.requirements.map(describeRequirement)))
+  sentences.push(...requirements, ...describeBypass(entries[0]!, all))
+
+  const instructions = instructionsOf(changes, { isPackaged })
+  const addsTimeout = entries.some(({ symptom }) => symptom === 'hung' || symptom === 'blocking')
+  const cautions = addsTimeout ? [...instructions.cautions, retryWarning] : instructions.cautions
+  return { text: sentences.join(' '), instructions: { ...instructions, cautions } }
+}
 
 /**
  * The fixes for the client libraries. The evidence of all cases is combined, so that a snippet has the same heading in
@@ -118,7 +167,7 @@ export function fixesForClients(advice: readonly Advice[], drill: readonly Journ
   const isConfirmed = ({ library, services }: Advice): boolean =>
     all.some(
       (other) =>
-        other.remedy &&
+        other.changes.length > 0 &&
         !other.isAmbiguous &&
         !other.wrapper &&
         other.library === library &&
@@ -127,15 +176,14 @@ export function fixesForClients(advice: readonly Advice[], drill: readonly Journ
   const outermost = advice.filter(({ wrapper }) => wrapper === undefined)
   const alternatives = Map.groupBy(outermost, ({ services, symptom }) => `${services.join()} ${symptom}`)
   const likeliest = [...alternatives.values()].flatMap((entries) => prefer(entries, isConfirmed))
-  const fixes = likeliest.map((entry) => {
-    if (entry.remedy === null) return fixForClient(entry, all)
-    const same = all.filter((other) => !other.wrapper && snippetKey(other) === snippetKey(entry))
-    const combined = {
-      ...prefer(same, ({ requirements }) => requirements.length === 0)[0]!,
-      services: [...new Set(same.flatMap(({ services }) => services))],
-      isAmbiguous: same.every(({ isAmbiguous }) => isAmbiguous),
-    }
-    return fixForClient(combined, all)
+  const sameEdits = Map.groupBy(editsOf(all), ({ changes, entries }) =>
+    JSON.stringify([entries[0]!.library, entries[0]!.isPackaged, changes]),
+  )
+  const fixes = likeliest.flatMap((entry) => {
+    if (entry.changes.length === 0) return fixWithoutChange(entry, all)
+    return [...sameEdits.values()]
+      .filter((edits) => edits.some(({ entries }) => entries.some((other) => isDeepStrictEqual(other, entry))))
+      .map((edits) => fixForEdits(edits, all))
   })
   return distinctFixes(fixes)
 }
@@ -156,7 +204,7 @@ export function fixesForDamage(journal: Journal, drill: readonly Journal[]): rea
     // The advice for a worker's client library already explains why it stopped.
     if (blame.symptom === 'stopped' && own.some(({ symptom }) => !isDamage(symptom))) return []
     const specific = own.filter(({ symptom }) => symptom === blame.symptom)
-    const hasSetting = specific.every(({ remedy }) => remedy?.limitation === undefined)
+    const hasSetting = specific.every(({ changes }) => changes.every(({ code }) => !code?.workaround))
     return [...(hasSetting ? [fixForBlame(blame)] : []), ...fixesForClients(specific, drill)]
   })
 }

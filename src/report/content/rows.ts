@@ -1,10 +1,16 @@
 // Lays out labeled rows for a terminal. All text is untrusted.
-import type { Instructions } from '#schema/journal/client-library.ts'
 import { sanitizeLine } from '#schema/names.ts'
 import type { RuleStatus } from '#schema/journal/rules.ts'
 import { wrapLine } from '#util/text-table.ts'
 import { paint, type Screen, type Style } from '#world/host/terminal.ts'
-import { codeLines, serverHeading, type ShownVerdict, verdictLabels } from './content.ts'
+import {
+  codeLines,
+  type Instructions,
+  introduceCode,
+  serverHeading,
+  type ShownVerdict,
+  verdictLabels,
+} from './content.ts'
 
 export type Level = RuleStatus | 'error'
 
@@ -36,13 +42,19 @@ export const labelFirst = (label: string, rows: readonly Row[]): Row[] =>
 export const itemRows = (label: string, items: readonly string[]): Row[] =>
   items.map((text, index) => ({ label: index === 0 ? label : '', text }))
 
-/** The lines of a snippet and its notes. Code is neither indented nor wrapped, so that it can be pasted. */
-function instructionLines({ snippet, server, notes, docs }: Instructions, screen: Screen): readonly string[] {
-  const block = (code: string) => ['', ...codeLines(code).map((line) => paint(screen, 'cyan', line)), '']
+/** The short form, without the notes. Code is neither indented nor wrapped, so that it can be pasted. */
+function instructionLines({ code, isPackaged, cautions, docs }: Instructions, screen: Screen): readonly string[] {
+  const block = (text: string) => ['', ...codeLines(text).map((line) => paint(screen, 'cyan', line)), '']
   const prose = (text: string) => wrapLine(`  ${sanitizeLine(text)}`, screen.columns, 4)
-  const lines = block(snippet)
-  if (server !== null) lines.push(...prose(serverHeading), ...block(server))
-  return [...lines, ...notes.flatMap((note) => prose(`- ${note}`)), paint(screen, 'dim', `  ${sanitizeLine(docs)}`), '']
+  const lines: string[] = []
+  if (code !== undefined && !isPackaged) {
+    lines.push(...prose(introduceCode(code)), ...block(code.snippet))
+    if (code.server !== undefined) lines.push(...prose(serverHeading), ...block(code.server))
+  }
+  lines.push(...cautions.flatMap((caution) => prose(`- ${caution}`)))
+  if (code !== undefined && isPackaged)
+    lines.push(...prose('- If you can change its code, the HTML report has a snippet.'))
+  return [...lines, ...docs.map((link) => paint(screen, 'dim', `  ${sanitizeLine(link)}`)), '']
 }
 
 /** Aligns the texts. A wrapped text is indented further than the next row, and a long label gets its own line. */

@@ -51,52 +51,61 @@ const packageName = z
  * A code snippet. It is printed without indentation, so no line may start with `::` (a GitHub Actions command) or with
  * three backticks (the end of a Markdown code block).
  */
-const code = textBlock.refine((text) => !/^\s*(::|```)/m.test(text), 'expected no line that starts with :: or ```')
+const snippet = textBlock.refine((text) => !/^\s*(::|```)/m.test(text), 'expected no line that starts with :: or ```')
 const versionError = "expected a version in quotes, such as '3.10'"
 const version = z.string(versionError).regex(/^\d+(\.\d+)*$/, versionError)
 
 /** `{{NAME}}` is a timeout in seconds, and `{{NAME_ms}}` the same one in milliseconds. */
 export const placeholder = /\{\{(\w+?)(_ms)?\}\}/g
 
-/** A fix for a client library. Its settings are safe only in combination, so they form one snippet. */
-const remedy = z
-  .strictObject({
+/** Code to paste. A built-in remedy has code only if that has passed a drill and the tests for harm. */
+const code = z.strictObject({
+  /** Set if the code relies on undocumented members, or stands in for a setting that the library lacks. */
+  workaround: z.boolean().default(false),
+  /** Completes "Paste this …". The snippets for one place are printed as one. */
+  where: lineOfText,
+  snippet,
+  /** A statement to run once on the database. */
+  server: snippet.optional(),
+  /** Details that only the report shows. */
+  notes: z.array(textBlock).readonly().default([]),
+})
+
+/** One change to a client, with its timeouts filled in. */
+const change = z.strictObject({
+  /** Sentences that say what to do, and name the setting. */
+  change: textBlock,
+  /** What can fail or break because of the change. Every output shows it. */
+  caution: textBlock.optional(),
+  docs: link,
+  code: code.optional(),
+})
+export type Change = z.infer<typeof change>
+
+/**
+ * `seconds` is the value for the default `app-recovery` objective. It is scaled in proportion to the user's objective,
+ * but never below `min`.
+ */
+const timeout = z.strictObject({ seconds: z.int().min(1), min: z.int().min(1) })
+
+const remedy = change
+  .extend({
+    /** The symptoms that call for this remedy. A symptom gets every remedy that lists it. */
     cures: z.array(symptom).min(1),
     /**
      * The IDs of the wrapped libraries (such as the drivers under an ORM) with which the remedy works; by default, all.
      */
     drivers: z.array(z.string()).min(1).optional(),
-    /**
-     * Set if the remedy applies only to background workers, which receive no requests and whose commands may block. For
-     * a worker, it takes precedence over other remedies.
-     */
-    workers: z.boolean().default(false),
+    /** Limits the remedy to request handlers, or to workers, which receive no requests and whose commands may block. */
+    callers: z.enum(['handlers', 'workers']).optional(),
     /** The oldest version of each package with which the remedy works. */
     since: z.record(packageName, version).default({}),
-    /** Sentences that precede the snippet if that is a workaround, because no setting helps. */
-    limitation: lineOfText.optional(),
-    /** Completes "Paste this …". */
-    where: lineOfText,
-    snippet: code,
-    /** A statement to run once on the database. */
-    server: code.optional(),
-    /**
-     * The timeouts in the snippet. `seconds` is the value for the default `app-recovery` objective. It is scaled in
-     * proportion to the user's objective, but never below `min`.
-     */
-    timeouts: z.record(z.string(), z.strictObject({ seconds: z.int().min(1), min: z.int().min(1) })).default({}),
-    costs: z.array(textBlock).min(1),
-    docs: link,
-    /**
-     * Set if the remedy has passed a drill, and also a test that it does no harm during ordinary trouble without a
-     * failover.
-     */
-    tested: z.boolean().default(false),
+    code: code.extend({ timeouts: z.record(z.string(), timeout).default({}) }).optional(),
   })
-  .superRefine(({ snippet, server, costs, timeouts }, context) => {
-    for (const [text, name] of [snippet, server, ...costs].join('\n').matchAll(placeholder))
-      if (!Object.hasOwn(timeouts, name!))
-        context.addIssue({ code: 'custom', message: `expected an entry in timeouts for ${text}` })
+  .superRefine((stated, context) => {
+    for (const [text, name] of JSON.stringify(stated).matchAll(placeholder))
+      if (!Object.hasOwn(stated.code?.timeouts ?? {}, name!))
+        context.addIssue({ code: 'custom', message: `expected an entry in code.timeouts for ${text}` })
   })
 export type Remedy = z.infer<typeof remedy>
 
@@ -134,6 +143,8 @@ export type ConnectionAttribute = z.infer<typeof connectedClients>['clients'][nu
 export const clientFacts = z.object({
   service: z.string(),
   store: z.string(),
+  /** Set if the project does not build the service's image. */
+  isPackaged: z.boolean().optional(),
   attributes: z.array(z.string()).readonly(),
   /**
    * The installed packages that a library definition mentions, and that a running process could load. A running program
@@ -146,25 +157,15 @@ export const clientFacts = z.object({
 export type ClientFacts = z.infer<typeof clientFacts>
 export type InstalledPackages = Pick<ClientFacts, 'packages' | 'versions'>
 
-/** A remedy with its timeouts filled in. */
-const instructions = z.object({
-  limitation: z.string().optional(),
-  where: z.string(),
-  snippet: code,
-  server: code.nullable(),
-  /** The costs of the settings, the origin of their values, and a warning about retries. */
-  notes: z.array(z.string()).readonly(),
-  docs: link,
-  tested: z.boolean(),
-})
-export type Instructions = z.infer<typeof instructions>
-
 const requirement = z.object({ name: z.string(), minimum: z.string(), installed: z.string().nullable() })
 export type Requirement = z.infer<typeof requirement>
 
-/** A change to a service's client that cures one symptom. It never affects the verdict. */
+/** The changes to a service's client that cure one symptom. They never affect the verdict. */
 export const advice = z.object({
   services: z.array(z.string()).readonly(),
+  store: z.string(),
+  /** Set if the services run an image that the project does not build. */
+  isPackaged: z.boolean(),
   symptom,
   /** Null if no library was recognized, or if several fit and none has a remedy. */
   library: z.string().nullable(),
@@ -175,8 +176,8 @@ export const advice = z.object({
    * unless the service bypasses the wrapper.
    */
   wrapper: z.string().optional(),
-  /** Null if no remedy is known for this version of the library. */
-  remedy: instructions.nullable(),
+  /** Empty if no remedy is known for this version of the library. */
+  changes: z.array(change).readonly(),
   /** The packages that are too old for a remedy, or whose version could not be read. */
   requirements: z.array(requirement).readonly(),
 })

@@ -111,6 +111,8 @@ export interface Service extends Target {
    * Absent for that first service itself.
    */
   readonly copyOf?: string | undefined
+  /** True for a user's service whose image the project does not build. */
+  readonly isPackaged?: boolean | undefined
   /** True for a user's service that is not known to be a store, a coordinator or a tool. */
   readonly isAppOrProxy?: boolean | undefined
   /** Set for a user's service in a region. `always` includes `unless-stopped`. */

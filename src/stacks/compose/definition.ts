@@ -144,7 +144,7 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
     instances: resolved.instances
       .map((instance) => withProduct(withResources(instance, outline), outline))
       .map((instance, _, all) => withOriginal(instance, all, outline))
-      .map((instance) => withLifecycle(instance, outline)),
+      .map((instance) => withLifecycle(markPackaged(instance, outline), outline)),
     defaults: mergeRunbookDefaults(genericDefaults, settings),
     ...((resolved.dependencies !== undefined || members.length === 0) && {
       apps: findApps(outline, resolved.instances, resolved.dependencies ?? [], settings.workload),
@@ -196,6 +196,11 @@ function checkIgnoredDependencies(
 function withProduct(instance: Instance, outline: Outline): Instance {
   const product = recognize(instance.source, outline.services.get(instance.source)!)
   return product === undefined || ['tool', 'balancer'].includes(product) ? instance : { ...instance, product }
+}
+
+function markPackaged(instance: Instance, outline: Outline): Instance {
+  const { build } = outline.services.get(instance.source)!
+  return build === undefined ? { ...instance, isPackaged: true } : instance
 }
 
 /**

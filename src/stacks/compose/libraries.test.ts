@@ -9,7 +9,7 @@ const library = `name: Acme
 databases: [postgres]
 recognize: { errors: [Acme] }
 remedies:
-  - { cures: [hung], where: Set this, snippet: 'timeout=2', costs: [Slow queries fail.], docs: 'https://example.com' }
+  - { cures: [hung], change: Set it., code: { where: here, snippet: 'timeout=2' }, docs: 'https://example.com' }
 `
 
 async function read(context: TestContext, text: string, path = 'acme.yaml') {
@@ -26,9 +26,9 @@ for (const [correct, wrong, message] of [
   ['postgres', 'oracle', /acme\.yaml:2:.*expected one of .*postgres/],
   ['[Acme]', "['(']", /acme\.yaml:3:.*regular expression/],
   ['hung', 'hang', /acme\.yaml:5:.*hang/],
-  ['=2', '={{limit}}', /acme\.yaml:5:.*entry in timeouts for \{\{limit/],
+  ['=2', '={{limit}}', /acme\.yaml:5:.*entry in code.timeouts for \{\{limit/],
   ['timeout=2', '::error', /acme\.yaml:5:.*no line that starts with ::/],
-  ['where', 'since: { npm/acme: 3.10 }, where', /acme\.yaml:5:.*version in quotes/],
+  ['change', 'since: { npm/acme: 3.10 }, change', /acme\.yaml:5:.*version in quotes/],
   ['https://', 'javascript:', /acme\.yaml:5:.*expected a URL/],
 ] as const)
   test(`${wrong} is refused with its line`, (context) =>

@@ -15,7 +15,14 @@ import { type Allowed, internetAccessOf } from './permissions.ts'
 /** One container of the user's compose file. */
 export interface Instance extends Pick<
   Service,
-  'isDormant' | 'reserved' | 'product' | 'copyOf' | 'restartPolicy' | 'isAppOrProxy' | 'hasComposeActions'
+  | 'isDormant'
+  | 'reserved'
+  | 'product'
+  | 'copyOf'
+  | 'isPackaged'
+  | 'restartPolicy'
+  | 'isAppOrProxy'
+  | 'hasComposeActions'
 > {
   /** The service in the compose file. */
   readonly source: string
@@ -188,6 +195,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     reserved: instance.reserved,
     product: instance.product,
     copyOf: instance.copyOf,
+    isPackaged: instance.isPackaged,
     isWatched: instance.isGenerated !== true,
     isOffline: internetAccessOf(topology.allow, instance.source) !== 'always',
     isOnlineAtStartup: internetAccessOf(topology.allow, instance.source) === 'startup',

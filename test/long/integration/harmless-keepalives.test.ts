@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import { librariesOf } from '#explain/advice/libraries.ts'
-import { instructionsOf } from '#explain/advice/remedies.ts'
-import { advised, remedyOf } from '#test/harm/workers.ts'
+import { changeOf } from '#explain/advice/remedies.ts'
+import { snippetOf } from '#test/harm/clients.ts'
+import { advised, remediesOf } from '#test/harm/workers.ts'
 import { buildImage } from '#test/reality/images.ts'
 import { eventually, Rig } from '#test/rigs/rig.ts'
 
@@ -12,7 +13,7 @@ const longCallSeconds = 55
 
 void suite('calls that outlast the keepalives', { concurrency: true }, () => {
   void test('a gRPC server ends a long call, unless it has the advised option', async () => {
-    const { snippet, notes } = instructionsOf(remedyOf({ library: 'grpc-js', symptom: 'hung' }), 'shortest')
+    const { snippet, notes } = changeOf(remediesOf({ library: 'grpc-js', symptom: 'hung' })[0]!, 'shortest').code!
     const [, ...option] = /`(grpc\.http2\.\w+)` to (\d+)/.exec(notes.join())!
     const image = await buildImage('advised-grpc', `${advised}/grpc`)
     await using rig = await Rig.open('keepalives')
@@ -56,8 +57,9 @@ void suite('calls that outlast the keepalives', { concurrency: true }, () => {
     await eventually('Redis', async () => (await server.log()).includes('Ready to accept'))
     const client = await rig.container(image).withNetwork(network.started).withCommand(['sleep', 'infinity']).run()
     const [inApp, inWorker] = await Promise.all(
-      librariesOf({})['redis-py']!.remedies.map((remedy) => {
-        const { snippet } = instructionsOf(remedy, 'shortest')
+      ['handlers', 'workers'].map((kind) => {
+        const remedy = librariesOf({})['redis-py']!.remedies.find(({ callers }) => callers === kind)!
+        const snippet = snippetOf(remedy, 'shortest')
         return client.exec([
           'python3',
           '-c',

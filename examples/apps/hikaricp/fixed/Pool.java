@@ -8,7 +8,7 @@ class Pool {
     source.setJdbcUrl(url);
     source.setConnectionTimeout(2000);
     source.setValidationTimeout(500);
-    source.addDataSourceProperty("targetServerType", "primary");
+    source.setConnectionInitSql("SET transaction_read_only = off"); // fails on a standby
     // The driver's timeouts are in seconds.
     source.addDataSourceProperty("connectTimeout", "2");
     source.addDataSourceProperty("socketTimeout", "2");

@@ -3,14 +3,21 @@ package main
 import (
 	"database/sql"
 	"os"
+	"time"
 
-	_ "github.com/go-sql-driver/mysql"
+	"github.com/go-sql-driver/mysql"
 )
 
 const placeholder = "?"
 
 func open() (*sql.DB, error) {
 	dsn := "notes:" + os.Getenv("DB_PASSWORD") + "@tcp(db)/notes"
-	dsn += "?timeout=3s&readTimeout=10s&writeTimeout=10s&rejectReadOnly=true"
-	return sql.Open("mysql", dsn)
+	config, err := mysql.ParseDSN(dsn)
+	if err != nil {
+		return nil, err
+	}
+	config.ReadTimeout = 10 * time.Second
+	config.Timeout = 3 * time.Second
+	config.RejectReadOnly = true
+	return sql.Open("mysql", config.FormatDSN())
 }

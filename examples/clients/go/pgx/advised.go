@@ -20,9 +20,7 @@ func open() (*sql.DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
-	config.ConnectTimeout = 3 * time.Second
-	dialer := net.Dialer{Timeout: config.ConnectTimeout}
+	dialer := net.Dialer{}
 	dialer.KeepAliveConfig = net.KeepAliveConfig{
 		Enable: true, Idle: 2 * time.Second, Interval: time.Second,
 	}
@@ -32,6 +30,9 @@ func open() (*sql.DB, error) {
 		})
 	}
 	config.DialFunc = dialer.DialContext
+	config.OnPgError = func(_ *pgconn.PgConn, err *pgconn.PgError) bool {
+		return err.Severity != "FATAL" && err.Code != "25006"
+	}
 	db := stdlib.OpenDB(*config)
 	return db, nil
 }

@@ -6,9 +6,11 @@ class Notes {
 
   Notes() throws SQLException {
     var url = "jdbc:postgresql://db/notes";
-    url += "?targetServerType=primary&connectTimeout=3&socketTimeout=10";
-    java.security.Security.setProperty("networkaddress.cache.ttl", "1");
     pool.setJdbcUrl(url);
+    pool.addDataSourceProperty("socketTimeout", "10");
+    pool.addDataSourceProperty("connectTimeout", "3");
+    java.security.Security.setProperty("networkaddress.cache.ttl", "1");
+    pool.setConnectionInitSql("SET transaction_read_only = off");
     pool.setUsername("notes");
     pool.setPassword(System.getenv("DB_PASSWORD"));
     try (var connection = pool.getConnection(); var statement = connection.createStatement()) {
@@ -32,11 +34,17 @@ class Notes {
     }
   }
 
-  void addAll(String[] bodies) throws SQLException {
+  void addAll(String[] bodies) throws SQLException, InterruptedException {
     try (var connection = pool.getConnection()) {
       connection.setAutoCommit(false);
       try (var statement = connection.prepareStatement("INSERT INTO notes VALUES (?)")) {
         for (var body : bodies) {
+          // A line such as "+65" stands for 65 s of other work.
+          if (body.startsWith("+")) {
+            statement.executeBatch();
+            Thread.sleep(1000L * Integer.parseInt(body));
+            continue;
+          }
           statement.setString(1, body);
           statement.addBatch();
         }

@@ -30,11 +30,17 @@ class Notes {
     }
   }
 
-  void addAll(String[] bodies) throws SQLException {
+  void addAll(String[] bodies) throws SQLException, InterruptedException {
     try (var connection = pool.getConnection()) {
       connection.setAutoCommit(false);
       try (var statement = connection.prepareStatement("INSERT INTO notes VALUES (?)")) {
         for (var body : bodies) {
+          // A line such as "+65" stands for 65 s of other work.
+          if (body.startsWith("+")) {
+            statement.executeBatch();
+            Thread.sleep(1000L * Integer.parseInt(body));
+            continue;
+          }
           statement.setString(1, body);
           statement.addBatch();
         }

@@ -2,19 +2,18 @@ import { Redis } from 'ioredis'
 
 const redis = new Redis({
   host: 'db',
-  connectTimeout: 3000,
-  socketTimeout: 5000,
   autoResendUnfulfilledCommands: false,
   maxRetriesPerRequest: 0,
-  retryStrategy: (attempts) => Math.min(attempts * 50, 500),
+  socketTimeout: 5000,
+  connectTimeout: 3000,
   reconnectOnError: (error) => error.message.includes('READONLY'),
 })
 
 export const add = (body) => redis.rpush('notes', body)
 export const has = async (body) => (await redis.lpos('notes', body)) !== null
 
-export function addAll(bodies) {
+export async function addAll(bodies) {
   const transaction = redis.multi()
-  for (const body of bodies) transaction.rpush('notes', body)
+  for await (const body of bodies) transaction.rpush('notes', body)
   return transaction.exec()
 }

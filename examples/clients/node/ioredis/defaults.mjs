@@ -7,8 +7,8 @@ const redis = new Redis({
 export const add = (body) => redis.rpush('notes', body)
 export const has = async (body) => (await redis.lpos('notes', body)) !== null
 
-export function addAll(bodies) {
+export async function addAll(bodies) {
   const transaction = redis.multi()
-  for (const body of bodies) transaction.rpush('notes', body)
+  for await (const body of bodies) transaction.rpush('notes', body)
   return transaction.exec()
 }

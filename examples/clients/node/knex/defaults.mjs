@@ -13,5 +13,5 @@ export const has = async (body) => (await knex('notes').where({ body })).length 
 
 export const addAll = (bodies) =>
   knex.transaction(async (transaction) => {
-    for (const body of bodies) await transaction('notes').insert({ body })
+    for await (const body of bodies) await transaction('notes').insert({ body })
   })

@@ -2,7 +2,10 @@
 import { createPool } from 'mysql2/promise'
 
 const uri = `mysql://notes:${process.env.DB_PASSWORD}@db/notes`
-const pool = createPool({ uri, connectTimeout: 3000 })
+const pool = createPool({
+  uri,
+  connectTimeout: 3000,
+})
 pool.on('connection', (connection) => {
   const socket = connection.stream
   socket.setTimeout(10000).on('timeout', () => {
@@ -23,7 +26,7 @@ export async function addAll(bodies) {
   const connection = await pool.getConnection()
   try {
     await connection.beginTransaction()
-    for (const body of bodies) await connection.query('INSERT INTO notes VALUES (?)', [body])
+    for await (const body of bodies) await connection.query('INSERT INTO notes VALUES (?)', [body])
     await connection.commit()
   } catch (error) {
     await connection.rollback()

@@ -1,7 +1,9 @@
 import { createPool } from 'mysql2/promise'
 
 const uri = `mysql://notes:${process.env.DB_PASSWORD}@db/notes`
-const pool = createPool({ uri })
+const pool = createPool({
+  uri,
+})
 await pool.query('CREATE TABLE IF NOT EXISTS notes (body text)')
 
 async function query(sql, values) {
@@ -16,7 +18,7 @@ export async function addAll(bodies) {
   const connection = await pool.getConnection()
   try {
     await connection.beginTransaction()
-    for (const body of bodies) await connection.query('INSERT INTO notes VALUES (?)', [body])
+    for await (const body of bodies) await connection.query('INSERT INTO notes VALUES (?)', [body])
     await connection.commit()
   } catch (error) {
     await connection.rollback()

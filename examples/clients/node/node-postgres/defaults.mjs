@@ -12,7 +12,7 @@ export async function addAll(bodies) {
   const client = await pool.connect()
   try {
     await client.query('BEGIN')
-    for (const body of bodies) await client.query('INSERT INTO notes VALUES ($1)', [body])
+    for await (const body of bodies) await client.query('INSERT INTO notes VALUES ($1)', [body])
     await client.query('COMMIT')
   } catch (error) {
     await client.query('ROLLBACK')

@@ -1,31 +1,34 @@
 import { createClient } from 'redis'
 
 const url = 'redis://db'
-const client = createClient({
-  url,
-  disableOfflineQueue: true,
-  socket: { connectTimeout: 3000, reconnectStrategy: 500 },
-})
+const client = createClient({ url })
 client.on('error', (error) => console.error(error.message))
-function reconnect() {
-  if (!client.isReady) return
-  client.destroy()
-  client.connect().catch((error) => console.error(error.message))
-}
 setInterval(() => {
-  const timer = setTimeout(reconnect, 5000)
+  const timer = setTimeout(() => {
+    if (!client.isReady) return
+    client.destroy()
+    client.connect().catch(console.error)
+  }, 5000)
   client
-    .persist('no-such-key') // This changes nothing, but a replica refuses it.
-    .catch((error) => error.message.includes('READONLY') && reconnect())
+    .ping()
+    .catch(console.error)
     .finally(() => clearTimeout(timer))
+}, 1000).unref()
+setInterval(() => {
+  // This changes nothing, but a replica refuses it.
+  client.persist('no-such-key').catch((error) => {
+    if (!client.isReady || !error.message.includes('READONLY')) return
+    client.destroy()
+    client.connect().catch(console.error)
+  })
 }, 1000).unref()
 await client.connect()
 
 export const add = (body) => client.rPush('notes', body)
 export const has = async (body) => (await client.lPos('notes', body)) !== null
 
-export function addAll(bodies) {
+export async function addAll(bodies) {
   const transaction = client.multi()
-  for (const body of bodies) transaction.rPush('notes', body)
+  for await (const body of bodies) transaction.rPush('notes', body)
   return transaction.exec()
 }

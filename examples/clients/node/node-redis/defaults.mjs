@@ -7,8 +7,8 @@ await client.connect()
 export const add = (body) => client.rPush('notes', body)
 export const has = async (body) => (await client.lPos('notes', body)) !== null
 
-export function addAll(bodies) {
+export async function addAll(bodies) {
   const transaction = client.multi()
-  for (const body of bodies) transaction.rPush('notes', body)
+  for await (const body of bodies) transaction.rPush('notes', body)
   return transaction.exec()
 }

@@ -14,10 +14,7 @@ database = {
     "PASSWORD": os.environ["DB_PASSWORD"],
 }
 DATABASES = {"default": database}
-DATABASES["default"]["CONN_HEALTH_CHECKS"] = True
 DATABASES["default"].setdefault("OPTIONS", {}).update(
-    target_session_attrs="read-write",
-    connect_timeout=3,
     tcp_user_timeout=5000,
     keepalives_idle=2,
     keepalives_interval=1,

@@ -3,18 +3,11 @@ import os
 from psycopg_pool import ConnectionPool
 
 url = os.environ["DATABASE_URL"]
+url += "?tcp_user_timeout=5000&keepalives_idle=2&keepalives_interval=1"
 pool = ConnectionPool(
     url,
     open=True,
-    timeout=5,
-    reconnect_timeout=5,
-    kwargs={
-        "target_session_attrs": "read-write",
-        "connect_timeout": 3,
-        "tcp_user_timeout": 5000,
-        "keepalives_idle": 2,
-        "keepalives_interval": 1,
-    },
+    configure=lambda connection: connection.execute("SET transaction_read_only = off; COMMIT"),
 )
 with pool.connection() as setup:
     setup.execute("CREATE TABLE IF NOT EXISTS notes (body text)")

@@ -2,9 +2,9 @@ import redis
 
 client = redis.Redis(
     host="db",
-    socket_connect_timeout=3,
-    socket_timeout=5,
     retry=redis.retry.Retry(redis.backoff.NoBackoff(), 0, (redis.ReadOnlyError,)),
+    socket_timeout=5,
+    socket_connect_timeout=3,
 )
 
 

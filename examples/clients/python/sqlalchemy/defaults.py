@@ -20,4 +20,5 @@ def has(body):
 
 def add_all(bodies):
     with engine.begin() as connection:
-        connection.execute(text("INSERT INTO notes VALUES (:body)"), [{"body": body} for body in bodies])
+        for body in bodies:
+            connection.execute(text("INSERT INTO notes VALUES (:body)"), {"body": body})

@@ -3,11 +3,10 @@ require "yaml"
 
 url = ENV.fetch("DATABASE_URL")
 database_yml = <<~YAML
-  target_session_attrs: read-write
-  connect_timeout: 3
   tcp_user_timeout: 5000
   keepalives_idle: 2
   keepalives_interval: 1
+  variables: { transaction_read_only: 'off' }
 YAML
 ActiveRecord::Base.establish_connection(YAML.load(database_yml).merge("url" => url))
 ActiveRecord::Base.with_connection do |connection|

@@ -4,29 +4,30 @@ recognize:
   errors: ['\bActiveRecord::']
   packages: [gem/activerecord]
 remedies:
-  - cures: [hung, blocking, old-address, read-only]
-    where: in config/database.yml, under the primary database
-    snippet: |-
-      target_session_attrs: read-write
-      connect_timeout: {{connect}}
-      tcp_user_timeout: {{tcp_ms}}
-      keepalives_idle: {{keepalive}}
-      keepalives_interval: 1
-    server: |-
-      ALTER ROLE app SET lock_timeout = '{{lock}}s';
-      ALTER ROLE app SET idle_in_transaction_session_timeout = '60s';
-      ALTER ROLE app SET tcp_keepalives_idle = 30;
-      ALTER ROLE app SET tcp_keepalives_interval = 5;
-    timeouts:
-      connect: { seconds: 3, min: 2 }
-      tcp: { seconds: 5, min: 2 }
-      keepalive: { seconds: 2, min: 1 }
-      lock: { seconds: 3, min: 1 }
-    costs:
-      - '`target_session_attrs` refuses a standby, so leave it out for read replicas. Behind PgBouncer, it does not check later server connections.'
-      - '`connect_timeout` fails a connection that takes over {{connect}} s to open, as when a serverless database wakes up.'
-      - '`tcp_user_timeout` (Linux only) and the keepalives close a connection after a network stall of {{tcp}} s. They spare a slow query, but not a large `COPY` or batch that the server stops reading for that long.'
-      - '`lock_timeout` fails a statement that waits {{lock}} s for a lock, so migrations and bulk loads need their own role and settings. Never ignore that error in a transaction: `COMMIT` would then roll back silently.'
-      - The server ends a transaction that is idle for 60 s, and a session that is unreachable for 75 s, which frees the locks and slots of discarded connections.
+  - cures: [hung, blocking, old-address]
+    change: Detect a dead server with `tcp_user_timeout`, `keepalives_idle` and `keepalives_interval`.
+    caution: A network stall of {{tcp}} s, or a bulk load that is blocked as long, ends the session. Keep bulk loads, session locks and `LISTEN` on connections without this setting.
     docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
-    tested: true
+    code:
+      where: in config/database.yml, under the primary database
+      snippet: |-
+        tcp_user_timeout: {{tcp_ms}}
+        keepalives_idle: {{keepalive}}
+        keepalives_interval: 1
+      server: ALTER ROLE app SET tcp_keepalives_idle = 30;
+      timeouts:
+        tcp: { seconds: 5, min: 2 }
+        keepalive: { seconds: 2, min: 1 }
+      notes:
+        - '`tcp_user_timeout` (Linux only) limits the wait for an acknowledgment, also when connecting. The keepalives apply it to a query that waits for its result. A slow query is not affected.'
+        - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'
+  - cures: [read-only]
+    change: Refuse a standby by setting `transaction_read_only` under `variables`.
+    caution: Do this only in a pool for writes, because it refuses read replicas too.
+    docs: https://www.postgresql.org/docs/current/hot-standby.html#HOT-STANDBY-USERS
+    code:
+      where: in config/database.yml, under the primary database
+      snippet: |-
+        variables: { transaction_read_only: 'off' }
+      notes:
+        - The setting fails on a standby, and has no lasting effect on a primary.

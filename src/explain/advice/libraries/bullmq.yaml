@@ -10,17 +10,9 @@ recognize:
   packages: [npm/bullmq]
 remedies:
   - cures: [read-only]
-    where: in the `connection` options of each `Queue` and `Worker`
-    snippet: |-
-      reconnectOnError: (error) => error.message.includes('READONLY'),
-    costs:
-      - The client reconnects after each `READONLY` error. That command fails, and is not resent.
+    change: Reconnect after a `READONLY` error, with `reconnectOnError` in the `connection` options of each `Queue` and `Worker`.
     docs: https://github.com/redis/ioredis#reconnect-on-error
   - cures: [dropped]
-    where: in the `defaultJobOptions` of each `Queue` whose jobs are idempotent
-    snippet: |-
-      attempts: 10,
-      backoff: { type: 'exponential', delay: 500 },
-    costs:
-      - A job that throws runs again from its start, for about four minutes. Throw `UnrecoverableError` if that cannot help.
+    change: Retry a failed job, with `attempts` and `backoff` in `defaultJobOptions`.
+    caution: A job then runs again from its start, so it must be idempotent.
     docs: https://docs.bullmq.io/guide/retrying-failing-jobs

@@ -5,18 +5,13 @@ recognize:
   errors: ['com\.mysql\.cj\.']
   packages: [maven/mysql-connector-j, maven/mysql-connector-java]
 remedies:
-  - cures: [hung, blocking, old-address]
-    where: where you build the JDBC URL, at startup
-    snippet: |
-      java.security.Security.setProperty("networkaddress.cache.ttl", "1");
-      url += (url.contains("?") ? "&" : "?")
-          + "connectTimeout=3000&socketTimeout={{client_ms}}&autoReconnect=false";
-    timeouts:
-      client: { seconds: 10, min: 5 }
-    costs:
-      - The DNS setting applies to the whole JVM, and only if it precedes the first lookup.
-      - '`connectTimeout` also fails a connection to a server that is merely slow to accept it.'
-      - '`socketTimeout` closes the connection, but the statement may still finish, so give migrations and reports their own connection.'
-      - '`autoReconnect=false` leaves reconnecting to the pool, so that no transaction continues on a new connection.'
-      - Do not shorten `innodb_lock_wait_timeout` to match. It undoes only one statement, and the next request could commit the rest of the transaction.
+  - cures: [hung, blocking]
+    change: Close a silent connection with `socketTimeout`, and leave `autoReconnect` off.
+    caution: A statement that gets no answer for that long fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, bulk loads and named locks on connections without this timeout.
     docs: https://dev.mysql.com/doc/connector-j/en/connector-j-connp-props-networking.html
+  - cures: [old-address, blocking]
+    change: Give up on a dead address with `connectTimeout`.
+    docs: https://dev.mysql.com/doc/connector-j/en/connector-j-connp-props-networking.html
+  - cures: [old-address]
+    change: Shorten the JVM's DNS cache with the security property `networkaddress.cache.ttl`.
+    docs: https://docs.oracle.com/en/java/javase/21/docs/api/java.base/java/net/doc-files/net-properties.html

@@ -5,19 +5,14 @@ recognize:
   errors: ['redis: connection pool']
   packages: [golang/github.com/redis/go-redis, golang/github.com/go-redis/redis]
 remedies:
-  - cures: [hung, blocking, old-address, duplicates]
-    where: where you create the client
-    snippet: |
-      options.DialTimeout = {{connect}} * time.Second
-      options.ReadTimeout = {{client}} * time.Second
-      options.MaxRetries = -1
-      client := redis.NewClient(options)
-    timeouts:
-      connect: { seconds: 3, min: 1 }
-      client: { seconds: 5, min: 1 }
-    costs:
-      - '`DialTimeout` also fails a connection to a server that is merely slow to accept it.'
-      - '`ReadTimeout` closes the connection, so give slow scripts and large pipelines their own client.'
-      - '`MaxRetries = -1` returns each connection error to your code; without it, a timeout resends the write.'
-      - Do not shorten the timeout of a `ClusterClient` or `Ring`, which has retries of its own.
+  - cures: [duplicates, hung, blocking]
+    change: 'Resend no command, with `MaxRetries: -1`.'
+    caution: Each connection error then reaches your code. A `ClusterClient` or `Ring` has retries of its own.
+    docs: https://pkg.go.dev/github.com/redis/go-redis/v9#Options
+  - cures: [hung, blocking]
+    change: Close a silent connection with `ReadTimeout`.
+    caution: A command that takes that long fails, so slow scripts and large pipelines need their own client.
+    docs: https://pkg.go.dev/github.com/redis/go-redis/v9#Options
+  - cures: [old-address, blocking]
+    change: Give up on a dead address with `DialTimeout`.
     docs: https://pkg.go.dev/github.com/redis/go-redis/v9#Options

@@ -5,17 +5,33 @@ recognize:
   errors: ['\[mysql\] .*\.go:\d']
   packages: [golang/github.com/go-sql-driver/mysql]
 remedies:
-  - cures: [hung, blocking, old-address, read-only]
-    where: in the DSN, after `?` or `&`
-    snippet: |-
-      timeout={{connect}}s&readTimeout={{read}}s&writeTimeout={{read}}s&rejectReadOnly=true
-    timeouts:
-      connect: { seconds: 3, min: 2 }
-      read: { seconds: 10, min: 2 }
-    costs:
-      - '`timeout` fails a connection that takes over {{connect}} s to open, as when a serverless database wakes up.'
-      - '`readTimeout` and `writeTimeout` close a connection whose statement is silent for {{read}} s. The server may still finish the statement, so migrations and reports need their own pool.'
-      - Do not shorten `innodb_lock_wait_timeout` to match. It undoes only one statement, and the next request could commit the rest of the transaction.
-      - Outside a `sql.Tx`, `rejectReadOnly` sends a refused call again. Leave it out if one call commits several times, as `multiStatements` or a stored procedure can.
+  - cures: [hung, blocking]
+    change: Close a silent connection with `readTimeout`.
+    caution: A statement that gets no answer for {{read}} s fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, bulk loads and named locks on connections without this timeout.
     docs: https://github.com/go-sql-driver/mysql#parameters
-    tested: true
+    code:
+      where: after `mysql.ParseDSN()`, and open the database with `config.FormatDSN()`
+      snippet: |-
+        config.ReadTimeout = {{read}} * time.Second
+      timeouts:
+        read: { seconds: 10, min: 2 }
+      notes:
+        - If the network fails for minutes, the server keeps the abandoned session and its locks until `wait_timeout`.
+  - cures: [old-address, blocking]
+    change: Give up on a dead address with `timeout`.
+    caution: A connection that takes over {{connect}} s to open fails, as when a serverless database wakes up.
+    docs: https://github.com/go-sql-driver/mysql#parameters
+    code:
+      where: after `mysql.ParseDSN()`, and open the database with `config.FormatDSN()`
+      snippet: |-
+        config.Timeout = {{connect}} * time.Second
+      timeouts:
+        connect: { seconds: 3, min: 2 }
+  - cures: [read-only]
+    change: Close a connection after a read-only error, with `rejectReadOnly`.
+    caution: Outside a `sql.Tx`, `rejectReadOnly` sends a refused call again. Leave it out if one call commits several times, as `multiStatements` or a stored procedure can.
+    docs: https://github.com/go-sql-driver/mysql#parameters
+    code:
+      where: after `mysql.ParseDSN()`, and open the database with `config.FormatDSN()`
+      snippet: |-
+        config.RejectReadOnly = true

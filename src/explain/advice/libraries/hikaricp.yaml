@@ -5,29 +5,45 @@ recognize:
   errors: ['com\.zaxxer\.hikari', 'HikariPool-\d']
   packages: [maven/hikaricp]
 remedies:
-  - cures: [hung, blocking, old-address, read-only]
-    since: { maven/postgresql: '42.2.10' }
-    where: at startup, before the first connection; use `&` if the JDBC URL has parameters
-    snippet: |-
-      url += "?targetServerType=primary&connectTimeout={{connect}}&socketTimeout={{read}}";
-      java.security.Security.setProperty("networkaddress.cache.ttl", "1");
-    server: |-
-      ALTER ROLE app SET lock_timeout = '{{lock}}s';
-      ALTER ROLE app SET client_connection_check_interval = '1s';
-      ALTER ROLE app SET idle_in_transaction_session_timeout = '60s';
-      ALTER ROLE app SET tcp_keepalives_idle = 30;
-      ALTER ROLE app SET tcp_keepalives_interval = 5;
-    timeouts:
-      connect: { seconds: 3, min: 2 }
-      read: { seconds: 10, min: 2 }
-      lock: { seconds: 8, min: 1 }
-    costs:
-      - '`targetServerType` refuses a standby, so leave it out for read replicas. Behind PgBouncer, it does not check later server connections.'
-      - '`connectTimeout` fails a connection that takes over {{connect}} s to open, as when a serverless database wakes up.'
-      - '`socketTimeout` closes a connection whose statement is silent for {{read}} s, but does not end a large batch that is stuck in sending.'
-      - The JVM caches every DNS name for 1 s instead of 30 s, and so sends more queries.
-      - '`lock_timeout` fails a statement that waits {{lock}} s for a lock, so migrations and bulk loads need their own role and settings. Never ignore that error in a transaction: `COMMIT` would then roll back silently.'
-      - '`client_connection_check_interval` (Postgres 14) stops a slow statement once its client has given up, so reports need their own pool.'
-      - The server ends a transaction that is idle for 60 s, and a session that is unreachable for 75 s, which frees the locks and slots of discarded connections.
+  - cures: [hung, blocking]
+    change: Close a silent connection with the driver's `socketTimeout`.
+    caution: A statement that gets no answer for {{read}} s fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, session locks and `LISTEN` on connections without this timeout.
     docs: https://jdbc.postgresql.org/documentation/use/#connection-parameters
-    tested: true
+    code:
+      where: where you configure the `HikariDataSource`, before the first connection
+      snippet: |-
+        pool.addDataSourceProperty("socketTimeout", "{{read}}");
+      server: ALTER ROLE app SET tcp_keepalives_idle = 30;
+      timeouts:
+        read: { seconds: 10, min: 2 }
+      notes:
+        - The timeout does not end a large batch that is stuck in sending.
+        - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'
+  - cures: [old-address, blocking]
+    change: Give up on a dead address with the driver's `connectTimeout`.
+    caution: A connection that takes over {{connect}} s to open fails, as when a serverless database wakes up.
+    docs: https://jdbc.postgresql.org/documentation/use/#connection-parameters
+    code:
+      where: where you configure the `HikariDataSource`, before the first connection
+      snippet: |-
+        pool.addDataSourceProperty("connectTimeout", "{{connect}}");
+      timeouts:
+        connect: { seconds: 3, min: 2 }
+  - cures: [old-address]
+    change: Shorten the JVM's DNS cache with the security property `networkaddress.cache.ttl`.
+    caution: The DNS setting applies to the whole JVM, and only if it precedes the first lookup.
+    docs: https://docs.oracle.com/en/java/javase/21/docs/api/java.base/java/net/doc-files/net-properties.html
+    code:
+      where: where you configure the `HikariDataSource`, before the first connection
+      snippet: |-
+        java.security.Security.setProperty("networkaddress.cache.ttl", "1");
+  - cures: [read-only]
+    change: Refuse a standby with `connectionInitSql`.
+    caution: Do this only in a pool for writes, because it refuses read replicas too.
+    docs: https://github.com/brettwooldridge/HikariCP#infrequently-used
+    code:
+      where: where you configure the `HikariDataSource`, before the first connection
+      snippet: |-
+        pool.setConnectionInitSql("SET transaction_read_only = off");
+      notes:
+        - The statement fails on a standby, and has no lasting effect on a primary.

@@ -5,45 +5,47 @@ recognize:
   errors: ['KnexTimeoutError', 'Knex: Timeout']
   packages: [npm/knex]
 remedies:
-  - cures: [hung, blocking, old-address, read-only]
-    where: where you create the Knex instance
-    snippet: |-
-      function checkConnection(client, done) {
-        const socket = client.connection.stream
-        socket.setTimeout({{read_ms}}).on('timeout', () => {
-          if (!client.readyForQuery) socket.destroy(new Error('The database did not answer'))
+  - cures: [hung, blocking]
+    change: Close a connection whose query gets no answer. No setting does that safely, because `query_timeout` leaves its transaction open for the next request.
+    caution: A statement that gets no answer for {{read}} s fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, session locks and `LISTEN` on connections without this timeout.
+    docs: https://knexjs.org/guide/#pool
+    code:
+      workaround: true
+      where: after you create the Knex instance
+      snippet: |-
+        knex.client.pool.on('createSuccess', (_, client) => {
+          client.connection.stream.setTimeout({{read_ms}}).on('timeout', () => {
+            if (!client.readyForQuery) client.end()
+          })
         })
-        client.on('error', (error) => console.error(error.message))
-        client.query('SHOW transaction_read_only', (error, result) => {
-          if (result?.rows[0].transaction_read_only === 'off') return done()
-          socket.destroy()
-          return done(error ?? new Error('The database is read-only'))
-        })
-      }
-      const knex = createKnex({
-        client: 'pg',
-        connection: {
-          connectionString: process.env.DATABASE_URL,
-          connectionTimeoutMillis: {{connect_ms}},
-        },
-        pool: { afterCreate: checkConnection },
-      })
-    server: |-
-      ALTER ROLE app SET lock_timeout = '{{lock}}s';
-      ALTER ROLE app SET client_connection_check_interval = '1s';
-      ALTER ROLE app SET idle_in_transaction_session_timeout = '60s';
-      ALTER ROLE app SET tcp_keepalives_idle = 30;
-      ALTER ROLE app SET tcp_keepalives_interval = 5;
-    timeouts:
-      connect: { seconds: 3, min: 2 }
-      read: { seconds: 10, min: 2 }
-      lock: { seconds: 8, min: 1 }
-    costs:
-      - The socket timeout closes a connection whose query or cursor is silent for {{read}} s. Remove `query_timeout`, which leaves its transaction open for the next request.
-      - The read-only check refuses a standby, so leave it out for read replicas. Behind PgBouncer, it does not check later server connections.
-      - '`connectionTimeoutMillis` fails a connection that takes over {{connect}} s to open, as when a serverless database wakes up.'
-      - '`lock_timeout` fails a statement that waits {{lock}} s for a lock, so migrations and bulk loads need their own role and settings. Never ignore that error in a transaction: `COMMIT` would then roll back silently.'
-      - '`client_connection_check_interval` (Postgres 14) stops a slow statement once its client has given up, so reports need their own pool.'
-      - The server ends a transaction that is idle for 60 s, and a session that is unreachable for 75 s, which frees the locks and slots of discarded connections.
+      server: ALTER ROLE app SET tcp_keepalives_idle = 30;
+      timeouts:
+        read: { seconds: 10, min: 2 }
+      notes:
+        - '`client.pool`, `connection.stream` and `readyForQuery` are not documented, so repeat the drill after an upgrade.'
+        - A stream that pauses for {{read}} s fails too.
+        - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'
+  - cures: [old-address, blocking]
+    change: Give up on a dead address with `connectionTimeoutMillis`.
+    caution: A connection that takes over {{connect}} s to open fails, as when a serverless database wakes up.
+    docs: https://node-postgres.com/apis/client#new-client
+    code:
+      where: in the `connection` options
+      snippet: |-
+        connectionTimeoutMillis: {{connect_ms}},
+      timeouts:
+        connect: { seconds: 3, min: 2 }
+  - cures: [read-only]
+    change: Refuse a standby in `afterCreate`.
+    caution: Do this only in a pool for writes, because it refuses read replicas too.
     docs: https://knexjs.org/guide/#aftercreate
-    tested: true
+    code:
+      where: in the `pool` options
+      snippet: |-
+        afterCreate: (client, done) =>
+          client.query('SET transaction_read_only = off', (error) => {
+            if (error) client.end()
+            done(error)
+          }),
+      notes:
+        - The statement fails on a standby, and has no lasting effect on a primary.

@@ -5,30 +5,35 @@ recognize:
   errors: ['node_modules/mysql2/']
   packages: [npm/mysql2]
 remedies:
-  # A query's own `timeout` leaves its connection and its transaction open.
-  - cures: [hung, blocking, old-address]
-    where: where you create the pool
-    snippet: |-
-      const pool = createPool({ uri, connectTimeout: {{connect_ms}} })
-      pool.on('connection', (connection) => {
-        const socket = connection.stream
-        socket.setTimeout({{read_ms}}).on('timeout', () => {
-          if (connection['_command']) socket.destroy(new Error('The database did not answer'))
-        })
-      })
-    timeouts:
-      connect: { seconds: 3, min: 2 }
-      read: { seconds: 10, min: 2 }
-    costs:
-      - The socket timeout closes a connection whose statement is silent for {{read}} s. The server may still finish the statement, so migrations and reports need their own pool.
-      - '`connectTimeout` fails a connection that takes over {{connect}} s to open, as when a serverless database wakes up.'
-      - Do not shorten `innodb_lock_wait_timeout` to match. It undoes only one statement, and the next request could commit the rest of the transaction.
+  - cures: [hung, blocking]
+    change: Close a connection whose query gets no answer. No setting does that safely, because a query's `timeout` leaves its transaction open for the next request.
+    caution: A statement that gets no answer for {{read}} s fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, bulk loads and named locks on connections without this timeout.
     docs: https://sidorares.github.io/node-mysql2/docs/examples/connections/create-pool
-    tested: true
+    code:
+      workaround: true
+      where: after you create the pool
+      snippet: |-
+        pool.on('connection', (connection) => {
+          const socket = connection.stream
+          socket.setTimeout({{read_ms}}).on('timeout', () => {
+            if (connection['_command']) socket.destroy(new Error('The database did not answer'))
+          })
+        })
+      timeouts:
+        read: { seconds: 10, min: 2 }
+      notes:
+        - '`stream` and `_command` are not documented, so repeat the drill after an upgrade of mysql2.'
+        - If the network fails for minutes, the server keeps the abandoned session and its locks until `wait_timeout`.
+  - cures: [old-address, blocking]
+    change: Give up on a dead address with `connectTimeout`.
+    caution: A connection that takes over {{connect}} s to open fails, as when a serverless database wakes up.
+    docs: https://sidorares.github.io/node-mysql2/docs/examples/connections/create-pool
+    code:
+      where: in the options of `createPool()`
+      snippet: |-
+        connectTimeout: {{connect_ms}},
+      timeouts:
+        connect: { seconds: 3, min: 2 }
   - cures: [read-only]
-    where: in the `catch` block of code that uses `pool.getConnection()`, after its rollback
-    snippet: |-
-      if ([1290, 1792, 1836].includes(error.errno)) connection.destroy()
-    costs:
-      - One write fails on each read-only connection. `pool.query` discards such a connection automatically in mysql2 3.27.
+    change: After a read-only error (1290, 1792 or 1836), call `destroy()` on the connection instead of releasing it, as `pool.query()` does.
     docs: https://github.com/mysqljs/mysql#pooling-connections

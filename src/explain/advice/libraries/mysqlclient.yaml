@@ -5,18 +5,10 @@ recognize:
   errors: ['\bMySQLdb\.', '\bpymysql\.err\.']
   packages: [pypi/mysqlclient, pypi/pymysql]
 remedies:
-  - cures: [hung, blocking, old-address]
-    where: in the arguments of `connect`
-    snippet: |
-      connect_timeout=3,
-      read_timeout={{client}},
-      write_timeout={{client}},
-    timeouts:
-      client: { seconds: 10, min: 5 }
-    costs:
-      - '`connect_timeout` also fails a connection to a server that is merely slow to accept it.'
-      - '`read_timeout` closes the connection, but the statement may still finish, so give migrations and reports their own connection.'
-      - '`write_timeout` ends an upload that stalls for {{client}} s.'
-      - Do not shorten `innodb_lock_wait_timeout` to match. It undoes only one statement, and the next request could commit the rest of the transaction.
-      - Never reconnect with `ping()` inside a transaction, because its remaining statements would commit alone.
+  - cures: [hung, blocking]
+    change: Close a silent connection with `read_timeout`.
+    caution: A statement that gets no answer for that long fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, bulk loads and named locks on connections without this timeout.
+    docs: https://pymysql.readthedocs.io/en/latest/modules/connections.html
+  - cures: [old-address, blocking]
+    change: Give up on a dead address with `connect_timeout`.
     docs: https://pymysql.readthedocs.io/en/latest/modules/connections.html

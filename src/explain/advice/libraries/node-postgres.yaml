@@ -4,45 +4,45 @@ recognize:
   errors: ['/pg(-pool|-protocol)?/(lib/|dist/|index\.js)']
   packages: [npm/pg]
 remedies:
-  # `verify` runs once for each new connection. Most 8.x versions would ignore `onConnect`.
-  - cures: [exited, hung, blocking, old-address, read-only]
-    since: { npm/pg: '8.3' }
-    where: where you create the pool
-    snippet: |-
-      function checkConnection(client, done) {
-        const socket = client.connection.stream
-        socket.setTimeout({{read_ms}}).on('timeout', () => {
-          if (!client.readyForQuery) socket.destroy(new Error('The database did not answer'))
+  - cures: [exited]
+    change: Handle the errors of idle connections with a listener for the pool's `error` event.
+    caution: A client from `pool.connect()` needs its own `error` listener until you release it. If it holds a lock or a `LISTEN`, that listener must stop the work or exit, and not only log.
+    docs: https://node-postgres.com/apis/pool#error
+    code:
+      where: after you create the pool
+      snippet: |-
+        pool.on('error', (error) => console.error(error.message))
+  # Unlike destroying the socket, `end()` emits no `error` event, which would crash a process during a transaction.
+  - cures: [hung, blocking]
+    change: Close a connection whose query gets no answer. No setting does that safely, because `query_timeout` leaves its transaction open for the next request.
+    caution: A statement that gets no answer for {{read}} s fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, session locks and `LISTEN` on connections without this timeout.
+    docs: https://node-postgres.com/apis/pool#connect
+    code:
+      workaround: true
+      where: after you create the pool
+      snippet: |-
+        pool.on('connect', (client) => {
+          client.connection.stream.setTimeout({{read_ms}}).on('timeout', () => {
+            if (!client.readyForQuery) client.end()
+          })
         })
-        client.on('error', (error) => console.error(error.message))
-        client.query('SHOW transaction_read_only', (error, result) => {
-          if (result?.rows[0].transaction_read_only === 'off') return done()
-          socket.destroy()
-          return done(error ?? new Error('The database is read-only'))
-        })
-      }
-      const pool = new Pool({
-        connectionString: process.env.DATABASE_URL,
+      server: ALTER ROLE app SET tcp_keepalives_idle = 30;
+      timeouts:
+        read: { seconds: 10, min: 2 }
+      notes:
+        - '`connection.stream` and `readyForQuery` are not documented, so repeat the drill after an upgrade of pg.'
+        - A cursor or a `COPY` that pauses for {{read}} s fails too.
+        - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'
+  - cures: [old-address, blocking]
+    change: Give up on a dead address with `connectionTimeoutMillis`.
+    caution: A request that waits {{connect}} s for a new or a free connection fails.
+    docs: https://node-postgres.com/apis/pool#new-pool
+    code:
+      where: in the options of `new Pool()`
+      snippet: |-
         connectionTimeoutMillis: {{connect_ms}},
-        verify: checkConnection,
-      })
-      pool.on('error', (error) => console.error(error.message))
-    server: |-
-      ALTER ROLE app SET lock_timeout = '{{lock}}s';
-      ALTER ROLE app SET client_connection_check_interval = '1s';
-      ALTER ROLE app SET idle_in_transaction_session_timeout = '60s';
-      ALTER ROLE app SET tcp_keepalives_idle = 30;
-      ALTER ROLE app SET tcp_keepalives_interval = 5;
-    timeouts:
-      connect: { seconds: 3, min: 2 }
-      read: { seconds: 10, min: 2 }
-      lock: { seconds: 8, min: 1 }
-    costs:
-      - The socket timeout closes a connection whose query or cursor is silent for {{read}} s. Remove `query_timeout`, which leaves its transaction open for the next request.
-      - The read-only check refuses a standby, so leave it out for read replicas. Behind PgBouncer, it does not check later server connections.
-      - '`connectionTimeoutMillis` also fails a request that waits {{connect}} s for a free connection.'
-      - '`lock_timeout` fails a statement that waits {{lock}} s for a lock, so migrations and bulk loads need their own role and settings. Never ignore that error in a transaction: `COMMIT` would then roll back silently.'
-      - '`client_connection_check_interval` (Postgres 14) stops a slow statement once its client has given up, so reports need their own pool.'
-      - The server ends a transaction that is idle for 60 s, and a session that is unreachable for 75 s, which frees the locks and slots of discarded connections.
-    docs: https://node-postgres.com/apis/pool
-    tested: true
+      timeouts:
+        connect: { seconds: 3, min: 2 }
+  - cures: [read-only]
+    change: After a read-only error (code 25006), discard the client with `client.release(true)`, as `pool.query()` does.
+    docs: https://node-postgres.com/apis/pool#releasing-clients

@@ -5,44 +5,54 @@ recognize:
   errors: ['SocketClosedUnexpectedlyError', '@redis/client/']
   packages: [npm/@redis/client]
 remedies:
-  # `socketTimeout` does not expire while the app keeps sending, and a command timeout keeps its connection.
-  - cures: [exited, hung, blocking, old-address, read-only, stays-down]
-    since: { npm/@redis/client: '5' }
-    where: where you create the client, before `connect()`
-    snippet: |-
-      const client = createClient({
-        url,
-        disableOfflineQueue: true,
-        socket: { connectTimeout: {{connect_ms}}, reconnectStrategy: 500 },
-      })
-      client.on('error', (error) => console.error(error.message))
-      function reconnect() {
-        if (!client.isReady) return
-        client.destroy()
-        client.connect().catch((error) => console.error(error.message))
-      }
-      setInterval(() => {
-        const timer = setTimeout(reconnect, {{read_ms}})
-        client
-          .persist('no-such-key') // This changes nothing, but a replica refuses it.
-          .catch((error) => error.message.includes('READONLY') && reconnect())
-          .finally(() => clearTimeout(timer))
-      }, 1000).unref()
-    timeouts:
-      connect: { seconds: 3, min: 1 }
-      read: { seconds: 5, min: 1 }
-    costs:
-      - '`connectTimeout` fails a connection that takes over {{connect}} s to open.'
-      - '`disableOfflineQueue` fails commands while the client reconnects, which it tries twice a second.'
-      - The timer closes a connection that does not answer for {{read}} s, or whose event loop is blocked for that long. Queues, blocking commands and slow scripts need their own client, because a late reply is lost.
-      - The check sends one command a second, and rejects a replica, so leave it out for read replicas.
-    docs: https://github.com/redis/node-redis/blob/master/docs/client-configuration.md
-    tested: true
-  # After a reconnection, node-redis 4 runs a transaction without its WATCH, so it must not get the timer.
-  - cures: [exited]
-    where: where you create the client, before `connect()`
-    snippet: |-
-      client.on('error', (error) => console.error(error.message))
-    costs:
-      - The client then reconnects, which ends a `WATCH` unnoticed. If you use `WATCH`, upgrade to node-redis 5 first.
+  - cures: [exited, hung, blocking, old-address, read-only]
+    change: Handle connection errors with a listener for the client's `error` event.
+    caution: The client then reconnects, and a subscriber misses the messages in between. Before node-redis 5, a reconnection also ends a `WATCH` unnoticed.
     docs: https://github.com/redis/node-redis#events
+    code:
+      where: before `connect()`
+      snippet: |-
+        client.on('error', (error) => console.error(error.message))
+  # After a reconnection, node-redis 4 runs a transaction without its WATCH, so it must not get a timer.
+  - cures: [hung, blocking]
+    since: { npm/@redis/client: '5' }
+    change: Reconnect if a `PING` gets no answer. No setting does that, because `socketTimeout` does not expire while the app keeps sending.
+    caution: The timer also expires if a script or the event loop blocks for {{read}} s, and a late reply is then lost.
+    docs: https://github.com/redis/node-redis/blob/master/docs/client-configuration.md
+    code:
+      workaround: true
+      where: before `connect()`, unless that client blocks or subscribes
+      snippet: |-
+        setInterval(() => {
+          const timer = setTimeout(() => {
+            if (!client.isReady) return
+            client.destroy()
+            client.connect().catch(console.error)
+          }, {{read_ms}})
+          client
+            .ping()
+            .catch(console.error)
+            .finally(() => clearTimeout(timer))
+        }, 1000).unref()
+      timeouts:
+        read: { seconds: 5, min: 1 }
+  - cures: [read-only]
+    since: { npm/@redis/client: '5' }
+    change: Reconnect if the server refuses a write. No setting does that.
+    caution: Do this only in a client for writes, because it disconnects from a read replica every second.
+    docs: https://github.com/redis/node-redis/blob/master/docs/client-configuration.md
+    code:
+      workaround: true
+      where: before `connect()`, unless that client blocks or subscribes
+      snippet: |-
+        setInterval(() => {
+          // This changes nothing, but a replica refuses it.
+          client.persist('no-such-key').catch((error) => {
+            if (!client.isReady || !error.message.includes('READONLY')) return
+            client.destroy()
+            client.connect().catch(console.error)
+          })
+        }, 1000).unref()
+  - cures: [stays-down]
+    change: Let `socket.reconnectStrategy` always return a short delay.
+    docs: https://github.com/redis/node-redis/blob/master/docs/client-configuration.md

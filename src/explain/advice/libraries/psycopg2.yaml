@@ -4,32 +4,15 @@ recognize:
   errors: ['\bpsycopg2\.']
   packages: [pypi/psycopg2, pypi/psycopg2-binary]
 remedies:
-  - cures: [hung, blocking, old-address, read-only]
-    where: in the database URL, after `?` or `&`
-    snippet: |-
-      target_session_attrs=read-write&connect_timeout={{connect}}&tcp_user_timeout={{tcp_ms}}&keepalives_idle={{keepalive}}&keepalives_interval=1
-    server: |-
-      ALTER ROLE app SET lock_timeout = '{{lock}}s';
-      ALTER ROLE app SET idle_in_transaction_session_timeout = '60s';
-      ALTER ROLE app SET tcp_keepalives_idle = 30;
-      ALTER ROLE app SET tcp_keepalives_interval = 5;
-    timeouts:
-      connect: { seconds: 3, min: 2 }
-      tcp: { seconds: 5, min: 2 }
-      keepalive: { seconds: 2, min: 1 }
-      lock: { seconds: 3, min: 1 }
-    costs:
-      - '`target_session_attrs` refuses a standby, so leave it out for read replicas. Behind PgBouncer, it does not check later server connections.'
-      - '`connect_timeout` fails a connection that takes over {{connect}} s to open, as when a serverless database wakes up.'
-      - '`tcp_user_timeout` (Linux only) and the keepalives close a connection after a network stall of {{tcp}} s. They spare a slow query, but not a large `COPY` or batch that the server stops reading for that long.'
-      - '`lock_timeout` fails a statement that waits {{lock}} s for a lock, so migrations and bulk loads need their own role and settings. Never ignore that error in a transaction: `COMMIT` would then roll back silently.'
-      - The server ends a transaction that is idle for 60 s, and a session that is unreachable for 75 s, which frees the locks and slots of discarded connections.
+  - cures: [hung, blocking, old-address]
+    change: Detect a dead server with `tcp_user_timeout`, `keepalives_idle` and `keepalives_interval`.
+    caution: A network stall of that length, or a bulk load that is blocked as long, ends the session. Keep bulk loads, session locks and `LISTEN` on connections without this setting.
+    docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
+  - cures: [read-only]
+    change: Close a connection after a read-only error (SQLSTATE 25006), or refuse a standby with `target_session_attrs=primary`.
+    caution: Do not use `target_session_attrs` for read replicas, or behind PgBouncer, which can report a promoted server as a standby.
     docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
   - cures: [stays-down]
-    where: before each unit of work on a long-lived connection, and never inside a transaction
-    snippet: |-
-      if connection.closed:
-          connection = psycopg2.connect(url)
-    costs:
-      - The new connection has none of the settings, advisory locks or `LISTEN` channels of the old one.
+    change: Before each unit of work, and never inside a transaction, connect again if `connection.closed` is set.
+    caution: The new connection has none of the settings, locks or `LISTEN` channels of the old one, so acquire them again before the work continues.
     docs: https://www.psycopg.org/docs/connection.html#connection.closed

@@ -5,43 +5,14 @@ recognize:
   errors: ['\bSequelize\w+Error']
   packages: [npm/sequelize]
 remedies:
-  - cures: [hung, blocking, old-address, read-only]
-    since: { npm/sequelize: '6.37' }
-    where: where you create the instance, and import `promisify` from node:util
-    snippet: |-
-      function checkConnection(client, done) {
-        const socket = client.connection.stream
-        socket.setTimeout({{read_ms}}).on('timeout', () => {
-          if (!client.readyForQuery) socket.destroy(new Error('The database did not answer'))
-        })
-        client.on('error', (error) => console.error(error.message))
-        client.query('SHOW transaction_read_only', (error, result) => {
-          if (result?.rows[0].transaction_read_only === 'off') return done()
-          socket.destroy()
-          return done(error ?? new Error('The database is read-only'))
-        })
-      }
-      const sequelize = new Sequelize(process.env.DATABASE_URL, {
-        dialectOptions: { connectionTimeoutMillis: {{connect_ms}} },
-        hooks: { afterConnect: (client) => promisify(checkConnection)(client) },
-        retry: { max: 1 },
-      })
-    server: |-
-      ALTER ROLE app SET lock_timeout = '{{lock}}s';
-      ALTER ROLE app SET client_connection_check_interval = '1s';
-      ALTER ROLE app SET idle_in_transaction_session_timeout = '60s';
-      ALTER ROLE app SET tcp_keepalives_idle = 30;
-      ALTER ROLE app SET tcp_keepalives_interval = 5;
-    timeouts:
-      connect: { seconds: 3, min: 2 }
-      read: { seconds: 10, min: 2 }
-      lock: { seconds: 8, min: 1 }
-    costs:
-      - The socket timeout closes a connection whose query or cursor is silent for {{read}} s.
-      - The read-only check refuses a standby, so leave it out for read replicas. Behind PgBouncer, it does not check later server connections.
-      - '`connectionTimeoutMillis` fails a connection that takes over {{connect}} s to open.'
-      - '`retry` allows one attempt, because a second could repeat a write.'
-      - '`lock_timeout` fails a statement that waits {{lock}} s for a lock, so migrations and bulk loads need their own role and settings. Never ignore that error in a transaction: `COMMIT` would then roll back silently.'
-      - '`client_connection_check_interval` (Postgres 14) stops a slow statement once its client has given up, so reports need their own pool.'
-      - The server ends a transaction that is idle for 60 s, and a session that is unreachable for 75 s, which frees the locks and slots of discarded connections.
+  - cures: [hung, blocking]
+    change: In the hook `afterConnect`, close a connection whose query gets no answer. No setting does that safely, because `query_timeout` leaves its transaction open for the next request.
+    caution: A statement that gets no answer for that long fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, session locks and `LISTEN` on connections without this timeout.
+    docs: https://sequelize.org/docs/v6/other-topics/hooks/#connection-hooks
+  - cures: [old-address, blocking]
+    change: Give up on a dead address with `connectionTimeoutMillis` in `dialectOptions`.
+    docs: https://sequelize.org/docs/v6/other-topics/dialect-specific-things/#postgresql
+  - cures: [read-only]
+    change: Refuse a standby in the hook `afterConnect`.
+    caution: Do this only in a pool for writes, because it refuses read replicas too.
     docs: https://sequelize.org/docs/v6/other-topics/hooks/#connection-hooks

@@ -6,64 +6,50 @@ recognize:
   errors: ['sqlalchemy\.exc\.', 'sqlalche\.me/e/', '\((psycopg2?|pymysql|MySQLdb)\.[\w.]+\) ']
   packages: [pypi/sqlalchemy]
 remedies:
-  - cures: [hung, blocking, old-address, read-only]
+  - cures: [hung, blocking, old-address]
     drivers: [psycopg, psycopg2]
-    where: in the URL that you pass to `create_engine()`, after `?` or `&`
-    snippet: |-
-      target_session_attrs=read-write&connect_timeout={{connect}}&tcp_user_timeout={{tcp_ms}}&keepalives_idle={{keepalive}}&keepalives_interval=1
-    server: |-
-      ALTER ROLE app SET lock_timeout = '{{lock}}s';
-      ALTER ROLE app SET idle_in_transaction_session_timeout = '60s';
-      ALTER ROLE app SET tcp_keepalives_idle = 30;
-      ALTER ROLE app SET tcp_keepalives_interval = 5;
-    timeouts:
-      connect: { seconds: 3, min: 2 }
-      tcp: { seconds: 5, min: 2 }
-      keepalive: { seconds: 2, min: 1 }
-      lock: { seconds: 3, min: 1 }
-    costs:
-      - '`target_session_attrs` refuses a standby, so leave it out for read replicas. Behind PgBouncer, it does not check later server connections.'
-      - '`connect_timeout` fails a connection that takes over {{connect}} s to open, as when a serverless database wakes up.'
-      - '`tcp_user_timeout` (Linux only) and the keepalives close a connection after a network stall of {{tcp}} s. They spare a slow query, but not a large `COPY` or batch that the server stops reading for that long.'
-      - '`lock_timeout` fails a statement that waits {{lock}} s for a lock, so migrations and bulk loads need their own role and settings. Never ignore that error in a transaction: `COMMIT` would then roll back silently.'
-      - The server ends a transaction that is idle for 60 s, and a session that is unreachable for 75 s, which frees the locks and slots of discarded connections.
+    change: Detect a dead server with `tcp_user_timeout`, `keepalives_idle` and `keepalives_interval`.
+    caution: A network stall of {{tcp}} s, or a bulk load that is blocked as long, ends the session. Keep bulk loads, session locks and `LISTEN` on connections without this setting.
     docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
-    tested: true
-  - cures: [old-address, read-only]
+    code:
+      where: at the end of the database URL, after `?` or `&`
+      snippet: |-
+        tcp_user_timeout={{tcp_ms}}&keepalives_idle={{keepalive}}&keepalives_interval=1
+      server: ALTER ROLE app SET tcp_keepalives_idle = 30;
+      timeouts:
+        tcp: { seconds: 5, min: 2 }
+        keepalive: { seconds: 2, min: 1 }
+      notes:
+        - '`tcp_user_timeout` (Linux only) limits the wait for an acknowledgment, also when connecting. The keepalives apply it to a query that waits for its result. A slow query is not affected.'
+        - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'
+  - cures: [read-only]
+    drivers: [psycopg, psycopg2]
+    change: Replace a connection after a read-only error, with a listener for `handle_error`.
+    caution: One write fails on each read-only connection.
+    docs: https://docs.sqlalchemy.org/en/20/core/events.html#sqlalchemy.events.DialectEvents.handle_error
+    code:
+      where: after `create_engine()`, and import `event` from sqlalchemy
+      snippet: |-
+        @event.listens_for(engine, "handle_error")
+        def replace_if_read_only(context):
+            if type(context.original_exception).__name__ == "ReadOnlySqlTransaction":
+                context.connection.connection.invalidate(soft=True)
+      notes:
+        - The connection is replaced only after it has returned to the pool, so its holder loses no lock.
+  - cures: [old-address, blocking]
     drivers: [asyncpg]
-    since: { pypi/asyncpg: '0.28' }
-    where: where you create an engine for asyncpg
-    snippet: |
-      engine = create_async_engine(url, connect_args={
-          "target_session_attrs": "read-write",
-          "timeout": 3,
-      })
-    costs:
-      - '`target_session_attrs` rejects a standby, so leave it out of the connections to read replicas.'
-      - '`timeout` also fails a connection to a server that is merely slow to accept it.'
-    docs: https://magicstack.github.io/asyncpg/current/api/index.html
-  - cures: [hung, blocking, old-address, read-only]
+    change: Give up on a dead address with `timeout` in `connect_args`.
+    docs: https://magicstack.github.io/asyncpg/current/api/index.html#connection
+  - cures: [hung, blocking]
     drivers: [mysqlclient]
-    where: where you create the engine
-    snippet: |
-      from sqlalchemy import create_engine, event
-
-      engine = create_engine(url, connect_args={
-          "connect_timeout": 3,
-          "read_timeout": {{client}},
-          "write_timeout": {{client}},
-      })
-
-      @event.listens_for(engine, "handle_error")
-      def discard_if_read_only(context):
-          if context.original_exception.args[:1] in [(1290,), (1792,), (1836,)]:
-              context.is_disconnect = True
-    timeouts:
-      client: { seconds: 10, min: 5 }
-    costs:
-      - '`connect_timeout` also fails a connection to a server that is merely slow to accept it.'
-      - '`read_timeout` closes the connection, but the statement may still finish, so give migrations and reports their own connection.'
-      - '`write_timeout` ends an upload that stalls for {{client}} s.'
-      - Do not shorten `innodb_lock_wait_timeout` to match. It undoes only one statement, and the next request could commit the rest of the transaction.
-      - The listener replaces all pooled connections after a read-only error; that write fails and is not repeated.
-    docs: https://docs.sqlalchemy.org/en/20/core/pooling.html#supporting-new-database-error-codes-for-disconnect-scenarios
+    change: Close a silent connection with `read_timeout` in `connect_args`.
+    caution: A statement that gets no answer for that long fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, bulk loads and named locks on connections without this timeout.
+    docs: https://pymysql.readthedocs.io/en/latest/modules/connections.html
+  - cures: [old-address, blocking]
+    drivers: [mysqlclient]
+    change: Give up on a dead address with `connect_timeout` in `connect_args`.
+    docs: https://pymysql.readthedocs.io/en/latest/modules/connections.html
+  - cures: [read-only]
+    drivers: [asyncpg, mysqlclient]
+    change: Invalidate a connection after a read-only error, with a listener for `handle_error`.
+    docs: https://docs.sqlalchemy.org/en/20/core/events.html#sqlalchemy.events.DialectEvents.handle_error

@@ -1,7 +1,14 @@
 // The HTML form of the building blocks in content.ts. Preact escapes all text.
 import type { ComponentChild } from 'preact'
-import type { Instructions } from '#schema/journal/client-library.ts'
-import { type Fact, type ReportTable, type Section, serverHeading, type Value } from '../../content/content.ts'
+import {
+  type Fact,
+  type Instructions,
+  introduceCode,
+  type ReportTable,
+  type Section,
+  serverHeading,
+  type Value,
+} from '../../content/content.ts'
 import type { DiagnosisSummary } from '../../content/diagnosis.ts'
 import type { Fix } from '../../content/fixes.ts'
 
@@ -66,13 +73,14 @@ function listView(items: readonly string[]): ComponentChild {
   )
 }
 
-function instructionsView({ snippet, server, notes, docs }: Instructions): ComponentChild {
+function instructionsView({ code, cautions, docs }: Instructions): ComponentChild {
+  const notes = [...cautions, ...(code?.notes ?? [])]
   return (
     <div class="instructions">
-      <pre>{snippet}</pre>
-      {server !== null && [<p>{serverHeading}</p>, <pre>{server}</pre>]}
-      {listView(notes)}
-      <a href={docs}>Documentation</a>
+      {code && [<p>{proseView(introduceCode(code))}</p>, <pre>{code.snippet}</pre>]}
+      {code?.server !== undefined && [<p>{serverHeading}</p>, <pre>{code.server}</pre>]}
+      {notes.length > 0 && listView(notes)}
+      {docs.map((link) => [<a href={link}>Documentation at {new URL(link).hostname}</a>, ' '])}
     </div>
   )
 }

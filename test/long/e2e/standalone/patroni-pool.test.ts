@@ -21,8 +21,8 @@ async function run(...options: string[]): Promise<Journal> {
 function fixOf(journal: Journal) {
   const { status, reason } = resultOf(journal, 'pool-recovery')
   assert.match(`${status} ${reason}`, /^fail \d+ connections? hung in app/)
-  const { library, remedy } = journal.advice!.find(({ symptom }) => symptom === 'hung')!
-  assert.match(remedy!.snippet, /tcp_user_timeout/)
+  const { library, changes } = journal.advice!.find(({ symptom }) => symptom === 'hung')!
+  assert.match(changes[0]!.change, /tcp_user_timeout/)
   return { library, remedy }
 }
 

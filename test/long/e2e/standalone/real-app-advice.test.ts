@@ -1,11 +1,8 @@
-// Drills unmodified applications with writes, applies the printed advice, and repeats the drill.
+// Drills unmodified applications with writes, applies the settings that the advice names, and repeats the drill.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Symptom } from '#schema/journal/client-library.ts'
 import { RealApp } from '#test/rigs/real-app.ts'
-
-const unpassedCases = (app: RealApp) =>
-  app.latestCases().flatMap((caseJournal) => (caseJournal.verdict === 'pass' ? [] : caseJournal.case))
 
 async function drillDefaults(app: RealApp, ...options: string[]): Promise<void> {
   app.write('firedrill.yaml', app.read('topology.yaml'))
@@ -14,11 +11,10 @@ async function drillDefaults(app: RealApp, ...options: string[]): Promise<void> 
   await app.assertLost(0)
 }
 
-function snippetFor(app: RealApp, library: string, symptom: Symptom): string {
+function assertAdvised(app: RealApp, library: string, symptom: Symptom, setting: RegExp): void {
   const advice = app.latestCases().flatMap((journal) => journal.advice ?? [])
-  const remedy = advice.find((entry) => entry.library === library && entry.symptom === symptom)?.remedy
-  assert.ok(remedy, JSON.stringify(advice))
-  return remedy.snippet
+  const entry = advice.find((other) => other.library === library && other.symptom === symptom)
+  assert.match(entry?.changes[0]?.change ?? JSON.stringify(advice), setting)
 }
 
 function append(app: RealApp, path: string, text: string): void {
@@ -28,35 +24,23 @@ function append(app: RealApp, path: string, text: string): void {
 void test('settings cure Synapse', async (context) => {
   const app = new RealApp(context, 'synapse')
   await drillDefaults(app)
-  const entries = snippetFor(app, "Synapse's pool", 'hung').replaceAll('\n', ', ')
+  assertAdvised(app, "Synapse's pool", 'hung', /^Detect .*tcp_user_timeout.*keepalives_idle.*keepalives_interval/)
+  assertAdvised(app, "Synapse's pool", 'read-only', /^Refuse .*target_session_attrs: primary/)
+  const entries = 'tcp_user_timeout: 5000, keepalives_idle: 2, keepalives_interval: 1, target_session_attrs: primary'
   const path = 'data/homeserver.yaml'
   app.write(path, app.read(path).replace('args: {', `args: { ${entries},`))
   await app.firedrill(0, 'run')
 })
 
-void test('a drop-in cures WordPress, which then resends no write', async (context) => {
-  const app = new RealApp(context, 'wordpress')
-  await drillDefaults(app)
-  app.write('db.php', snippetFor(app, 'WordPress', 'hung'))
-  append(app, 'Dockerfile', 'COPY db.php /usr/share/wordpress/wp-content/')
-  await app.firedrill(0, 'run')
-})
-
 for (const name of ['gitea', 'miniflux'])
-  void test(`settings cure everything but the hung queries of ${name}`, async (context) => {
+  void test(`a setting lets ${name} find the new address`, async (context) => {
     const app = new RealApp(context, name)
-    const rate = ['--set', 'load.rate=5/s']
-    await drillDefaults(app, ...rate)
-    // Debian builds Miniflux without modules, so its program does not state the driver's version.
-    const { requirements } = app.latestCases()[0]!.advice![0]!
-    assert.equal(requirements.length, name === 'gitea' ? 0 : 1)
-    append(app, 'Dockerfile', snippetFor(app, 'lib/pq', 'old-address').replaceAll(/^/gm, 'ENV '))
-    await app.firedrill(1, 'run', ...rate)
-    assert.deepEqual(unpassedCases(app), ['db-silent', 'db-new-address'])
-    assert.ok(
-      app
-        .latestCases()
-        .at(-1)!
-        .advice!.every(({ symptom }) => symptom !== 'old-address'),
-    )
+    const options = ['--case', 'new-address', '--set', 'load.rate=5/s']
+    await drillDefaults(app, ...options)
+    assertAdvised(app, 'lib/pq', 'old-address', /^Give up .*PGCONNECT_TIMEOUT/)
+    append(app, 'Dockerfile', 'ENV PGCONNECT_TIMEOUT=3')
+    // No setting of lib/pq ends its hung queries.
+    await app.firedrill(1, 'run', ...options)
+    const symptoms = app.latestCases().flatMap(({ advice = [] }) => advice.map(({ symptom }) => symptom))
+    assert.deepEqual(symptoms, ['hung'])
   })

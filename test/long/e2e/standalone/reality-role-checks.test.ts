@@ -21,7 +21,7 @@ interface Expectation extends ClientVariant {
 const connectCheck = { database: 'postgres', real: 'pass', verdicts: ['pass'] } as const
 const roleQuery = { runtime: 'python', settings: 'role-query', real: 'pass', verdicts: ['pass', 'unknown'] } as const
 const expectations: readonly Expectation[] = [
-  { ...connectCheck, runtime: 'java', client: 'hikaricp', settings: 'advised' }, // targetServerType=primary
+  { ...connectCheck, runtime: 'java', client: 'hikaricp', settings: 'advised' }, // connectionInitSql
   { ...connectCheck, runtime: 'python', client: 'sqlalchemy', settings: 'attrs-read-write' },
   { ...connectCheck, runtime: 'python', client: 'sqlalchemy', settings: 'attrs-primary' },
   { ...roleQuery, client: 'sqlalchemy', database: 'postgres' },

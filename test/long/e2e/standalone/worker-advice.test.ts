@@ -1,10 +1,10 @@
 // Pastes the printed advice into a broken app. The drill must then pass, and a stalled broker must lose no job.
 import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
-import { instructionsOf } from '#explain/advice/remedies.ts'
 import { journal, type Journal } from '#schema/journal/journal.ts'
 import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
-import { advised, type Proof, proofs, remedyOf } from '#test/harm/workers.ts'
+import { snippetOf } from '#test/harm/clients.ts'
+import { advised, type Proof, proofs, remediesOf } from '#test/harm/workers.ts'
 import { firedrill, firedrillWith } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
@@ -33,11 +33,13 @@ function assertCured(result: Journal, { missesFetchedJob }: Pick<Proof, 'missesF
 for (const proof of proofs)
   void test(`${proof.name} is cured by its advice`, async () => {
     const { runbook, topology } = proof
-    const { snippet } = instructionsOf(remedyOf(proof))
+    const snippet = remediesOf(proof)
+      .map((remedy) => snippetOf(remedy))
+      .join('\n')
     const broken = await drill('', runbook, topology)
     assert.equal(broken.verdict, 'fail')
     assert.ok(
-      broken.advice?.some(({ remedy }) => remedy?.snippet === snippet),
+      broken.advice?.some(({ changes }) => changes.map(({ code }) => code?.snippet).join('\n') === snippet),
       JSON.stringify(broken.advice),
     )
     await down()
