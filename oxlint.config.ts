@@ -179,6 +179,8 @@ export default {
       files: ['src/util/config.ts', 'services/shop/main.ts', 'examples/**', 'test/**', '**/*.test.ts'],
       rules: { 'node/no-process-env': 'off' },
     },
+    // These apps contain the printed advice verbatim.
+    { files: ['examples/clients/**', 'examples/apps/*/fixed/**'], rules: { 'typescript/no-floating-promises': 'off' } },
     { files: ['src/cli/host-agent.ts'], rules: { 'no-restricted-imports': 'off', 'no-restricted-properties': 'off' } },
     { files: ['test/simulate/{main,mutations,transcript}.ts'], rules: { 'no-restricted-imports': 'off' } },
     { files: ['**/*.test.ts'], rules: { 'no-restricted-imports': 'off', 'no-restricted-globals': 'off' } },

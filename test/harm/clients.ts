@@ -26,8 +26,10 @@ export function testedRemedies(client: string): readonly Remedy[] {
 export const snippetOf = (remedy: Remedy, goal?: TimeoutGoal): string => changeOf(remedy, goal).code!.snippet
 
 /** Matches a snippet with any indentation. */
-export const patternOf = (snippet: string): RegExp =>
-  new RegExp(snippet.split(/\n */).map(RegExp.escape).join('\n\\s*'))
+export function patternOf(snippet: string): RegExp {
+  const lines = snippet.split(/\n */).map((line) => RegExp.escape(line))
+  return new RegExp(lines.join('\n\\s*'))
+}
 
 export interface EditedApp {
   readonly client: string

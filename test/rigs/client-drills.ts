@@ -19,7 +19,7 @@ export function testClient(client: string, expected: Readonly<{ failingCase: str
     // The summary leaves out the advice for a driver that lies below another library.
     const printed = advice.filter(({ wrapper }) => wrapper === undefined)
     assert.deepEqual(new Set(printed.map((entry) => entry.library)), new Set([library]))
-    assert.ok(printed.every(({ remedy }) => remedy?.tested))
+    assert.ok(printed.every(({ changes }) => changes[0]?.code !== undefined))
     const fixed = await drill(client, failingCase, 'advised')
     const problems = fixed.rules.filter(({ status }) => status === 'fail' || status === 'unknown')
     assert.equal(fixed.verdict, 'pass', JSON.stringify(problems))

@@ -66,7 +66,7 @@ export function fixesOfWeakness(whole: Journal, { cases, fix, symptom }: Weaknes
   if (forDamage.length > 0) return distinctFixes(forDamage)
   const advice = journals
     .flatMap((caseJournal) => caseJournal.advice ?? [])
-    .filter(({ remedy, requirements }) => remedy !== null || requirements.length > 0)
+    .filter(({ changes, requirements }) => changes.length > 0 || requirements.length > 0)
   if (symptom === 'stopped') {
     // The advice for a worker's client library is filed under the reason why it stopped, such as a hung connection.
     const blames = journals.flatMap(blamesOf).filter((blame) => blame.symptom === symptom)

@@ -1,4 +1,3 @@
-// oxlint-disable typescript/no-floating-promises -- Despite its type, the event's connection takes callbacks.
 import { createPool } from 'mysql2/promise'
 
 const uri = `mysql://notes:${process.env.DB_PASSWORD}@db/notes`

@@ -15,7 +15,7 @@ remedies:
   # Unlike destroying the socket, `end()` emits no `error` event, which would crash a process during a transaction.
   - cures: [hung, blocking]
     change: Close a connection whose query gets no answer. No setting does that safely, because `query_timeout` leaves its transaction open for the next request.
-    caution: A statement that gets no answer for {{read}} s fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, session locks and `LISTEN` on connections without this timeout.
+    caution: A statement that gets no answer for {{read}} s fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, cursors, `COPY`, session locks and `LISTEN` on connections without this timeout.
     docs: https://node-postgres.com/apis/pool#connect
     code:
       workaround: true
@@ -31,7 +31,6 @@ remedies:
         read: { seconds: 10, min: 2 }
       notes:
         - '`connection.stream` and `readyForQuery` are not documented, so repeat the drill after an upgrade of pg.'
-        - A cursor or a `COPY` that pauses for {{read}} s fails too.
         - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'
   - cures: [old-address, blocking]
     change: Give up on a dead address with `connectionTimeoutMillis`.

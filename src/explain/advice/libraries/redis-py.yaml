@@ -10,7 +10,7 @@ remedies:
   - cures: [duplicates, read-only, hung, blocking]
     since: { pypi/redis: '4.4' }
     change: Resend no command, and close a connection after a read-only error, with `retry`.
-    caution: Commands then fail while the server is unavailable, even briefly, so your code must catch `redis.RedisError`. Remove `retry_on_timeout` and `retry_on_error`.
+    caution: A command then fails if its connection breaks or the server is briefly down, so your code must catch `redis.RedisError`. Remove `retry_on_timeout` and `retry_on_error`.
     docs: https://redis.readthedocs.io/en/stable/retry.html
     code:
       where: in the arguments of `redis.Redis()` or `from_url()`, or of your `ConnectionPool` if you pass one

@@ -6,6 +6,7 @@ import { readResult } from '#experiments/result.ts'
 import { casesOf, clientsOf } from '#test/docs/client-tables.ts'
 import { snippetOf, testedRemedies } from '#test/harm/clients.ts'
 import { drillWithout } from '#test/harm/combinations.ts'
+import { describeVerdict } from '#test/reality/emulate.ts'
 import { checkout } from '#world/host/checkout.ts'
 
 for (const { id, defaults } of clientsOf(await readResult(join(checkout, 'docs/results/clients.json')))) {
@@ -19,7 +20,8 @@ for (const { id, defaults } of clientsOf(await readResult(join(checkout, 'docs/r
     const cases = [...new Set(outcomes.map(({ name }) => name))]
     void test(`${id} passes ${cases.join(', ')} with only the code for ${symptoms}`, async () => {
       const snippets = omitted.map((remedy) => snippetOf(remedy))
-      assert.deepEqual(new Set(await drillWithout(id, snippets, cases)), new Set(['pass']))
+      const journal = await drillWithout(id, snippets, cases)
+      assert.equal(journal.verdict, 'pass', describeVerdict(journal))
     })
   }
 }

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import type { Symptom } from '#schema/journal/client-library.ts'
 import { snippetOf, testedRemedies } from '#test/harm/clients.ts'
 import { drillWithout } from '#test/harm/combinations.ts'
+import { describeVerdict } from '#test/reality/emulate.ts'
 
 const caseOfSymptom: Partial<Record<Symptom, string>> = {
   exited: 'reset',
@@ -20,6 +21,7 @@ for (const client of ['node-postgres', 'sqlalchemy', 'hikaricp'])
     for (const part of partsOf(snippetOf(remedy))) {
       const name = caseOfSymptom[remedy.cures[0]!]!
       void test(`${client} fails ${name} without ${part.split('\n')[0]}`, async () => {
-        assert.deepEqual(await drillWithout(client, [part], [name]), ['fail'])
+        const journal = await drillWithout(client, [part], [name])
+        assert.equal(journal.verdict, 'fail', describeVerdict(journal))
       })
     }

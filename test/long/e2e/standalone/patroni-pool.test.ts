@@ -23,7 +23,7 @@ function fixOf(journal: Journal) {
   assert.match(`${status} ${reason}`, /^fail \d+ connections? hung in app/)
   const { library, changes } = journal.advice!.find(({ symptom }) => symptom === 'hung')!
   assert.match(changes[0]!.change, /tcp_user_timeout/)
-  return { library, remedy }
+  return { library, changes }
 }
 
 void test('a pool without timeouts gets the same fix under a real and an emulated failover', async () => {
