@@ -81,6 +81,7 @@ async function forget(world: RunningWorld, id: string): Promise<void> {
 /**
  * Writes the ledger entry, then injects the fault. Call `proveFault` to verify it, which can take seconds. A fault without
  * a duration (`for`) expires after `leaseMs` unless it is renewed.
+ * @param onBegin called with the current time, before the ledger or the world changes
  * @throws NothingToBreak, FaultImpossible or FaultMayBeActive if nothing was changed
  * @throws InjectionFailed if the injection failed partway, after attempting a rollback
  */
@@ -89,6 +90,7 @@ export async function injectFault(
   drill: string,
   spec: FaultSpec,
   step?: FaultStep,
+  onBegin?: (atNs: bigint) => void,
 ): Promise<InjectedFault> {
   const handler = faultOfWorld(world, spec.kind)
   const id = `${drill}.${spec.id}`
@@ -112,6 +114,7 @@ export async function injectFault(
     expiresNs: (nowNs + BigInt(Math.round(faultDurationMs(spec))) * 1_000_000n).toString(),
     ...(spec.for === undefined ? { leased: true } : {}),
   }
+  onBegin?.(nowNs)
   try {
     await world.wan.writeLedgerEntry(entry)
     // If a conflicting entry was written concurrently, the earlier one wins.

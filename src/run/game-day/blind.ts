@@ -4,6 +4,7 @@ import { RunbookInvalid } from '#plan/files/problems.ts'
 import { isMapping } from '#plan/files/read-yaml.ts'
 import type { Member } from '#schema/topology/data-set.ts'
 import { hiddenFaultId, type TeamEvent } from '#schema/journal/exercise.ts'
+import type { FaultRecord } from '#schema/journal/journal.ts'
 import type { ContainerEvent } from '#schema/faults/fault-status.ts'
 import { faultName } from '#schema/faults/faults.ts'
 import type { GameDayReply } from '#schema/runbook/game-day.ts'
@@ -114,8 +115,13 @@ export class BlindExercise {
   }
 
   #claimCommand(tracker: RepairTracker, event: ContainerEvent): boolean {
-    const active = this.#open!.run.steps.faults.filter(({ outside, healedNs }) => !outside && healedNs === null)
-    return tracker.translate(event, active)?.every((repair) => this.#record(repair)) ?? false
+    return tracker.translate(event, this.#repairable)?.every((repair) => this.#record(repair)) ?? false
+  }
+
+  /** Omits a fault that is still being injected, so that the injection's own Docker events are no repairs. */
+  get #repairable(): readonly FaultRecord[] {
+    const { faults, liveFaults } = this.#open!.run.steps
+    return faults.filter(({ id, outside, healedNs }) => !outside && healedNs === null && !liveFaults.isInjecting(id))
   }
 
   /**
@@ -125,8 +131,8 @@ export class BlindExercise {
    * @returns whether the event was attributed to the team
    */
   #claimLimitChange({ name, action, atNs }: ContainerEvent): boolean {
-    const { liveFaults, faults } = this.#open!.run.steps
-    const fault = faults.find(({ id, healedNs }) => id === hiddenFaultId && healedNs === null)
+    const { liveFaults } = this.#open!.run.steps
+    const fault = this.#repairable.find(({ id }) => id === hiddenFaultId)
     if (action !== 'update' || fault?.kind !== 'cpu-starvation' || fault.target !== name) return false
     if (sinceMs(BigInt(fault.lastNs), atNs) < eventToleranceMs) return false
     const repair = { atNs, command: `docker update ${name}` }

@@ -42,6 +42,8 @@ export class StepExecutor {
   /** Aborted when the game day begins to finish. */
   readonly #finishing: AbortSignal
   readonly #faultIds = new Set<unknown>()
+  /** The step that injects and verifies each fault, by the fault's ID. */
+  readonly #injections = new Map<string, Promise<GameDayReply>>()
   readonly #healing = new Set<string>()
   readonly #faultSinceMs = new Map<string, number>()
   /** The latest step other than a note or a hold, and the primary before it. */
@@ -96,7 +98,9 @@ export class StepExecutor {
       : `no fault ${JSON.stringify(id)} is active; active faults: ${ids.join(', ') || 'none'}`
   }
 
+  /** Waits for the fault's injection and proof first, because a heal would make them fail. */
   async heal(id: string): Promise<GameDayReply> {
+    await this.#injections.get(id)
     if (this.#healing.has(id) || this.#unhealed.every((fault) => fault.id !== id))
       return refusal(`${id} is already healed`)
     this.#healing.add(id)
@@ -117,7 +121,9 @@ export class StepExecutor {
     const entry = this.#transcript.parse(requested.source!)
     const [source] = await Promise.all([this.#withRole(entry), this.#transcribeEvents(hasResynced ? ['resynced'] : [])])
     onStart?.()
-    const reply = await this.perform({ ...entry, source })
+    const result = this.perform({ ...entry, source })
+    if (fault !== undefined) this.#injections.set(fault.id, result)
+    const reply = await result
     if (fault === undefined || reply.outcome === 'refused') return reply
     // Heal a fault whose injection failed, because part of it may be in effect.
     if (reply.outcome === 'failed') await this.heal(fault.id)

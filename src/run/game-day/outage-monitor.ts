@@ -38,7 +38,11 @@ export function announceOutages(run: ExecutionContext, scope: ObserverScope): Di
     if (!wasUnsteady && !collector.loads.some((candidate) => hadBadOperation(candidate, collector.clock.estimate()!)))
       return
     const drills = await steps.judge.measure()
-    const steady = drills.filter(({ context }) => findUnsteadyAreas(context).length === 0 && !isMoving(context.record))
+    // An outage is measured from the onset of its fault, which is known only after the injection.
+    const isInjecting = steps.faults.some(({ id }) => steps.liveFaults.isInjecting(id))
+    const steady = drills.filter(
+      ({ context }) => !isInjecting && findUnsteadyAreas(context).length === 0 && !isMoving(context.record),
+    )
     wasUnsteady = steady.length < drills.length
     progress.display?.measured(drills[0]!)
     for (const drill of steady) {
@@ -88,9 +92,12 @@ function isWorthShowing({ context }: Drill, { cause, restored, failures }: Measu
   // Skip a failback from a generated second region. It pauses service for each of its snapshots, but users are served
   // in the long gaps between them, so it is not one outage.
   if (cause.kind === 'failback' && context.record.runbook.topology.secondRegion !== undefined) return false
-  // Skip an outage that ended long ago. It has been shown already, and the live judge, which sees only the latest part
-  // of the record, may no longer see all of it.
-  return Boolean(restored.ms) && cause.t0Ms + restored.lowMs > context.load.toMs - policy.stableRecoveryMs
+  if (!restored.ms) return false
+  // The outage of a fault can end long before a slow injection does.
+  if (cause.kind === 'fault' && cause.t0Ms >= context.load.fromMs) return true
+  // Skip any other outage that ended long ago. It has been shown already, and the live judge, which sees only the
+  // latest part of the record, may no longer see all of it.
+  return cause.t0Ms + restored.lowMs > context.load.toMs - policy.stableRecoveryMs
 }
 
 /**

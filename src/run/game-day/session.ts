@@ -220,9 +220,8 @@ export class GameDay implements StepProvider {
     if (note !== undefined) return this.#overtake(executor.perform(entry))
     if (awaited !== undefined) return this.#queue.then(() => executor.waitFor(awaited.event, awaited.within))
     if (heal !== undefined) {
-      const isInjecting = this.#queued.has(this.#injected.get(heal)!)
-      const isFailover = this.#drill!.run.steps.liveFaults.failover?.id === heal
-      return isInjecting || isFailover ? this.#enqueue(() => executor.heal(heal)) : this.#overtake(executor.heal(heal))
+      const isFailover = executor.activeFaults.some(({ id, kind }) => id === heal && kind === 'database-failover')
+      return isFailover ? this.#enqueue(() => executor.heal(heal)) : this.#overtake(executor.heal(heal))
     }
     this.#queued.add(request)
     if (fault !== undefined) this.#injected.set(fault.id, request)

@@ -4,7 +4,8 @@ import { policy } from '#judge/policy.ts'
 import { redactor } from '#util/secrets.ts'
 import type { FaultSpec } from '#schema/faults/faults.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
-import { FaultUnproven } from '#chaos/fault.ts'
+import { type FaultRecord, isUnproven } from '#schema/journal/journal.ts'
+import { FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 import { healFault } from '#chaos/inject.ts'
 import { monitorHosts } from '#observe/machine/host-monitor.ts'
@@ -128,6 +129,28 @@ void test('records a fault that fails verification with a duration of zero', asy
   assert.match(record?.endedBy ?? '', /^it could not be fully verified: .*not paused: redis\.b$/)
   rig.world.stuck.clear()
   assert.deepEqual(await rig.faults.healRest(() => {}), [])
+})
+
+void test('a fault is in the record while it is injected, and stays unproven if its proof fails', async () => {
+  const rig = createRig()
+  let during: readonly FaultRecord[] = []
+  rig.world.pause = async () => void (during = rig.faults.records)
+  await assert.rejects(
+    rig.faults.inject(spec({ kind: 'container-pause', target: 'app.b' }), noteIn(rig)),
+    FaultUnproven,
+  )
+  assert.partialDeepStrictEqual(during, [{ id: 'x', target: 'app.b', healedNs: null, endedNs: null }])
+  assert.deepEqual(rig.faults.records.map(isUnproven), [true])
+})
+
+void test('a fault that finds nothing to break leaves no record', async () => {
+  const rig = createRig()
+  rig.world.pause = () => Promise.reject(new NothingToBreak('app.b is not running'))
+  await assert.rejects(
+    rig.faults.inject(spec({ kind: 'container-pause', target: 'app.b' }), noteIn(rig)),
+    NothingToBreak,
+  )
+  assert.deepEqual(rig.faults.records, [])
 })
 
 void test('records a one-off fault as momentary', async () => {

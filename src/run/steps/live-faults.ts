@@ -10,7 +10,7 @@ import { listServices } from '#world/registry.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { type FaultOnset, type FaultStep, InjectionFailed, isMomentary, NothingToBreak } from '#chaos/fault.ts'
 import { undoFaultWithRetry } from '#chaos/heal.ts'
-import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
+import { type InjectedFault, injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
 import { recordFailedHeal } from '#chaos/unhealed.ts'
 import { leaseMs, renewIntervalMs } from '#schema/faults/fault-lease.ts'
 import type { ContainerEvent } from '#schema/faults/fault-status.ts'
@@ -66,7 +66,8 @@ export class LiveFaults {
   readonly #faults: LiveFault[] = []
   /** Faults whose injection failed partway. Their partial effect may explain client errors. */
   readonly #broken: FaultRecord[] = []
-  readonly #injecting = new Set<FaultIdentity>()
+  /** The provisional records of the faults that are being injected, by ID. */
+  readonly #injecting = new Map<string, FaultRecord>()
   readonly #monitor: FaultMonitor
   readonly #outside: InterferenceDetector
   readonly #background: Promise<unknown>[] = []
@@ -103,16 +104,21 @@ export class LiveFaults {
     return this.#healFailed.signal
   }
 
-  /** The current records. A record is complete once its fault is healed. */
+  /** The current records. A fault has one as soon as its injection begins, and it is complete after the heal. */
   get records(): readonly FaultRecord[] {
     const injected = this.#faults.map((fault) => this.#currentRecord(fault))
-    return [...injected, ...this.#broken, ...this.#context.hosts.faults, ...this.#outside.faults]
+    const own = [...injected, ...this.#injecting.values(), ...this.#broken]
+    return [...own, ...this.#context.hosts.faults, ...this.#outside.faults]
   }
 
-  /** The faults that isolate client areas, including those that are still being injected. */
+  /** Whether the fault's onset is still unknown. Its record then has the start of the injection instead. */
+  isInjecting(id: string): boolean {
+    return this.#injecting.has(id)
+  }
+
+  /** The faults, with the client areas that they isolate. */
   get isolating(): readonly IsolatingFault[] {
-    const all: readonly (FaultIdentity & Partial<FaultRecord>)[] = [...this.#injecting, ...this.records]
-    return all.map((fault) => ({
+    return this.records.map((fault) => ({
       areas: fault.isolatedAreas,
       background: fault.background,
       endNs: availableNsOf(fault),
@@ -223,16 +229,19 @@ export class LiveFaults {
     const { id, kind, target, background } = spec
     const role = requestedTarget === target ? {} : { requestedTarget, members }
     const identity = { id, kind, target, background, ...role, isolatedAreas: [...isolatedAreas(world.topology, spec)] }
-    this.#injecting.add(identity)
-    const injection = injectFault(world, drill, spec, step).finally(() => this.#injecting.delete(identity))
-    const injected = await injection.catch((error: unknown) => {
-      if (error instanceof NothingToBreak && isOptional) return error
+    const onBegin = (atNs: bigint): void => {
+      this.#injecting.set(id, newRecord(identity, { firstNs: atNs, lastNs: atNs }))
+    }
+    let injected: InjectedFault
+    try {
+      injected = await injectFault(world, drill, spec, step, onBegin)
+    } catch (error) {
       if (error instanceof InjectionFailed) this.#keepBroken(identity, error)
-      throw error
-    })
-    if (injected instanceof NothingToBreak) {
-      note(`skipped: ${injected.message}`)
+      if (!(error instanceof NothingToBreak && isOptional)) throw error
+      note(`skipped: ${error.message}`)
       return null
+    } finally {
+      this.#injecting.delete(id)
     }
     const { entry, onset } = injected
     this.#outside.registerOwnFault(entry)
