@@ -12,6 +12,7 @@ import type { Offer } from '#schema/runbook/offer.ts'
 import { UserError } from '#util/errors.ts'
 import { approvalFile } from '#world/host/checkout.ts'
 import { isAlive } from '#world/host/process-lock.ts'
+import { isRegionDead } from './compose-state.ts'
 import type { WorldObservations } from './observed.ts'
 
 export const approvalRequest = z.strictObject({ id: z.string(), approved: z.boolean() })
@@ -20,7 +21,14 @@ export async function listOffers(observed: WorldObservations, subject: string): 
   if ((await findGameDay(observed.world)) === null) return []
   if (await isFaultHidden(observed.world))
     return offersFor(observed.topology, subject).filter(({ step }) => !('fault' in step))
-  return offersFor(observed.topology, subject, { mayLoseData: observed.stack?.mayLoseData === true })
+  return currentOffers(observed, subject)
+}
+
+/** The offers that suit the world's state. A region's operator commands all move the primary to it. */
+export function currentOffers(observed: WorldObservations, subject: string): readonly Offer[] {
+  const offers = offersFor(observed.topology, subject, { mayLoseData: observed.stack?.mayLoseData === true })
+  const isDead = observed.topology.regions.some((name) => subject === `region ${name}` && isRegionDead(observed, name))
+  return isDead ? offers.filter(({ step }) => !('action' in step)) : offers
 }
 
 /** @throws UserError if no game day runs, or if the step is refused or fails */

@@ -9,6 +9,8 @@ import { multiWriterTopology } from '#test/fixtures/multi-writer.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { dataSetsOf } from '#plugins/registry.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { listServices } from '#world/registry.ts'
+import { currentOffers } from './actions.ts'
 import { ClientHistory } from './client-history.ts'
 import { composeState } from './compose-state.ts'
 import { emptyObservations } from './observed.ts'
@@ -26,6 +28,32 @@ test('a killed primary and its region are not shown as primary, even before the 
   }
   assert.deepEqual(rolesIf('running'), ['primary', 'primary'])
   assert.deepEqual(rolesIf('exited'), [null, 'down'])
+})
+
+test('the menu offers no move to a region that has lost power, from the injection until the heal', () => {
+  const { topology } = createFakeWorld()
+  const observed = emptyObservations('w', topology)
+  const movesTo = (region: string) =>
+    currentOffers(observed, `region ${region}`).flatMap(({ label, step }) => ('action' in step ? label : []))
+  const entry = {
+    id: 'd.x',
+    drill: 'd',
+    kind: 'power-loss',
+    target: `region ${a}`,
+    detail: {},
+    injectedNs: '0',
+    expiresNs: '0',
+  }
+  observed.ledger = { entries: [entry], past: [] }
+  assert.deepEqual(movesTo(a), [])
+  assert.deepEqual(movesTo(b), ['Switch over to here', 'Fail over to here'])
+
+  observed.ledger = { entries: [{ ...entry, healing: true }], past: [] }
+  assert.deepEqual(movesTo(a), ['Fail back', 'Fail over to here'])
+  observed.containers = listServices(topology).map(
+    ({ site, service }) => ({ site, service, state: 'exited' }) as ContainerFacts,
+  )
+  assert.deepEqual(movesTo(a), [])
 })
 
 test('steered clients use the link of their route, and a cut is shown in one or both directions', () => {

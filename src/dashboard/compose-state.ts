@@ -1,10 +1,14 @@
 // Converts raw observations of a world into the state that the dashboard displays.
+import { regionsAffectedBy } from '#chaos/affected-regions.ts'
+import { faultOf } from '#chaos/library.ts'
 import { targetableServices } from '#chaos/proof/targets.ts'
 import { describeStack } from '#plugins/registry.ts'
+import { parseOrDefault } from '#schema/faults/fault-target.ts'
 import { isRegion, loadAreasOf } from '#schema/topology/layout.ts'
 import { sortByTime } from '#schema/nanoseconds.ts'
 import { includesTarget, type Service, shortName, targetName } from '#schema/topology/service.ts'
 import type { Region } from '#schema/topology/sites.ts'
+import type { LedgerEntry } from '#schema/world/wan.ts'
 import { hostStatuses } from '#world/swarm/host-status.ts'
 import { faultsOf } from './faults.ts'
 import { linksOf } from './links.ts'
@@ -31,7 +35,7 @@ export function composeState(observed: WorldObservations, wallMs: number): Dashb
     stack: stack?.headline ?? null,
     warnings: warningsOf(observed),
     series: { ...series, startMs: toWall(series.startMs) },
-    regions: topology.regions.map((region) => regionOf(observed, region, services)),
+    regions: topology.regions.map((region) => regionOf(observed, region)),
     services: [...clientsOf(observed, nowMs), ...services],
     links,
     faults: faultsOf(observed, links),
@@ -84,16 +88,38 @@ function serviceOf(observed: WorldObservations, service: Service): ServiceState 
   }
 }
 
-function regionOf({ stack, topology }: WorldObservations, name: Region, all: readonly ServiceState[]): RegionView {
-  const services = all.filter(({ region, state }) => region === name && state !== 'dormant')
+/** The region's services, without those that are stopped on purpose. */
+function awakeServicesIn(observed: WorldObservations, name: Region): readonly ServiceState[] {
+  return targetableServices(observed.topology)
+    .filter(({ site }) => site === name)
+    .map((service) => serviceOf(observed, service))
+    .filter(({ state }) => state !== 'dormant')
+}
+
+/**
+ * Whether the region has failed. Its containers alone do not show that while a fault is being injected, or if they are
+ * all stopped on purpose, as in a fenced region.
+ */
+export function isRegionDead(observed: WorldObservations, name: Region): boolean {
+  const { topology, ledger } = observed
+  const takesRegion = (entry: LedgerEntry): boolean =>
+    faultOf(topology, entry.kind).takesRegion === true && regionsAffectedBy(topology, entry).includes(name)
+  if (ledger.entries.some((entry) => entry.healing !== true && parseOrDefault(() => takesRegion(entry), false)))
+    return true
+  const services = awakeServicesIn(observed, name)
+  return services.length > 0 && services.every(({ state }) => ['exited', 'paused', 'dead'].includes(state))
+}
+
+function regionOf(observed: WorldObservations, name: Region): RegionView {
+  const { stack, topology } = observed
+  const services = awakeServicesIn(observed, name)
   const own = stack?.regions[name]
-  const isDown = services.length > 0 && services.every(({ state }) => ['exited', 'paused', 'dead'].includes(state))
   const isFenced = topology.secondRegion !== undefined && name === topology.home && services.length === 0
   const best = (['primary', 'standby'] as const).find((role) => services.some((service) => service.role === role))
   return {
     id: `region ${name}`,
     name,
-    role: isDown || isFenced ? 'down' : (own?.role ?? best ?? 'no data'),
+    role: isRegionDead(observed, name) || isFenced ? 'down' : (own?.role ?? best ?? 'no data'),
     caption: isFenced || own?.fenced === true ? 'fenced' : (own?.caption ?? ''),
     facts: own?.facts ?? [],
   }

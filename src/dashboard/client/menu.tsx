@@ -21,9 +21,16 @@ function titleOf({ services, regions, links }: DashboardState, subject: string):
   return [subject, service === undefined ? '' : describeService(service)]
 }
 
-function Offers({ subject, choose }: { subject: string; choose: (offer: Offer) => void }): ComponentChild {
+interface OffersView {
+  readonly subject: string
+  /** The offers depend on the state of the subject, so they are fetched again when this changes. */
+  readonly status: string
+  readonly choose: (offer: Offer) => void
+}
+
+function Offers({ subject, status, choose }: OffersView): ComponentChild {
   const [offers, setOffers] = useState<readonly Offer[] | Error | null>(null)
-  useEffect(() => void fetchOffers(subject).then(setOffers, setOffers), [subject])
+  useEffect(() => void fetchOffers(subject).then(setOffers, setOffers), [subject, status])
   if (offers === null) return <p class="soft">Loading…</p>
   if (offers instanceof Error) return <p role="alert">{offers.message}</p>
   if (offers.length === 0) return <p class="soft">No faults or commands are available here.</p>
@@ -77,7 +84,7 @@ export function Menu({ state, canAct, actions, subject, select }: MenuView): Com
             Add a request that uses it with <code>firedrill record</code>.
           </p>
         )}
-        {canAct && <Offers key={subject} subject={subject} choose={choose} />}
+        {canAct && <Offers key={subject} subject={subject} status={status} choose={choose} />}
         {!canAct && (
           <p class="soft">
             Faults are offered while <code>firedrill gameday</code> runs.
