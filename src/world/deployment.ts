@@ -25,16 +25,13 @@ export interface PrepareContext {
    * Runs Docker Compose against the hub, with additional variables. Builds run one at a time. Rejects only if it is
    * interrupted.
    */
-  runCompose(
-    argv: readonly string[],
-    options: Pick<RunOptions, 'cwd' | 'environment' | 'onLine'>,
-  ): Promise<ProcessResult>
+  runCompose(argv: readonly string[], options: Pick<RunOptions, 'cwd' | 'environment'>): Promise<ProcessResult>
   /** Null if the hub has no such image. */
   findImageId(reference: string): Promise<string | null>
   /** Builds those of the images that are firedrill's own, such as `firedrill-postgres`. */
   buildBundledImages(references: readonly string[]): Promise<void>
   /** Displays the progress of long work. */
-  step(title: string, work: (note: (text: string) => void) => Promise<void>): Promise<void>
+  step(title: string, work: () => Promise<void>): Promise<void>
   /** Registers strings that are removed from progress, logs and records. */
   addSecrets(secrets: readonly string[]): void
   /** Registers JSON values besides the topology on which the world depends. A world with other inputs is out of date. */

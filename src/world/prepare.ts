@@ -15,7 +15,7 @@ import type { Engine } from './docker/docker-engine.ts'
 import { defaultAllocation } from './docker/testbed.ts'
 import { machineFolder } from './host/checkout.ts'
 import { type FileLockOwner, waitForLock } from './host/process-lock.ts'
-import { showStep } from './host/progress.ts'
+import { printNotice, showStep } from './host/progress.ts'
 import { imageId } from './images/base.ts'
 import { buildImages, type BuiltImages, imageNames } from './images/build-images.ts'
 import { deploymentOf, imagesOf, userImagesOf } from './registry.ts'
@@ -96,7 +96,7 @@ export function createPrepareContext(tools: DockerTools, secrets: string[], inpu
       const environment = { ...base, ...options.environment }
       // Builds run one at a time. Concurrent builds would cache two copies of a layer, and a rebuild that used the
       // other copy would make the image seem to have changed.
-      const onWait = ({ pid }: FileLockOwner) => options.onLine?.(`waiting for process ${pid} to finish its build`)
+      const onWait = ({ pid }: FileLockOwner) => printNotice(`waiting for process ${pid} to finish its build`)
       await using _lock = argv.includes('build')
         ? await waitForLock(join(machineFolder(), 'stack-build.lock'), 'build images', onWait, signal)
         : null

@@ -29,7 +29,7 @@ const problems: readonly (readonly [string, (view: WorldView) => WorldView, RegE
   [
     'a silent relay',
     (view) => ({ ...view, relayBehindMs: { [a]: null, [b]: null, [c]: null } }),
-    /gate\.a relays no events/,
+    /gate\.a is not sending events to Kafka/,
   ],
   [
     'a lagging relay',

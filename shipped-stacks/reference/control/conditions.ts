@@ -93,7 +93,7 @@ export function unmetHealthConditions(view: WorldView): readonly string[] {
   if (!view.readyForWrites[primary]) missing.push(`gate.${primary} is not ready for writes`)
   if (currentEpoch(view)?.alone === primary) missing.push(`Postgres of ${primary} commits without a standby`)
   const behindMs = valueForSite(view.relayBehindMs, primary)
-  if (behindMs === null) missing.push(`gate.${primary} relays no events`)
+  if (behindMs === null) missing.push(`gate.${primary} is not sending events to Kafka`)
   // A dormant Kafka gets no event.
   else if (behindMs > longestBehindMs && !view.sizes.dormant.some(({ service }) => service === 'kafka'))
     missing.push(`a region's Kafka is missing events from the last ${Math.round(behindMs / 1000)} s`)

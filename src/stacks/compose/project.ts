@@ -111,10 +111,8 @@ async function runCompose(
   const cwd = dirname(settings.compose[0] ?? '')
   const environment = { PWD: cwd, ...settings.environment, ...outline.grantedVariables }
   const names = Object.keys(services)
-  await context.step(
-    `${argv[0]} the ${names.length === 1 ? 'image' : 'images'} of ${names.join(', ')}`,
-    async (onLine) =>
-      check(await context.runCompose(['-p', 'firedrill', '-f', path, ...argv], { cwd, environment, onLine })),
+  await context.step(`${argv[0]} the ${names.length === 1 ? 'image' : 'images'} of ${names.join(', ')}`, async () =>
+    check(await context.runCompose(['-p', 'firedrill', '-f', path, ...argv], { cwd, environment })),
   )
 }
 

@@ -61,7 +61,7 @@ async function installPackages(name: string, source: string, request: ArtifactRe
   const content = hashOf([cpu, ...files.map((file) => readFileSync(join(manifest, file), 'utf8'))])
   await makeOnce(name, content, async (folder) => {
     for (const file of files) await copyFile(join(manifest, file), join(folder, file))
-    note('npm ci for Linux')
+    note('installing npm packages')
     const ended = await runProcess(
       [
         ...npmCommand,
@@ -77,7 +77,7 @@ async function installPackages(name: string, source: string, request: ArtifactRe
         '--no-audit',
         '--no-fund',
       ],
-      { cwd: folder, environment: config.environment, onLine: note, signal },
+      { cwd: folder, environment: config.environment, signal },
     )
     if (ended.exitCode !== 0)
       throw new EnvironmentError(

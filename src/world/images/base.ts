@@ -66,7 +66,7 @@ export async function imageId(docker: Dockerode, reference: string): Promise<str
   return image?.Id ?? null
 }
 
-async function bootstrap({ docker, note, announce, signal }: BaseRequest, pullFailure: string): Promise<void> {
+async function bootstrap({ docker, announce, signal }: BaseRequest, pullFailure: string): Promise<void> {
   if (findProgram('mmdebstrap') === null) {
     const local = findProgram('apt-get') === null ? '' : `. To build it locally instead, ${withoutRoot}`
     if (!canInstallPackages()) throw new EnvironmentError(`${pullFailure}; run docker login, ${alternatives}${local}`)
@@ -76,10 +76,7 @@ async function bootstrap({ docker, note, announce, signal }: BaseRequest, pullFa
   const argv = ['--variant=minbase', '--aptopt=Acquire::Retries "3"', ...asDebiansImage, 'trixie', '-']
   const child = spawn('mmdebstrap', argv, { stdio: ['ignore', 'pipe', 'pipe'], signal })
   let stderr = ''
-  child.stderr.on('data', (chunk: Buffer) => {
-    stderr += chunk.toString()
-    note(lastLines(stderr, 1))
-  })
+  child.stderr.on('data', (chunk: Buffer) => void (stderr += chunk.toString()))
   const ended = new Promise<number>((resolve) => {
     child.once('error', () => resolve(127))
     child.once('close', (code) => resolve(code ?? 1))

@@ -231,8 +231,8 @@ class ImageBuild {
       (stream) => this.followLegacyBuild(name, stream, note),
       (refusal: Error) => {
         const { engine, config, signal } = this
-        const onLine = (line: string): void => note(line.slice(0, 150))
-        return fallBackToBuildx(name, refusal, { engine, config, archive: pack(), settings, parents, onLine, signal })
+        note('building with buildx')
+        return fallBackToBuildx(name, refusal, { engine, config, archive: pack(), settings, parents, signal })
       },
     )
     const id = await imageId(docker, contentReference(name, content))
@@ -248,10 +248,11 @@ class ImageBuild {
     let step = ''
     const onEvent = ({ stream: text = '' }: { readonly stream?: string }): void => {
       output += text
-      const heading = /^Step \d+\/\d+ : .*/m.exec(text)
-      if (heading !== null) step = heading[0]
-      const last = lastLines(text, 1)
-      if (last !== '') note(`${step.split(' : ')[0] ?? ''} ${last}`.slice(0, 150))
+      const heading = /^Step (\d+\/\d+) : .*/m.exec(text)
+      if (heading === null) return
+      step = heading[0]
+      // The build's own output is shown only if it fails. Out of context, a harmless warning would alarm the user.
+      note(`build step ${heading[1]}`)
     }
     const options = { activity: `building image ${name}`, signal: this.signal, onEvent }
     await followProgress(this.engine.docker, stream, options).catch((error: Error) => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -14,7 +14,8 @@ const parent = { RepoTags: ['firedrill-debian:latest', 'firedrill-debian:content
 /** Builds with a script in place of the docker program, and returns its output. */
 async function buildWith(script: string, error: Error = refusal): Promise<readonly string[]> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-buildx-'))
-  writeFileSync(join(folder.path, 'docker'), `#!/bin/sh\n${script}`, { mode: 0o755 })
+  const output = join(folder.path, 'output')
+  writeFileSync(join(folder.path, 'docker'), `#!/bin/sh\nexec >'${output}'\n${script}`, { mode: 0o755 })
   const archive = pack('.', { entries: [], finalize: false })
   archive.entry({ name: 'Dockerfile' }, 'FROM scratch\n')
   archive.finalize()
@@ -22,7 +23,6 @@ async function buildWith(script: string, error: Error = refusal): Promise<readon
     endpoint: { host: 'unix:///engine.sock', certificates: null, options: {} },
     docker: { getImage: () => ({ inspect: async () => parent }) },
   }
-  const lines: string[] = []
   await fallBackToBuildx('pod', error, {
     engine: engine as unknown as Engine,
     config: loadHostConfig({ PATH: `${folder.path}:/usr/bin:/bin` }),
@@ -34,10 +34,9 @@ async function buildWith(script: string, error: Error = refusal): Promise<readon
       labels: { content: '1' },
     },
     parents: { DEBIAN: 'sha256:1' },
-    onLine: (line) => lines.push(line),
     signal: AbortSignal.any([]),
   })
-  return lines
+  return readFileSync(output, 'utf8').trimEnd().split('\n')
 }
 
 test("buildx receives the files, the engine and the parent's stable tag, and no password as an argument", async () => {

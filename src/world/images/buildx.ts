@@ -26,14 +26,13 @@ interface BuildxRequest {
   readonly settings: BuildSettings
   /** The IDs of the parent images, by build argument. */
   readonly parents: Readonly<Record<string, string>>
-  readonly onLine: (line: string) => void
   readonly signal: AbortSignal
 }
 
 const longestSilenceMs = 600_000
 
 async function runBuildx(request: BuildxRequest): Promise<ProcessResult> {
-  const { engine, config, archive, settings, parents, onLine, signal } = request
+  const { engine, config, archive, settings, parents, signal } = request
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-'))
   const keepModes = { umask: 0, utimes: false, strict: true }
   await pipeline(archive, extract(folder.path, keepModes), { signal })
@@ -54,7 +53,6 @@ async function runBuildx(request: BuildxRequest): Promise<ProcessResult> {
   return await runProcess(['docker', 'buildx', 'build', ...options, '.'], {
     cwd: folder.path,
     environment,
-    onLine,
     signal,
     silentMs: longestSilenceMs,
   })

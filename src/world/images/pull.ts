@@ -32,10 +32,7 @@ export async function pullImage(request: PullRequest, reference: string): Promis
     environment: await composeEnvironment(config.environment, endpoint),
     signal: AbortSignal.any([signal, silence.signal]),
     silentMs: longestSilenceMs,
-    onLine: (line) => {
-      clearTimeout(timer)
-      note(line)
-    },
+    onLine: () => clearTimeout(timer),
   })
   clearTimeout(timer)
   signal.throwIfAborted()
