@@ -107,7 +107,9 @@ function boundariesOf(outage: Outage): readonly Boundary[] {
     all.push(isAcceptanceUnknown(outage) ? { ...write, name: null } : write)
   }
   if (usedAtMs !== null && usedAtMs < durationMs && hasEnded)
-    all.push(boundaryAt({ name: 'recovery', atMs: durationMs, service: 'clients', text: 'every area served again' }))
+    all.push(
+      boundaryAt({ name: 'stabilization', atMs: durationMs, service: 'clients', text: 'every area served again' }),
+    )
   if (!hasEnded && outage.availableMs < durationMs) {
     const areas = [...outage.incident.areas].flatMap(([area, { restored }]) => (restored.ms === null ? area : []))
     const text = `still failing in ${areas.join(', ')}`

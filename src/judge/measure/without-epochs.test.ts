@@ -47,7 +47,7 @@ void test('a clean failover passes, and metrics that do not apply are null but n
     checksOf(journal).flatMap(({ kind, id }) => (kind === 'safety' ? id : [])),
     ['no-rejected-write-applied'],
   )
-  assert.deepEqual(phaseLengths(journal), { 'wait until': 5501, reconnection: 551, recovery: 1 })
+  assert.deepEqual(phaseLengths(journal), { 'wait until': 5501, reconnection: 551, stabilization: 1 })
   assert.deepEqual(journal.rto.restoredRange, { lowMs: 5903, highMs: 6053 })
   assert.deepEqual(journal.rto.firstWriteRange, { lowMs: 5903, highMs: 6052 })
 })

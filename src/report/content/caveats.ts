@@ -299,10 +299,13 @@ export function caveatsOf(whole: Journal): readonly string[] {
   const watchedMs = journals.flatMap(({ verdict, finalObservation }) =>
     verdict === 'pass' ? (finalObservation?.watchedMs ?? []) : [],
   )
-  if (watchedMs.length > 0)
+  if (watchedMs.length > 0) {
+    const subject = journals.length > 1 ? 'In one case, the load' : 'The load'
+    const seconds = Math.floor(Math.min(...watchedMs) / 1000)
     caveats.push(
-      `A new outage more than ${Math.floor(Math.min(...watchedMs) / 1000)} s after the fault would go unnoticed, because the drill had ended by then.`,
+      `${subject} ended ${seconds} s after the last fault, heal or command was complete, so a later outage would go unnoticed.`,
     )
+  }
   return distinct(caveats)
 }
 

@@ -7,10 +7,11 @@ import {
   type Evidence,
   type Phase,
 } from '#schema/journal/diagnosis.ts'
-import type { Incident, Journal } from '#schema/journal/journal.ts'
+import type { Incident, IncidentCause, Journal } from '#schema/journal/journal.ts'
 import { withholdsPass } from '#schema/journal/rules.ts'
 import { formatMs } from '#schema/values.ts'
 
+const moves: readonly IncidentCause[] = ['switchover', 'failover', 'failback']
 const maxWaits = 3
 const maxMainDiagnoses = 4
 /** The diagnosis topic that explains a failure of each rule. Unlisted safety rules have `loss`, others `outage`. */
@@ -126,7 +127,18 @@ function describeErrors({ errors }: Diagnosis): DiagnosisSentence[] {
   return [{ text: `Clients saw ${parts.join(', then ')}.`, setting: null, isCause: false, quotesApp }]
 }
 
-function headingOf({ restoredMs, restoredRange, ongoingOutageMs }: Incident): string {
+/**
+ * Whether the incident is a move of the primary that caused no outage. Either no request failed, or it is the
+ * failback from a generated second region, during most of which users are served.
+ */
+function isMoveWithoutOutage({ regions }: Journal, { cause, failed, ongoingOutageMs }: Incident): boolean {
+  if (regions !== undefined && cause === 'failback') return true
+  return moves.includes(cause) && failed === 0 && ongoingOutageMs === null
+}
+
+function headingOf(journal: Journal, incident: Incident): string {
+  const { cause, restoredMs, restoredRange, ongoingOutageMs } = incident
+  if (isMoveWithoutOutage(journal, incident)) return `How long did the ${cause} take?`
   if (ongoingOutageMs !== null) return `Why was service still down after ${formatMs(ongoingOutageMs)}?`
   if (restoredRange?.highMs === null && restoredMs !== null)
     return `Why did the outage last ${formatMs(restoredMs)} in this drill?`
@@ -154,8 +166,7 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
   // outage.
   if (missed.includes('outage') && !hasCause(diagnosis, 'outage') && diagnosis.errors.length === 0) missed.push('loss')
   const headings = {
-    // A failback from a generated second region is not called an outage, because users are served during most of it.
-    outage: journal.regions && incident.cause === 'failback' ? 'How long did the failback take?' : headingOf(incident),
+    outage: headingOf(journal, incident),
     loss: 'Why were writes lost?',
     corruption: 'Why is the data wrong?',
     jobs: 'What happened to the jobs?',

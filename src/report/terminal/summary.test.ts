@@ -157,7 +157,14 @@ void test('failed writes that are partial are reported for one case only', () =>
 
 void test('the full report of a PASS states for how long it watched for a relapse', () => {
   const journal = { ...recorded('patroni-asynchronous'), finalObservation: { watchedMs: 7600, waitedMs: 7500 } }
-  assert.match(inFull({ ...journal, verdict: 'pass' }), /A new outage more than 7 s/)
+  assert.match(inFull({ ...journal, verdict: 'pass' }), /load ended 7 s after the last fault, heal or command/)
+})
+
+void test('a failback is called an outage only if a request failed', () => {
+  const journal = recorded('active-passive')
+  assert.match(inFull(journal), /How long did the failback take\? \(failback\)/)
+  const incidents = journal.incidents.map((incident) => ({ ...incident, failed: 1 }))
+  assert.match(inFull({ ...journal, incidents }), /Why did the outage last [\d.]+ s\? \(failback\)/)
 })
 
 void test('a warning that all cases share appears once, and any other below its case', () => {

@@ -49,7 +49,7 @@ const maxPhases = 3
 const maxLogLines = 3
 const recoveryObjectives = new Set(['app-recovery', 'rto'])
 const recoveryRules = recoveryObjectives.union(new Set(['pool-recovery', 'service-recovery']))
-/** The objectives that always get their own row. If several other objectives pass, one row just lists their names. */
+/** The objectives that always get their own row. If several other objectives pass, one row counts them. */
 const mainObjectives = new Set([...recoveryObjectives, 'rpo', 'effect', 'region-return', 'pages-survive', 'sessions'])
 /** The rules whose result text is clear by itself. In a list of cases, other results get the rule's name appended. */
 const plainRules = new Set([
@@ -183,7 +183,7 @@ function otherRows(journal: Journal): readonly Row[] {
   ])
   if (minor.length === 1) rows.push(rowOf(minor[0]!))
   if (minor.length > 1)
-    rows.push({ level: 'pass', label: 'others', text: `The drill also met ${formatList(minor.map(({ id }) => id))}.` })
+    rows.push({ level: 'pass', label: 'others', text: `The drill also met its ${minor.length} other objectives.` })
   for (const text of summarizeConsistency(journal)) rows.push({ label: 'Consistency', text })
   for (const text of summarizeSteering(journal)) rows.push({ label: 'Steering', text })
   return rows
