@@ -8,7 +8,9 @@ run do |request|
   body = request["PATH_INFO"].delete_prefix("/")
   found = case request["REQUEST_METHOD"]
           when "POST" then Note.add(body)
-          when "PUT" then Note.add_all(notes_in(request["rack.input"].read))
+          when "PUT"
+            Note.add_all(notes_in(request["rack.input"].read))
+            true
           else Note.has?(body)
           end
   [found ? 200 : 404, {}, [body]]

@@ -6,9 +6,16 @@ database_yml = <<~YAML
   tcp_user_timeout: 5000
   keepalives_idle: 2
   keepalives_interval: 1
-  variables: { transaction_read_only: 'off' }
 YAML
 ActiveRecord::Base.establish_connection(YAML.load(database_yml).merge("url" => url))
+read_only = Concurrent::Set.new
+ActiveSupport::Notifications.subscribe("sql.active_record") do |*, payload|
+  cause = payload[:exception_object]&.cause
+  read_only << payload[:connection] if cause.is_a?(PG::ReadOnlySqlTransaction)
+end
+ActiveRecord::ConnectionAdapters::AbstractAdapter.set_callback(:checkin) do
+  disconnect! if read_only.delete?(self)
+end
 ActiveRecord::Base.with_connection do |connection|
   connection.create_table(:notes, if_not_exists: true) { |table| table.text :body }
 end

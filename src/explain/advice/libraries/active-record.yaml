@@ -21,13 +21,22 @@ remedies:
       notes:
         - '`tcp_user_timeout` (Linux only) limits the wait for an acknowledgment, also when connecting. The keepalives apply it to a query that waits for its result. A slow query is not affected.'
         - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'
+  # A check in `variables` fails, but Active Record 7.2 then uses the half-configured connection.
   - cures: [read-only]
-    change: Refuse a standby by setting `transaction_read_only` under `variables`.
-    caution: Do this only in a pool for writes, because it refuses read replicas too.
-    docs: https://www.postgresql.org/docs/current/hot-standby.html#HOT-STANDBY-USERS
+    change: Close a connection after a read-only error, when it returns to the pool. No setting does that.
+    caution: One write fails on each read-only connection.
+    docs: https://guides.rubyonrails.org/active_support_instrumentation.html#sql-active-record
     code:
-      where: in config/database.yml, under the primary database
+      workaround: true
+      where: in an initializer
       snippet: |-
-        variables: { transaction_read_only: 'off' }
+        read_only = Concurrent::Set.new
+        ActiveSupport::Notifications.subscribe("sql.active_record") do |*, payload|
+          cause = payload[:exception_object]&.cause
+          read_only << payload[:connection] if cause.is_a?(PG::ReadOnlySqlTransaction)
+        end
+        ActiveRecord::ConnectionAdapters::AbstractAdapter.set_callback(:checkin) do
+          disconnect! if read_only.delete?(self)
+        end
       notes:
-        - The setting fails on a standby, and has no lasting effect on a primary.
+        - The callback `checkin` is not documented, so repeat the drill after an upgrade of Rails.
