@@ -50,7 +50,10 @@ export function worldOption(): Option {
 }
 
 export function quoteLogsOption(): Option {
-  return new Option('--quote-logs', 'quote logs and other output in Markdown and JUnit; they may contain secrets')
+  return new Option(
+    '--quote-logs',
+    'quote logs, pages and other output in Markdown and JUnit; they may contain secrets',
+  )
 }
 
 /** Reports any error of `read` as invalid input. */

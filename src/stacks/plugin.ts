@@ -81,6 +81,7 @@ export { DependencyMap, type Edge, intervalMs } from '#judge/measure/services/de
 export { disturbanceOf } from '#judge/measure/services/symptom.ts'
 export { withoutCrawl } from '#judge/measure/services/without-crawl.ts'
 export { poolLimitMs, promotionMsOf } from '#judge/measure/services/pools.ts'
+export { describeChange } from '#judge/rules/responses.ts'
 export { findDefect } from '#judge/measure/state/pages.ts'
 export type { StackDescription } from '#plugins/stack.ts'
 

@@ -1,8 +1,8 @@
 // Interruptible sleeping, and polling with a deadline.
-import { messageOf } from './errors.ts'
+import { messageOf, UserError } from './errors.ts'
 
 /** The operation was aborted, for example by Ctrl-C. */
-export class Interrupted extends Error {
+export class Interrupted extends UserError {
   override readonly name = 'Interrupted'
 }
 

@@ -154,9 +154,7 @@ async function removeOnce(
   try {
     await removeSnapshot(docker, world)
   } catch (error) {
-    // Do not remove the volumes yet. The next attempt looks for the snapshot's images only if the snapshot's volume
-    // exists.
-    return [...left, { name: 'its snapshot', why: messageOf(error), isMiscounted: false }]
+    left.push({ name: 'its snapshot', why: messageOf(error), isMiscounted: false })
   }
   const [networks, volumes] = await Promise.all([ownNetworks(docker, filters), docker.listVolumes({ filters })])
   await Promise.all([

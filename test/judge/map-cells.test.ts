@@ -297,7 +297,7 @@ void test('an error page with status 200 is no success', () => {
   assert.deepEqual([journal.verdict, cellsOf(journal)], ['unknown', 'ok, unknown, ok'])
   assert.match(
     summaryOf(withChange(record, { request: 'product', kind: 'accepted-error-page' })),
-    /ok error page ok.*Required app needs cache.*product answered "Oops" with status 200. That error page meets/,
+    /ok error page ok.*Required app needs cache.*product answered ‹Oops› with status 200. That error page meets/,
   )
 })
 

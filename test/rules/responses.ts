@@ -13,18 +13,18 @@ const stated = withChange(good, { kind: 'accepted-error-page' })
 
 export const responseExamples: Examples = {
   'error-pages': [
-    isUnknown('an error page', withChange(good, {}), 'write answered "Oops" with status 200, which counted'),
+    isUnknown('an error page', withChange(good, {}), 'write answered ‹Oops› with status 200, which counted'),
     isUnknown('one without a condition', withChange(good, { condition: undefined }), 'give it a "contains"'),
     passes('one that meets a stated condition', stated, 'no error page counted'),
     doesNotApply('no comparison', good, 'no responses were compared'),
   ],
   'changed-responses': [
     passes('no change', withEvidence(good, { responseChanges: [] }), 'nothing to report'),
-    warns('an error page that meets a stated condition', stated, 'give the request contains: "Saved"'),
+    warns('an error page that meets a stated condition', stated, 'give the request ‹contains: "Saved"›'),
     warns(
       'a page without a part',
       withChange(good, { request: 'home', kind: 'degraded', text: '', missing: 'Top sellers' }),
-      'home answered with status 200, but without "Top sellers"',
+      'home answered with status 200, but without ‹Top sellers›',
     ),
     doesNotApply('no comparison', good, 'no responses were compared'),
   ],

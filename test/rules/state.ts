@@ -71,7 +71,7 @@ export const stateExamples: Examples = {
     fails(
       'an error with status 200',
       compared([page({ keptRatio: 0.7, error: 'It cannot be read' })], [uploads]),
-      '/list, which says "It cannot be read". It may need app:/data/uploads, which stayed behind',
+      '‹/list›, which says ‹It cannot be read›. It may need app:/data/uploads, which stayed behind',
     ),
     fails('an emptied page', compared([emptied]), 'has lost its content'),
     fails('a redirect to an installer', compared([page({ keptRatio: 0, sizeRatio: 2, isElsewhere: true })]), '/list'),
@@ -95,18 +95,18 @@ export const stateExamples: Examples = {
     fails(
       'a value that a lost key has encrypted',
       compared([page({ lackedText: { quote: 'Your IBAN: …', wasReplaced: false } })], [keys]),
-      'which lacks the text "Your IBAN: …". It may need app:/etc/app.key',
+      'which lacks the text ‹Your IBAN: …›. It may need app:/etc/app.key',
     ),
     isUnknown(
       'another value in the second region',
       compared([page({ lackedText: { quote: 'Balance: … EUR', wasReplaced: true } })]),
-      '/list shows something else in place of "Balance: … EUR"',
+      '‹/list› shows something else in place of ‹Balance: … EUR›',
     ),
     fails('the rows of an unlogged table', compared([emptied], [database, carts]), 'It may need db:carts'),
     fails(
       'lost settings, beside one lost upload',
       compared([photo, emptied, emptied, emptied], [uploads, keys], { loginError: 'status 500' }),
-      'such as /list, which has lost its content. A new login fails (status 500). 1 of them lacks files in app:/data/uploads. The rest may need app:/etc/app.key',
+      'such as ‹/list›, which has lost its content. A new login fails (status 500). 1 of them lacks files in app:/data/uploads. The rest may need app:/etc/app.key',
     ),
     isUnknown('a page without an answer', compared([noAnswer]), 'got no usable answer'),
     isUnknown(

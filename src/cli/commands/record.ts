@@ -10,7 +10,7 @@ import { type Definition, reloadDefinition } from '#stacks/compose/definition.ts
 import type { ComposeWorld } from '#stacks/compose/health.ts'
 import { describeExchange, type Exchange, isReading, type Recording, sends } from '#stacks/compose/record/exchange.ts'
 import { explainMissingMarker, requireMarker } from '#stacks/compose/record/failures.ts'
-import { findFrontends, type Frontend } from '#stacks/compose/record/frontend.ts'
+import { type Alias, findFrontends, type Frontend, type FrontendOptions } from '#stacks/compose/record/frontend.ts'
 import { readArchive, recordingOf } from '#stacks/compose/record/har.ts'
 import { RecordingProxy } from '#stacks/compose/record/proxy.ts'
 import { recordWorkload } from '#stacks/compose/record/record.ts'
@@ -36,10 +36,9 @@ import {
 } from '../shared.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../target/world-manager.ts'
 
-interface RecordOptions extends RecreateOptions {
+interface RecordOptions extends RecreateOptions, FrontendOptions {
   readonly world: string
   readonly topology?: string
-  readonly service?: string
   readonly port?: number
   readonly marker?: string
   readonly har?: string
@@ -54,6 +53,12 @@ function parseMarker(text: string): string {
   throw new EnvironmentError('--marker must be one word of at least 6 letters or digits that appears nowhere else')
 }
 
+function parseAlias(text: string, earlier: readonly Alias[] = []): readonly Alias[] {
+  const [, host, service] = /^([\w.-]+(?::\d+)?|\[[\da-f:]+\](?::\d+)?)(?:=(.+))?$/i.exec(text) ?? []
+  if (host !== undefined) return [...earlier, { host: host.toLowerCase(), service }]
+  throw new EnvironmentError('--alias must be a host without a scheme, such as app.example.com or localhost:3000=api')
+}
+
 export function registerRecord(program: Command): void {
   const command = program
     .command('record')
@@ -66,9 +71,19 @@ export function registerRecord(program: Command): void {
       '--service <name>',
       'the app to open, as SERVICE or SERVICE:PORT (default: the proxy or app that users reach)',
     )
+    .option(
+      '--alias <host>',
+      "an address in the app's pages that must lead to the world, as HOST or HOST=SERVICE (repeatable)",
+      parseAlias,
+    )
     .option('--port <number>', 'the local port (default: a free one)', integerParser('--port', 1, 65_535))
     .option('--marker <word>', 'the word that you save in the app (default: generated and printed)', parseMarker)
-    .addOption(new Option('--har <file>', "read the visit from a browser's HAR file; needs --marker").conflicts('port'))
+    .addOption(
+      new Option('--har <file>', "read the visit from a browser's HAR file; needs --marker").conflicts([
+        'port',
+        'alias',
+      ]),
+    )
     .option('--yes', 'replace an existing workload, and confirm --recreate or --restore, without prompting')
     .addOption(worldOption())
   addRecreateOption(addTopologyFile(command)).action(record)
@@ -104,7 +119,7 @@ async function record(command: readonly string[], options: RecordOptions): Promi
   }
   let world = await restore()
   try {
-    const frontends = await findFrontends(world, definition, options.service, ready)
+    const frontends = await findFrontends(world, definition, options, ready)
     if (archive?.droppedHosts.length) printNotice(`the requests to ${archive.droppedHosts.join(', ')} are dropped`)
     const recording = await (archive
       ? recordingOf(archive, options.service === undefined ? frontends : [frontends[0]])
@@ -240,7 +255,8 @@ class Visit {
      Put the marker in every other field that must be unique too.
   3. Open that item, and look at the other pages that matter to your users.
 
-Then press Enter here.`)
+If the address bar ever shows another address, the browser has left the world: enter nothing there.
+When you have finished, press Enter here.`)
     const { promise: ended, resolve } = Promise.withResolvers<void>()
     this.#end = resolve
     signal.addEventListener('abort', () => resolve(), { once: true })

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { EnvironmentError } from '#util/errors.ts'
+import { pause } from '#util/wait.ts'
 import { formatError } from './format-error.ts'
 
 test('prints a user error unchanged, with control characters escaped', () => {
@@ -20,6 +21,11 @@ test('formats Docker and system errors as one line', () => {
     () => statSync('/nowhere/at/all'),
     (error) => formatError(error, []).startsWith('system error: ENOENT: no such file or directory'),
   )
+})
+
+test('an interruption is no internal error', async () => {
+  const waiting = pause(1000, AbortSignal.abort(new Error('interrupted by SIGTERM')))
+  await assert.rejects(waiting, (error) => formatError(error, []) === 'interrupted by SIGTERM')
 })
 
 test('formats an internal error as one line and saves its stack trace', (context) => {

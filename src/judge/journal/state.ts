@@ -38,7 +38,7 @@ function describeNeeds(location: string, moves: readonly Move[]): readonly strin
   const needs = moves.flatMap(({ broken, needed, suspected, sessionHolders, jobHolders }) => {
     const pages = broken.filter(({ namedFolders }) => namedFolders?.includes(location))
     return [
-      has(needed) && `${formatCount(pages.length, 'page')} broke without it, such as ${pages[0]!.name}`,
+      has(needed) && `${formatCount(pages.length, 'page')} broke without it, such as ${nameOfPage(pages[0]!)}`,
       has(suspected) && 'the requests that failed may need it',
       has(sessionHolders) && 'users had to log in again',
       has(jobHolders) && 'queued jobs were lost',

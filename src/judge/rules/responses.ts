@@ -1,6 +1,7 @@
 // Responses that counted as successes, although they differed from the healthy ones.
 import { isNamedRequest } from '#schema/load/http-template.ts'
-import { describeChange, formatCondition, isLearned, type ResponseChange } from '#schema/load/responses.ts'
+import { formatCondition, isLearned, type ResponseChange } from '#schema/load/responses.ts'
+import { quoteOutput } from '#util/quoted-output.ts'
 import type { Drill } from '../measure/measure.ts'
 import { finding, passUnless, type Rule, unknown } from './rule.ts'
 
@@ -18,6 +19,12 @@ export function hasMiscountedKeys(drill: Drill): boolean {
   return changesOf(drill).some(({ kind, request }) => kind === 'error-page' && !isNamedRequest(request))
 }
 
+/** Completes a sentence whose subject is the request, such as `answered ‹Internal Error› with status 200`. */
+export function describeChange({ status, text, missing }: ResponseChange): string {
+  if (text !== '') return `answered ${quoteOutput(text)} with status ${status}`
+  return `answered with status ${status}, but without ${missing === '' ? 'its usual content' : quoteOutput(missing)}`
+}
+
 /** Whole sentences about a response that the drill was right to count as a success, and how to reject it. */
 export function explainAcceptedChange(change: ResponseChange): Record<'text' | 'fix', string> {
   const { request, kind, condition, text: message, missing } = change
@@ -25,7 +32,7 @@ export function explainAcceptedChange(change: ResponseChange): Record<'text' | '
   const verdict = isErrorPage
     ? 'That error page meets its stated condition'
     : 'firedrill counted that response as a success'
-  const addition = condition === undefined ? 'a stricter condition' : formatCondition(condition)
+  const addition = condition === undefined ? 'a stricter condition' : quoteOutput(formatCondition(condition))
   const comparison = message === '' && missing !== '' ? ', which its responses before the fault contained' : ''
   const text = `${request} ${describeChange(change)}${comparison}. ${verdict}`
   if (request === 'write' && !isErrorPage)
@@ -45,7 +52,7 @@ export const errorPages: Rule = {
       .filter(({ kind }) => kind === 'error-page')
       .map((change) => {
         const remedy = isLearned(change)
-          ? `run the drill again with ${formatCondition(change.condition!)}`
+          ? `run the drill again with ${quoteOutput(formatCondition(change.condition!))}`
           : 'give it a "contains" text that only a healthy response has'
         return unknown(`${change.request} ${describeChange(change)}, which counted as a success; ${remedy}`)
       })

@@ -2,6 +2,7 @@
 import { type ComparedPage, locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { expectsFinalOutage } from '#schema/runbook/runbook-steps.ts'
 import { formatCount, formatList } from '#schema/values.ts'
+import { quoteOutput } from '#util/quoted-output.ts'
 import type { Drill } from '../measure/measure.ts'
 import { findDefect } from '../measure/state/pages.ts'
 import { planWith } from '../measure/state/plan.ts'
@@ -24,20 +25,22 @@ function whyNotCompared({ context: { record } }: Drill): string | null {
 
 /** Describes a page's symptom as a predicate, such as `asks for a login`. */
 export function describeSymptom({ reading }: ComparedPage): string {
-  const { quote, wasReplaced } = reading.lackedText ?? {}
+  const { quote = '', wasReplaced } = reading.lackedText ?? {}
   const symptoms = {
     'no-answer': 'got no usable answer',
     login: 'asks for a login',
     status: `has status ${reading.status}`,
     rejected: 'lacks the expected content',
-    error: `says "${reading.error}"`,
+    error: `says ${quoteOutput(reading.error ?? '')}`,
     content: reading.keptRatio === undefined ? 'is another file' : 'has lost its content',
-    text: wasReplaced ? `shows something else in place of "${quote}"` : `lacks the text "${quote}"`,
+    text: `${wasReplaced ? 'shows something else in place of' : 'lacks the text'} ${quoteOutput(quote)}`,
   }
   return symptoms[findDefect(reading)!]
 }
 
-export const nameOfPage = ({ name }: ComparedPage): string => (name.startsWith('/') ? name : `the request "${name}"`)
+/** A path comes from the app's links, and so may contain personal data or a token. */
+export const nameOfPage = ({ name }: ComparedPage): string =>
+  name.startsWith('/') ? quoteOutput(name) : `the request "${name}"`
 
 /** Whether a page is certainly broken. A page that only has different text in one region may be meant to differ. */
 const isSurelyBroken = ({ reading: { lackedText } }: ComparedPage): boolean => lackedText?.wasReplaced !== true

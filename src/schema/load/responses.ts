@@ -43,12 +43,6 @@ export function formatCondition(learned: LearnedCondition): string {
   return `lacks: [${learned.lacks.map((text) => JSON.stringify(text)).join(', ')}]`
 }
 
-/** Completes a sentence whose subject is the request, such as `answered "Internal Error" with status 200`. */
-export function describeChange({ status, text, missing }: ResponseChange): string {
-  if (text !== '') return `answered "${text}" with status ${status}`
-  return `answered with status ${status}, but without ${missing === '' ? 'its usual content' : `"${missing}"`}`
-}
-
 /** Returns a copy of the settings with the conditions of these changes. */
 export function withConditions(driver: DriverSettings, changes: readonly ResponseChange[]): DriverSettings {
   const copy = structuredClone(driver)

@@ -1,10 +1,14 @@
 // Stores the files of stopped containers: each writable layer as an image, and their volumes in one further volume.
 import { randomUUID } from 'node:crypto'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import type Dockerode from 'dockerode'
 import { roleLabel } from '#schema/world/labels.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
 import { lastLines } from '#util/child-process.ts'
 import { EnvironmentError } from '#util/errors.ts'
+import { tryReadFile } from '#util/files.ts'
+import { pollFor } from '#util/wait.ts'
 import { volumeName } from '../disks/plan.ts'
 import { ignoreStatus } from '../docker/docker-client.ts'
 import { runToEnd } from '../docker/toolbox.ts'
@@ -16,12 +20,15 @@ import {
   firstImageOf,
   worldLabel,
 } from '../docker/world-containers.ts'
+import { worldFolder } from '../host/checkout.ts'
 import { createFromSpec, specOf } from './container-spec.ts'
 import type { Snapshot } from './data-state.ts'
 
 type SnapshotFiles = Pick<Snapshot, 'containers' | 'volumes'>
 
 const copyTimeoutMs = 30 * 60_000
+/** How long to wait for the images of a killed command. Some never appear, because Docker may cancel a commit. */
+const pendingTimeoutMs = 30_000
 /** Logs, caches and other files that even a stateless program writes. They do not count as data. */
 const noisePaths =
   /^\/(run|var\/run|var\/log|var\/cache)(\/|$)|\/(logs?|__pycache__|\.cache)(\/|$)|\.(log|pid|lock|sock)$|\/docker-init$/
@@ -30,17 +37,25 @@ const firstTypeBit = 2 ** 19
 
 const repositoryOf = (world: string): string => `firedrill-snapshot/${world.replaceAll(/[^a-z\d]/g, '-')}-world`
 const storeOf = (world: string): string => volumeName(world, 'snapshot')
+/** Lists the images that Docker is committing, one on each line. */
+const pendingFileOf = (world: string): string => join(worldFolder(world), 'pending-images')
+
+/** Docker completes a commit even if its client has been killed and its container has been removed. */
+async function awaitPendingImages(docker: Dockerode, world: string): Promise<void> {
+  const pending = tryReadFile(pendingFileOf(world))?.match(/.+/g) ?? []
+  const inspect = (image: string) => docker.getImage(image).inspect().catch(ignoreStatus(404))
+  await pollFor(async () => !(await Promise.all(pending.map(inspect))).includes(null), pendingTimeoutMs, 500)
+  await rm(pendingFileOf(world), { force: true })
+}
 
 /** Removes a snapshot, even an incomplete one. No container may be using it. */
 export async function removeSnapshot(docker: Dockerode, world: string): Promise<void> {
-  const store = docker.getVolume(storeOf(world))
-  // The volume is created first and removed last, so most worlds avoid the slow listing of images.
-  if ((await store.inspect().catch(ignoreStatus(404))) === null) return
+  await awaitPendingImages(docker, world)
   const filters = { reference: [repositoryOf(world)], label: [`${worldLabel}=${world}`] }
   const tags = (await docker.listImages({ filters })).flatMap(({ RepoTags }) => RepoTags ?? [])
   for (const tag of tags.filter((candidate) => candidate.startsWith(`${repositoryOf(world)}:`)))
     await docker.getImage(tag).remove({ force: true }).catch(ignoreStatus(404))
-  await store.remove().catch(ignoreStatus(404))
+  await docker.getVolume(storeOf(world)).remove().catch(ignoreStatus(404))
 }
 
 export class SnapshotStore {
@@ -63,10 +78,17 @@ export class SnapshotStore {
     const originals = await Promise.all(containers.map(({ id }) => docker.getContainer(id).inspect()))
     const volumes = [...new Set(originals.flatMap((original) => this.#writableVolumesOf(original)))]
     await docker.createVolume({ Name: storeOf(this.#world), Labels: this.#labels })
+    const repo = repositoryOf(this.#world)
+    const tags = containers.map(({ isStateless }) => (isStateless ? null : randomUUID()))
+    await mkdir(worldFolder(this.#world), { recursive: true })
+    await writeFile(
+      pendingFileOf(this.#world),
+      tags.flatMap((tag) => (tag === null ? [] : `${repo}:${tag}\n`)).join(''),
+    )
     const commits = originals.map(async (original, index) => {
+      const tag = tags[index]!
       // A stateless container keeps its image's tag, which follows later builds.
-      if (containers[index]!.isStateless) return specOf(original, original.Config.Image)
-      const [repo, tag] = [repositoryOf(this.#world), randomUUID()]
+      if (tag === null) return specOf(original, original.Config.Image)
       // Overwrite the creation ID in the image. A restored container with the same ID as its image would be ignored as
       // a user's copy (see `withoutCopies`).
       const origin = `${firstCreationLabel}=${firstCreationOf(original)} ${firstImageLabel}=${firstImageOf(original)}`
@@ -74,7 +96,9 @@ export class SnapshotStore {
       await docker.getContainer(original.Id).commit({ repo, tag, changes })
       return specOf(original, `${repo}:${tag}`)
     })
-    await settleAllOrThrow([...commits, this.#copy(volumes, '/volumes', '/snapshot')])
+    await settleAllOrThrow([...commits, this.#copy(volumes, '/volumes', '/snapshot')]).finally(() =>
+      rm(pendingFileOf(this.#world), { force: true }),
+    )
     return { volumes, containers: await Promise.all(commits) }
   }
 

@@ -37,7 +37,12 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
   assert.match(await app.firedrill(3, 'try-workload'), /replaced the key of the first/)
   assert.equal(await app.runningSinceMs(), sinceMs)
 
-  assert.match(await app.record(saveMinifluxCategory), /stores its key in categories/)
+  const recorded = await app.record(async (page, marker) => {
+    await page.goto('/')
+    await assert.rejects(page.evaluate("fetch('http://real.invalid/')"))
+    await saveMinifluxCategory(page, marker)
+  })
+  assert.match(recorded, /Blocked a request to real\.invalid.*stores its key in categories/s)
   const topology = app.read('firedrill.yaml')
   assert.match(topology, /# The services that the app uses.*password: '\$\{ADMIN_PASSWORD\}'.*category\/save/s)
   assert.doesNotMatch(topology, /not-a-real|[\w-]{40}/)

@@ -183,3 +183,28 @@ test('a token is not saved even if neither its name nor its value looks like one
   assert.doesNotMatch(JSON.stringify(workload), /planted/)
   assert.deepEqual(Object.values(variables), [password, 'planted-tenant-7'])
 })
+
+test("the value of a password input, a login's address and a prefilled text stay out of the workload", async (context) => {
+  const app: App = () => {
+    const notes = new Set<unknown>()
+    return ({ route, form }) => {
+      if (route === 'GET /')
+        return [200, '<input name=email><input name=pin type=PASSWORD><input name=go value="Log in">']
+      if (route === 'POST /enter')
+        return form.get('pin') === '739184' ? [200, '<input name=phone value="+1 555">'] : [401]
+      if (route === 'POST /notes') return [201, { count: notes.add(form.get('title')).size }]
+      return notes.has(route.slice('GET /'.length)) ? [200, route] : [404]
+    }
+  }
+  const { workload, variables } = await record(context, app, async (browser) => {
+    const post = (path: string, fields: Record<string, string>) =>
+      browser(path, { method: 'POST', body: new URLSearchParams(fields) })
+    await browser('/')
+    await post('/enter', { email: 'jane@example.test', pin: '739184', go: 'Log in' })
+    await post('/notes', { title: marker, phone: '+1 555', text: 'Typed text' })
+    await browser(`/${marker}`)
+  })
+  assert.deepEqual(variables, { APP_EMAIL: 'jane@example.test', APP_PASSWORD: '739184' })
+  assert.deepEqual(workload['login'], { post: '/enter', form: { email: '${APP_EMAIL}', pin: '${APP_PASSWORD}' } })
+  assert.deepEqual(workload['write'], { post: '/notes', form: { title: '{key}', text: 'Typed text' } })
+})

@@ -5,9 +5,11 @@ import type { ValueSource } from '#schema/load/http-template.ts'
 import { escapeDollars } from '#util/json-strings.ts'
 import { parseJson } from '#util/parse-json.ts'
 import { isPlaceholder } from '#util/secret-patterns.ts'
+import { isDistinctive } from '#util/secrets.ts'
 import { redirectPattern } from '../trial.ts'
 import { completesItem, Correlator, type Supplier } from './correlate.ts'
 import {
+  bodyValuesOf,
   cookiesSentBy,
   cookiesSetBy,
   type Exchange,
@@ -19,6 +21,7 @@ import {
   sends,
   urlPartsOf,
 } from './exchange.ts'
+import { Inputs } from './inputs.ts'
 import { findLogin, inlinePasswordsOf, type Read } from './roles.ts'
 import {
   escapePattern,
@@ -34,6 +37,7 @@ import {
 /** The parts of a browser's requests that most apps do not need. */
 export const omissions = [
   'empty',
+  'prefilled',
   'generated',
   'agent',
   'unexplained',
@@ -95,11 +99,17 @@ interface Part extends NamedValue {
 const ignoredHeader =
   /^(:|sec-|if-|accept-|proxy-|x-forwarded-for|(host|cookie|connection|content-(length|type)|cache-control|pragma|priority|dnt|te|expect|upgrade-insecure-requests|keep-alive|transfer-encoding|purpose|baggage|sentry-trace|traceparent)$)/
 const databaseVariable = /postgres|pg|mysql|maria|redis|mongo|rabbit|db|database|smtp/i
+/** Matches an option, an ID or a user name, as opposed to a text that may be personal data. */
+const plainWord = /^[\w./-]*$/
 const maxInlineLength = 500
 /** Marks a JSON number that must be sent as text, because it is a placeholder or does not fit a double. */
 const unquoted = '\u0001'
 
 const titleCase = (name: string): string => name.replaceAll(/\b[a-z]/g, (letter) => letter.toUpperCase())
+
+/** Whether the text has the value in quotes, or as the content of an XML element. */
+const isQuoted = (value: string, text: string): boolean =>
+  new RegExp(`["'>]${escapePattern(value)}\\\\?["'<]`).test(text)
 
 function unusedName(stem: string, isTaken: (name: string) => boolean): string {
   let name = stem
@@ -112,6 +122,7 @@ class Drafter {
   readonly #project: Project
   readonly #choices: Choices
   readonly #login: Exchange | undefined
+  readonly #inputs: Inputs
   readonly #correlator: Correlator
   /** Finds the suppliers whose requests each write repeats for itself. */
   readonly #writeCorrelator: Correlator
@@ -128,6 +139,7 @@ class Drafter {
     this.#project = project
     this.#choices = choices
     this.#login = findLogin(recording, choices.write)
+    this.#inputs = Inputs.of(recording)
     this.#correlator = new Correlator(recording, this.#login, { hasKey: false })
     this.#writeCorrelator = new Correlator(recording, this.#login, { hasKey: true })
   }
@@ -338,7 +350,15 @@ class Drafter {
     if (place === 'field' && /^[a-z]*1\d{12}$/.test(value) && this.#omits('generated')) return undefined
     const whole = this.#placeholder(part, use)
     if (whole !== undefined) return whole ?? undefined
-    const passwords = inlinePasswordsOf(value)
+    if (place === 'field' && !plainWord.test(value)) {
+      const author = this.#inputs.authorOf(part)
+      if (author === 'app' && this.#omits('prefilled')) return undefined
+      if (author === 'user' && use.exchange === this.#login) return this.#publicVariable(part.name, value)
+    }
+    // A weak password, such as `admin`, is also a part of other words.
+    const isInside = (password: string): boolean =>
+      isDistinctive(password) ? value.includes(password) : isQuoted(password, value)
+    const passwords = [...inlinePasswordsOf(value), ...this.#inputs.passwords.filter(isInside)]
     const pieces = value.split(
       new RegExp(`(${[...passwords.map(escapePattern), String.raw`[\w-][\w.-]{15,}`].join('|')})`),
     )
@@ -363,6 +383,7 @@ class Drafter {
       ) ?? []
     if (captured !== undefined) return `{${captured}}`
     if (isPasswordName(name) && place !== 'segment' && !isPlaceholder(value)) return this.#variable(name, value)
+    if (this.#isTypedPassword(part, use)) return this.#variable('password', value)
     // Judge a path segment by its value alone. Its `name` is just the preceding segment, as in /session/create.
     if (isToken(place === 'segment' ? { name: '', value } : part)) return this.#token(part, use)
     if (this.#mayBeToken(part, use)) return this.#token(part, use)
@@ -371,6 +392,15 @@ class Drafter {
     return isNumber && isFresh && [write, ...completion].includes(use.exchange)
       ? this.#newNumber(part, use.exchange)
       : undefined
+  }
+
+  #isTypedPassword(part: Part, { exchange }: Use): boolean {
+    const { value, place } = part
+    if (!this.#inputs.passwords.includes(value)) return false
+    if (!/^[a-z]+$/i.test(value) || isDistinctive(value)) return true
+    // A password such as `admin` may also be a part of a path, or the user's name beside a field named `password`.
+    const isInPath = place === 'segment' && exchange.path.includes(`/${value}`)
+    return !isInPath && !bodyValuesOf(exchange).some((other) => other.value === value && isPasswordName(other.name))
   }
 
   /**
@@ -470,6 +500,11 @@ class Drafter {
 
   #variable(name: string, value: string): string {
     this.#secrets.push(value)
+    return this.#publicVariable(name, value)
+  }
+
+  /** A variable for a value that the app may also show, such as the email address of a login. */
+  #publicVariable(name: string, value: string): string {
     const all = { ...this.#project.variables, ...this.#variables }
     // Reuse a variable with the same value, but not a database's, whose password may be the same by chance.
     const isSame = (candidate: string): boolean =>

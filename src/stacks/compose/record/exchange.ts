@@ -35,6 +35,8 @@ export interface Recording {
   readonly marker: string
   /** The app's JavaScript files. A value that they contain is a public constant. */
   readonly scripts: readonly string[]
+  /** The values of the password inputs, if a browser has reported them. */
+  readonly typedPasswords: readonly string[]
   readonly hasWebSocket: boolean
 }
 

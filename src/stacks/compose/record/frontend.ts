@@ -24,6 +24,20 @@ export interface Frontend {
   readonly publishedPort: number | undefined
 }
 
+/** A further address of the app, which firedrill cannot find because it is in a file, a bundle or the database. */
+export interface Alias {
+  /** With its port, unless that is the default one. */
+  readonly host: string
+  /** `SERVICE` or `SERVICE:PORT`. By default, the alias belongs to the frontend that the user opens. */
+  readonly service: string | undefined
+}
+
+export interface FrontendOptions {
+  /** `SERVICE` or `SERVICE:PORT` */
+  readonly service?: string
+  readonly alias?: readonly Alias[]
+}
+
 async function frontendOf(
   crawler: Crawler,
   { outline }: Definition,
@@ -53,14 +67,13 @@ async function frontendOf(
 
 /**
  * Finds the frontends. The first is the one that the user opens. The others are the remaining published ports, such as
- * the API of a single-page app.
- * @param selected `SERVICE` or `SERVICE:PORT`
- * @throws EnvironmentError if the selected service does not serve HTTP
+ * the API of a single-page app, and those that have an alias.
+ * @throws EnvironmentError if a selected service does not serve HTTP
  */
 export async function findFrontends(
   world: ComposeWorld,
   definition: Definition,
-  selected: string | undefined,
+  { service, alias: aliases = [] }: FrontendOptions,
   options: ReadyOptions,
 ): Promise<readonly [Frontend, ...Frontend[]]> {
   const servers = await findServers(world, definition)
@@ -70,22 +83,30 @@ export async function findFrontends(
     return `${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`
   }
   if (all.length === 0) throw new EditNeeded('no app listens for other containers. Bind it to 0.0.0.0.')
-  const first = all.find((candidate) => selected === undefined || `${nameOf(candidate)}:`.startsWith(`${selected}:`))
-  if (first === undefined)
+  const select = (selected: string | undefined): (typeof all)[number] => {
+    const found = all.find((candidate) => selected === undefined || `${nameOf(candidate)}:`.startsWith(`${selected}:`))
+    if (found !== undefined) return found
     throw new EnvironmentError(`${selected} is not an app that listens; choose one of ${all.map(nameOf).join(', ')}`)
+  }
+  const first = select(service)
+  const aliasesOf = Map.groupBy(aliases, (alias) => select(alias.service ?? service))
   const isPublished = (candidate: (typeof all)[number]): boolean =>
     publishedPortOf(
       definition.outline.services.get(candidate.server.instance.source)!,
       Number(nameOf(candidate).split(':')[1]),
     ) !== undefined
-  const others = all.filter((candidate) => candidate !== first && isPublished(candidate))
-  const describe = ({ server, entrance }: (typeof all)[number]) =>
-    frontendOf(crawlerOf(world, options), definition, server, entrance)
+  const others = all.filter((candidate) => candidate !== first && (isPublished(candidate) || aliasesOf.has(candidate)))
+  const describe = async (candidate: (typeof all)[number]): Promise<Frontend> => {
+    const frontend = await frontendOf(crawlerOf(world, options), definition, candidate.server, candidate.entrance)
+    const found = frontend.aliases.filter((host) => aliases.every((alias) => alias.host !== host))
+    const stated = (aliasesOf.get(candidate) ?? []).map(({ host }) => host)
+    return { ...frontend, aliases: [...found, ...stated] }
+  }
   return [await describe(first), ...(await Array.fromAsync(others, describe))]
 }
 
-/** The separators of a URL in HTML, in JSON from PHP, and in a parameter. */
-const spellings = ['://', String.raw`:\/\/`, '%3A%2F%2F'] as const
+/** The separators of a URL in HTML, in JSON from PHP, in a parameter, and as some templates escape them. */
+const spellings = ['://', String.raw`:\/\/`, '%3A%2F%2F', ':&#x2F;&#x2F;', String.raw`:\u002F\u002F`] as const
 
 /** @param origins maps each host to replace, with its port, to its new origin, such as `http://127.0.0.1:4000` */
 export function replaceOrigins(text: string, origins: ReadonlyMap<string, string>): string {

@@ -4,6 +4,7 @@ import { test, type TestContext } from 'node:test'
 import { writeProject } from '#test/fixtures/compose-project.ts'
 import type { Frontend } from './frontend.ts'
 import { readArchive, recordingOf } from './har.ts'
+import { Inputs } from './inputs.ts'
 
 const frontend: Frontend = {
   origin: 'http://app:8000',
@@ -41,6 +42,17 @@ test('no request names the recorded host, and those to other hosts are dropped',
     ['back', 'http://app:8000/notes'],
   ])
   assert.doesNotMatch(JSON.stringify(exchanges), /shop\.example/)
+})
+
+test("a password input is found in a script's template", async (context) => {
+  const text = String.raw`render("<input id=\"pin\" type=\"password\">")`
+  const response = { status: 200, headers: [], content: { mimeType: 'text/javascript', text } }
+  const entries = [
+    { ...entry('GET', 'https://shop.example/app.js'), response },
+    entry('POST', 'https://shop.example/notes', '{"pin":739184,"title":"marker7"}', 'application/json'),
+  ]
+  const recording = await recordingOf(await read(context, JSON.stringify({ log: { entries } })), [frontend])
+  assert.deepEqual(Inputs.of(recording).passwords, ['739184'])
 })
 
 test('an upload whose body the browser has omitted is explained', async (context) => {

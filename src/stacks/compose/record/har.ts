@@ -129,6 +129,7 @@ async function toRecording(
     exchanges: await Array.fromAsync(kept, convert),
     marker,
     scripts: entries.filter(({ response }) => isScript(response.content.mimeType)).map(textOf),
+    typedPasswords: [],
     hasWebSocket: entries.some(({ response }) => response.status === 101),
   }
 }

@@ -54,6 +54,17 @@ test('single sign-on and WebSockets are named as unsupported', async (context) =
   assert.match(explainMissingMarker(proxy.recording)!, /WebSocket.*single sign-on/s)
 })
 
+for (const address of ['//real.invalid/a?b', 'HTTP://user@Real.invalid:80/a?b', String.raw`/\real.invalid/a?b`])
+  test(`a redirect to ${address} stays in the world`, async (context) => {
+    const { proxy } = await startApp(context, () => () => [
+      307,
+      '',
+      { location: address, refresh: `0;URL='${address}'` },
+    ])
+    const { headers } = await createBrowser(proxy.url)('/')
+    assert.deepEqual([headers.get('location'), headers.get('refresh')], [`${proxy.url}/a?b`, `0; url=${proxy.url}/a?b`])
+  })
+
 test('a recording without the marker says what to do', async (context) => {
   const { proxy } = await startApp(context, () => () => [200])
   const browser = createBrowser(proxy.url)

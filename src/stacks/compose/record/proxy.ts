@@ -10,13 +10,22 @@ import {
 } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { buffer } from 'node:stream/consumers'
+import { buffer, json } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { connect as connectTls } from 'node:tls'
+import { z } from 'zod'
 import type { Gateway } from '#stacks/plugin.ts'
 import { EnvironmentError, messageOf, reasonOf } from '#util/errors.ts'
 import { mapStrings } from '#util/json-strings.ts'
 import { loopback } from '../search/links.ts'
+import {
+  blockedPathOf,
+  confiningPolicy,
+  confiningScript,
+  describeBlocked,
+  ownPaths,
+  withConfiningScript,
+} from './confine.ts'
 import { type Exchange, isScript, isWorthKeeping, parseFields, type Recording } from './exchange.ts'
 import { singleSignOn, singleSignOnMessage, webSocketMessage } from './failures.ts'
 import { type Frontend, replaceOrigins } from './frontend.ts'
@@ -35,9 +44,16 @@ export interface ProxyOptions {
 /** Without these headers, every response is complete and uncompressed. */
 const droppedRequestHeader =
   /^(accept-encoding|if-none-match|if-modified-since|connection|keep-alive|transfer-encoding|expect)$/
-const droppedResponseHeader = /^(connection|keep-alive|transfer-encoding|strict-transport-security)$/
+/** The app's own policies are dropped, because they name its real addresses and would send reports there. */
+const droppedResponseHeader =
+  /^(connection|keep-alive|transfer-encoding|strict-transport-security|content-security-policy.*|report-to|reporting-endpoints)$/
+/** The values of `Sec-Fetch-Dest` for the files that may come from any host. */
+const assetDestinations = new Set(['script', 'style', 'image', 'font', 'audio', 'video'])
 /** The limit on a recording's size. A test suite may send far more than a person. */
 const maxRecordedBytes = 512 * 2 ** 20
+
+const violationReport = z.object({ 'csp-report': z.object({ 'blocked-uri': z.string() }) })
+const passwordEdit = z.object({ input: z.string(), number: z.int(), value: z.string() })
 
 const without = (headers: IncomingHttpHeaders, dropped: RegExp): IncomingHttpHeaders =>
   Object.fromEntries(Object.entries(headers).filter(([name]) => !dropped.test(name)))
@@ -66,6 +82,8 @@ export class RecordingProxy implements AsyncDisposable {
   readonly #exchanges: (Exchange | null)[] = []
   readonly #scripts = new Set<string>()
   readonly #warnings = new Set<string>()
+  /** The latest edit of each password input. */
+  readonly #passwords = new Map<string, z.infer<typeof passwordEdit>>()
   #recordedBytes = 0
   #hasWebSocket = false
 
@@ -87,7 +105,17 @@ export class RecordingProxy implements AsyncDisposable {
 
   get recording(): Recording {
     const exchanges = this.#exchanges.filter((exchange) => exchange !== null)
-    return { exchanges, marker: this.#options.marker, scripts: [...this.#scripts], hasWebSocket: this.#hasWebSocket }
+    return {
+      exchanges,
+      marker: this.#options.marker,
+      scripts: [...this.#scripts],
+      typedPasswords: [...this.#passwords.values()].map(({ value }) => value),
+      hasWebSocket: this.#hasWebSocket,
+    }
+  }
+
+  get #origins(): readonly string[] {
+    return [...this.#toPublic.keys()].map((host) => `http://${host}`)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -96,7 +124,7 @@ export class RecordingProxy implements AsyncDisposable {
 
   async #listen(frontend: Frontend, wanted: number): Promise<void> {
     const server = createServer((request, response) => {
-      this.#forward(frontend, request, response).catch((error: unknown) => {
+      this.#answer(frontend, request, response).catch((error: unknown) => {
         if (response.headersSent) response.destroy()
         else response.writeHead(502).end(`firedrill cannot reach ${frontend.origin}: ${messageOf(error)}\n`)
       })
@@ -128,11 +156,50 @@ export class RecordingProxy implements AsyncDisposable {
     return connectTls({ socket, servername: headers['host']!.split(':')[0], rejectUnauthorized: false })
   }
 
-  async #forward(frontend: Frontend, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #answer(frontend: Frontend, request: IncomingMessage, response: ServerResponse): Promise<void> {
     // Accept only loopback hosts. Any other means a DNS rebinding attack, or a client that expects a forward proxy.
     const { host = '' } = request.headers
     if (!request.url!.startsWith('/') || !loopback.test(host.replace(/:\d+$/, '')))
       return void response.writeHead(421).end(`Send the request to ${this.url} itself.\n`)
+    // A service worker could answer with pages that lack the policy, and would outlive the recording.
+    if (request.headers['service-worker'] !== undefined) return void response.writeHead(404).end()
+    response.setHeader('content-security-policy', confiningPolicy(this.#origins))
+    const { pathname, searchParams } = new URL(this.url + request.url!)
+    switch (pathname) {
+      case ownPaths.script:
+        return void response
+          .writeHead(200, { 'content-type': 'text/javascript' })
+          .end(confiningScript(this.#origins, this.#toLocal))
+      case ownPaths.blocked:
+        return void response.writeHead(403, { 'content-type': 'text/plain' }).end(this.#block(searchParams.get('to')))
+      case ownPaths.report:
+        this.#block(violationReport.parse(await json(request))['csp-report']['blocked-uri'])
+        return void response.writeHead(204).end()
+      case ownPaths.password:
+        this.#keepPassword(passwordEdit.parse(await json(request)))
+        return void response.writeHead(204).end()
+      default:
+        return this.#forward(frontend, request, response)
+    }
+  }
+
+  /** Warns of a request that the browser has not sent, and returns the warning. */
+  #block(address: string | null): string | undefined {
+    const url = URL.parse(address ?? '')
+    if (url === null) return undefined
+    this.#hasWebSocket ||= url.protocol.startsWith('ws')
+    const isRewritten = this.#options.frontends.some(({ aliases }) => aliases.includes(url.host))
+    const message = describeBlocked(url, { isRewritten })
+    this.#warn(message)
+    return message
+  }
+
+  /** The edits may arrive in any order. */
+  #keepPassword(edit: z.infer<typeof passwordEdit>): void {
+    if (edit.number > (this.#passwords.get(edit.input)?.number ?? 0)) this.#passwords.set(edit.input, edit)
+  }
+
+  async #forward(frontend: Frontend, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const place = this.#exchanges.push(null) - 1
     const publish = (text: string): string => replaceOrigins(text, this.#toPublic)
     const body = mapBytes(await buffer(request), publish)
@@ -151,7 +218,9 @@ export class RecordingProxy implements AsyncDisposable {
     )
     const status = answer.statusCode!
     const type = answer.headers['content-type'] ?? ''
+    const destination = request.headers['sec-fetch-dest'] ?? ''
     const localHeaders = this.#localizeHeaders(answer.headers)
+    if (!assetDestinations.has(destination)) this.#confineRedirects(localHeaders)
     const isDownload = sent.method === 'GET' && !/text|json|xml|script|^$/.test(type)
     if (isDownload || type.includes('event-stream') || sent.method === 'HEAD') {
       response.writeHead(status, localHeaders).flushHeaders()
@@ -165,8 +234,13 @@ export class RecordingProxy implements AsyncDisposable {
       this.#exchanges[place] = { ...sent, origin: frontend.origin, body, fields, response: received }
       this.#options.onExchange(this.#exchanges[place])
     }
-    const localized = mapBytes(content, (text) => replaceOrigins(text, this.#toLocal))
-    response.writeHead(status, { ...localHeaders, 'content-length': localized.length }).end(localized)
+    let localized = mapBytes(content, (text) => replaceOrigins(text, this.#toLocal))
+    const isBrowsersPage = request.headers['sec-fetch-mode'] === 'navigate' && type.includes('html')
+    if (isBrowsersPage && answer.headers['content-encoding'] === undefined)
+      localized = mapBytes(localized, withConfiningScript)
+    // A later recording on this port may rewrite other addresses.
+    response.writeHead(status, { ...localHeaders, 'cache-control': 'no-cache', 'content-length': localized.length })
+    response.end(localized)
   }
 
   #hasRoomFor(bytes: number): boolean {
@@ -177,19 +251,35 @@ export class RecordingProxy implements AsyncDisposable {
   }
 
   /**
-   * Treats a further host as the app's own. The app's base URL may be in a file or in its database, and the browser
-   * must not follow it to the real site.
+   * Returns the address that replaces the target of a redirect. Another host is taken for the app's own, because the
+   * app's base URL may be in a file or in its database.
    */
-  #adoptHost({ host, hostname, search }: URL): void {
-    if (singleSignOn.test(search)) return this.#warn(singleSignOnMessage)
-    this.#toLocal.set(host, this.url)
-    if (!loopback.test(hostname))
-      this.#warn(`The app redirected to ${host}, which is taken for its own address. Single sign-on is not supported.`)
+  #confineTarget(address: string): string {
+    const target = URL.parse(address, this.url)
+    if (!target?.protocol.startsWith('http') || this.#origins.includes(target.origin)) return address
+    const { host, hostname, pathname, search, hash } = target
+    if (!this.#toLocal.has(host)) {
+      if (singleSignOn.test(search)) {
+        this.#warn(singleSignOnMessage)
+        return this.url + blockedPathOf(target)
+      }
+      this.#toLocal.set(host, this.url)
+      if (!loopback.test(hostname))
+        this.#warn(
+          `The app redirected to ${host}, which is taken for its own address. Single sign-on is not supported.`,
+        )
+    }
+    return this.#toLocal.get(host)! + replaceOrigins(pathname + search + hash, this.#toLocal)
+  }
+
+  #confineRedirects(headers: IncomingHttpHeaders): void {
+    const { location, refresh } = headers
+    if (location !== undefined) headers.location = this.#confineTarget(location)
+    const [, delay, address] = /^([\d.]+)[\s;,]+(?:url\s*=\s*)?['"]?([^'"]+)/i.exec(String(refresh)) ?? []
+    if (address !== undefined) headers['refresh'] = `${delay}; url=${this.#confineTarget(address)}`
   }
 
   #localizeHeaders(received: IncomingHttpHeaders): IncomingHttpHeaders {
-    const target = URL.parse(received.location ?? '')
-    if (target !== null && !this.#toLocal.has(target.host)) this.#adoptHost(target)
     const headers = mapStrings(without(received, droppedResponseHeader), (text) => replaceOrigins(text, this.#toLocal))
     if (headers['set-cookie'] !== undefined) headers['set-cookie'] = headers['set-cookie'].map(localizeCookie)
     return headers

@@ -14,6 +14,7 @@ import {
   sends,
   urlPartsOf,
 } from './exchange.ts'
+import { Inputs } from './inputs.ts'
 import { findSources, isIdName, isPasswordName, looksRandom } from './values.ts'
 
 const maxCompletionSteps = 3
@@ -30,20 +31,23 @@ export function inlinePasswordsOf(text: string): readonly string[] {
     .map((span) => text.slice(...span))
 }
 
-function sendsPassword(exchange: Exchange): boolean {
-  const isPassword = ({ name, value }: NamedValue): boolean =>
-    value !== '' && (isPasswordName(name) || name === 'client_secret' || inlinePasswordsOf(value).length > 0)
-  return exchange.method !== 'GET' && bodyValuesOf(exchange).some(isPassword)
-}
+const isNamedPassword = ({ name, value }: NamedValue): boolean =>
+  value !== '' && (isPasswordName(name) || name === 'client_secret' || inlinePasswordsOf(value).length > 0)
 
 /**
  * Finds the last login before a request, because earlier attempts may have been mistyped. Sign-up forms have passwords
  * too.
  */
-export function findLogin({ exchanges, marker }: Recording, before: Exchange): Exchange | undefined {
-  const attempts = exchanges
+export function findLogin(recording: Recording, before: Exchange): Exchange | undefined {
+  const { exchanges, marker } = recording
+  const { passwords } = Inputs.of(recording)
+  const earlier = exchanges
     .slice(0, exchanges.indexOf(before))
-    .filter((exchange) => isReplayable(exchange) && sendsPassword(exchange) && !sends(exchange, marker))
+    .filter((exchange) => isReplayable(exchange) && exchange.method !== 'GET' && !sends(exchange, marker))
+  const named = earlier.filter((exchange) => bodyValuesOf(exchange).some(isNamedPassword))
+  // The name is the better evidence, because a weak password may equal the value of another field.
+  const typed = earlier.filter((exchange) => bodyValuesOf(exchange).some(({ value }) => passwords.includes(value)))
+  const attempts = named.length > 0 ? named : typed
   return attempts.findLast(({ path }) => loginWord.test(path)) ?? attempts.at(-1)
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { readFileSync, statSync } from 'node:fs'
+import { existsSync, linkSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { readSourceFile } from '#stacks/plugin.ts'
@@ -16,14 +16,20 @@ const draft = {
   unexplained: [],
 }
 
-async function save(context: TestContext, files: Record<string, string>, ...gitCommands: string[][]) {
+function createProject(context: TestContext, files: Record<string, string>, ...gitCommands: string[][]): string {
   const folder = writeProject(context, { 'firedrill.yaml': 'compose: compose.yaml\n', ...files })
   for (const words of gitCommands) execFileSync('git', ['-C', folder, ...words])
+  return folder
+}
+
+async function saveIn(folder: string) {
   const file = await readSourceFile(join(folder, 'firedrill.yaml'))
   const definition = { file, settings: { compose: [join(folder, 'compose.yaml')] } } as unknown as Definition
   const { notes } = await saveWorkload(definition, { draft, reached: {}, tables: { direct: [], late: [] } }, new Map())
   return { folder, notes: notes.join('\n'), read: (name: string) => readFileSync(join(folder, name), 'utf8') }
 }
+
+const save = (...project: Parameters<typeof createProject>) => saveIn(createProject(...project))
 
 test('a workload that firedrill found is replaced, and the other comments stay', async (context) => {
   const found = `${foundComment}\n${checkComment}\nworkload:\n  requests:\n    home: { get: http://app/ } # reaches db\n`
@@ -64,8 +70,39 @@ test('a password is not added to a .env file that Git tracks', async (context) =
   assert.match(notes, /Export APP_PASSWORD/)
 })
 
+const waysToTrackedFile: Readonly<Record<string, (path: (name: string) => string) => void>> = {
+  'a link': (path) => symlinkSync('envs/dev.env', path('.env')),
+  'a hard link': (path) => linkSync(path('envs/dev.env'), path('.env')),
+  'a dangling link through a linked folder'(path) {
+    symlinkSync('envs/local', path('current'))
+    symlinkSync('current/../dev.env', path('.env'))
+    rmSync(path('envs/dev.env'))
+  },
+  'a repository that Git cannot read'(path) {
+    symlinkSync('envs/dev.env', path('.env'))
+    writeFileSync(path('.git/index'), 'damaged')
+  },
+}
+
+for (const [way, prepare] of Object.entries(waysToTrackedFile))
+  test(`a password does not reach a tracked file by way of ${way}`, async (context) => {
+    const files = { 'envs/dev.env': '', 'envs/local/notes': '', '.gitignore': '.env\n' }
+    const folder = createProject(context, files, ['init', '-q'], ['add', '.'])
+    prepare((name) => join(folder, name))
+    const { notes, read } = await saveIn(folder)
+    assert.match(notes, /Export APP_PASSWORD.*Git/)
+    assert.ok(!existsSync(join(folder, 'envs/dev.env')) || read('envs/dev.env') === '')
+  })
+
+test('Git ignores the new file to which .env links', async (context) => {
+  const folder = createProject(context, { 'envs/notes': '', '.gitignore': '.env\n' }, ['init', '-q'])
+  symlinkSync('envs/dev.env', join(folder, '.env'))
+  const { read } = await saveIn(folder)
+  assert.deepEqual([read('envs/dev.env'), read('envs/.gitignore')], ["APP_PASSWORD='hunter 2$'\n", '/dev.env\n'])
+})
+
 test('a secret in an unexpected place prevents saving', () => {
-  const recording = { exchanges: [], marker: '', scripts: [], hasWebSocket: false }
+  const recording = { exchanges: [], marker: '', scripts: [], typedPasswords: [], hasWebSocket: false }
   const workload = { write: { post: 'http://app/?next=hunter%202%24' } }
   assert.throws(() => requireNoSecrets({ ...draft, workload }, recording), /nothing was saved/)
 })

@@ -1,9 +1,11 @@
 // Writes a derived workload into the user's project: the requests into the topology, and the passwords into `.env`.
 import { createHash } from 'node:crypto'
-import { appendFile, writeFile } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { existsSync, lstatSync } from 'node:fs'
+import { appendFile, readlink, realpath, writeFile } from 'node:fs/promises'
+import { basename, dirname, isAbsolute, join } from 'node:path'
 import { parseEnv } from 'node:util'
 import { Document, isMap, isNode, isScalar, parseDocument, visit } from 'yaml'
+import { formatList } from '#schema/values.ts'
 import { runProcess } from '#util/child-process.ts'
 import { EditNeeded } from '#util/errors.ts'
 import { displayPath, tryReadFile } from '#util/files.ts'
@@ -13,6 +15,7 @@ import type { Definition } from '../definition.ts'
 import { addToTopology, checkComment, foundComment } from '../search/edit-topology.ts'
 import type { Derived } from './derive.ts'
 import { cookiesSentBy, cookiesSetBy, type Recording } from './exchange.ts'
+import { Inputs } from './inputs.ts'
 import { looksRandom } from './values.ts'
 
 const maxFlowLength = 80
@@ -74,9 +77,10 @@ export function withoutWorkload(text: string): string {
  * Verifies that the workload contains no secret, because an app may put a token in an unexpected place. @throws
  * EditNeeded
  */
-export function requireNoSecrets({ workload, secrets }: Derived['draft'], { exchanges }: Recording): void {
-  const cookies = exchanges.flatMap((exchange) => [...cookiesSentBy(exchange), ...cookiesSetBy(exchange)])
-  const known = [...secrets.filter(isDistinctive), ...cookies.map(({ value }) => value).filter(looksRandom)]
+export function requireNoSecrets({ workload, secrets }: Derived['draft'], recording: Recording): void {
+  const cookies = recording.exchanges.flatMap((exchange) => [...cookiesSentBy(exchange), ...cookiesSetBy(exchange)])
+  const passwords = [...secrets, ...Inputs.of(recording).passwords]
+  const known = [...passwords.filter(isDistinctive), ...cookies.map(({ value }) => value).filter(looksRandom)]
   const leak = stringsIn(workload).find(({ text, path }) =>
     known.some((secret) =>
       [text, ...path].some(
@@ -96,17 +100,47 @@ function formatVariable(name: string, value: string): string | undefined {
   return parseEnv(line)[name] === value && !/['\n]|\\$/.test(value) ? line : undefined
 }
 
-/** Returns false if Git tracks the file. If Git would add it, it is listed in `.gitignore`. */
-async function keepOutOfGit(file: string, say: (text: string) => void): Promise<boolean> {
+/** The file that a write to `path` would change or create. @throws Error if its folder is missing, or the links form a loop */
+async function resolveTarget(path: string): Promise<string> {
+  try {
+    return await realpath(path)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    const folder = await realpath(dirname(path))
+    const isLink = lstatSync(path, { throwIfNoEntry: false }) !== undefined
+    if (!isLink) return join(folder, basename(path))
+    const target = await readlink(path)
+    // `join` would remove a `..` that follows a linked folder.
+    return resolveTarget(isAbsolute(target) ? target : `${folder}/${target}`)
+  }
+}
+
+const isInRepository = (folder: string): boolean =>
+  existsSync(join(folder, '.git')) || (folder !== dirname(folder) && isInRepository(dirname(folder)))
+
+/**
+ * Lists a file in `.gitignore` if Git would add it.
+ * @param file a path without links
+ * @returns the reason why the file must not get a secret, or null
+ */
+async function keepOutOfGit(file: string, say: (text: string) => void): Promise<string | null> {
+  const name = displayPath(file)
+  const facts = lstatSync(file, { throwIfNoEntry: false })
+  if (facts?.isFile() === false) return `${name} is not a regular file`
+  if (facts !== undefined && facts.nlink > 1) return `${name} has a hard link, which Git may track`
+  if (!isInRepository(dirname(file))) return null
   const git = async (...words: string[]): Promise<number> =>
     (await runProcess(['git', ...words, '--', basename(file)], { cwd: dirname(file) })).exitCode
-  if ((await git('ls-files', '--error-unmatch')) === 0) return false
-  const notIgnored = 1
-  if ((await git('check-ignore', '--quiet')) !== notIgnored) return true
+  const notTracked = 1
+  const listing = await git('ls-files', '--error-unmatch')
+  if (listing === 0) return `Git tracks ${name}`
+  if (listing !== notTracked) return `Git cannot tell whether it tracks ${name}`
+  const isIgnored = async (): Promise<boolean> => (await git('check-ignore', '--quiet')) === 0
+  if (await isIgnored()) return null
   const ignoreFile = join(dirname(file), '.gitignore')
   await appendLines(ignoreFile, [`/${basename(file)}`], 0o666)
   say(`${displayPath(ignoreFile)} now lists ${basename(file)}.`)
-  return true
+  return (await isIgnored()) ? null : `Git does not ignore ${name}`
 }
 
 async function appendLines(file: string, lines: readonly string[], mode: number): Promise<void> {
@@ -119,14 +153,17 @@ async function saveVariables(
   variables: Derived['draft']['variables'],
   say: (text: string) => void,
 ): Promise<void> {
-  const names = Object.keys(variables).join(' and ')
+  const names = formatList(Object.keys(variables))
   if (names === '') return
-  const file = join(folder, '.env')
+  const refuse = (reason: string): void =>
+    say(`Export ${names} with what you typed. It was not saved, because ${reason}.`)
+  const link = join(folder, '.env')
   const lines = Object.entries(variables).map(([name, value]) => formatVariable(name, value))
-  if (!lines.every((line) => line !== undefined))
-    return say(`Export ${names} with what you typed, because ${displayPath(file)} cannot quote it.`)
-  if (!(await keepOutOfGit(file, say)))
-    return say(`Export ${names} with what you typed. It was not saved, because Git tracks ${displayPath(file)}.`)
+  if (!lines.every((line) => line !== undefined)) return refuse(`${displayPath(link)} cannot quote it`)
+  const file = await resolveTarget(link).catch(() => null)
+  if (file === null) return refuse(`the link ${displayPath(link)} is broken`)
+  const obstacle = await keepOutOfGit(file, say)
+  if (obstacle !== null) return refuse(obstacle)
   await appendLines(file, lines, 0o600)
   say(`${displayPath(file)} now has ${names}. Do not commit that file; in CI, set the variable instead.`)
 }

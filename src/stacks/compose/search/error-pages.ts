@@ -1,6 +1,5 @@
 // Finds the error pages that a drill has counted as successes, and gives their requests a condition that rejects them.
 import {
-  describeChange,
   formatCondition,
   isLearned,
   type ResponseChange,
@@ -10,7 +9,7 @@ import {
 import { isNamedRequest } from '#schema/load/http-template.ts'
 import { type DriverSettings, workloadReply } from '#schema/load/driver.ts'
 import { areasOf } from '#schema/topology/layout.ts'
-import { readSourceFile, type SourceFile } from '#stacks/plugin.ts'
+import { describeChange, readSourceFile, type SourceFile } from '#stacks/plugin.ts'
 import { messageOf } from '#util/errors.ts'
 import type { ComposeWorld } from '../health.ts'
 import { displayPath } from '../source-file.ts'

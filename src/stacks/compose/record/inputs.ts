@@ -1,0 +1,49 @@
+// Classifies the values of a recording by the inputs of the app's pages, which say more than a field's name.
+import { selectElements } from '#util/html.ts'
+import { bodyValuesOf, type NamedValue, type Recording, urlPartsOf } from './exchange.ts'
+
+interface Input extends NamedValue {
+  readonly isPassword: boolean
+}
+
+/** Also finds the inputs in the templates of a script, and in JSON. A script may send a value under its input's ID. */
+function inputsIn(text: string): readonly Input[] {
+  const tags = text.match(/<input\s(?:"[^"]*"|'[^']*'|[^<>"'])*>/gi) ?? []
+  return selectElements('input', tags.join('').replaceAll(/\\(?=["'])/g, '')).map(({ attribs }) => ({
+    name: attribs['name'] ?? attribs['id'] ?? '',
+    value: attribs['value'] ?? '',
+    isPassword: attribs['type']?.toLowerCase() === 'password',
+  }))
+}
+
+export class Inputs {
+  static readonly #byRecording = new WeakMap<Recording, Inputs>()
+  /** The values that were entered as passwords, under any name. */
+  readonly passwords: readonly string[]
+  readonly #inputs: readonly Input[]
+
+  private constructor({ exchanges, scripts, typedPasswords }: Recording) {
+    const texts = new Set([...exchanges.map(({ response }) => response.body), ...scripts])
+    this.#inputs = [...texts].flatMap(inputsIn).filter(({ name }) => name !== '')
+    const names = new Set(this.#inputs.filter(({ isPassword }) => isPassword).map(({ name }) => name))
+    const sent = exchanges.flatMap((exchange) => [
+      ...urlPartsOf(exchange.path).filter(({ isSegment }) => !isSegment),
+      ...bodyValuesOf(exchange),
+    ])
+    const named = sent.filter(({ name }) => names.has(name)).map(({ value }) => value)
+    this.passwords = [...new Set([...typedPasswords, ...named])].filter((value) => value !== '')
+  }
+
+  /** Parses the recording only once, because every draft asks again. */
+  static of(recording: Recording): Inputs {
+    if (!Inputs.#byRecording.has(recording)) Inputs.#byRecording.set(recording, new Inputs(recording))
+    return Inputs.#byRecording.get(recording)!
+  }
+
+  /** Who filled in a field; undefined if no page had its input. */
+  authorOf({ name, value }: NamedValue): 'app' | 'user' | undefined {
+    const alike = this.#inputs.filter((input) => input.name === name)
+    if (alike.length === 0) return undefined
+    return alike.some((input) => input.value === value) ? 'app' : 'user'
+  }
+}
