@@ -14,7 +14,9 @@ test('the removal of a world includes the image that Docker is still committing'
   const id = await docker('run', '--detach', ...options, 'firedrill-redis', '-c', 'exec sleep 600')
   await docker('exec', id, 'sh', '-c', 'head -c 200M /dev/zero > /tmp/data')
   const container = rig.docker.getContainer(id)
-  const saving = new SnapshotStore(rig.docker, rig.name, await container.inspect()).save([{ id, isStateless: false }])
+  const store = new SnapshotStore(rig.docker, rig.name, await container.inspect())
+  // The result does not matter, because this stands for the killed command.
+  const saving = store.save([{ id, isStateless: false }]).catch(() => {})
   // Docker pauses a container while it commits it.
   await eventually('the commit', async () => (await container.inspect()).State.Paused)
   await Promise.all([removeWorld(rig.docker, rig.name), saving])

@@ -96,9 +96,11 @@ export class SnapshotStore {
       await docker.getContainer(original.Id).commit({ repo, tag, changes })
       return specOf(original, `${repo}:${tag}`)
     })
-    await settleAllOrThrow([...commits, this.#copy(volumes, '/volumes', '/snapshot')]).finally(() =>
-      rm(pendingFileOf(this.#world), { force: true }),
-    )
+    try {
+      await settleAllOrThrow([...commits, this.#copy(volumes, '/volumes', '/snapshot')])
+    } finally {
+      await rm(pendingFileOf(this.#world), { force: true })
+    }
     return { volumes, containers: await Promise.all(commits) }
   }
 
