@@ -153,7 +153,7 @@ export const stateExamples: Examples = {
     ),
     warns('files that no page needs', compared([], [uploads, store('redis')]), 'app:/data/uploads or redis'),
     warns('an unlogged table', compared([], [database, carts]), 'No compared page needed db:carts'),
-    warns('a page that has changed', compared([page({ keptRatio: 0.9 })], [uploads]), '/list has lost a part'),
+    warns('a page that has changed', compared([page({ keptRatio: 0.9 })], [uploads]), '‹/list› has lost a part'),
     warns('no page', compared([], [], { pages: [] }), 'No page was compared'),
   ],
 }
