@@ -8,7 +8,6 @@ class Notes {
     var url = "jdbc:postgresql://db/notes";
     pool.setJdbcUrl(url);
     pool.addDataSourceProperty("socketTimeout", "10");
-    pool.addDataSourceProperty("connectTimeout", "3");
     java.security.Security.setProperty("networkaddress.cache.ttl", "1");
     pool.setConnectionInitSql("SET transaction_read_only = off");
     pool.setUsername("notes");

@@ -19,16 +19,9 @@ remedies:
       notes:
         - The timeout does not end a large batch that is stuck in sending.
         - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'
-  - cures: [old-address, blocking]
-    change: Give up on a dead address with the driver's `connectTimeout`.
-    caution: A connection that takes over {{connect}} s to open fails, as when a serverless database wakes up.
-    docs: https://jdbc.postgresql.org/documentation/use/#connection-parameters
-    code:
-      where: where you configure the `HikariDataSource`, before the first connection
-      snippet: |-
-        pool.addDataSourceProperty("connectTimeout", "{{connect}}");
-      timeouts:
-        connect: { seconds: 3, min: 2 }
+  - cures: [blocking]
+    change: Limit the wait for a connection with `connectionTimeout`.
+    docs: https://github.com/brettwooldridge/HikariCP#frequently-used
   - cures: [old-address]
     change: Shorten the JVM's DNS cache with the security property `networkaddress.cache.ttl`.
     caution: The DNS setting applies to the whole JVM, and only if it precedes the first lookup.

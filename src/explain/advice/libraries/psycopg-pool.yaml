@@ -33,3 +33,6 @@ remedies:
   - cures: [stays-down]
     change: Limit the backoff between connection attempts with `reconnect_timeout`.
     docs: https://www.psycopg.org/psycopg3/docs/api/pool.html#psycopg_pool.ConnectionPool
+  - cures: [blocking]
+    change: Limit the wait for a connection with `timeout`.
+    docs: https://www.psycopg.org/psycopg3/docs/api/pool.html#psycopg_pool.ConnectionPool
