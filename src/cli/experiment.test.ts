@@ -19,7 +19,7 @@ const runWith = (verdict: Run['verdict']): Run => ({ verdict, durationMs: 1, pro
 
 for (const [line, expected] of [
   [`${sentinel} --vary environment.DOWN_AFTR=1,2`, /did you mean "DOWN_AFTER"/],
-  [`${sentinel} --vary nothing=1,2`, /found "nothing"/],
+  [`${sentinel} --vary nothing=1,2`, /no key or parameter "nothing"/],
   [`${sentinel} --vary topology.links=10ms,9s`, /500ms.*found "9s"/],
   [`${sentinel} --vary load.rate=`, /--vary must name/],
   [`${sentinel} --vary load.rate=20/s,20/s`, /listed twice/],

@@ -49,7 +49,7 @@ function servicesOf(topology: Topology): readonly Service[] {
 /** @param deployed the topology in normal operation, if `topology` has only the stores that survived a drill */
 export function stackFactsOf(topology: Topology, deployed = topology): StackFacts {
   const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly } = describeStack(topology)
-  const { writeHosts, effect } = topology
+  const { writeHosts, effect, unbuiltImages } = topology
   const services = servicesOf(topology)
   const notCovered = [...describeNotCovered(topology, services), ...describeUnlistedStores(topology, services)]
   const capacity = capacityBySite(deployed, servicesOf(deployed))
@@ -58,6 +58,7 @@ export function stackFactsOf(topology: Topology, deployed = topology): StackFact
   if (writeHosts !== undefined) facts.writeHosts = writeHosts
   if (monitoredServicesOf(topology).length > 0) facts.hasMonitoredServices = true
   if (effect !== undefined) facts.effect = effect
+  if (unbuiltImages !== undefined) facts.unbuiltImages = unbuiltImages
   if (isAvailabilityOnly) facts.isAvailabilityOnly = true
   if (services.some(({ readsKeys }) => readsKeys === 'singly')) facts.isReadIndirectly = true
   return capacity === undefined ? facts : { ...facts, capacity }

@@ -94,10 +94,7 @@ describe('invalid drill input', () => {
     [['run', 'region-loss', '--set', 'topology.region=a'], /--set topology\.region=a: .*did you mean "regions"/],
     [['run', 'region-loss', '--seed', 'x'], /--seed must be an integer/],
     [['validate', 'region-loss', '--set', 'x'], /--set: expected path=value/],
-    [
-      ['validate', 'region-loss', '--set', 'x=1'],
-      /--set x=1: expected a parameter of the runbook \(none is declared\) or a path/,
-    ],
+    [['validate', 'region-loss', '--set', 'x=1'], /--set x=1: the runbook has no key or parameter "x"/],
     [['validate'], /specify a runbook, a folder, --topology or --schema/],
     [['run'], /specify a runbook or --all; \.\/firedrill list runbooks/],
     [['run', 'region-loss', '--all'], /specify either runbooks \(region-loss\) or --all, not both/],

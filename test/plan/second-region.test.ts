@@ -72,3 +72,32 @@ void test('a game day offers only the moves that can work, and its runbook asks 
   assert.equal(parseGameDay(runbook, steps, settings).method[0]!.action!.kind, 'switchover')
   assert.deepEqual(parse(renderGameDay(runbook, steps)).topology, { 'second-region': { active: true } })
 })
+
+const attachments = { compose: join(checkout, 'examples/apps/attachments/compose.yaml') }
+const inRegion = (settings: object) => ({ 'second-region': settings })
+const mistakes: readonly (readonly [line: string, settings: object, message: RegExp])[] = [
+  ['validate', inRegion({ copy: ['ap:/tmp'] }), /copy\[0\]: ap is not a service .*did you mean "app"/],
+  ['validate', inRegion({ replicate: ['redis'] }), /replicate\[0\]: there is no service redis/],
+  ['validate', inRegion({ delay: 'far' }), /delay: expected .*, found "far"/],
+  ['validate', inRegion({ delay: 40 }), /delay: expected a duration such as .*, found 40/],
+  ['validate', inRegion({ interval: '1h' }), /interval: .* To rehearse a less frequent backup, remove this key/],
+  ['validate', inRegion({ copy: [{ app: '/tmp' }] }), /such as app:.*remove the space/],
+  ['validate', inRegion({ copy: 'app:/tmp' }), /expected a list, found "app:.tmp" .*in brackets/],
+  ['validate', inRegion(['app:/tmp']), /expected a mapping such as \{ pattern: … \}/],
+  ['validate', { ...attachments, ...inRegion({ copy: ['app:/static/css'] }) }, /app mounts .static read-only/],
+  ['validate', { 'setup-inputs': ['migrations/*.sql'] }, /setup-inputs\[0\]: no file matches/],
+  ['validate', { setup: ['login hunter2'] }, /such as \{ in: app, command: .*, found text$/m],
+  ['validate', { workload: { write: { put: 'http://app/${key}' } } }, /For the placeholder, write \{key\}/],
+  ['validate', { drills: { 'region-loss': { decision: '5m' } } }, /drills.region-loss.decision: the outage includes/],
+  ['run region-loss --dry-run --set decision=5m', {}, /--set decision=5m: the outage includes .* raise objectives.rto/],
+  ['run region-loss --dry-run --set objectives.rto=4s', {}, /--set objectives.rto=4s: .*the outage includes/],
+  ['run region-loss --dry-run --set decision=60', {}, /--set decision=60: expected a duration such as/],
+  ['run region-loss --dry-run --set second-region.pattern=backup', {}, /--set topology.second-region.pattern=/],
+]
+for (const [line, settings, message] of mistakes)
+  void test(`"${line}" explains ${message.source}`, async () => {
+    const dependencies = { db: { url: 'postgres://notes:not-a-real-secret@db/notes' } }
+    const { exitCode, stderr } = await besideApp(line, { dependencies, ...settings })
+    assert.match(stderr, message)
+    assert.equal(exitCode, 3)
+  })

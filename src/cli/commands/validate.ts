@@ -8,10 +8,19 @@ import { EnvironmentError, environmentExitCode } from '#util/errors.ts'
 import { RunbookInvalid } from '#plan/files/problems.ts'
 import { firedrill, orShipped } from '#world/host/checkout.ts'
 import { defaultRunbooks, yamlFilesIn } from '#plan/runbook/project.ts'
+import { isMapping } from '#plan/files/read-yaml.ts'
+import { readTopologyFile } from '#plan/runbook/chosen-drills.ts'
+import { activateSecondRegion } from '#plan/runbook/implied-settings.ts'
+import { setsTopology } from '#plan/topology/topology-overrides.ts'
 import { redactError } from '../output/redact-error.ts'
 import { print, printNotice } from '../shared.ts'
 import { topologyFileSchema } from '../topology-file-schema.ts'
-import { addTopologyFile, runbookSettingOption, topologyFromOptions } from '../options/topology-options.ts'
+import {
+  addTopologyFile,
+  mergeTopologyOptions,
+  runbookSettingOption,
+  topologyFromOptions,
+} from '../options/topology-options.ts'
 
 export function registerValidate(program: Command): void {
   const command = program
@@ -63,6 +72,7 @@ async function validate(stated: readonly string[], options: ValidateOptions): Pr
 
 async function validateFiles(stated: readonly string[], options: ValidateOptions): Promise<ValidationResult> {
   const names = stated.length > 0 ? stated : await defaultRunbooks(options.topology)
+  if (stated.length === 0) await checkSecondRegion(options)
   if (names.length === 0 && options.topology !== undefined) {
     const topology = await topologyFromOptions(options, true)
     for (const note of topologyNotes(topology)) printNotice(note)
@@ -78,6 +88,15 @@ async function validateFiles(stated: readonly string[], options: ValidateOptions
   for (const { file, runbook } of valid)
     for (const note of describeUnapplied(runbook.objectiveSources)) printNotice(`${file}: ${note}`)
   return { validFiles: valid.map(({ file }) => file), problems }
+}
+
+/** Generates the second region that a topology describes, because only some drills would reveal a mistake in it. */
+async function checkSecondRegion(options: ValidateOptions): Promise<void> {
+  const file = await readTopologyFile(options.topology)
+  const settings = options.set.filter(setsTopology)
+  const isInFile = isMapping(file?.data) && 'second-region' in file.data
+  if (isInFile || settings.some((setting) => setting.startsWith('topology.second-region')))
+    await mergeTopologyOptions({ ...options, set: [...settings, activateSecondRegion] })
 }
 
 function toFailedResult(error: unknown): ValidationResult {

@@ -1,9 +1,9 @@
 // Rejects objectives and abort conditions that the drill cannot measure, for example because the load is too low.
 // The metrics are defined in contributing/measuring.md.
 import { isMix } from '#schema/load/http-template.ts'
-import type { Objectives, Runbook } from '#schema/runbook/runbook.ts'
+import { type Objectives, parameterValues, type Runbook } from '#schema/runbook/runbook.ts'
 import { expectedOperations } from '#schema/runbook/runbook-load.ts'
-import { formatExactMs, formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#schema/values.ts'
+import { durationText, formatExactMs, formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#schema/values.ts'
 import { allLeaves, type LeafStep, mayDisturb, type Path, precedes } from '#schema/runbook/runbook-steps.ts'
 import { policy } from '#judge/policy.ts'
 import type { Problem } from '#schema/problem.ts'
@@ -39,6 +39,7 @@ export function measurabilityProblems(
     ...abortConditionProblems(runbook),
     ...lengthProblems(runbook),
     ...unreachableLimitProblems(runbook),
+    ...decisionProblems(runbook),
     ...gapProblems(runbook, totalLoad, rateName),
     ...recoveryWindowProblems(runbook),
     ...rareOperationProblems(runbook),
@@ -122,6 +123,16 @@ function unreachableLimitProblems(runbook: Runbook): readonly Problem[] {
         message: `this drill has fewer than ${limit} operations. Use at most ${max}.`,
       })),
   ]
+}
+
+/** Rejects an assumed time to decide that alone misses the RTO, because a generated region never takes over before it. */
+function decisionProblems(runbook: Runbook): readonly Problem[] {
+  const { rto } = runbook.objectives
+  const decisionMs = durationText.safeParse(parameterValues(runbook)['decision']).data
+  if (runbook.topology.secondRegion === undefined || rto === undefined || decisionMs === undefined) return []
+  if (decisionMs < rto) return []
+  const message = `the outage includes the ${formatExactMs(decisionMs)} to decide, so it cannot meet the rto of ${formatExactMs(rto)}. Shorten the decision, or raise objectives.rto.`
+  return [{ path: at('rto'), parameter: 'decision', message }]
 }
 
 /** The mean interval between operations in one area, and between writes across all areas. */

@@ -111,6 +111,40 @@ const typeNames: Readonly<Record<string, string>> = {
   boolean: 'true or false',
 }
 
+const nameOfType = (type: string): string => typeNames[type] ?? `a ${type}`
+
+/** Shows the form of a mapping by its required keys, or else by its first key. Empty for any other schema. */
+function exampleOf(schema: unknown): string {
+  if (schema instanceof z.ZodRecord) return ' such as { NAME: … }'
+  if (!(schema instanceof z.ZodObject)) return ''
+  const shape: Readonly<Record<string, z.ZodType>> = schema.shape
+  const keys = Object.keys(shape)
+  const required = keys.filter((key) => !shape[key]!.safeParse(undefined).success)
+  const shown = required.length > 0 ? required : keys.slice(0, 1)
+  return ` such as { ${shown.map((key) => `${key}: …`).join(', ')} }`
+}
+
+/** The types of which the value should have had one; empty if its type is not the problem. */
+function wantedTypes(issue: z.core.$ZodIssue): readonly string[] {
+  if (issue.code === 'invalid_type') return [issue.expected]
+  if (issue.code !== 'invalid_union') return []
+  return issue.errors.flat().flatMap((nested) => (nested.path.length === 0 ? wantedTypes(nested) : []))
+}
+
+/** Describes a value of the wrong type, and the YAML syntax that probably gave it that type. */
+function describeWrongType(issue: z.core.$ZodIssue, value: unknown): Pick<SchemaProblem, 'foundType' | 'note'> {
+  const wanted = wantedTypes(issue)
+  const type = Array.isArray(value) ? 'array' : typeof value
+  if (wanted.length === 0 || wanted.includes(type) || value === undefined || value === null) return {}
+  const foundType = nameOfType(type)
+  const isPair = type === 'object' && Object.keys(value).length === 1
+  if (isPair && wanted.includes('string') && !wanted.includes('record'))
+    return { foundType, note: 'YAML reads a colon and a space as a mapping; remove the space, or quote the value' }
+  if (type !== 'array' && wanted.every((other) => other === 'array'))
+    return { foundType, note: 'write a single entry in brackets too, as in [ENTRY]' }
+  return { foundType }
+}
+
 /** Returns the default message for a validation issue. It is used if the schema defines no custom message. */
 function expectedOf(issue: z.core.$ZodRawIssue): string {
   // For an invalid key, the nested issue has the specific message.
@@ -123,9 +157,7 @@ function expectedOf(issue: z.core.$ZodRawIssue): string {
     if (values.length > 0) return `expected one of ${[...new Set(values)].join(', ')}`
   }
   if (issue.code === 'invalid_value') return `expected one of ${issue.values.map(String).join(', ')}`
-  if (issue.code === 'invalid_type') {
-    return `expected ${typeNames[issue.expected] ?? `a ${issue.expected}`}`
-  }
+  if (issue.code === 'invalid_type') return `expected ${nameOfType(issue.expected)}${exampleOf(issue.inst)}`
   if (issue.code === 'too_small')
     return `expected at least ${String(issue.minimum)}${issue.origin !== 'array' ? '' : issue.minimum === 1 ? ' entry' : ' entries'}`
   if (issue.code === 'too_big') return `expected at most ${String(issue.maximum)}`
@@ -161,14 +193,16 @@ function fromIssue(schema: z.core.$ZodType, root: unknown, issue: z.core.$ZodIss
       return best.flatMap((nested) => fromIssue(schema, root, { ...nested, path: [...issue.path, ...nested.path] }))
     const actual = valueAt(root, issue.path)
     const hint = issue.discriminator === 'kind' && typeof actual === 'string' ? suggestWord(actual, faultKinds()) : ''
-    return [{ path, expected: issue.message, found: `${formatValue(actual)}${hint}` }]
+    return [
+      { path, expected: issue.message, found: `${formatValue(actual)}${hint}`, ...describeWrongType(issue, actual) },
+    ]
   }
   if (issue.code === 'invalid_key')
     return [{ path, expected: issue.message, found: `the key ${JSON.stringify(path.at(-1))}`, atKey: true }]
   const value = valueAt(root, issue.path)
   const isMissing = value === undefined && issue.code === 'invalid_type' && typeof path.at(-1) === 'string'
   const expected = isMissing ? `this key is required; ${issue.message}` : issue.message
-  return [{ path, expected, found: formatValue(value) }]
+  return [{ path, expected, found: formatValue(value), ...describeWrongType(issue, value) }]
 }
 
 function depth(issues: readonly z.core.$ZodIssue[]): number {

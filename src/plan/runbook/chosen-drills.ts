@@ -17,7 +17,7 @@ import { suggestWord } from '../files/suggest-word.ts'
 import { selectCases } from './cases.ts'
 import type { LimitOrigins } from './limit-origins.ts'
 import { builtInRunbooks } from './built-in.ts'
-import { declaredNames, setParameter } from './parameters.ts'
+import { declaredNames, parametersBehind, setParameter } from './parameters.ts'
 
 /** Any other key of a drill is a parameter of its runbook. */
 export const drillKeys = {
@@ -166,7 +166,7 @@ export function describeInDrill(
   template: string | undefined,
   inRunbook: string,
 ): string {
-  const parameter = Object.keys(drill.settings).find((name) => template?.includes(`\${${name}}`))
+  const parameter = parametersBehind(problem, template).find((name) => name in drill.settings)
   if (parameter !== undefined) return drill.describe({ path: [parameter], message: problemText(problem) })
   if (valueAt(drill.settings, problem.path) !== undefined) return drill.describe(problem)
   return drill.describe({ path: [], message: inRunbook, atKey: true })

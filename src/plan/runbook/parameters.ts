@@ -60,9 +60,9 @@ export interface SubstitutionResult {
   readonly skipped: readonly string[]
 }
 
-/** The paths of the declarations to which a value refers. */
-export function parameterPathsIn(template = ''): readonly Path[] {
-  return [...template.matchAll(reference)].map(([, name = '']) => ['parameters', name])
+/** The parameters that caused a problem. @param template the value at its path, before substitution */
+export function parametersBehind({ parameter }: Problem, template = ''): readonly string[] {
+  return parameter === undefined ? [...template.matchAll(reference)].map(([, name = '']) => name) : [parameter]
 }
 
 /** The names referenced as `${name}` outside the `parameters` block. */

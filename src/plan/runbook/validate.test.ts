@@ -261,7 +261,7 @@ void test('an unknown site is reported together with schema errors', () => {
 
 void test('a long value is truncated in the message', () => {
   const [only = ''] = problems('x'.repeat(100_000))
-  assert.match(only, /^book\.yaml:1:1: expected a mapping, found "xxx/)
+  assert.match(only, /^book\.yaml:1:1: expected a mapping such as .*, found "xxx/)
   assert.ok(only.length < 300)
 })
 
@@ -289,7 +289,7 @@ void test('--set rejects invalid paths and values', () => {
       /parameters\.Region: expected a name of lower-case letters, .*, found the key "Region"$/,
     ],
     ['parameters={x: null}', /parameters\.x: expected text, a number, true, false, or .*, found nothing$/],
-    ['lod.rate=1/s', /^--set lod\.rate=1\/s: lod: expected a known key/],
+    ['lod.rate=1/s', /^--set lod\.rate=1\/s: .* no key or parameter "lod" \(did you mean "load"/],
     ['load.rate=[', /^--set load\.rate=\[: load\.rate: expected a rate such as "100\/s", found "\["$/],
   ] as const) {
     const found = problems(validRunbookYaml, [setting])
@@ -354,8 +354,12 @@ void test('a parameter error is reported at its line or its --set option', () =>
     'book.yaml:9:11: method[0].hold: expected a declared parameter (where, rate), found ${lang}',
   )
   assert.equal(
-    errorsFor(withParameters, 'long=5'),
+    errorsFor(withParameters.replace('long: 1s', "long: '5'")),
     'book.yaml:10:11: method[0].hold: expected a duration such as 250ms, 30s, 5m, found "5" (from ${long})',
+  )
+  assert.equal(
+    errorsFor(withParameters, 'long=5'),
+    '--set long=5: expected a duration such as 250ms, 30s, 5m, found "5"',
   )
   assert.equal(errorsFor(withParameters, 'where=c'), '--set where=c: expected where to be one of a, b, found c')
   assert.equal(
@@ -364,7 +368,7 @@ void test('a parameter error is reported at its line or its --set option', () =>
   )
   assert.match(
     errorsFor(withParameters, 'were=a'),
-    /^--set were=a: expected a parameter of the runbook \(where, rate, long\) or a path such as topology\.links, found "were" \(did you mean "where"\?\)$/,
+    /^--set were=a: the runbook has no key or parameter "were" \(did you mean "where"\?\)\. Its parameters are where, rate, long\.$/,
   )
   assert.equal(
     errorsFor(withParameters.replace('default: a', 'default: c').replace("'region ${where}'", 'region a')),

@@ -7,7 +7,7 @@ import { describeStack } from '#plugins/registry.ts'
 import { loadAreasOf } from '#schema/topology/layout.ts'
 import { toPrintable, truncate } from '#schema/names.ts'
 import type { RunbookAdvice } from '#schema/runbook/runbook-advice.ts'
-import { stepsShape, type Runbook, runbookDefaultsShape, runbookFile } from '#schema/runbook/runbook.ts'
+import { objectives, stepsShape, type Runbook, runbookDefaultsShape, runbookFile } from '#schema/runbook/runbook.ts'
 import { type Topology, type TopologySettings, withoutSwarm } from '#schema/topology/topology.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
 import { memoize } from '#util/memoize.ts'
@@ -19,7 +19,7 @@ import type { Problem } from '#schema/problem.ts'
 import { semanticProblems } from '../checks/semantics.ts'
 import { checkPath } from '../files/check-path.ts'
 import { formatLocation, sortByLocation } from '../files/locations.ts'
-import { formatProblem, maxReportedProblems, problemsOf, RunbookInvalid } from '../files/problems.ts'
+import { formatProblem, maxReportedProblems, problemsOf, problemText, RunbookInvalid } from '../files/problems.ts'
 import { isMapping, parseValueOrText, readText, readYaml, toPlain } from '../files/read-yaml.ts'
 import { withSiteProblems } from '../topology/site-names.ts'
 import { capabilityProblems } from '../checks/capabilities.ts'
@@ -43,7 +43,7 @@ import type { SourceFile } from '../files/source-file.ts'
 import {
   declaredNames,
   expansionProblem,
-  parameterPathsIn,
+  parametersBehind,
   referencedParameters,
   setParameter,
   substituteParameters,
@@ -313,15 +313,17 @@ function parseWithLocations(
       if (options.hasOpenMethod && problem.path[0] === 'method')
         return formatProblem({ ...problem, path: problem.path.slice(2) })
       const template = templates.get(formatPath(problem.path))
+      const isAtOption = optionBehind(problem, changed) !== undefined
+      const [parameterOption] = parametersBehind(problem, template).flatMap(
+        (name) => changed.get(`parameters.${name}`) ?? [],
+      )
+      if (parameterOption !== undefined && !isAtOption) return `${parameterOption}: ${problemText(problem)}`
       const from =
         template === undefined || unfilled.has(formatPath(problem.path)) ? '' : ` (from ${truncate(template)})`
       const line = `${placeOf(problem, topologySources)}: ${formatProblem(problem)}${from}`
       const stater = optionBehind(problem, topologySources ?? new Map())
       if (stater !== undefined) return stater === '--set' ? line : (topologySource?.describe(problem) ?? line)
-      const isFromOption = [problem.path, ...parameterPathsIn(template)].some((path) =>
-        optionBehind({ ...problem, path }, changed),
-      )
-      return drill === undefined || isFromOption ? line : describeInDrill(drill, problem, template, line)
+      return drill === undefined || isAtOption ? line : describeInDrill(drill, problem, template, line)
     }),
     problems.length - maxReportedProblems,
   )
@@ -465,12 +467,8 @@ function applyOne(document: Document, path: Path, text: string, setting: string)
   // Both `name` and `parameters.name` set the parameter's value, even if it is declared as a mapping.
   const [name = '', ...rest] = path.length === 2 && path[0] === 'parameters' ? path.slice(1) : path
   const isParameter = rest.length === 0 && declaredNames(document).includes(String(name))
-  if (path.length === 1 && !isParameter && !Object.hasOwn(runbookFile.shape, name)) {
-    const names = declaredNames(document).join(', ') || 'none is declared'
-    throw new RunbookInvalid([
-      `--set ${setting}: expected a parameter of the runbook (${names}) or a path such as topology.links, found ${JSON.stringify(name)}${didYouMean(String(name), declaredNames(document))}`,
-    ])
-  }
+  if (!isParameter && !Object.hasOwn(runbookFile.shape, path[0]!))
+    throw new RunbookInvalid([`--set ${setting}: ${describeUnknownSetting(document, path)}`])
   try {
     if (isParameter) setParameter(document, String(name), text)
     else if (name === 'topology' && rest[0] === 'steering') return setSteering(document, path, parseValueOrText(text))
@@ -491,6 +489,17 @@ function applyOne(document: Document, path: Path, text: string, setting: string)
     ])
   }
   return isParameter ? `parameters.${String(name)}` : formatPath(path)
+}
+
+function describeUnknownSetting(document: Document, path: Path): string {
+  const name = String(path[0])
+  const parameters = declaredNames(document)
+  const problem = `the runbook has no key or parameter "${name}"`
+  if (Object.hasOwn(objectives.shape, name)) return `${problem}. For the objective, use --set objectives.${name}=LIMIT.`
+  const hint = didYouMean(name, [...parameters, ...Object.keys(runbookFile.shape)])
+  const listed = parameters.length > 0 && path.length === 1 ? ` Its parameters are ${parameters.join(', ')}.` : ''
+  const remedy = hint === '' ? ` If it is a key of the topology, use --set topology.${formatPath(path)}=VALUE.` : ''
+  return `${problem}${hint}.${listed}${remedy}`
 }
 
 /** Unlike other settings, `steering` can be a mode's name or a mapping. @returns the path of the changed value */

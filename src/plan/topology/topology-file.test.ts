@@ -213,7 +213,7 @@ for (const [label, text, expected] of [
     'more-data-sets: { one: a, two: b, three: c, four: a }\n',
     /^world\.yaml:1:17: more-data-sets: expected at most 3 additional data sets/,
   ],
-  ['a list', '[a, b]\n', /^world\.yaml:1:1: expected a mapping, found \["a","b"\]$/],
+  ['a list', '[a, b]\n', /^world\.yaml:1:1: expected a mapping such as .*, found \["a","b"\]$/],
 ] as const)
   test(`${label}: rejected with its location`, () => {
     const found = problems(text)

@@ -192,7 +192,11 @@ function mapGaps(whole: Journal): readonly string[] {
       ({ need, caller, callee }) => need === 'unreached' && !services.includes(caller) && !services.includes(callee),
     )
     .map(({ caller, callee }) => `the link from ${caller} to ${callee}`)
-  const gaps = [...missingWrite([whole]), ...unusedServices(whole, [...services, ...links])]
+  const gaps = [
+    ...(stack.unbuiltImages ?? []),
+    ...missingWrite([whole]),
+    ...unusedServices(whole, [...services, ...links]),
+  ]
   const unobserved = discovery.requests.filter(({ name }) => name !== 'write' || stack.effect === undefined)
   const workers = distinct(unobserved.flatMap(({ uses }) => uses.filter(isOfWorker).map(({ caller }) => caller)))
   if (workers.length > 0)
@@ -229,6 +233,7 @@ export function gapsOf(...drills: readonly Journal[]): readonly string[] {
   const journals = drills.flatMap(caseJournals).filter((journal) => !hasNotBegun(journal))
   if (journals.length === 0) return []
   return distinct([
+    ...journals.flatMap(({ stack }) => stack.unbuiltImages ?? []),
     ...missingWrite(journals),
     ...unusedServices(journals[0]!, unexercisedIn(journals)),
     ...journals.flatMap(({ stack }) => stack.notCovered),

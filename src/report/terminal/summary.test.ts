@@ -216,6 +216,12 @@ void test('the promotion of a stale server explains the loss, and blames no elec
   assert.doesNotMatch(summary, /election/)
 })
 
+void test('an image that ran instead of its source is the first gap', () => {
+  const journal = recorded('stale-primary')
+  const stack = { ...journal.stack, unbuiltImages: ['The drill ran the image notes:dev instead.'] }
+  assert.match(summarize({ ...journal, stack }), /Not tested +The drill ran the image notes:dev instead/)
+})
+
 void test('an unknown verdict is shown with its reason, once', () => {
   const interrupted = summarize(measure({ ...goodRecord(), interruption: 'SIGINT' }))
   assert.match(interrupted, /^UNKNOWN /)

@@ -42,6 +42,8 @@ export const stackFacts = z.object({
   effect: effectFacts.optional(),
   hasEpochs: z.boolean(),
   notCovered: z.array(z.string()).readonly(),
+  /** One sentence for each image that ran instead of its source. */
+  unbuiltImages: z.array(z.string()).readonly().optional(),
   /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */
   capacity: capacity.optional(),
 })

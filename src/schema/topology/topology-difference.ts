@@ -35,7 +35,7 @@ export interface TopologyDifference {
   readonly actual: string
 }
 
-/** The keys that follow from the workload in a topology file, which can change while the world runs. */
+/** The keys that follow from the workload and the images in a topology file, which can change while the world runs. */
 const workloadFacts = [
   'driver',
   'hasVerify',
@@ -49,6 +49,7 @@ const workloadFacts = [
   'bypassed',
   'workloadHosts',
   'possibleWorkers',
+  'unbuiltImages',
 ]
 /** The keys that are not compared. `swarm` follows from `hosts`, and the others affect only drills. */
 const uncompared = ['defaults', 'ignore', 'providers', 'acceptedLosses', 'swarm', ...workloadFacts]

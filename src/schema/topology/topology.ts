@@ -45,6 +45,8 @@ export type Topology = Layout &
     providers?: Readonly<Record<string, string>> | undefined
     /** The dependencies with `accept-data-loss`. */
     acceptedLosses?: readonly string[] | undefined
+    /** One sentence for each image that runs instead of its source. */
+    unbuiltImages?: readonly string[] | undefined
     /** The containers that may be workers. Only the traffic of a running world shows whether they are. */
     possibleWorkers?: readonly string[] | undefined
     /** The services that receive the writes of an HTTP workload. */

@@ -46,6 +46,14 @@ export function imagesIn(dockerfile: string, args: Readonly<Record<string, strin
   return images.some((image) => image.includes('$')) ? null : images
 }
 
+/** The images that a build's Dockerfile names, as far as they can be determined. */
+export function listBaseImages(stated: unknown): readonly string[] {
+  const build = localBuild.loose().safeParse(stated).data
+  if (build === undefined) return []
+  const dockerfile = build.dockerfile_inline ?? tryReadFile(resolve(build.context, build.dockerfile))
+  return imagesIn(dockerfile ?? '', build.args) ?? []
+}
+
 /**
  * Returns a test for the paths that a .dockerignore file excludes. It uses only the patterns that mean the same to
  * Docker and to Node, and none if the file has an exception.

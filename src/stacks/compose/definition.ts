@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { basename, dirname, parse, resolve } from 'node:path'
 import type { z } from 'zod'
 import type { ClientSettings } from '#schema/load/driver.ts'
+import { uuidName } from '#schema/load/http-template.ts'
 import { genericDefaults, mergeRunbookDefaults } from '#schema/runbook/generic-defaults.ts'
 import { hostSettings } from '#schema/topology/hosts.ts'
 import { implicitRegion, type Layout, regionAt, siteEntries, siteKeys } from '#schema/topology/layout.ts'
@@ -14,10 +15,12 @@ import { findSecrets, withPublicNames } from '#util/secrets.ts'
 import { mapStrings, stringsIn } from '#util/json-strings.ts'
 import { checkLayout, type Problem, readSourceFile, RunbookInvalid, type SourceFile } from '#stacks/plugin.ts'
 import { bindGrantedFiles, type Mounts, planMounts } from './bind-mounts.ts'
+import { describeUnbuiltImages } from './builders.ts'
 import { resolveClocks } from './clocks.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { checkAllowed } from './external-hosts.ts'
 import { otherNames } from './compose-model.ts'
+import { builtInPlaceholders } from './http-workload.ts'
 import { readLibraries } from './libraries.ts'
 import { withLifecycle } from './lifecycle.ts'
 import { addMountedSecrets } from './mounted-secrets.ts'
@@ -134,6 +137,7 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
   checkIgnoredDependencies(file, settings, resolved.instances)
   checkSetupServices(file, settings, resolved.instances)
   const acceptedLosses = Object.keys(dependencies).filter((name) => dependencies[name]!['accept-data-loss'])
+  const unbuiltImages = describeUnbuiltImages(outline)
   const topology = {
     stack: 'compose',
     ...layout,
@@ -152,6 +156,7 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
     ...(settings.clocks.length > 0 && { clocks: resolveClocks(file, settings.clocks, resolved.instances) }),
     ...resolveProviders(file, settings, resolved.dependencies),
     ...(acceptedLosses.length > 0 && { acceptedLosses }),
+    ...(unbuiltImages.length > 0 && { unbuiltImages }),
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
     ...(settings.diagnosis && { diagnosis: settings.diagnosis }),
@@ -291,7 +296,9 @@ export function parseSettings<Settings>(file: SourceFile, schema: z.ZodType<Sett
     const mayQuotePassword =
       problem.atKey !== true &&
       ['external', 'workload', 'setup', 'primary', 'dependencies', 'environment'].includes(String(problem.path[0]))
-    return mayQuotePassword ? { path: problem.path, message: problem.expected } : problem
+    if (!mayQuotePassword) return problem
+    const { path, expected, foundType } = problem
+    return foundType === undefined ? { path, message: expected } : { ...problem, found: foundType }
   })
   throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
 }
@@ -305,8 +312,13 @@ export function expandVariables<Value>(
   remedy = `Export it, or set it under "environment" or in the compose file's .env file.`,
 ): Value {
   const budget = new ExpansionBudget()
+  const captured = stringsIn(settings).flatMap(({ path }) => path.filter((_key, at) => path[at - 1] === 'capture'))
+  const isPlaceholder = (name: string): boolean =>
+    builtInPlaceholders.includes(name) || uuidName.test(name) || captured.includes(name)
   return mapStrings(settings, (text, path) =>
     interpolate(text, variables, (value, name, offset) => {
+      if (value === undefined && isPlaceholder(name))
+        reject(file, path, `\${${name}} refers to an environment variable. For the placeholder, write {${name}}.`)
       if (value === undefined) reject(file, path, `the variable ${name} is not set. ${remedy}`)
       budget.add(file.path, value.length)
       used[name] = value

@@ -32,15 +32,20 @@ export function exactlyOne(keys: readonly string[]): [(value: object) => boolean
   return [(value) => keys.filter((key) => key in value).length === 1, `expected exactly one of ${keys.join(', ')}`]
 }
 
+export const builtInPlaceholders = ['key', 'value', 'id', 'region']
+
 export const captureName = z
   .string()
   .regex(
-    /^(?!(key|value|id|region)$)\w+$/,
+    new RegExp(`^(?!(${builtInPlaceholders.join('|')})$)\\w+$`),
     'expected a name of letters, digits and underscores other than key, value, id and region',
   )
 
 const request = z
-  .strictObject({ ...urls, ...requestShape })
+  .strictObject(
+    { ...urls, ...requestShape },
+    { error: ({ code }) => (code === 'invalid_type' ? 'expected a request such as { post: URL }' : undefined) },
+  )
   .refine(...exactlyOne(methodKeys))
   .refine(
     (stated) => ['json', 'form', 'multipart', 'body'].filter((key) => key in stated).length <= 1,

@@ -1,7 +1,9 @@
+import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { stackFactsOf } from '#record/stack-facts.ts'
 import { threeDatabases, writeProject } from '#test/fixtures/compose-project.ts'
 import type { ProcessResult } from '#util/child-process.ts'
 import { composeCli } from '#world/docker/compose.ts'
@@ -73,8 +75,8 @@ const printingServices = (services: object): ProcessResult => ({
 })
 
 test("a build neither moves the user's tags nor exports to the user's cache", async (context) => {
-  const build = 'build: { context: /app, tags: [absent], cache_to: ["type=registry,ref=shared"] }'
-  const [call] = await listCalls(context, printing(build))
+  const build = { context: '/app', tags: ['theirs'], cache_to: ['type=registry,ref=shared'] }
+  const [call] = await listCalls(context, printingServices({ db1: { build } }))
   assert.deepEqual(call?.services['db1']?.build, { context: '/app' })
 })
 
@@ -96,12 +98,37 @@ test('one call builds each image once, together with the services that are its c
   assert.match(String(base?.image), /^firedrill-build\/stack:/)
 })
 
-test('follows the pull policy "build"', async (context) => {
-  const [call] = await listCalls(
-    context,
-    printingServices({ db1: { image: 'theirs', build: '/app', pull_policy: 'build' } }),
-  )
-  assert.match(String(call?.services['db1']?.image), /^firedrill-build\/stack:/)
+/** An app whose tag exists, and a worker that names only that tag. */
+async function obtainForApp(context: TestContext, app: object, others = {}) {
+  const build = writeProject(context, { Dockerfile: 'FROM x' })
+  const services = { db1: { image: 'theirs', build, ...app }, db2: { image: 'theirs:latest' }, ...others }
+  const { definition, host } = await resolveWith(context, printingServices(services))
+  const { services: images } = await obtainImages(definition, host)
+  const notes = stackFactsOf(definition.topology).unbuiltImages
+  return { app: images['db1']!.reference, worker: images['db2']!.reference, notes }
+}
+
+for (const policy of [undefined, 'build', 'never'])
+  test(`builds an app and its worker although their tag exists, with the pull policy ${policy}`, async (context) => {
+    const { app, worker, notes } = await obtainForApp(context, { pull_policy: policy })
+    assert.match(app, /^firedrill-build\/stack:/)
+    assert.deepEqual([worker, notes], [app, undefined])
+  })
+
+for (const [settings, reason] of [
+  [{ pull_policy: 'missing' }, 'its pull_policy is "missing"'],
+  [{ build: '/absent' }, '/absent/Dockerfile does not exist'],
+] as const)
+  test(`runs the named image and says so, if ${reason}`, async (context) => {
+    const { app, worker, notes } = await obtainForApp(context, settings)
+    assert.deepEqual([app, worker], ['theirs', 'theirs:latest'])
+    assert.match(String(notes), new RegExp(`db1 was not built, because \\S*${reason}. The drill ran the image theirs `))
+  })
+
+test("says that a build starts from another service's existing image", async (context) => {
+  const build = writeProject(context, { Dockerfile: 'FROM theirs' })
+  const { notes } = await obtainForApp(context, {}, { db3: { build } })
+  assert.match(String(notes), /^db3 was built on the existing image theirs,/)
 })
 
 test('follows the pull policy "never"', async (context) => {

@@ -14,6 +14,7 @@ import type { ComposeEntry } from '#schema/world/compose-file.ts'
 import { findImageLabelProblem } from '#schema/world/labels.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { hashBuildInputs } from './build-inputs.ts'
+import { type Build, findBuild } from './builders.ts'
 import { type ComposeService, composeService } from './compose-model.ts'
 import type { Definition } from './definition.ts'
 
@@ -36,8 +37,6 @@ export interface Images {
   /** The image of the driver command, if the workload is one. */
   readonly driver?: Image | undefined
 }
-
-type Build = NonNullable<ComposeService['build']>
 
 /** A service, or the driver command, that needs an image. */
 interface ImageUser {
@@ -80,16 +79,9 @@ function builtFrom(user: ImageUser, build: Build): ImageSource {
   return { ...user, build, reference: `firedrill-build/stack:${tag}` }
 }
 
-async function findSource(user: ImageUser, { outline }: Definition, context: PrepareContext): Promise<ImageSource> {
-  const { image, build: own, pull_policy: policy } = user.service
-  if (own !== undefined && (image === undefined || policy === 'build')) return builtFrom(user, own)
-  const reference = String(image)
-  const builder = Object.values(outline.builders).find(
-    (other) => other.image === reference || other.build?.tags?.includes(reference),
-  )
-  const build = own ?? builder?.build
-  const isReusable = builder?.['pull_policy'] !== 'build' && (await context.findImageId(reference)) !== null
-  return isReusable || build === undefined ? { ...user, reference } : builtFrom(user, build)
+function findSource(user: ImageUser, { outline }: Definition): ImageSource {
+  const build = findBuild(user.service, outline)
+  return build === undefined ? { ...user, reference: String(user.service.image) } : builtFrom(user, build)
 }
 
 /** Keeps the first source of each image, because concurrent builds of one tag conflict. */
@@ -209,8 +201,8 @@ async function buildOutdated(sources: readonly ImageSource[], definition: Defini
 }
 
 /**
- * Like `docker compose up`, uses a named image if it exists, and otherwise builds or pulls it. Builds are tagged
- * `firedrill-build/stack`, so the user's own tags never change.
+ * Builds the images that have a source, and pulls the missing ones. Builds are tagged `firedrill-build/stack`, so the
+ * user's own tags never change.
  * @throws EnvironmentError
  */
 export async function obtainImages(definition: Definition, context: PrepareContext): Promise<Images> {
@@ -226,7 +218,7 @@ export async function obtainImages(definition: Definition, context: PrepareConte
       }),
       locate: (key, message) => file.describe({ path: ['workload', key], message }),
     })
-  const sources = await Promise.all(users.map((user) => findSource(user, definition, context)))
+  const sources = users.map((user) => findSource(user, definition))
   const { named = [], built = [] } = Object.groupBy(distinct(sources), ({ build }) => (build ? 'built' : 'named'))
   // A pulled image may be the base of a build, and so one of its inputs.
   await pullMissing(named, definition, context)

@@ -5,6 +5,7 @@ import { singleDataSet } from '#schema/topology/data-set.ts'
 import { formatSettingValue, topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { describeMounts } from './bind-mounts.ts'
 import { composeClockSkew } from './clocks.ts'
+import { listComposeActions } from './compose-actions.ts'
 import { containerCrash, regionFaults } from './crash.ts'
 import { observeConnections } from './database/connection-observer.ts'
 import { databaseFailover } from './database/failover.ts'
@@ -12,7 +13,7 @@ import { observeSubscriptions } from './database/subscription-observer.ts'
 import { type Definition, loadDefinition, reloadDefinition, withWorkload } from './definition.ts'
 import { describeInternetAccess } from './external-hosts.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, readMembers } from './health.ts'
-import { checkHosts } from './hosts.ts'
+import { checkHosts, refuseSharing } from './hosts.ts'
 import { displayPath, reject } from './source-file.ts'
 import { verifyWorkload, waitUntilReady } from './readiness.ts'
 import { learnFromResponses } from './search/error-pages.ts'
@@ -20,6 +21,7 @@ import { analyzeRegions, copyRpo } from './second-region/analysis.ts'
 import { RegionOperator } from './second-region/operator.ts'
 import { observeStandby } from './second-region/standby.ts'
 import { readRegionState, readServingRegions } from './second-region/state.ts'
+import { listSetupInputs } from './snapshots/replaceable-code.ts'
 import { isStarting } from './startup.ts'
 import { stateObserver } from './state/observer.ts'
 import { dataSetName, servingRegions } from './steering.ts'
@@ -78,7 +80,12 @@ async function definitionOf(topology: ComposeTopology): Promise<Definition> {
 
 export const composeStack: Stack<ComposeTopology> = {
   async load(file, overrides) {
-    const { topology, secrets, outline, settings, mounts } = await loadDefinition(file, undefined, overrides)
+    const definition = await loadDefinition(file, undefined, overrides)
+    const { topology, secrets, outline, settings, mounts } = definition
+    // These are the checks of `prepare` that need no Docker, so that `validate` and a dry run make them too.
+    refuseSharing(definition)
+    listComposeActions(outline, topology.instances)
+    listSetupInputs(definition)
     const describeAccess = () => [
       ...describeMounts(topology, outline, mounts),
       ...describeInternetAccess(outline, settings.allow),

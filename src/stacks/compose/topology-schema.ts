@@ -86,22 +86,28 @@ const dependency = z
   .refine(...exactlyOne(['url', 'port']))
 export type DependencySettings = z.infer<typeof dependency>
 
-const setupCommand = z.strictObject({
-  in: z.string({ error: 'expected the name of a service' }).describe('The service in which it runs.'),
-  command: z
-    .union([z.string().min(1), argv], { error: 'expected a shell command or a list of arguments' })
-    .describe('A command for `sh -c`, or a list of arguments, which needs no shell.'),
-  capture: z
-    .record(
-      captureName,
-      z.strictObject(
-        { regex: regularExpression.describe('Selects its first group from the output.') },
-        'expected { regex: PATTERN }',
-      ),
-    )
-    .default({})
-    .describe('Defines secret placeholders for later commands and for HTTP templates.'),
-})
+const setupCommand = z.strictObject(
+  {
+    in: z.string({ error: 'expected the name of a service' }).describe('The service in which it runs.'),
+    command: z
+      .union([z.string().min(1), argv], { error: 'expected a shell command or a list of arguments' })
+      .describe('A command for `sh -c`, or a list of arguments, which needs no shell.'),
+    capture: z
+      .record(
+        captureName,
+        z.strictObject(
+          { regex: regularExpression.describe('Selects its first group from the output.') },
+          'expected { regex: PATTERN }',
+        ),
+      )
+      .default({})
+      .describe('Defines secret placeholders for later commands and for HTTP templates.'),
+  },
+  {
+    error: ({ code }) =>
+      code === 'invalid_type' ? 'expected a service and a command, such as { in: app, command: ./migrate }' : undefined,
+  },
+)
 export type SetupCommand = z.infer<typeof setupCommand>
 
 function withWorkload<Workload extends z.ZodType>(workload: Workload) {

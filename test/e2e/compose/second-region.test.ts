@@ -6,6 +6,8 @@ import { AttachmentsApp } from '#test/rigs/second-region.ts'
 
 void test('an app fails over to its pilot light, and the failback loses neither a row nor a file', async (context) => {
   const app = new AttachmentsApp(context)
+  // This tag exists, but has no app. Both regions work only if they run the build.
+  app.write('compose.yaml', app.read('compose.yaml').replace('  app:\n', '  app:\n    image: firedrill-debian\n'))
   assert.match(await app.firedrill(0, 'second-region'), /app-b:.*app-copy-b:/s)
   const journal = await app.drill(0, 'region-loss')
   await app.assertFailedBack(journal)

@@ -132,7 +132,7 @@ function copiers({ lenders, paths, intervalMs, isMerged }: Copy): Services {
 const dumpVolume = (source: string) => ({ type: 'volume', source, target: '/dumps' })
 
 function dumper(
-  { image, build, platform }: ComposeService,
+  { image, build, platform, pull_policy: pullPolicy }: ComposeService,
   { stores, intervalMs }: RegionPlan,
   store: string,
 ): ComposeService {
@@ -142,6 +142,7 @@ function dumper(
     image,
     build,
     platform,
+    pull_policy: pullPolicy,
     init: true,
     user: 'root',
     working_dir: '/dumps',

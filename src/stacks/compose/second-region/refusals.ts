@@ -5,6 +5,7 @@ import { twinOf } from '#schema/topology/second-region.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
 import { networkOwner } from '../compose-model.ts'
 import { isRequired } from '../database/roles.ts'
+import { isWithin } from '../host-files.ts'
 import type { Outline } from '../outline.ts'
 import { internetAccessOf } from '../permissions.ts'
 import { configurationOf } from '../recognize.ts'
@@ -21,6 +22,17 @@ export interface AppDefinition {
 }
 
 const key = 'second-region'
+/** A drill waits for one whole interval before its fault. */
+const maxIntervalMinutes = 5
+
+function refuseLongInterval({ file, settings }: AppDefinition): void {
+  if (settings[key].interval <= maxIntervalMinutes * 60_000) return
+  reject(
+    file,
+    [key, 'interval'],
+    `a drill waits for one whole interval, so the limit is ${maxIntervalMinutes}m. To rehearse a less frequent backup, remove this key: the restore is the same. Production can lose your whole interval in addition to the measured RPO.`,
+  )
+}
 
 function refuseLayout({ file, settings, topology }: AppDefinition): void {
   for (const name of ['regions', 'members', 'primary', 'steering'] as const)
@@ -98,9 +110,17 @@ function refuseUnknownNames({ file, outline, settings, topology }: AppDefinition
     )
       reject(file, path, `${name} shares its network with another service, so both must be in each region.`)
   }
-  for (const [index, { service }] of copy.entries()) {
+  for (const [index, { service, path: copied }] of copy.entries()) {
     const path = [key, 'copy', index]
     requireService(service, path)
+    const mounts = outline.services.get(service)!.volumes.filter(({ target }) => isWithin(target, copied))
+    const [innermost] = mounts.toSorted((left, right) => right.target.length - left.target.length)
+    if (innermost?.read_only === true)
+      reject(
+        file,
+        path,
+        `${service} mounts ${innermost.target} read-only, so no copy can be written there. Name a service that writes these files, or remove this entry.`,
+      )
     if (single.includes(service))
       reject(file, path, `${service} exists in the first region only. Remove one of the two entries.`)
   }
@@ -127,6 +147,10 @@ function chooseReplicated({ file, outline, settings, topology }: AppDefinition):
   )
   const stated = replicate.map((name, index) => {
     const path = [key, 'replicate', index]
+    if (!outline.services.has(name)) {
+      const names = [...outline.services.keys()]
+      reject(file, path, `there is no service ${name}${didYouMean(name, names)}. Use one of ${names.join(', ')}.`)
+    }
     const store = dependencies.find(({ service }) => service === name)
     if (store === undefined || replicationOf(store) === undefined)
       reject(
@@ -170,6 +194,7 @@ function chooseReplicated({ file, outline, settings, topology }: AppDefinition):
 /** Returns the stores to replicate. @throws RunbookInvalid */
 export function checkSecondRegion(definition: AppDefinition): readonly ManagedStore[] {
   refuseLayout(definition)
+  refuseLongInterval(definition)
   refuseServices(definition)
   refuseUnknownNames(definition)
   return chooseReplicated(definition)

@@ -3,12 +3,10 @@ import { z } from 'zod'
 import { regionPatterns } from '#schema/topology/second-region.ts'
 import { durationWithin } from '#schema/values.ts'
 
+const copiedPathMessage = 'expected a service and an absolute path, such as app:/data/uploads'
 const copiedPath = z
-  .string()
-  .regex(
-    /^[\w.-]+:(\/(?!\.\.?(\/|$))[^/\n*?[]+)+\/?$/,
-    'expected a service and an absolute path, such as app:/data/uploads',
-  )
+  .string(copiedPathMessage)
+  .regex(/^[\w.-]+:(\/(?!\.\.?(\/|$))[^/\n*?[]+)+\/?$/, copiedPathMessage)
   .transform((text) => {
     const [service = '', path = ''] = text.split(/:(.*)/s)
     return { service, path: path.replace(/\/$/, '') }
@@ -30,14 +28,17 @@ export const secondRegionSettings = z
       .array(copiedPath)
       .default([])
       .describe('The folders and files that are copied to the standby periodically, each as `SERVICE:PATH`.'),
-    interval: durationWithin(z.number().min(1000, 'expected 1s to 5m').max(300_000, 'expected 1s to 5m'))
+    interval: durationWithin(z.number().min(1000, 'expected at least 1s'))
       .prefault('10s')
-      .describe('The time between two copies or dumps.'),
+      .describe('The time between two copies or dumps, from `1s` to `5m`.'),
     'first-region-only': z
       .array(z.string())
       .default([])
       .describe('The services that the second region lacks. It uses those of the first.'),
-    delay: z.string().optional().describe('The one-way delay between the regions, such as `35ms`.'),
+    delay: z
+      .string('expected a duration such as 35ms')
+      .optional()
+      .describe('The one-way delay between the regions, such as `35ms`.'),
     fence: z
       .boolean()
       .default(true)

@@ -10,15 +10,14 @@ import type { Images } from '../project.ts'
 import { reject } from '../source-file.ts'
 
 /** @throws RunbookInvalid if a pattern matches nothing, because a typing error would hide every new migration */
-function listVersions({ file }: Definition, patterns: readonly string[]): readonly string[] {
+export function listSetupInputs({ file, settings }: Definition): readonly string[] {
   const cwd = resolve(dirname(file.path))
-  const paths = patterns.flatMap((pattern, index) => {
+  return (settings['setup-inputs'] ?? []).flatMap((pattern, index) => {
     const matches = globSync(pattern, { cwd })
     if (matches.length === 0)
       reject(file, ['setup-inputs', index], 'no file matches this pattern. Paths are relative to the topology file.')
     return matches.map((match) => resolve(cwd, match))
   })
-  return paths.flatMap((path) => [...listFiles(path, isResultsFolder)].map(fileVersion)).toSorted()
 }
 
 /** @param otherInputs all inputs of the world except the images of its services */
@@ -27,8 +26,8 @@ export function replaceableCodeOf(
   images: Images['services'],
   otherInputs: unknown,
 ): ResetSupport['code'] {
-  const { 'setup-inputs': patterns } = definition.settings
-  if (patterns === undefined) return undefined
+  if (definition.settings['setup-inputs'] === undefined) return undefined
+  const files = listSetupInputs(definition).flatMap((path) => [...listFiles(path, isResultsFolder)])
   const { instances } = definition.topology
   const programs = instances.filter(({ role, isAppOrProxy }) => role === 'job' || isAppOrProxy)
   const fixed = Object.entries(images).map(([name, { settings, contents }]) =>
@@ -36,7 +35,7 @@ export function replaceableCodeOf(
   )
   const apps = programs.filter(({ role }) => role !== 'job')
   return {
-    dataInputs: hash('sha256', JSON.stringify([otherInputs, fixed, listVersions(definition, patterns)])),
+    dataInputs: hash('sha256', JSON.stringify([otherInputs, fixed, files.map(fileVersion).toSorted()])),
     images: Object.fromEntries(apps.map((app) => [targetName(app), images[app.source]!.contents])),
   }
 }
