@@ -15,7 +15,7 @@ import { findSecrets, withPublicNames } from '#util/secrets.ts'
 import { mapStrings, stringsIn } from '#util/json-strings.ts'
 import { checkLayout, type Problem, readSourceFile, RunbookInvalid, type SourceFile } from '#stacks/plugin.ts'
 import { bindGrantedFiles, type Mounts, planMounts } from './bind-mounts.ts'
-import { describeUnbuiltImages } from './builders.ts'
+import { describeUnbuiltImages, findBuild } from './builders.ts'
 import { resolveClocks } from './clocks.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { checkAllowed } from './external-hosts.ts'
@@ -204,7 +204,7 @@ function withProduct(instance: Instance, outline: Outline): Instance {
 }
 
 function markPackaged(instance: Instance, outline: Outline): Instance {
-  const { build } = outline.services.get(instance.source)!
+  const build = findBuild(outline.services.get(instance.source)!, outline)
   return build === undefined ? { ...instance, isPackaged: true } : instance
 }
 
