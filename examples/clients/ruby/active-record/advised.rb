@@ -10,8 +10,9 @@ YAML
 ActiveRecord::Base.establish_connection(YAML.load(database_yml).merge("url" => url))
 read_only = Concurrent::Set.new
 ActiveSupport::Notifications.subscribe("sql.active_record") do |*, payload|
-  cause = payload[:exception_object]&.cause
-  read_only << payload[:connection] if cause.is_a?(PG::ReadOnlySqlTransaction)
+  next unless payload[:exception_object]&.cause.is_a?(PG::ReadOnlySqlTransaction)
+  read_only << payload[:connection]
+  payload[:connection].pool.flush!
 end
 ActiveRecord::ConnectionAdapters::AbstractAdapter.set_callback(:checkin) do
   disconnect! if read_only.delete?(self)

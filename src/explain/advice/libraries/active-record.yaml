@@ -23,8 +23,8 @@ remedies:
         - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'
   # A check in `variables` fails, but Active Record 7.2 then uses the half-configured connection.
   - cures: [read-only]
-    change: Close a connection after a read-only error, when it returns to the pool. No setting does that.
-    caution: One write fails on each read-only connection.
+    change: After a read-only error, close the idle connections, and the failed one when it returns to the pool. No setting does that.
+    caution: While the server is read-only, each failed write makes the pool reconnect.
     docs: https://guides.rubyonrails.org/active_support_instrumentation.html#sql-active-record
     code:
       workaround: true
@@ -32,8 +32,9 @@ remedies:
       snippet: |-
         read_only = Concurrent::Set.new
         ActiveSupport::Notifications.subscribe("sql.active_record") do |*, payload|
-          cause = payload[:exception_object]&.cause
-          read_only << payload[:connection] if cause.is_a?(PG::ReadOnlySqlTransaction)
+          next unless payload[:exception_object]&.cause.is_a?(PG::ReadOnlySqlTransaction)
+          read_only << payload[:connection]
+          payload[:connection].pool.flush!
         end
         ActiveRecord::ConnectionAdapters::AbstractAdapter.set_callback(:checkin) do
           disconnect! if read_only.delete?(self)
