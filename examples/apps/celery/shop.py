@@ -24,7 +24,9 @@ celery.conf.update(
 
 @functools.cache
 def connect():
-    connection = psycopg2.connect(os.environ["DATABASE_URL"], connect_timeout=2, tcp_user_timeout=2000)
+    connection = psycopg2.connect(
+        os.environ["DATABASE_URL"], connect_timeout=2, tcp_user_timeout=2000, keepalives_idle=1, keepalives_interval=1
+    )
     connection.autocommit = True
     return connection
 

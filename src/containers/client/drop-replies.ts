@@ -13,6 +13,8 @@ const windowMs = 400
 /** How long to wait for a commit whose reply can be dropped, before giving up. */
 const maxWaitMs = 1500
 const pollMs = 5
+/** Outlasts the 40 ms for which Linux delays an acknowledgment in the hope of sending it with the reply. */
+const delayedAckMs = 80
 /**
  * The most replies that one database client loses. A request may commit several times, so the three replies are dropped
  * after letting 0, 1 and 2 commits pass, in order to hit different commits of a request.
@@ -72,6 +74,11 @@ export async function dropReplies(
     }
     for (const session of waiting) {
       if (choose(session) === 'mute') {
+        // A client whose request was acknowledged has nothing to retransmit, so `tcp_user_timeout` alone never frees it.
+        if (muted.length === 0 && !keepsIdle) {
+          await sleep(delayedAckMs)
+          windowEndMs += delayedAckMs
+        }
         await mute(session.port)
         muted.push(session)
         skipped.delete(session.address)
