@@ -78,7 +78,7 @@ export async function putCommitsInDoubt(
   if (mode === 'read-only' || store.isOptional || failoverOf(store) === undefined || !takesWrites)
     return { commits: 0, mutedPorts: [] }
   const delay = await planDelay(world, store, `delay-${mark}`)
-  await runInPods(world, [storePod(store)], 'allow-muting', mark, ...(delay?.routes ?? []))
+  await runInPods(world, [storePod(store)], 'allow-muting', mode, mark, ...(delay?.routes ?? []))
   // A low rate has too few commits, and the burst that announced the fault may have ended.
   await controlLoad(world, 'burst')
   const startNs = await world.wan.clockNs()
