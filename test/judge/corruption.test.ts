@@ -26,7 +26,10 @@ test('a partial write is blamed on a cut transaction only if it was in progress'
     summaryOf(lacking(9.8)),
     /Why The fault interrupted 1 transaction .* later statements without the earlier ones/,
   )
-  assert.match(summaryOf(lacking(20)), /Why 1 partial write was accepted 10\.\d+ s after the fault began/)
+  assert.match(
+    summaryOf(lacking(20)),
+    /Why The cause is unknown\. 1 write with missing rows was accepted 10\.\d+ s after the fault began/,
+  )
 })
 
 test('a table that lost rows in a crash names the setting', () => {

@@ -166,7 +166,7 @@ const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[
     'fails a tenth of its requests',
     { respond: (afterMs, chance) => (afterMs < 0 && chance < 0.1 ? 'error' : 'ok') },
     used,
-    /^fail .*app passed on the errors of cache/,
+    /^fail .*Requests failed while cache was down/,
   ],
   [
     'cache',

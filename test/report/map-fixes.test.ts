@@ -10,9 +10,8 @@ import { judgeRecording } from '../fixtures/recordings.ts'
 void test("the weakness of a worker that has stopped gets the settings of the worker's library", async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-map-fixes-'))
   const journal = { ...(await judgeRecording(join(records, 'celery-hung'), folder.path)), case: 'silent' }
-  const weakness = { cases: ['silent'], summary: 'Jobs are late.', fix: 'Read the logs.', symptom: 'stopped' as const }
-  const [general, settings, ...others] = fixesOfWeakness(journal, weakness)
-  assert.match(general!.text, /^In worker, notice a lost connection/)
+  const weakness = { cases: ['silent'], summary: 'Jobs are late.', symptom: 'stopped' as const }
+  const [settings, ...others] = fixesOfWeakness(journal, weakness)
   assert.match(settings!.instructions!.code!.snippet, /broker_transport_options/)
   // The app of this drill hangs too, but its settings do not cure the worker.
   assert.deepEqual(others, [])

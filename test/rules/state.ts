@@ -130,7 +130,7 @@ export const stateExamples: Examples = {
     warns(
       'sessions in a store',
       generated(compared([loggedOut], [keys, store('cache'), store('sessions')])),
-      'depend on the data in sessions. To keep them, add second-region: { replicate: [sessions] }.',
+      'depend on the data in sessions. To keep them, add sessions to second-region.replicate.',
     ),
     fails(
       'sessions that must be kept',

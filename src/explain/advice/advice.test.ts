@@ -181,7 +181,7 @@ test('the client is blamed for an error that it swallows, and that only the data
   const { evidence } = withFreshWorld(application({}, { db: logs(...every(0.25, 10)) }), application({}))
   const journal = measure({ ...record, evidence: { ...record.evidence, ...evidence } })
   assert.match(resultOf(journal, 'service-recovery').reason, /^web kept using a read-only connection, and db /)
-  assert.match(textOf(journal), /^Check .* discard a connection after a read-only error.* web .*$/)
+  assert.match(textOf(journal), /^Discard a connection after a read-only error.* web .*$/)
 })
 
 /** The app and a worker use the Redis `db`, and the connections of the app hang. */
@@ -264,7 +264,7 @@ test('a worker that an emptied store answers with errors gets no connection sett
     const { advice } = measure({ ...record, faults, evidence: { ...record.evidence, ...evidence } })
     return advice?.map(({ symptom }) => symptom)
   }
-  assert.deepEqual([await symptomsWith(1), await symptomsWith(0)], [['lost-state'], ['stays-down']])
+  assert.deepEqual([await symptomsWith(1), await symptomsWith(0)], [undefined, ['stays-down']])
 })
 
 test('general advice names no library that may only be installed', async () => {

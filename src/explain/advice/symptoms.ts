@@ -1,16 +1,15 @@
-// Finds the services whose clients are to blame for a failed emulated failover or a bad row of a map, and how each misbehaved.
-import { recoveryRules } from '#judge/journal/weaknesses.ts'
+// Finds the symptoms that the drill observed in the client of each service. A failure alone implies no symptom.
 import { databaseOf, nameOf } from '#databases/registry.ts'
 import { exitsDuring } from '#judge/measure/history/exits.ts'
+import { faultSpans } from '#judge/measure/history/fault-spans.ts'
 import { hasTimedOut, toClientOperation } from '#judge/measure/history/operations.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
 import { edgesOf, totalOf } from '#judge/measure/services/dependencies.ts'
-import { clientsBehindError, findAffectedServices } from '#judge/measure/services/services.ts'
-import { hasBacklog } from '#judge/measure/services/backlog.ts'
+import { isAboutBrokenConnection } from '#judge/measure/services/error-lines.ts'
+import { type AffectedService, clientsBehindError, findAffectedServices } from '#judge/measure/services/services.ts'
 import type { Symptom } from '#schema/journal/client-library.ts'
 import { blamesOf, diagnosedFixes } from '#schema/journal/diagnosis.ts'
-import { heldIn, type HeldState } from '#schema/record/connections.ts'
-import type { FailoverMode } from '#schema/faults/database-failover.ts'
+import { heldIn, type HeldConnections } from '#schema/record/connections.ts'
 import type { FaultRecord, Journal } from '#schema/journal/journal.ts'
 import { effectColumn, isThirdParty, type MapRow } from '#schema/journal/map.ts'
 import { resultOf, wasViolated } from '#schema/journal/rules.ts'
@@ -19,6 +18,7 @@ import { loadClients } from '#schema/record/traffic.ts'
 import { hangingPrefix } from '#schema/world/third-parties.ts'
 import { filterProbePort } from '#schema/world/wan.ts'
 import { connectionsOf } from '#judge/measure/services/pools.ts'
+import { brokenConnections, hasWaitedIn, madeNoAttempt } from '../diagnose/clients.ts'
 
 interface Finding {
   readonly service: string
@@ -30,23 +30,6 @@ export interface FailedClient extends Finding {
   /** The protocol of a third party, which takes the place of a store's product. */
   readonly protocol?: 'http' | 'unknown'
 }
-
-/**
- * The symptoms that each mode can reveal. In `new-address`, a pool that is full of one kind of broken connection hides
- * the other kind.
- */
-const symptomsOfMode: Record<FailoverMode, readonly Symptom[]> = {
-  reset: ['stays-down'],
-  silent: ['hung'],
-  'read-only': ['read-only'],
-  'new-address': ['hung', 'old-address'],
-}
-
-/** The mode that a kill resembles: the server's connections are closed, and new ones are refused. */
-const killedMode = 'reset'
-
-/** A client that got a reply this shortly before the end has reconnected. */
-const lastRepliesMs = 5000
 
 const serviceOf = (container: string): string => container.replace(/\.[^.]+$/, '')
 const storeOf = ({ store, targets }: FaultRecord): string => store?.service ?? targets[0]!.service
@@ -71,87 +54,63 @@ function requestHandlers(record: DrillRecord, store: string): readonly string[] 
   return handlers.length > 0 ? handlers : callers
 }
 
-/**
- * Infers the symptoms if no broken connection is left at the end. A late recovery then means long timeouts, and no
- * recovery means that the client gave up.
- */
-function inferSymptoms(mode: FailoverMode, hasRecovered: boolean): readonly Symptom[] {
-  if (hasRecovered) return symptomsOfMode[mode]
-  return mode === 'new-address' ? ['old-address', 'stays-down'] : ['stays-down']
+function failedServicesOf(record: DrillRecord, { rto }: Journal): readonly AffectedService[] {
+  const isServing = rto.ongoingOutageMs === null
+  return findAffectedServices(record, { isServing }).filter(({ state }) => state === 'failed')
 }
 
-/**
- * The symptoms that a broken connection indicates if the app still holds it. `old-address` is omitted if the client
- * works again and has no connection attempt pending.
- */
-function symptomsOfHeld(mode: FailoverMode, state: HeldState, hasRecovered: boolean): readonly Symptom[] {
-  return symptomsOfMode[mode].filter((symptom) => symptom !== 'old-address' || state === 'connecting' || !hasRecovered)
+/** A service whose pool has leaked makes no attempt to connect either, but it reports no broken connection. */
+function hasGivenUp(record: DrillRecord, fault: FaultRecord, service: AffectedService, store: string): boolean {
+  const hadNoConnection = fault.kind === 'late-dependency'
+  const isBroken = hadNoConnection || service.errors.some(({ text }) => isAboutBrokenConnection(text))
+  return isBroken && madeNoAttempt(record, fault, service, store)
 }
 
-/**
- * Whether acknowledged writes were lost, or the app's only failure is that its reads miss existing keys. No setting of
- * its connections explains either.
- */
-function isDataMissing(journal: Journal): boolean {
-  const { impacts } = resultOf(journal, 'app-recovery')
-  return (
-    Object.values(journal.rpo).some(({ lostCount }) => lostCount) ||
-    (impacts?.length === 1 && impacts[0] === 'missing-data')
-  )
+function findingOfHeld({ service, state }: HeldConnections, { mode }: FaultRecord, { rto }: Journal): Finding {
+  if (state === 'active') return { service, symptoms: ['read-only'] }
+  if (state === 'connecting') return { service, symptoms: ['old-address'] }
+  // A client whose connections all hang at the old address never gets as far as a new attempt.
+  const isStuckThere = mode === 'new-address' && rto.ongoingOutageMs !== null
+  return { service, symptoms: isStuckThere ? ['hung', 'old-address'] : ['hung'] }
+}
+
+function findOptionalNeeds(record: DrillRecord, fault: FaultRecord): readonly Finding[] {
+  const store = storeOf(fault)
+  const { replicaOf } = record.runbook.topology.dependencies?.find(({ service }) => service === store) ?? {}
+  const need = replicaOf === undefined ? 'not-optional' : 'no-fallback'
+  const down = faultSpans(record, true).find((span) => span.fault === fault)!
+  const operations = record.operations.map((operation) => toClientOperation(operation, record.originNs))
+  const isBlocked = hasWaitedIn(record, operations, down)
+  const symptoms: readonly Symptom[] = isBlocked ? ['blocking', need] : [need]
+  return requestHandlers(record, store).map((service) => ({ service, symptoms }))
 }
 
 function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
-  const { mode = killedMode, store, target } = fault
-  const connections = connectionsOf(record, fault)
-  const exits = exitsDuring(record, fault).filter(({ container }) => container !== target)
-  const crashes = exits.map(({ container }): Finding => ({ service: serviceOf(container), symptoms: ['exited'] }))
-  const handlers = requestHandlers(record, storeOf(fault))
-  if (store?.isOptional) {
-    const { replicaOf } = record.runbook.topology.dependencies?.find(({ service }) => service === store.service) ?? {}
-    const need = replicaOf === undefined ? 'not-optional' : 'no-fallback'
-    const symptoms: readonly Symptom[] = mode === 'silent' ? ['hung', need] : [need]
-    return crashes.length > 0 ? crashes : handlers.map((service) => ({ service, symptoms }))
-  }
-  const held = heldIn(connections, 'hung', 'connecting', 'active')
-  const hasRecovered = journal.rto.ongoingOutageMs === null
-  const observed = [...crashes]
-  for (const { service, state } of held) observed.push({ service, symptoms: symptomsOfHeld(mode, state, hasRecovered) })
-  if (connections?.isServerFull) for (const service of handlers) observed.push({ service, symptoms: ['unlimited'] })
-  if (observed.length > 0 || isDataMissing(journal)) return observed
-  if (hasBacklog(record, fault)) return []
-  const symptoms = inferSymptoms(mode, hasRecovered)
-  return handlers.map((service) => ({ service, symptoms }))
-}
-
-function isAnsweredByEmptyStore({ evidence }: DrillRecord, fault: FaultRecord, service: string): boolean {
-  if (!fault.crash?.isEmpty) return false
-  const { toMs } = evidence.services!.observed
-  const edges = edgesOf(evidence.traffic ?? []).filter(
-    ({ caller, callee }) => caller === service && callee === storeOf(fault),
-  )
-  return totalOf(edges, 'replies', { fromMs: toMs - lastRepliesMs, toMs }) > 0
+  const exits = exitsDuring(record, fault).filter(({ container }) => container !== fault.target)
+  const findings = exits.map(({ container }): Finding => ({ service: serviceOf(container), symptoms: ['exited'] }))
+  if (fault.store?.isOptional) return findings.length > 0 ? findings : findOptionalNeeds(record, fault)
+  const isLate = resultOf(journal, 'app-recovery').impacts?.includes('slow') === true
+  findings.push(...brokenConnections(record, fault, { isLate }).map((held) => findingOfHeld(held, fault, journal)))
+  if (connectionsOf(record, fault)?.isServerFull)
+    for (const service of requestHandlers(record, storeOf(fault))) findings.push({ service, symptoms: ['unlimited'] })
+  return findings
 }
 
 function findFailedServices(record: DrillRecord, journal: Journal, fault: FaultRecord): readonly Finding[] {
-  const { mode = killedMode } = fault
-  const callers = callersOf(record, storeOf(fault))
-  const isServing = journal.rto.ongoingOutageMs === null
-  const failed = findAffectedServices(record, { isServing }).filter(({ state }) => state === 'failed')
-  return failed.flatMap((affected): readonly Finding[] => {
-    const { name, hasEnded: hasRecovered = false } = affected
+  return failedServicesOf(record, journal).flatMap((affected): readonly Finding[] => {
+    const { name, hasEnded: isLate = false } = affected
+    if (affected.isStore)
+      return clientsBehindError(affected, record).map((service) => ({ service, symptoms: ['read-only'] }))
     // Do not blame an idle worker if a publisher has lost the jobs before they reached the queue.
     const isStarved = blamesOf(journal).some(
       ({ symptom, services }) => symptom === 'unconfirmed' && !services.includes(name),
     )
-    if (isStarved && affected.error === undefined && !affected.keepsExiting) return []
+    if (isStarved && affected.errors.length === 0 && !affected.keepsExiting) return []
     // No setting of a pool renews a lost subscription.
-    if (affected.lostSubscriptions.length > 0 && affected.error === undefined) return []
-    if (!callers.includes(name))
-      return clientsBehindError(affected, record).map((service) => ({ service, symptoms: ['read-only'] }))
-    if (affected.error !== undefined && isAnsweredByEmptyStore(record, fault, name))
-      return [{ service: name, symptoms: ['lost-state'] }]
-    const holdsConnection = heldIn(connectionsOf(record, fault)).some(({ service }) => service === name)
-    return [{ service: name, symptoms: holdsConnection ? symptomsOfMode[mode] : inferSymptoms(mode, hasRecovered) }]
+    if (affected.lostSubscriptions.length > 0 && affected.errors.length === 0) return []
+    if (hasGivenUp(record, fault, affected, storeOf(fault))) return [{ service: name, symptoms: ['stays-down'] }]
+    const held = brokenConnections(record, fault, { isLate }).filter(({ service }) => service === name)
+    return held.map((connections) => findingOfHeld(connections, fault, journal))
   })
 }
 
@@ -161,9 +120,9 @@ function findInFailover(record: DrillRecord, journal: Journal, fault: FaultRecor
   const store = storeOf(fault)
   const hasMissed = ['app-recovery', 'pool-recovery'].some((rule) => hasFailedIn(journal, rule, fault))
   const findings = hasMissed ? [...findFailedRequests(record, journal, fault)] : []
+  const explained = new Set(findings.map(({ service }) => service))
   if (hasFailed(journal, 'service-recovery'))
-    for (const finding of findFailedServices(record, journal, fault))
-      if (!findings.some(({ service }) => service === finding.service)) findings.push(finding)
+    findings.push(...findFailedServices(record, journal, fault).filter(({ service }) => !explained.has(service)))
   // Blame the request handlers for duplicate rows, unless the diagnosis shows that a worker made them.
   const isRepeatedJob = blamesOf(journal).some(({ symptom }) => symptom === 'repeated' || symptom === 'two-leaders')
   if (hasFailed(journal, 'no-duplicate-rows') && !isRepeatedJob)
@@ -195,10 +154,12 @@ function findInMap(record: DrillRecord, journal: Journal, row: MapRow): readonly
   const { discovery } = record.runbook.map!
   const replicas = discovery.services.find(({ name }) => name === row.caller)?.replicas ?? []
   if (isThirdParty(discovery, row) || replicas.length === 0) return []
+  const staysDown = (service: AffectedService): boolean =>
+    replicas.includes(service.name) && record.faults.some((fault) => hasGivenUp(record, fault, service, row.callee))
   const symptoms: Symptom[] = []
   if (row.exited?.some((service) => replicas.includes(service))) symptoms.push('exited')
   else if (hasFailed(journal, 'pool-recovery')) symptoms.push('hung')
-  else if (recoveryRules.some((id) => hasFailed(journal, id))) symptoms.push('stays-down')
+  else if (failedServicesOf(record, journal).some(staysDown)) symptoms.push('stays-down')
   const hangs = row.cells.some(({ request, behavior }) => behavior === 'hangs' && request !== effectColumn)
   if (hangs && row.fault === 'silent') symptoms.push('blocking')
   return symptoms.length === 0 ? [] : [{ service: replicas[0]!, store: row.callee, symptoms }]

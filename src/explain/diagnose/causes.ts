@@ -8,13 +8,14 @@ import { formatCount, formatMs } from '#schema/values.ts'
 import { formatOverlap, termsAt } from '#judge/measure/metrics/roles.ts'
 import { restoreSteps } from '#judge/measure/incidents/causes.ts'
 import { exitsDuring } from '#judge/measure/history/exits.ts'
-import { type ConnectionCount, heldIn, ownersOf, totalOf } from '#schema/record/connections.ts'
+import { ownersOf, totalOf } from '#schema/record/connections.ts'
 import { findUsersOf } from '#judge/measure/services/exercised.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook/runbook.ts'
 import { nameOfThirdParty } from '#schema/world/third-parties.ts'
-import { connectionsOf } from '#judge/measure/services/pools.ts'
+import { poolLimitMs } from '#judge/measure/services/pools.ts'
+import { brokenConnections, hasWaitedIn } from './clients.ts'
 import { asCauses, explainLoss } from './damage.ts'
 import { coldCache, wipedServer, writesLostInCrash } from './crash.ts'
 import { evidenceOf, findMatches, type Line } from './logs.ts'
@@ -35,6 +36,7 @@ const unanswered = /^(?!not sent).*(timed? ?out|deadline exceeded|status 504)/i
 
 const isError = ({ isNew, raw }: Line): boolean => isNew && isErrorLine(raw) && !isStackFrame(raw)
 const observed = (summary: string): Causes => [{ summary, evidence: null, setting: null }]
+const symptom = (summary: string): Causes => [{ summary, evidence: null, setting: null, isSymptom: true }]
 
 const about = (topic: DiagnosisTopic, causes: Causes): Diagnosis['causes'] =>
   causes.map((cause) => ({ topic, ...cause }))
@@ -121,7 +123,9 @@ function failingClients(outage: Outage, failures: readonly Line[]): Causes {
   const hung = evidence === null || unanswered.test(evidence.text) ? hungClients(outage, late) : []
   if (hung.length > 0) return hung.map((cause) => ({ ...cause, evidence }))
   if (evidence === null && availableMs > 0) return []
-  return [{ summary: `Requests kept failing while ${primary.service} was primary`, evidence, setting: null }]
+  return [
+    { summary: `Requests kept failing while ${primary.service} was primary`, evidence, setting: null, isSymptom: true },
+  ]
 }
 
 /**
@@ -135,11 +139,14 @@ function genericCauses(outage: Outage, failures: readonly Line[]): Causes {
   if (canFailOver || fault === undefined || stuckUntilMs === null || durationMs < settleMs)
     return [...missingFailover(outage), ...failingClients(outage, failures)]
   const target = fault.target.replaceAll(`.${runbook.topology.regions[0]}`, '')
-  const later = durationMs - stuckUntilMs > settleMs ? failingClients(outage, failures) : []
-  return [
-    ...observed(`Requests depend on ${target}, and nothing replaced it during the fault`),
-    ...later.filter(({ evidence }) => evidence !== null),
-  ]
+  const outlastsFault = durationMs - stuckUntilMs > settleMs
+  const later = outlastsFault ? failingClients(outage, failures) : []
+  // The missing redundancy does not explain why requests never recovered.
+  const first =
+    outlastsFault && !outage.hasEnded
+      ? symptom('Requests kept failing after the fault had ended')
+      : observed(`Requests depend on ${target}, and nothing replaced it during the fault`)
+  return [...first, ...later.filter(({ evidence }) => evidence !== null)]
 }
 
 /**
@@ -201,7 +208,7 @@ function lostWrites(outage: Outage, lost: readonly AckedWrite[]): Causes {
   // The role probe can miss a quick restart that the log shows.
   const changedMs = newPrimary?.atMs ?? (pattern && findMatches(pattern, own)[0]?.atMs)
   if (changedMs === undefined || lost.some(({ sentMs }) => sentMs - t0Ms > changedMs))
-    return observed(`${acknowledged} that the final read did not find`)
+    return symptom(`${acknowledged} that the final read did not find`)
   const loss = isRestart ? `were gone when ${successor} returned` : `${successor} lacked when it took over`
   const isStale = !isRestart && lost.filter((write) => hadDroppedOut(outage, successor, write)).length * 2 > lost.length
   const reasons = isStale ? [`${successor} was unreachable when they were written, and returned with stale data`] : []
@@ -227,12 +234,12 @@ function slowReturns({ context, returns, patterns, t0Ms, durationMs }: Outage): 
     })
     if (known.length > 0) return known
     const error = isLate ? repeatedError(late, () => true) : null
-    if (error !== null) return [{ summary: delay, evidence: error, setting: null }]
+    if (error !== null) return [{ summary: delay, evidence: error, setting: null, isSymptom: true }]
     const last = relevantLines({ context, lines: late }).findLast(({ atMs }) => t0Ms + atMs > healMs + ms - settleMs)
     const isLongestOutage = ms > Math.max(slowReturnMs, durationMs)
     if (last !== undefined && afterHeal.ms !== null && (isLate || isLongestOutage))
       return [{ summary: `${delay}, until shortly after this line`, evidence: evidenceOf(last), setting: null }]
-    return isLate ? observed(delay) : []
+    return isLate ? symptom(delay) : []
   })
 }
 
@@ -253,7 +260,7 @@ function failedReturn({ context, incident, lines, durationMs, hasEnded }: Outage
     .find(({ raw }) => raw.match(/\d+(\.\d+){3}/g)?.some((address) => moved.from.includes(address)))
   const names = moved.services.join(', ')
   if (stale === undefined)
-    return hasEnded ? [] : observed(`Requests kept failing after ${names} had returned at another address`)
+    return hasEnded ? [] : symptom(`Requests kept failing after ${names} had returned at another address`)
   const summary = `${stale.service} kept using the old address of ${names}, instead of resolving the name again`
   return [{ summary, evidence: evidenceOf(stale), setting: 'DNS cache TTL, or resolver in nginx' }]
 }
@@ -278,22 +285,22 @@ function appExits({ context, incident, lines }: Outage, failover: FaultRecord): 
   return [{ summary: `${service} exited with code ${exitCode ?? 'unknown'}`, evidence, setting: null }]
 }
 
-function hungConnections(count: ConnectionCount | undefined): Causes {
-  const connecting = heldIn(count, 'connecting')
-  if (connecting.length > 0)
+function hungConnections(
+  { context: { record }, hasEnded, availableMs, durationMs }: Outage,
+  fault: FaultRecord,
+): Causes {
+  const isLate = hasEnded && durationMs - availableMs > poolLimitMs(record.runbook)
+  const { connecting, hung } = Object.groupBy(brokenConnections(record, fault, { isLate }), ({ state }) => state)
+  if (connecting !== undefined)
     return observed(`New connections from ${ownersOf(connecting)} still went to the database's old address`)
-  const hung = heldIn(count, 'hung')
-  if (hung.length === 0) return []
+  if (hung === undefined) return []
   return observed(
     `${formatCount(totalOf(hung), 'connection')} from ${ownersOf(hung)} to the old server hung, and no timeout had expired`,
   )
 }
 
 function hasWaited({ context, t0Ms, durationMs }: Outage): boolean {
-  const patienceMs = Math.min(context.thresholds.p99Ms, context.record.runbook.load.timeout)
-  return context.operations.some(
-    ({ intendedMs, doneMs }) => doneMs > t0Ms && intendedMs < t0Ms + durationMs && doneMs - intendedMs >= patienceMs,
-  )
+  return hasWaitedIn(context.record, context.operations, { fromMs: t0Ms, toMs: t0Ms + durationMs })
 }
 
 /** Names the services that needed a store which should be optional. The outage shows the need even if the traffic does not. */
@@ -301,8 +308,10 @@ function neededStore(outage: Outage, failover: FaultRecord): Causes {
   const { context, durationMs } = outage
   if (durationMs === 0) return []
   const users = findUsersOf(context.record, failover.store!.service).join(', ') || 'The app'
-  const reaction = hasWaited(outage) ? 'waited for' : 'passed on the errors of'
-  return observed(`${users} ${reaction} ${failover.store!.service} instead of continuing without it`)
+  const { service } = failover.store!
+  if (hasWaited(outage)) return observed(`${users} waited for ${service} instead of continuing without it`)
+  // The errors may also come from a proxy whose health check of the app needs the store.
+  return observed(`Requests failed while ${service} was down, although it is declared optional`)
 }
 
 /**
@@ -324,7 +333,7 @@ function failingApp({ context, failover, t0Ms, availableMs, durationMs }: Outage
   if (durationMs - availableMs < settleMs) return []
   const lateErrors = findLateErrors(context, { fromMs: t0Ms + availableMs, toMs: context.load.toMs })
   if (lateErrors !== undefined) return []
-  return observed(`Requests kept failing after ${nameOfStore(failover ?? {})} was back`)
+  return symptom(`Requests kept failing after ${nameOfStore(failover ?? {})} was back`)
 }
 
 /**
@@ -350,9 +359,7 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
   if (outage.failover !== undefined) {
     const exits = appExits(outage, outage.failover)
     const isOptional = outage.failover.store?.isOptional && exits.length === 0
-    const waits = isOptional
-      ? neededStore(outage, outage.failover)
-      : hungConnections(connectionsOf(context.record, outage.failover))
+    const waits = isOptional ? neededStore(outage, outage.failover) : hungConnections(outage, outage.failover)
     const specific = [...exits, ...wipedServer(outage), ...coldCache(outage), ...waits, ...known]
     const inCrash = writesLostInCrash(outage, lost)
     const unexplained = lost.filter((write) => !inCrash.writes.includes(write))

@@ -2,13 +2,14 @@
 import { type ClientOperation, toClientOperation } from '#judge/measure/history/operations.ts'
 import { findReusedIds } from '#judge/measure/metrics/reused-ids.ts'
 import { findDuplicated, wasCut } from '#judge/measure/workloads/key-tables.ts'
+import { policy } from '#judge/policy.ts'
 import type { Diagnosis } from '#schema/journal/diagnosis.ts'
 import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { rowsLostInCrash } from './crash.ts'
-import { asCauses, coincidingErrors, describeAcceptance, type Explanation } from './damage.ts'
+import { asCauses, coincidingErrors, describeAcceptance, type Explanation, type Writes } from './damage.ts'
 import type { Outage } from './outage.ts'
 import { explainRepeats } from './repeats.ts'
-import { findServiceRoles } from './service-roles.ts'
+import { findServiceRoles, type ServiceRoles } from './service-roles.ts'
 
 /**
  * Whether a write belongs to this incident. A write belongs to the last incident that began before the write completed,
@@ -52,7 +53,7 @@ function duplicateRows(outage: Outage, service: string): readonly Explanation[] 
   if (wereInterrupted) return [{ summary: `${summary}, which suggests a retry after the reply to a commit was lost` }]
   const roles = findServiceRoles(outage)
   const jobs = writes.toSorted((left, right) => left.doneMs - right.doneMs)
-  return [{ summary }, ...(roles?.workers.length ? explainRepeats(outage, roles, jobs) : [])]
+  return [{ summary, isSymptom: true }, ...(roles?.workers.length ? explainRepeats(outage, roles, jobs) : [])]
 }
 
 function wrongValues(outage: Outage, service: string): readonly string[] {
@@ -87,6 +88,18 @@ function splitTransactions(
   return [services.length === 0 ? { summary } : { summary, blame: { symptom: 'split-transaction', services } }]
 }
 
+/** Rows that are missing for every write since some moment may only be waiting for a worker that has stopped. */
+function findBacklog({ context }: Outage, roles: ServiceRoles | undefined, partial: Writes): Explanation | undefined {
+  const keys = new Set(partial.map(({ key }) => key))
+  const newest = context.acks.slice(context.acks.findLastIndex(({ key }) => !keys.has(key)) + 1)
+  if (newest.length < policy.minFailures || newest.length * 2 < partial.length) return undefined
+  return {
+    summary: `Each of the last ${newest.length} writes lacks rows, which suggests the backlog of a stopped worker`,
+    blame: { symptom: 'stopped', services: roles?.workers ?? [] },
+    isSymptom: true,
+  }
+}
+
 function partialWrites(outage: Outage): Diagnosis['causes'] {
   const { context, failover } = outage
   const isCut = (write: ClientOperation): boolean =>
@@ -107,11 +120,10 @@ function partialWrites(outage: Outage): Diagnosis['causes'] {
     .toSorted((left, right) => left.doneMs - right.doneMs)
   const known = inCrash.causes.map((cause) => ({ ...cause, topic: 'corruption' as const }))
   if (all.length === 0) return known
-  const summary = describeAcceptance(outage, formatCount(all.length, 'partial write'), all)
-  return [
-    ...known,
-    ...asCauses('corruption', [{ summary }, ...coincidingErrors(outage, findServiceRoles(outage), all)]),
-  ]
+  const roles = findServiceRoles(outage)
+  const summary = describeAcceptance(outage, `${formatCount(all.length, 'write')} with missing rows`, all)
+  const timing = findBacklog(outage, roles, all) ?? { summary, isSymptom: true }
+  return [...known, ...asCauses('corruption', [timing, ...coincidingErrors(outage, roles, all)])]
 }
 
 export function corruptionCauses(outage: Outage): Diagnosis['causes'] {

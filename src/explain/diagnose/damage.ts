@@ -3,13 +3,15 @@ import type { ClientOperation } from '#judge/measure/history/operations.ts'
 import { isErrorLine, isStackFrame } from '#judge/measure/services/error-lines.ts'
 import { wasCut } from '#judge/measure/workloads/key-tables.ts'
 import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
-import { formatList, formatMs } from '#schema/values.ts'
-import { evidenceOf, type Line } from './logs.ts'
+import { formatCount, formatList, formatMs } from '#schema/values.ts'
+import { evidenceOf, type Line, mostFrequentOf } from './logs.ts'
 import type { Outage } from './outage.ts'
 import { isWhileDown, type ServiceRoles, findServiceRoles } from './service-roles.ts'
 
 export type Writes = readonly ClientOperation[]
-export type Explanation = Pick<Diagnosis['causes'][number], 'summary' | 'blame'> & { readonly evidence?: Evidence }
+export type Explanation = Pick<Diagnosis['causes'][number], 'summary' | 'blame' | 'isSymptom'> & {
+  readonly evidence?: Evidence
+}
 
 /** A job that was accepted this shortly before an event may still be running. */
 export const runningMs = 2000
@@ -49,10 +51,15 @@ export function jobErrorsIn(errors: readonly Line[], writes: Writes): readonly L
   return named.length > 0 ? named : errors.filter(({ raw }) => aboutOneJob.test(raw))
 }
 
-/** Quotes the first error about a job, or else the first of all. One line is enough, however rare it is. */
+/** The most frequent error about a job, or else of all. One line is enough, however rare it is. */
+function likeliestError(errors: readonly Line[], writes: Writes) {
+  const jobErrors = jobErrorsIn(errors, writes)
+  return mostFrequentOf(jobErrors.length > 0 ? jobErrors : errors)
+}
+
 export function quoteError(errors: readonly Line[], writes: Writes): Pick<Explanation, 'evidence'> {
-  const line = jobErrorsIn(errors, writes)[0] ?? errors[0]
-  return line === undefined ? {} : { evidence: evidenceOf(line) }
+  const error = likeliestError(errors, writes)
+  return error === undefined ? {} : { evidence: evidenceOf(error.line) }
 }
 
 /** Quotes an error of each service, for damage that has no known cause. */
@@ -63,8 +70,11 @@ export function coincidingErrors(
 ): readonly Explanation[] {
   if (roles === undefined) return []
   const errors = errorsAround(outage, roles, [...roles.workers, ...roles.handlers], writes)
-  const quotes = [...Map.groupBy(errors, ({ service }) => roles.map.peersOf(service)[0]).values()]
-  return quotes.map((quote) => ({ summary: 'A new error was logged at that time', ...quoteError(quote, writes) }))
+  return [...Map.groupBy(errors, ({ service }) => roles.map.peersOf(service)[0]).values()].map((ownErrors) => {
+    const { line, count } = likeliestError(ownErrors, writes)!
+    const summary = `A new error was logged ${formatCount(count, 'time')} in that period`
+    return { summary, evidence: evidenceOf(line), isSymptom: true }
+  })
 }
 
 /**

@@ -7,6 +7,7 @@ import type { LogPattern } from '#schema/journal/log-patterns.ts'
 import { describeFailure } from '#schema/load/operation.ts'
 import { templateOf } from '#schema/record/log-template.ts'
 import { causesOf, withoutRepeats } from './causes.ts'
+import { findClues } from './clues.ts'
 import { corruptionCauses } from './corruption.ts'
 import { jobCauses } from './jobs.ts'
 import { classifyLogs, type Line } from './logs.ts'
@@ -83,6 +84,8 @@ export function diagnose(metrics: Drill, builtIn: readonly LogPattern[]): readon
     const known = [...corruptionCauses(outage), ...causesOf(outage, failures, split ?? []), ...jobCauses(outage)]
     const affected = incident === incidents.at(-1) ? metrics.affectedServices : []
     const causes = [...known, ...serviceErrors(outage, known, affected)]
+    if (incident === incidents.at(-1) && known.every(({ isSymptom }) => isSymptom))
+      causes.push(...findClues(outage, affected))
     if (durationMs === 0 && causes.length === 0 && newPrimary === null) return null
     return { durationMs, phases: phasesOf(outage), newPrimary, causes, errors: groupErrors(failures) }
   })

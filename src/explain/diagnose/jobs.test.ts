@@ -203,7 +203,7 @@ test('damage without a cause quotes an error that was logged once, and not its s
 test('lost jobs get the first fix, and their consequence none', () => {
   const situation = { target: 'worker', periods: webDown, effectAtS: delaying(9.5, 10) }
   const fixes = fixesOf(measure(situation, { rto: '1s', 'drain-time': '5s' })).map(({ text }) => text)
-  assert.match(fixes.join('\n'), /^In worker, leave each job in the queue.*\n.*log on a timeline\.$/)
+  assert.match(fixes.join('\n'), /^In worker, leave each job in the queue.*$/)
 })
 
 test('a stack frame is distinguished from a message', () => {

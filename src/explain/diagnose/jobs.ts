@@ -148,13 +148,17 @@ function findDeaths({ outage, roles }: Case) {
  */
 function explainPause({ outage, roles }: Case, jobs: Writes, predicate: string): readonly Explanation[] {
   if (wereKilled(roles, roles.workers))
-    return [{ summary: `${formatList(roles.targets)} ${predicate}` }, ...coincidingErrors(outage, roles, jobs)]
+    return [
+      { summary: `${formatList(roles.targets)} ${predicate}`, isSymptom: true },
+      ...coincidingErrors(outage, roles, jobs),
+    ]
   const services = roles.workers.filter((name) => roles.callers.includes(name))
   if (services.length === 0) return []
   const errors = errorsAround(outage, roles, services, jobs)
   const afterwards = errors.filter(({ atMs }) => outage.t0Ms + atMs > roles.backMs)
   const quote = quoteError(afterwards.length > 0 ? afterwards : errors, jobs)
-  return [{ summary: `${formatList(services)} ${predicate}`, blame: { symptom: 'stopped', services }, ...quote }]
+  const summary = `${formatList(services)} ${predicate}`
+  return [{ summary, blame: { symptom: 'stopped', services }, isSymptom: true, ...quote }]
 }
 
 /**
@@ -326,7 +330,11 @@ function explainMissing(
     rest = rest.filter((job) => !explained.has(job))
   }
   if (rest.length * 2 < missing.length) return explanations
-  return [...explanations, { summary: describeMissing(outage, rest) }, ...coincidingErrors(outage, roles, rest)]
+  return [
+    ...explanations,
+    { summary: describeMissing(outage, rest), isSymptom: true },
+    ...coincidingErrors(outage, roles, rest),
+  ]
 }
 
 /** Explains late jobs. A worker that is merely slow keeps finishing jobs in their order, and gets no cause. */
@@ -335,7 +343,7 @@ function explainLate(outage: Outage, roles: ServiceRoles | undefined, effects: E
   if (late.length === 0) return []
   const jobs = late.map(({ write }) => write).toSorted((left, right) => left.doneMs - right.doneMs)
   const summary = describeAcceptance(outage, formatCount(jobs.length, 'late job'), jobs)
-  if (roles === undefined) return [{ summary }]
+  if (roles === undefined) return [{ summary, isSymptom: true }]
   const own = { outage, roles, effects }
   const resumedMs = late.reduce((first, { absentMs }) => Math.min(first, absentMs), Infinity)
   const meanwhile = effects.waits.filter(
@@ -348,7 +356,7 @@ function explainLate(outage: Outage, roles: ServiceRoles | undefined, effects: E
   }
   const death = findDeaths(own)
   if (death === undefined || !meanwhile.some(({ write }) => write.sentMs > jobs.at(-1)!.doneMs))
-    return [{ summary }, ...coincidingErrors(outage, roles, jobs)]
+    return [{ summary, isSymptom: true }, ...coincidingErrors(outage, roles, jobs)]
   const { services, event } = death
   const redelivery = `${formatList(services)} ${event}, and the queue delivered them again only after later jobs`
   return [{ summary: `${summary}. ${redelivery}`, blame: { symptom: 'redelivered-late', services } }]

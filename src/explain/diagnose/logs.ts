@@ -1,7 +1,7 @@
 // Separates the log lines of an incident from those of normal operation, and matches patterns against them.
 import type { MeasurementContext } from '#judge/measure/incidents/context.ts'
 import { faultSpans, lateHealMs } from '#judge/measure/history/fault-spans.ts'
-import { messageOfLine } from '#judge/measure/services/error-lines.ts'
+import { messageOfLine, mostFrequent } from '#judge/measure/services/error-lines.ts'
 import type { Evidence } from '#schema/journal/diagnosis.ts'
 import type { LogPattern } from '#schema/journal/log-patterns.ts'
 import { templateOf } from '#schema/record/log-template.ts'
@@ -26,6 +26,12 @@ export interface Line extends Evidence {
 }
 
 export const evidenceOf = ({ atMs, service, text }: Evidence): Evidence => ({ atMs, service, text })
+
+/** The first line of the most frequent kind; undefined if there are no lines. */
+export function mostFrequentOf(errors: readonly Line[]) {
+  const kinds = [...Map.groupBy(errors, ({ template }) => template).values()]
+  return mostFrequent(kinds.map((alike) => ({ line: alike[0]!, count: alike.length, lastMs: alike.at(-1)!.atMs })))
+}
 
 const countSeconds = (lines: readonly Evidence[]): number =>
   new Set(lines.map(({ atMs }) => Math.floor(atMs / 1000))).size

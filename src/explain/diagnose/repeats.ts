@@ -31,7 +31,7 @@ function findCopies(
 export function explainRepeats(outage: Outage, roles: ServiceRoles | undefined, jobs: Writes): readonly Explanation[] {
   if (jobs.length === 0) return []
   const summary = describeAcceptance(outage, formatCount(jobs.length, 'repeated job'), jobs)
-  if (roles === undefined) return [{ summary }]
+  if (roles === undefined) return [{ summary, isSymptom: true }]
   const { workers, handlers, down, backMs, fault } = roles
   const suspects = workers.length > 0 ? workers : handlers
   const foundMs = new Map(outage.context.effects?.waits.map((wait) => [wait.write.key, wait.foundMs]))
@@ -47,7 +47,7 @@ export function explainRepeats(outage: Outage, roles: ServiceRoles | undefined, 
   }
   const services = findCopies(outage, roles, suspects)
   if (uninterrupted.length < minLastingRepeats || hasEarlier || services === undefined)
-    return [{ summary }, ...coincidingErrors(outage, roles, jobs)]
+    return [{ summary, isSymptom: true }, ...coincidingErrors(outage, roles, jobs)]
   const explanation: Explanation = {
     summary: `${summary}. The repeats began with the fault and include jobs that it did not interrupt, which suggests that ${formatList(services)} worked as two leaders`,
     blame: { symptom: 'two-leaders', services },

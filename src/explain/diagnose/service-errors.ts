@@ -1,11 +1,12 @@
-// Quotes the most frequent new error of each service, whatever the fault was.
+// Quotes the most frequent new errors of each service, whatever the fault was.
 import { faultSpans } from '#judge/measure/history/fault-spans.ts'
-import { isErrorLine, isStackFrame, mostFrequent } from '#judge/measure/services/error-lines.ts'
+import { isErrorLine, isStackFrame, mostFrequent, sameTraceRatio } from '#judge/measure/services/error-lines.ts'
 import type { AffectedService } from '#judge/measure/services/services.ts'
+import type { RepeatedError } from '#judge/measure/services/subjects.ts'
 import type { Diagnosis, Evidence } from '#schema/journal/diagnosis.ts'
 import { templateOf } from '#schema/record/log-template.ts'
 import { formatCount } from '#schema/values.ts'
-import { evidenceOf, type Line } from './logs.ts'
+import { evidenceOf, mostFrequentOf } from './logs.ts'
 import { type Outage, pollLagMs } from './outage.ts'
 
 type Causes = Diagnosis['causes']
@@ -13,14 +14,11 @@ type Causes = Diagnosis['causes']
 const minRepeats = 3
 /** The limit on the causes of an outage, because the terminal shows all of them. */
 const maxOutageCauses = 2
+/** The limit on the errors of one service that has not recovered, if no cause is known. */
+const maxClues = 3
 
 function quote(topic: Causes[number]['topic'], evidence: Evidence, times: string): Causes[number] {
-  return { topic, summary: `A new error was logged ${times}`, evidence, setting: null }
-}
-
-function mostFrequentOf(errors: readonly Line[]) {
-  const kinds = [...Map.groupBy(errors, ({ template }) => template).values()]
-  return mostFrequent(kinds.map((alike) => ({ line: alike[0]!, count: alike.length, lastMs: alike.at(-1)!.atMs })))
+  return { topic, summary: `A new error was logged ${times}`, evidence, setting: null, isSymptom: true }
 }
 
 /**
@@ -46,6 +44,14 @@ function findErrors({ context, lines, t0Ms, durationMs, availableMs }: Outage) {
   return found.filter(({ count }) => count > 1).toSorted((left, right) => right.count - left.count)
 }
 
+/** The errors in order of frequency. Lines that are about equally frequent count as one, like those of a stack trace. */
+function distinctErrors(errors: readonly RepeatedError[]): readonly RepeatedError[] {
+  const messages = errors.filter(({ text }) => !isStackFrame(text))
+  const first = mostFrequent(messages)
+  if (first === undefined) return []
+  return [first, ...distinctErrors(messages.filter(({ count }) => count < sameTraceRatio * first.count))]
+}
+
 /**
  * @param known the other causes of the incident, whose quotations are not repeated
  * @param affected the services that had symptoms after this incident
@@ -53,18 +59,19 @@ function findErrors({ context, lines, t0Ms, durationMs, availableMs }: Outage) {
 export function serviceErrors(outage: Outage, known: Causes, affected: readonly AffectedService[]): Causes {
   const { context, t0Ms, durationMs, hasEnded, newPrimary, failover } = outage
   const lasting = affected.filter(({ state }) => state === 'failed' || state === 'lasting')
-  const causes = lasting.flatMap(({ name, error }) => {
-    if (error === undefined || isStackFrame(error.text)) return []
-    const evidence = { atMs: error.firstMs - t0Ms, service: name, text: error.text }
-    const times = formatCount(error.count, 'time')
-    const isQuoted = known.some(
-      (cause) => cause.evidence?.service === name && templateOf(cause.evidence.text) === templateOf(error.text),
-    )
-    const cause = quote('service', evidence, times)
-    return isQuoted ? { ...cause, summary: `${name} logged that error ${times}`, evidence: null } : cause
-  })
+  const limit = known.every(({ isSymptom }) => isSymptom) ? maxClues : 1
+  const causes = lasting
+    .flatMap(({ errors }) => distinctErrors(errors).slice(0, limit))
+    .map(({ service, text, firstMs, count }) => {
+      const times = formatCount(count, 'time')
+      const isQuoted = known.some(
+        ({ evidence }) => evidence?.service === service && templateOf(evidence.text) === templateOf(text),
+      )
+      const cause = quote('service', { atMs: firstMs - t0Ms, service, text }, times)
+      return isQuoted ? { ...cause, summary: `${service} logged that error ${times}`, evidence: null } : cause
+    })
   for (const { line, count, lastMs, isLate } of findErrors(outage)) {
-    if (lasting.some(({ name, error }) => name === line.service && error && !isStackFrame(error.text))) continue
+    if (lasting.some(({ name, errors }) => name === line.service && distinctErrors(errors).length > 0)) continue
     const quoted = [...known, ...causes].flatMap(({ topic, evidence }) =>
       topic !== 'logs' && evidence ? evidence : [],
     )

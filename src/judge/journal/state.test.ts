@@ -29,10 +29,9 @@ test('the fix has the needed folder, the keys and the present entries, but no ot
     replicated: ['db', 'queue'],
     copies: [{ service: 'worker', path: '/my files' }],
   })
-  assert.equal(
-    fixesOf(record).at(-1),
-    'second-region: { replicate: [queue], copy: ["worker:/my files", app:/data/uploads, app:/etc/app.key] }',
-  )
+  const [advice, ...lines] = fixesOf(record)
+  assert.match(advice!, /under "second-region" in the topology, and keep its other keys:$/)
+  assert.deepEqual(lines, ['copy: ["worker:/my files", app:/data/uploads, app:/etc/app.key]'])
 })
 
 test('a page that names no file may need any folder or store, except those that the app rebuilds', () => {
@@ -47,17 +46,14 @@ test('a page that names no file may need any folder or store, except those that 
   ]
   assert.equal(
     fixesOf(generated(compared([page({ status: 404 })], items))).at(-1),
-    'second-region: { copy: [app:/data/uploads, search:/data/db] }',
+    'copy: [app:/data/uploads, search:/data/db]',
   )
 })
 
 test('a search index is not needed for a page that also names other files', () => {
   const index = { ...uploads, kind: 'derived', path: '/data/index' } as const
   const both = { ...photo, namedFolders: ['app:/data/index', 'app:/data/uploads'] }
-  assert.equal(
-    fixesOf(generated(compared([both], [index, uploads]))).at(-1),
-    'second-region: { copy: [app:/data/uploads] }',
-  )
+  assert.equal(fixesOf(generated(compared([both], [index, uploads]))).at(-1), 'copy: [app:/data/uploads]')
 })
 
 test('without a generated region, the fix names no setting', () =>
@@ -82,5 +78,5 @@ test('lost jobs are attributed to the store that had no replica', () => {
   const moved = generated(compared([], [store('cache'), store('broker')]))
   const record = withEffects(moved, delaying(9, 10), { backlog: 0 })
   assert.equal(rowsOf(record)[1], 'broker | Not replicated; starts empty | needed | 10 queued jobs')
-  assert.equal(fixesOf(record).at(-1), 'second-region: { replicate: [broker] }')
+  assert.equal(fixesOf(record).at(-1), 'replicate: [broker]')
 })

@@ -5,7 +5,7 @@ import { locationOf, type StateItem } from '#schema/record/app-state.ts'
 import { regionB, type SecondRegion } from '#schema/topology/second-region.ts'
 import { formatCount, formatList, wasOrWere } from '#schema/values.ts'
 import type { Drill } from '../measure/measure.ts'
-import { planWith } from '../measure/state/plan.ts'
+import { linesFor } from '../measure/state/plan.ts'
 import { distinctItems, isCarried, lostFilesOf, type Move } from '../measure/state/state.ts'
 import { isVerified } from '../measure/state/verified.ts'
 import { countCompared, describeSymptom, nameOfPage } from '../rules/state.ts'
@@ -156,15 +156,15 @@ function fixesOf({ moves, context: { record } }: Drill): StateReport['fixes'] {
       text: `A replica has no rows of the unlogged tables ${listOf(unlogged)}. If the app needs them, run ALTER TABLE ... SET LOGGED, which locks a table while it rewrites it.`,
     })
   if (left.length === 0) return fixes
-  const setting = planWith(plan, left)
-  if (setting === undefined)
+  const lines = linesFor(plan, left)
+  if (lines.length === 0)
     return [
       ...fixes,
       { text: `Replicate ${listOf(left)}, or add ${left.length === 1 ? 'it' : 'them'} to your backups.` },
     ]
   const advice = keys.length > 0 ? ' Keys are better supplied from configuration.' : ''
-  const text = `Replicate that state to the second region.${advice} To rehearse the replication, set this in the topology:`
-  return [...fixes, { text }, { text: setting, isCommand: true }]
+  const text = `Replicate that state to the second region.${advice} To rehearse the replication, set this under "second-region" in the topology, and keep its other keys:`
+  return [...fixes, { text }, ...lines.map((line) => ({ text: line, isCommand: true as const }))]
 }
 
 export function stateReportOf(drill: Drill): StateReport | undefined {

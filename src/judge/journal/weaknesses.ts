@@ -21,7 +21,6 @@ import { otherHosts } from '#schema/world/third-parties.ts'
 import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { canLoseWrites } from '../measure/history/accepted-loss.ts'
 import { explainAcceptedChange } from '../rules/responses.ts'
-import { coreRules } from '../rules/table.ts'
 
 interface Case {
   readonly row: MapRow
@@ -34,7 +33,7 @@ interface Case {
 interface Finding {
   /** Completes "When app's cache is silent, …". */
   readonly text: string
-  readonly fix: string
+  readonly fix?: string
   readonly symptom?: Weakness['symptom']
   /** Orders findings of one kind; the highest comes first. */
   readonly weight?: number
@@ -68,12 +67,12 @@ function failed(id: string, symptom?: Weakness['symptom']): Finder {
     if (!wasViolated(result)) return null
     const [diagnosed] = diagnosedFixes(journal, 'loss', 'jobs', 'outage')
     if (diagnosed !== undefined) return { text, fix: diagnosed }
-    return { text, symptom, fix: coreRules.find((rule) => rule.id === id)!.remedy }
+    return { text, symptom }
   }
 }
 
 /** The rules that show that an app did not return to normal after the heal. */
-export const recoveryRules = ['app-recovery', 'error-rate', 'latency-after-recovery', 'service-recovery']
+const recoveryRules = ['app-recovery', 'error-rate', 'latency-after-recovery', 'service-recovery']
 
 const hungConnections = failed('pool-recovery', 'hung')
 
@@ -85,7 +84,8 @@ const missedRecovery: Finder = (drillCase) => {
   const rules = recoveryRules.filter((id) => !resultOf(drillCase.journal, id).impacts?.includes('crash'))
   const finding = rules.map((id) => failed(id, symptom)(drillCase)).find(Boolean) ?? null
   const { fault, caller, callee } = drillCase.row
-  if (finding?.symptom !== 'stays-down' || fault !== 'startup') return finding
+  const hasGivenUp = drillCase.journal.advice?.some((advice) => advice.symptom === 'stays-down')
+  if (finding?.symptom !== 'stays-down' || fault !== 'startup' || !hasGivenUp) return finding
   const fix = `Keep trying to connect to ${callee} after a failure at startup, or exit so that a restart policy starts ${caller} again.`
   return { ...finding, fix }
 }
@@ -151,13 +151,7 @@ const lossySettings: Finder = (drillCase) => {
 }
 
 const crash: Finder = ({ row: { exited } }) =>
-  exited
-    ? {
-        text: `${formatList(exited)} exited`,
-        symptom: 'exited',
-        fix: 'Handle connection errors, including those of idle connections, and reconnect.',
-      }
-    : null
+  exited ? { text: `${formatList(exited)} exited`, symptom: 'exited' } : null
 
 /**
  * Finds requests that hang during the fault. The app may have a timeout of its own that is longer than the client's.
@@ -234,7 +228,6 @@ const lateRecovery: Finder = ({ row }) => {
   const weight = Math.max(...cells.map(({ recoveryMs }) => recoveryMs!))
   return {
     text: `${clause(cells, 'recover')} only ${formatMs(weight)} after the heal`,
-    fix: 'Shorten the longest pause between attempts to reconnect.',
     weight,
   }
 }
@@ -335,7 +328,7 @@ export function findWeaknesses(
       const isNamedHost = isThirdParty(discovery, row) && row.callee !== otherHosts
       const callee = isNamedHost ? `third party ${row.callee}` : row.callee
       const subject = row.caller === null ? callee : `${row.caller}'s ${callee}`
-      const fix = [...new Set(same.map((finding) => finding.fix))].join(' ')
+      const fix = [...new Set(same.flatMap((finding) => finding.fix ?? []))].join(' ') || undefined
       return {
         cases: same.map((finding) => finding.row.name),
         summary: `When ${subject} is ${states}, ${text}.`,

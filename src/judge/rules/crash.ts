@@ -31,15 +31,13 @@ export const crashFindings = [
     find({ context }) {
       const { record, stack } = context
       if (stack.isAvailabilityOnly) return null
+      const scope = context.effects?.late.length ? '' : " The workload's writes were not affected."
       return record.faults
         .filter(
           (fault) => canLoseWrites(fault) && !fault.crash!.isCache && !findAcceptedCrashes(record).includes(fault),
         )
         .filter((fault) => findLostInCrash(record, context, fault).length === 0)
-        .map(
-          (fault) =>
-            `${nameOf(fault)} can lose data in a crash, because it runs with ${settingsOf(fault)}. The workload's writes were not affected.`,
-        )
+        .map((fault) => `${nameOf(fault)} can lose data in a crash, because it runs with ${settingsOf(fault)}.${scope}`)
     },
   }),
   finding({

@@ -16,7 +16,7 @@ export interface Rule<Input = Drill> {
   readonly kind: RuleKind
   /** A sentence that states what holds if the rule passes. */
   readonly summary: string
-  /** Advice for a drill in which the rule does not pass. */
+  /** General advice, for `list rules` and the reference. No report prints it, because it may not fit the cause. */
   readonly remedy: string
   /** The causes that turn a failure into `unknown` if they explain all of its `misses`. */
   readonly excusedBy: readonly Excuse[]

@@ -23,9 +23,9 @@ import { defect, fail, type Outcome, pass, passUnless, provisional, type Rule, u
  * CI. The diagnosis has the line.
  */
 function describeSymptoms(service: AffectedService, record: DrillRecord): string {
-  const { name, state, error, stopped, keepsExiting } = service
+  const { name, state, errors, stopped, keepsExiting } = service
   if (keepsExiting) return `${name} kept exiting`
-  const symptoms = error === undefined ? [] : [`kept logging ${state === 'failed' ? 'a new' : 'an'} error`]
+  const symptoms = errors.length === 0 ? [] : [`kept logging ${state === 'failed' ? 'a new' : 'an'} error`]
   if (stopped.length > 0)
     symptoms.push(`stopped using ${formatList(stopped.map(({ dependency }) => dependency.join('/')))}`)
   for (const [store, lost] of Map.groupBy(service.lostSubscriptions, (subscription) => subscription.store))
@@ -138,8 +138,11 @@ function findUntested({ context, affectedServices }: Drill, { fault, ...span }: 
     ({ outcome, shed, sentMs, doneMs }) =>
       outcome !== 'ok' && !shed && isWithin(sentMs, span) && !mayBeOfOther(sentMs) && !mayBeOfOther(doneMs),
   )
-  if (hasFailures || affectedServices.some(({ state }) => state === 'failed')) return null
-  return unknown(`the fault "${id}" tested nothing, because no request used ${names.join(', ')}`)
+  const hasDelayedJobs = others.length === 0 && context.effects?.late.some(({ write }) => write.doneMs > span.fromMs)
+  if (hasFailures || hasDelayedJobs || affectedServices.some(({ state }) => state === 'failed')) return null
+  return unknown(
+    `the fault "${id}" tested nothing, because no request used ${names.join(', ')}; add a request that does, or choose another target`,
+  )
 }
 
 export const faultTested: Rule = {

@@ -5,7 +5,7 @@ import { formatCount, formatList } from '#schema/values.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import type { Drill } from '../measure/measure.ts'
 import { findDefect } from '../measure/state/pages.ts'
-import { planWith } from '../measure/state/plan.ts'
+import { additionsFor } from '../measure/state/plan.ts'
 import { distinctItems, hasPurpose, hasSessions, isCarried, lostFilesOf, type Move } from '../measure/state/state.ts'
 import { isVerified } from '../measure/state/verified.ts'
 import { policy } from '../policy.ts'
@@ -138,12 +138,15 @@ export const pagesSurvive: Rule = {
 function describeLogout({ sessionHolders }: Move, drill: Drill): string {
   if (sessionHolders.length === 0) return "Users must log in again. Their sessions may be in the app's memory."
   const { topology, objectives } = drill.context.record.runbook
-  const plan = topology.secondRegion
-  const addition = planWith(plan && { ...plan, replicated: [], copies: [] }, sessionHolders)
+  const additions = [...additionsFor(topology.secondRegion, sessionHolders)].map(
+    ([key, names]) => `${formatList(names)} to second-region.${key}`,
+  )
   // Omit the advice if `sessions` is an objective, because the report then suggests the fix separately.
   const isNamed = sessionHolders.some(hasSessions)
   const advice =
-    addition === undefined || objectives.sessions ? '' : ` To ${isNamed ? 'keep them' : 'test that'}, add ${addition}.`
+    additions.length === 0 || objectives.sessions
+      ? ''
+      : ` To ${isNamed ? 'keep them' : 'test that'}, add ${formatList(additions)}.`
   const belief = isNamed ? 'probably' : "are in the app's memory, or"
   return `Users must log in again. Their sessions ${belief} depend on the data in ${nameAll(sessionHolders, 'disjunction')}.${advice}`
 }

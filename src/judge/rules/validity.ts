@@ -13,6 +13,8 @@ import { notRecorded, whyNotCollected } from './evidence.ts'
 import { describeReadFailure } from '../measure/metrics/loss.ts'
 import { alwaysApplies, eventAt, fail, type Outcome, outcomeOf, pass, passUnless, type Rule, unknown } from './rule.ts'
 
+const repeatWhenIdle = 'repeat the drill on an idle machine'
+
 const drillComplete: Rule = {
   id: 'drill-complete',
   kind: 'validity',
@@ -35,7 +37,7 @@ const healthyStart: Rule = {
     const exit = record.evidence.appExits!.find(({ atMs }) => atMs < load.fromMs)
     return exit === undefined
       ? pass('no app had exited')
-      : unknown(`${exit.container} exited just before the load began`)
+      : unknown(`${exit.container} exited just before the load began; add a hold to the end of the previous case`)
   },
 }
 
@@ -48,7 +50,7 @@ const loadRan: Rule = {
   notApplicable: alwaysApplies,
   judge({ context: { account, acks } }) {
     const reason = `${account.operations.length} operations, ${acks.length} acked writes`
-    return account.operations.length > 0 ? pass(reason) : unknown(reason)
+    return account.operations.length > 0 ? pass(reason) : unknown(`${reason}; read the logs of the load clients`)
   },
 }
 
@@ -85,10 +87,12 @@ const loadAsPlanned: Rule = {
       if (hidden === null) continue
       const length = pause.toMs === Infinity ? 'until its end' : `for ${formatMs(pause.toMs - pause.fromMs)}`
       const start = formatMs(pause.fromMs - load.fromMs)
-      return unknown(`the load paused after ${start} ${length}, which could hide ${hidden}: ${pause.reason}`)
+      return unknown(
+        `the load paused after ${start} ${length}, which could hide ${hidden}: ${pause.reason}; ${repeatWhenIdle}`,
+      )
     }
     const reason = [`${total} operations planned`, ...details].join('; ')
-    return isUnreliable ? unknown(reason) : pass(reason)
+    return isUnreliable ? unknown(`${reason}; lower --rate, or ${repeatWhenIdle}`) : pass(reason)
   },
 }
 
@@ -125,7 +129,7 @@ const eachOperationOnce: Rule = {
   notApplicable: alwaysApplies,
   judge({ context: { account } }) {
     const problems = [...account.areas].flatMap(([area, { repeated }]) =>
-      repeated === 0 ? [] : unknown(`${repeated} operations from ${area} were collected twice`),
+      repeated === 0 ? [] : unknown(`${repeated} operations from ${area} were collected twice; please report this bug`),
     )
     return passUnless(problems, 'no operation was collected twice')
   },
@@ -174,7 +178,7 @@ const faultsActive: Rule = {
 /** @param healed the IDs of the faults that have a `heal` step */
 function findFaultProblem(record: DrillRecord, fault: FaultRecord, healed: ReadonlySet<string>): Outcome | null {
   const { id, momentary, endedNs, endedBy, healBeganNs, unmonitoredMs, survivingConnections } = fault
-  if (isUnproven(fault)) return unknown(`${id}: ${endedBy}`)
+  if (isUnproven(fault)) return unknown(`${id}: ${endedBy}; check the fault's target`)
   const mayEnd = momentary || (fault.expired === true && !healed.has(id))
   if (!mayEnd && endedNs !== null && (healBeganNs === null || BigInt(endedNs) < BigInt(healBeganNs))) {
     const heal = healBeganNs === null ? 'it was never healed' : `its heal began ${formatMoment(record, healBeganNs)}`
@@ -185,7 +189,7 @@ function findFaultProblem(record: DrillRecord, fault: FaultRecord, healed: Reado
     return unknown(`not tested: idle connections, because ${id} could not close ${survivingConnections} of them`)
   if (healed.has(id) && endedNs === null && healBeganNs === null) return unknown(`no heal was recorded for ${id}`)
   if (!momentary && unmonitoredMs > policy.maxUnmonitoredMs)
-    return unknown(`${id} could not be monitored for ${formatMs(unmonitoredMs)}`)
+    return unknown(`${id} could not be monitored for ${formatMs(unmonitoredMs)}; ${repeatWhenIdle}`)
   return null
 }
 
@@ -202,7 +206,9 @@ const permanentFaultsHealed: Rule = {
   judge({ context: { record } }) {
     const errors = record.evidence.permanentHealErrors
     if (errors === undefined) return notRecorded()
-    return errors.length === 0 ? pass('they were healed after the reads') : unknown(errors.join('; '))
+    return errors.length === 0
+      ? pass('they were healed after the reads')
+      : unknown(`${errors.join('; ')}; run \`firedrill fault heal\``)
   },
 }
 
@@ -216,11 +222,11 @@ const noInterference: Rule = {
   notApplicable: ({ context: { record } }) => whyNotCollected(record, record.evidence.unmonitoredMs),
   judge({ context: { record } }) {
     const found = record.faults.filter(({ outside }) => outside).map((fault) => describeExternalFault(record, fault))
-    if (found.length > 0) return unknown(`external interference: ${found.join('; ')}`)
+    if (found.length > 0) return unknown(`external interference: ${found.join('; ')}; repeat the drill without it`)
     const { unmonitoredMs } = record.evidence
     if (unmonitoredMs === undefined) return notRecorded()
     if (unmonitoredMs > policy.maxUnmonitoredMs)
-      return unknown(`the world could not be monitored for ${formatMs(unmonitoredMs)}`)
+      return unknown(`the world could not be monitored for ${formatMs(unmonitoredMs)}; ${repeatWhenIdle}`)
     return pass('no external interference was detected')
   },
 }
@@ -237,7 +243,7 @@ const oneClock: Rule = {
     const { confirmed, unconfirmed } = record.evidence.clocks
     if (unconfirmed.length > 0)
       return unknown(
-        `could not confirm that all processes agree with the WAN's clock: the clock skew of ${unconfirmed.join(', ')} is unknown`,
+        `could not confirm that all processes agree with the WAN's clock: the clock skew of ${unconfirmed.join(', ')} is unknown; check that they respond`,
       )
     const clock = record.environment?.hosts
       ? 'the hub, or one with a known offset'
@@ -257,7 +263,9 @@ const linkDelays: Rule = {
   judge({ context: { record } }) {
     const { shortLinks } = record.evidence
     if (shortLinks === undefined) return notRecorded()
-    return shortLinks.length === 0 ? pass('no real path was too long') : unknown(shortLinks.join('; '))
+    return shortLinks.length === 0
+      ? pass('no real path was too long')
+      : unknown(`${shortLinks.join('; ')}; raise the round-trip time in the topology`)
   },
 }
 

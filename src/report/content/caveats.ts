@@ -101,10 +101,19 @@ function unusedServices(journal: Journal, names: readonly string[]): readonly st
   return [`No request used ${unused}. Add one that does ${howToAdd(journal)}.`]
 }
 
-/** The services that no case has exercised. A case that did not count its traffic is ignored. */
+/**
+ * The services that no case has exercised. A case that did not count its traffic is ignored. The target of a failed case
+ * was evidently needed, if only by a scheduled job.
+ */
 function unexercisedIn(journals: readonly Journal[]): readonly string[] {
   const [first = [], ...others] = journals.flatMap(({ unexercised }) => (unexercised ? [unexercised] : []))
-  return first.filter((name) => others.every((other) => other.includes(name)))
+  const failed = journals.filter(
+    ({ verdict, rules }) =>
+      verdict === 'fail' && rules.some(({ id, status }) => id === 'fault-tested' && status === 'pass'),
+  )
+  const isNeeded = (name: string): boolean =>
+    failed.some(({ faults }) => faults.some(({ targets }) => targets.length === 1 && targets[0]!.service === name))
+  return first.filter((name) => others.every((other) => other.includes(name)) && !isNeeded(name))
 }
 
 /** The faults of all cases that affected the same target as this one. */

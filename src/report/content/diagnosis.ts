@@ -1,5 +1,6 @@
 // Condenses the diagnosis of an incident to the lines that every report shows.
 import { implicitRegion } from '#schema/topology/layout.ts'
+import type { Advice } from '#schema/journal/client-library.ts'
 import {
   type Diagnosis,
   type DiagnosisTopic,
@@ -44,6 +45,8 @@ interface DiagnosisSentence {
   readonly text: string
   readonly setting: string | null
   readonly isCause: boolean
+  /** Set for a cause that is only a symptom of an unknown one. */
+  readonly isSymptom?: true | undefined
   /** Set if the text has the app's own error message, which is worth showing beside the causes. */
   readonly quotesApp?: boolean
 }
@@ -179,10 +182,11 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
     const rows = topic === 'outage' ? rowsOf(diagnosis) : []
     const sentences: DiagnosisSentence[] = diagnosis.causes
       .filter((cause) => cause.topic === topic)
-      .map(({ summary, evidence, setting }) => ({
+      .map(({ summary, evidence, setting, isSymptom }) => ({
         text: evidence === null ? `${summary}.` : `${summary} (${quote(evidence)}).`,
         setting,
         isCause: true,
+        isSymptom,
       }))
     if (topic === 'outage') {
       for (const text of describeTakeover(diagnosis)) sentences.push({ text, setting: null, isCause: false })
@@ -200,6 +204,23 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
       sentences,
     }
   })
+}
+
+/** Whether a report prints anything for this advice. */
+export const hasFix = ({ symptom, changes }: Advice): boolean => changes.length > 0 || symptom !== 'stays-down'
+
+/** States that the cause is unknown, if a failed drill has found only symptoms. */
+function admitUnknownCause(journal: Journal, summaries: readonly DiagnosisSummary[]): readonly DiagnosisSummary[] {
+  const { verdict, rules, advice = [], state, rto } = journal
+  const isKnown = summaries.some(({ sentences }) => sentences.some(({ isCause, isSymptom }) => isCause && !isSymptom))
+  const hasTwoPrimaries = rules.some(({ id, status }) => id === 'no-split-brain' && status === 'fail')
+  if (verdict !== 'fail' || isKnown || hasTwoPrimaries || advice.some(hasFix) || state?.fixes.length) return summaries
+  // The phases of an outage that has ended explain its length.
+  const first = summaries.find(({ rows }) => rows.length <= 1 || rto.ongoingOutageMs !== null)
+  const admission = { text: 'The cause is unknown.', setting: null, isCause: true, isSymptom: true } as const
+  return summaries.map((summary) =>
+    summary === first ? { ...summary, sentences: [admission, ...summary.sentences] } : summary,
+  )
 }
 
 /**
@@ -220,8 +241,9 @@ export function diagnosesOf(journal: Journal): Record<'main' | 'others', readonl
   const first = shown.flatMap(summarize)
   const rest = incidents.filter((incident) => !shown.includes(incident)).flatMap(summarize)
   const isOptional = ({ explainsMiss }: DiagnosisSummary): boolean => !explainsMiss
+  const explaining = [...first, ...rest].filter(({ explainsMiss }) => explainsMiss)
   return {
-    main: [...[...first, ...rest].filter(({ explainsMiss }) => explainsMiss), ...first.filter(isOptional)],
+    main: [...admitUnknownCause(journal, explaining), ...first.filter(isOptional)],
     others: rest.filter(isOptional),
   }
 }

@@ -1,6 +1,5 @@
 // The content of a map's reports.
 import { isDeepStrictEqual } from 'node:util'
-import { coreRules } from '#judge/rules/table.ts'
 import { isDamage } from '#schema/journal/client-library.ts'
 import { blamesOf } from '#schema/journal/diagnosis.ts'
 import type { Journal } from '#schema/journal/journal.ts'
@@ -19,7 +18,7 @@ import { formatList } from '#schema/values.ts'
 import { caseJournals } from './cases.ts'
 import { scopeSections } from './caveats.ts'
 import { type Fact, type ReportTable, type Section, statusOf, toSentence } from './content.ts'
-import { distinctFixes, type Fix, fixesForClients, fixesForDamage, fixForBlame } from './fixes.ts'
+import { distinctFixes, type Fix, fixesForClients, fixesForDamage } from './fixes.ts'
 import { withoutImplicitRegion } from './lead.ts'
 import { describeAppErrors, formatCell, formatRecovery, formatRemoteLatency, whyUnmeasured } from './map-text.ts'
 
@@ -57,26 +56,25 @@ export function legendOf({ rows }: ResilienceMap): readonly string[] {
   return legend
 }
 
-/** The general fix, and the settings of the caller's client library if they are known. */
+/** The weakness's own fix, and the advice for the symptom that the caller's client showed. */
 export function fixesOfWeakness(whole: Journal, { cases, fix, symptom }: Weakness): readonly Fix[] {
   const drill = caseJournals(whole)
   const journals = drill.filter((caseJournal) => cases.includes(caseJournal.case!))
   const forDamage =
     symptom && isDamage(symptom) ? journals.flatMap((caseJournal) => fixesForDamage(caseJournal, drill)) : []
   if (forDamage.length > 0) return distinctFixes(forDamage)
-  const advice = journals
-    .flatMap((caseJournal) => caseJournal.advice ?? [])
-    .filter(({ changes, requirements }) => changes.length > 0 || requirements.length > 0)
+  const advice = journals.flatMap((caseJournal) => caseJournal.advice ?? [])
   if (symptom === 'stopped') {
     // The advice for a worker's client library is filed under the reason why it stopped, such as a hung connection.
-    const blames = journals.flatMap(blamesOf).filter((blame) => blame.symptom === symptom)
-    const workers = blames.flatMap(({ services }) => services)
+    const workers = journals.flatMap(blamesOf).flatMap((blame) => (blame.symptom === symptom ? blame.services : []))
     const causes = advice.filter(
       (entry) => !isDamage(entry.symptom) && entry.services.some((name) => workers.includes(name)),
     )
-    return distinctFixes([...blames.map(fixForBlame), ...fixesForClients(causes, drill)])
+    return fixesForClients(causes, drill)
   }
-  const specific = advice.filter((entry) => entry.symptom === symptom)
+  const own = advice.filter((entry) => entry.symptom === symptom)
+  if (fix === undefined) return fixesForClients(own, drill)
+  const specific = own.filter(({ changes, requirements }) => changes.length > 0 || requirements.length > 0)
   return [{ text: fix }, ...fixesForClients(specific, drill)]
 }
 
@@ -127,20 +125,11 @@ export function verdictFacts(whole: Journal): readonly Fact[] {
     const where = id === 'same-dependencies' ? '' : `In ${nameCases(same.map(({ name }) => name))}, `
     return { level: status, label: id, text: toSentence(where + withoutImplicitRegion(reason)) }
   })
-  // Omit the generic remedy for a missed recovery, a late job or a lost write. The map also lists these as weaknesses,
-  // with fixes that are specific to their causes.
-  const remedies = problems.flatMap(({ id, status }) =>
-    (status === 'fail' && !['app-recovery', 'service-recovery', 'effect', 'rpo'].includes(id)) ||
-    id === 'same-dependencies'
-      ? (coreRules.find((rule) => rule.id === id)?.remedy ?? [])
-      : [],
+  const hasChanged = problems.some(
+    ({ id, status }) => id === 'same-dependencies' || (id === 'no-worse-cell' && status === 'fail'),
   )
-  const further = new Set(remedies).difference(new Set(whole.map!.weaknesses.map(({ fix }) => fix)))
-  return [
-    ...facts,
-    ...[...further].map((text) => ({ label: 'Fix', text })),
-    ...caseJournals(whole).flatMap(knownDefectFacts),
-  ]
+  if (hasChanged) facts.push({ label: 'Saved map', text: 'If this change is intended, accept it with `--save`.' })
+  return [...facts, ...caseJournals(whole).flatMap(knownDefectFacts)]
 }
 
 /** Explains why a map with weaknesses exits with code 0, and suggests `--save` if a case beat the saved map. */

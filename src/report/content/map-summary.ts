@@ -1,15 +1,18 @@
 // The terminal form of a map. The table comes first, so that the verdict and the worst weaknesses stay on the screen.
 import type { Journal } from '#schema/journal/journal.ts'
-import type { MapCell, MapRow, ResilienceMap } from '#schema/journal/map.ts'
+import type { MapCell, MapRow, ResilienceMap, Weakness } from '#schema/journal/map.ts'
 import { sanitizeLine } from '#schema/names.ts'
 import { resultOf } from '#schema/journal/rules.ts'
 import { formatCount } from '#schema/values.ts'
 import { wrapLine } from '#util/text-table.ts'
 import { paint, type Screen, type Style } from '#world/host/terminal.ts'
+import { caseJournals } from './cases.ts'
 import { gapsOf } from './caveats.ts'
 import { statusOf, toSentence } from './content.ts'
+import { diagnosesOf } from './diagnosis.ts'
 import {
   dependencyFacts,
+  fixesOfWeakness,
   legendOf,
   markedCell,
   newFixesOfWeakness,
@@ -111,9 +114,20 @@ function tableLines(map: ResilienceMap, screen: Screen): readonly string[] {
   return [...lines, ...legend.map((text) => paint(screen, 'dim', text))]
 }
 
+/** The diagnosis of a missed recovery or a loss for which no fix is known. */
+function whyRows(journal: Journal, weakness: Weakness): readonly Row[] {
+  if (weakness.symptom === undefined || fixesOfWeakness(journal, weakness).length > 0) return []
+  const first = caseJournals(journal).find((caseJournal) => caseJournal.case === weakness.cases[0])!
+  const sentences = diagnosesOf(first).main.flatMap((summary) => (summary.explainsMiss ? summary.sentences : []))
+  return sentences
+    .filter(({ isCause }) => isCause)
+    .map(({ text }, index) => ({ label: '', text: index === 0 ? `Why: ${text}` : text }))
+}
+
 function weaknessRows(journal: Journal): readonly Row[] {
   return journal.map!.weaknesses.flatMap((weakness, index): Row[] => [
     { label: `${index + 1}.`, text: weakness.summary },
+    ...whyRows(journal, weakness),
     ...newFixesOfWeakness(journal, weakness).map((fix): Row => ({
       ...fix,
       label: '',

@@ -22,7 +22,7 @@ import { readClockOffset } from '#world/host-clocks.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { formatCount } from '#schema/values.ts'
 import { repairServices } from './repair-services.ts'
-import { restartApps, type RestartContext, tryWorkload } from './restart-apps.ts'
+import { restartAndRetest, restartApps, type RestartContext, tryWorkload } from './restart-apps.ts'
 
 const slowStartMs = 25_000
 /**
@@ -135,7 +135,7 @@ export async function repairApps(
     return { restarts: await restart(held) }
   }
   if ((await tryWorkload(context.world)).length === 0) return { restarts: [] }
-  const restarts = await restart('requests still failed')
+  const restarts = await restartAndRetest(context, 'requests still failed', callers).catch(() => [])
   return { restarts: restarts.map((restarted) => ({ ...restarted, isUnexplained: true })) }
 }
 

@@ -7,7 +7,7 @@ import { includesTarget } from '#schema/topology/service.ts'
 import { waitUntil } from '#util/wait.ts'
 import { dormantTargets, listServices } from '#world/registry.ts'
 import { hasContainers } from '#world/running-world.ts'
-import { restartApps, type RestartContext, tryWorkload } from './restart-apps.ts'
+import { restartAndRetest, type RestartContext, tryWorkload } from './restart-apps.ts'
 
 const startWithinMs = 30_000
 const pollMs = 1000
@@ -41,5 +41,5 @@ export async function repairServices(
     await progress.step(`Start ${stopped.map(({ service }) => service).join(', ')}, as an operator would`, (note) =>
       waitUntil(tryAndStart, startWithinMs, signal, note, pollMs),
     )
-  return (await tryWorkload(world)).length === 0 ? [] : restartApps(context, 'after', 'requests still failed', apps)
+  return (await tryWorkload(world)).length === 0 ? [] : restartAndRetest(context, 'requests still failed', apps)
 }

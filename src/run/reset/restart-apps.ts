@@ -3,6 +3,7 @@ import { edgesOf } from '#judge/measure/services/dependencies.ts'
 import { findAffectedServices } from '#judge/measure/services/services.ts'
 import type { ServiceRecord } from '#judge/measure/services/symptom.ts'
 import { appsOf, describeStack, waitLimitMs, monitoredServicesOf } from '#plugins/registry.ts'
+import type { EffectEvidence } from '#schema/load/effect.ts'
 import { trialCall } from '#schema/load/trial.ts'
 import type { AppRestart } from '#schema/record/evidence.ts'
 import { loadAreasOf } from '#schema/topology/layout.ts'
@@ -53,6 +54,28 @@ export async function restartApps(
 }
 
 /**
+ * Restarts the apps of a workload that fails, and records for the diagnosis whether that has cured it.
+ * @param trial the test that has failed
+ * @throws Interrupted
+ */
+export async function restartAndRetest(
+  context: RestartContext,
+  reason: string,
+  apps = appsOf(context.world.topology),
+  trial = { withSetup: false },
+): Promise<readonly AppRestart[]> {
+  const [restart] = await restartApps(context, 'after', reason, apps)
+  if (restart === undefined) return []
+  const problems = await context.progress.step('Test the workload', () => tryWorkload(context.world, trial))
+  return [{ ...restart, retest: { services: apps.map(({ service }) => service), hasPassed: problems.length === 0 } }]
+}
+
+/** Whether the job of the write that was looked up last was never done. */
+function haveJobsStopped(effects: EffectEvidence | undefined): boolean {
+  return Object.values(effects?.byKey ?? {}).at(-1)?.foundNs === null
+}
+
+/**
  * Restarts the services that have not recovered, or the next drill would take their symptoms for normal behavior. Never
  * rejects.
  */
@@ -73,7 +96,12 @@ export async function restartAffectedServices(
   const services = monitoredServicesOf(context.world.topology).filter(
     ({ service, isApp }) => names.includes(service) && !(isApp && haveAppsRestarted) && !proven.includes(service),
   )
-  return restartApps(context, 'after', 'its symptoms remained', services).catch(() => [])
+  const reason = 'its symptoms remained'
+  // Only the full test waits for a job. Without an effect, nothing shows whether a worker is cured.
+  const restarts = haveJobsStopped(evidence.effects)
+    ? restartAndRetest(context, reason, services, { withSetup: true })
+    : restartApps(context, 'after', reason, services)
+  return restarts.catch(() => [])
 }
 
 /**

@@ -30,7 +30,6 @@ export const symptom = z.enum([
   'old-address',
   'read-only',
   'stays-down',
-  'lost-state',
   'unlimited',
   'duplicates',
   'not-optional',

@@ -95,7 +95,9 @@ const cause = z.object({
   evidence: evidence.nullable(),
   setting: z.string().nullable(),
   blame: blame.optional(),
-  /** The change that removes this cause, in whole sentences. It replaces the failed rule's general remedy. */
+  /** Set for a symptom that does not show its own cause, such as a new error in a log. */
+  isSymptom: z.literal(true).optional(),
+  /** The change that removes this cause, in whole sentences. */
   fix: z.string().optional(),
 })
 

@@ -148,7 +148,8 @@ export type MapRow = z.infer<typeof mapRow>
 const weakness = z.object({
   cases: z.array(entryName).readonly(),
   summary: z.string(),
-  fix: z.string(),
+  /** Absent if the weakness does not show what to change. */
+  fix: z.string().optional(),
   /** Selects which of the cases' `advice` entries apply to this weakness. */
   symptom: symptom.optional(),
 })

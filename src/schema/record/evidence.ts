@@ -42,6 +42,8 @@ export const appRestart = z.object({
   durationMs: z.number(),
   /** Set if requests failed although the apps had neither exited nor kept a broken connection. */
   isUnexplained: z.literal(true).optional(),
+  /** Set if the workload failed before the restart of these services, and was tested again after it. */
+  retest: z.object({ services: z.array(z.string()).readonly(), hasPassed: z.boolean() }).optional(),
 })
 export type AppRestart = z.infer<typeof appRestart>
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { fixesOf } from '#report/content/fixes.ts'
 import type { Journal, Stall } from '#schema/journal/journal.ts'
 import { areaName } from '#schema/topology/sites.ts'
 import { createRandom } from '#util/random.ts'
@@ -245,7 +244,6 @@ void test('a new primary that lacks all writes has an RTO, and fails only if tha
   assert.equal(watch(periods, [], { rpo: '2s' }).verdict, 'fail')
   const withUnsentLoad = watch([...periods.slice(0, 2), ['withheld', 60, 80], periods[2]], [], { rpo: '5m' })
   assert.equal(statusOf(withUnsentLoad, 'load-as-planned'), 'unknown')
-  assert.match(fixesOf(withUnsentLoad)[0]!.text, /^Persist the data/)
 })
 
 void test('reads that move to another replica are no failover, unless a connection was refused', () => {

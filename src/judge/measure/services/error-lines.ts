@@ -48,6 +48,8 @@ function levelOf(line: string): string {
 
 export const hasErrorLevel = (line: string): boolean => highLevels.test(levelOf(line))
 
+export const isAboutBrokenConnection = (line: string): boolean => connectionErrors.test(line)
+
 function mentionsError(line: string): boolean {
   return errorTerms.test(line.replaceAll(harmlessPhrases, '')) || connectionErrors.test(line)
 }
@@ -100,11 +102,14 @@ export function messageOfLine(raw: string): string {
     .replace(/^.{0,32}?\d\d:\d\d:\d\d\S*( UTC)?( \[\d+\])?( [#*-]| INFO:| LOG:| \w+\/[\w-]+\])? +/, '')
 }
 
+/** Errors whose counts are at least this close may be lines of the same stack trace. */
+export const sameTraceRatio = 0.9
+
 /**
  * Selects the error to quote. The lines of one stack trace are about equally frequent, and the last one usually has the
  * message. @param errors in order of first occurrence
  */
 export function mostFrequent<Error extends { readonly count: number }>(errors: readonly Error[]): Error | undefined {
   const highest = Math.max(...errors.map(({ count }) => count))
-  return errors.findLast(({ count }) => count >= 0.9 * highest)
+  return errors.findLast(({ count }) => count >= sameTraceRatio * highest)
 }

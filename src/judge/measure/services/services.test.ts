@@ -61,7 +61,7 @@ test('recognizes the errors with which the members of common clusters miss a los
 
 test('blames the client, and not the store that logs its errors too', () => {
   const record = application({}, { worker: logs(...every(1, 10)), db: logs(...every(1, 10)) })
-  const found = affectedIn(record).map(({ name, state, error }) => [name, state, error?.count])
+  const found = affectedIn(record).map(({ name, state, errors }) => [name, state, errors[0]?.count])
   assert.deepEqual(found, [['worker', 'failed', 41]])
 })
 

@@ -6,7 +6,6 @@ import { policy } from '../../policy.ts'
 import type { DrillRecord } from '../record.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { DependencyMap } from './dependencies.ts'
-import { mostFrequent } from './error-lines.ts'
 import { connectionsOf } from './pools.ts'
 import { findCrashLoop, findRepeatedErrors, findStoppedUses, type RepeatedError, type StoppedUse } from './subjects.ts'
 import { findLostSubscriptions, type LostSubscription } from './subscriptions.ts'
@@ -18,8 +17,8 @@ export interface AffectedService extends Assessment {
   readonly name: string
   readonly isStore: boolean
   readonly keepsExiting: boolean
-  /** The service's most frequent error. */
-  readonly error: RepeatedError | undefined
+  /** In order of first occurrence. */
+  readonly errors: readonly RepeatedError[]
   readonly stopped: readonly StoppedUse[]
   readonly lostSubscriptions: readonly LostSubscription[]
 }
@@ -64,7 +63,7 @@ function findAffected(scene: Scene): readonly AffectedService[] {
       doubt: all.filter(isWorst).find(({ doubt }) => doubt)?.doubt,
       isStore: scene.map.isStore(service.name),
       keepsExiting: loops.some(isReported),
-      error: mostFrequent(errors.filter(isWorst)) ?? mostFrequent(errors.filter(isReported)),
+      errors: errors.filter(errors.some(isWorst) ? isWorst : isReported),
       stopped: stopped.filter(isReported),
       lostSubscriptions: subscriptions.filter(isReported),
     }
@@ -115,8 +114,8 @@ export function findAffectedServices(
  * The services that still used a read-only connection to this store, and so may have caused the errors in its log. They
  * may log no errors themselves.
  */
-export function clientsBehindError({ name, error }: AffectedService, record: DrillRecord): readonly string[] {
-  if (error === undefined) return []
+export function clientsBehindError({ name, errors }: AffectedService, record: DrillRecord): readonly string[] {
+  if (errors.length === 0) return []
   const active = record.faults.flatMap((fault) => heldIn(connectionsOf(record, fault), 'active'))
   return [...new Set(active.filter(({ store }) => store === name).map(({ service }) => service))]
 }

@@ -70,7 +70,7 @@ void test('an external outage is a separate incident and does not affect the RTO
   assert.match(checkOf(journal, 'unexplained-incidents'), /^pass/)
   assert.equal(
     checkOf(journal, 'no-interference'),
-    'unknown: external interference: docker-pause of app.a from 10.00 s to 15.00 s into the load (docker-pause.1)',
+    'unknown: external interference: docker-pause of app.a from 10.00 s to 15.00 s into the load (docker-pause.1); repeat the drill without it',
   )
   assert.equal(journal.verdict, 'unknown')
 })
