@@ -4,6 +4,7 @@ import { mkdtempDisposableSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { coreRules } from '#judge/rules/table.ts'
 import { renderTerminalReport } from '#report/terminal/screen.ts'
 import { judgeRecording } from '../fixtures/recordings.ts'
 import { assertSameWithoutNames } from '../fixtures/without-names.ts'
@@ -25,6 +26,14 @@ for (const { name, truth } of entries)
     assert.equal(journal.verdict, truth.verdict, message)
     await assertSameWithoutNames(folder.path, journal)
 
+    const report = renderTerminalReport(journal, '').replaceAll(/\s+/g, ' ')
+    const generic = coreRules.filter(({ kind, remedy }) => kind !== 'finding' && report.includes(remedy))
+    assert.deepEqual(
+      generic.map(({ id }) => id),
+      [],
+      "the report has a rule's general remedy",
+    )
+
     const { caughtBy, cause, harmlessFault } = truth
     if (caughtBy !== undefined) {
       const isCaught = unmet.some(
@@ -32,7 +41,7 @@ for (const { name, truth } of entries)
       )
       assert.ok(isCaught, `No rule matches ${caughtBy}. ${message}`)
     }
-    if (cause !== undefined) assert.match(renderTerminalReport(journal, '').replaceAll(/\s+/g, ' '), cause)
+    if (cause !== undefined) assert.match(report, cause)
     if (harmlessFault !== undefined) {
       const incident = journal.incidents.find(({ id }) => id === harmlessFault)
       assert.equal(incident?.restoredMs ?? 0, 0, `${harmlessFault} caused no outage`)

@@ -9,7 +9,8 @@ import type { Outage } from './outage.ts'
 function lastingTopic({ context, hasEnded }: Outage, affected: readonly AffectedService[]): DiagnosisTopic | undefined {
   if (affected.some(({ state, hasEnded: hasRecovered }) => state === 'failed' && !hasRecovered)) return 'service'
   if (!hasEnded) return 'outage'
-  return context.effects?.outstanding ? 'jobs' : undefined
+  if (context.effects?.outstanding) return 'jobs'
+  return context.tables?.partial.length ? 'corruption' : undefined
 }
 
 function describeStore({ context: { record }, failover }: Outage, affected: readonly AffectedService[]): string[] {
@@ -43,10 +44,6 @@ function describeRestart({ context: { record } }: Outage): string[] {
 export function findClues(outage: Outage, affected: readonly AffectedService[]): Diagnosis['causes'] {
   const topic = lastingTopic(outage, affected)
   if (topic === undefined) return []
-  const clues = [
-    ...describeStore(outage, affected),
-    ...(topic === 'jobs' ? describeIdleServices(affected) : []),
-    ...describeRestart(outage),
-  ]
+  const clues = [...describeStore(outage, affected), ...describeIdleServices(affected), ...describeRestart(outage)]
   return clues.map((summary) => ({ topic, summary, evidence: null, setting: null, isSymptom: true }))
 }

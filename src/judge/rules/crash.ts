@@ -3,6 +3,7 @@ import type { FaultRecord } from '#schema/journal/journal.ts'
 import { formatCount } from '#schema/values.ts'
 import { canLoseWrites, findAcceptedCrashes, findLostInCrash } from '../measure/history/accepted-loss.ts'
 import type { Drill } from '../measure/measure.ts'
+import { unfinishedWrites } from './evidence.ts'
 import { finding } from './rule.ts'
 
 const needsCrash = ({ context }: Drill): string | null =>
@@ -28,10 +29,11 @@ export const crashFindings = [
     summary: "A killed server's settings keep acknowledged writes, unless it is a cache.",
     remedy: 'Change the setting, or give the dependency `accept-data-loss: true`.',
     notApplicable: needsCrash,
-    find({ context }) {
+    find(drill) {
+      const { context } = drill
       const { record, stack } = context
       if (stack.isAvailabilityOnly) return null
-      const scope = context.effects?.late.length ? '' : " The workload's writes were not affected."
+      const scope = unfinishedWrites(drill).length > 0 ? '' : " The workload's writes were not affected."
       return record.faults
         .filter(
           (fault) => canLoseWrites(fault) && !fault.crash!.isCache && !findAcceptedCrashes(record).includes(fault),

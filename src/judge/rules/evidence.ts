@@ -1,4 +1,6 @@
 // Shared by the rules that judge `record.evidence`, which only a running world can supply.
+import type { ClientOperation } from '../measure/history/operations.ts'
+import type { Drill } from '../measure/measure.ts'
 import type { DrillRecord } from '../measure/record.ts'
 import { type Outcome, unknown } from './rule.ts'
 
@@ -17,4 +19,12 @@ export function stepHint({ runbook }: DrillRecord, hint: string, instead = 'repe
 /** The outcome if a drill that did not end early lacks the evidence. */
 export function notRecorded(): Outcome {
   return unknown('the evidence is missing from the record')
+}
+
+/** The acknowledged writes whose job was late, or that lack some of their rows. */
+export function unfinishedWrites({ context: { effects, tables } }: Drill): readonly ClientOperation[] {
+  return [
+    ...(effects?.late.map(({ write }) => write) ?? []),
+    ...(tables?.partial.flatMap(({ writes }) => writes) ?? []),
+  ]
 }

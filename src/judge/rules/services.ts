@@ -15,7 +15,7 @@ import { policy } from '../policy.ts'
 import type { Drill } from '../measure/measure.ts'
 import { type FaultSpan, faultSpans } from '../measure/history/fault-spans.ts'
 import type { DrillRecord } from '../measure/record.ts'
-import { notRecorded, stepHint, whyNotCollected } from './evidence.ts'
+import { notRecorded, stepHint, unfinishedWrites, whyNotCollected } from './evidence.ts'
 import { defect, fail, type Outcome, pass, passUnless, provisional, type Rule, unknown } from './rule.ts'
 
 /**
@@ -115,7 +115,8 @@ export const serviceRecovery = {
 } as const satisfies Rule
 
 /** Reports a fault that tested nothing. Null if it affected traffic, or may have. */
-function findUntested({ context, affectedServices }: Drill, { fault, ...span }: FaultSpan): Outcome | null {
+function findUntested(drill: Drill, { fault, ...span }: FaultSpan): Outcome | null {
+  const { context, affectedServices } = drill
   const { record, operations } = context
   const { id, outside, matchedPackets, target } = fault
   if (matchedPackets === 0) return unknown(`the fault "${id}" matched no traffic: check its target, port and duration`)
@@ -138,7 +139,7 @@ function findUntested({ context, affectedServices }: Drill, { fault, ...span }: 
     ({ outcome, shed, sentMs, doneMs }) =>
       outcome !== 'ok' && !shed && isWithin(sentMs, span) && !mayBeOfOther(sentMs) && !mayBeOfOther(doneMs),
   )
-  const hasDelayedJobs = others.length === 0 && context.effects?.late.some(({ write }) => write.doneMs > span.fromMs)
+  const hasDelayedJobs = others.length === 0 && unfinishedWrites(drill).some(({ doneMs }) => doneMs > span.fromMs)
   if (hasFailures || hasDelayedJobs || affectedServices.some(({ state }) => state === 'failed')) return null
   return unknown(
     `the fault "${id}" tested nothing, because no request used ${names.join(', ')}; add a request that does, or choose another target`,

@@ -188,15 +188,17 @@ function withoutLimit(journal: Journal): readonly Statement[] {
 export function rootProblemsOf(journal: Journal): readonly RuleResult[] {
   const problems = [...objectivesOf(journal), ...checksOf(journal)].filter(withholdsPass)
   const recovery = problems.find(({ id }) => id === 'rto' || id === 'app-recovery')
+  const hasFailed = (rule: string): boolean => problems.some(({ id, status }) => id === rule && status === 'fail')
   // Writes that may still be queued leave the recovery unverified.
-  const hasBacklog =
-    journal.stack.effect?.isRead && problems.some(({ id, status }) => id === 'effect' && status === 'fail')
-  const hasLostState = problems.some(({ id, status }) => id === 'pages-survive' && status === 'fail')
+  const hasBacklog = journal.stack.effect?.isRead && hasFailed('effect')
+  const hasLostState = hasFailed('pages-survive')
+  const hasUndoneWork = hasFailed('effect') || hasFailed('no-partial-writes')
   const isRepeated = ({ id, status }: RuleResult): boolean => {
     if (hasLostState && status === 'unknown' && rulesAfterLostState.has(id)) return true
-    // A backlog with missing jobs never drains, and leaves no doubt that an idle worker is abnormal.
-    const followsFromJobs = id === 'drain-time' || (id === 'service-recovery' && status === 'unknown')
-    if (followsFromJobs && problems.some((problem) => problem.id === 'effect' && problem.status === 'fail')) return true
+    // A backlog with missing jobs never drains.
+    if (id === 'drain-time' && hasFailed('effect')) return true
+    // Undone work leaves no doubt that an idle worker is abnormal.
+    if (id === 'service-recovery' && status === 'unknown' && hasUndoneWork) return true
     if (id === 'drill-complete') return journal.interruption !== null
     if (hasBacklog && id === recovery?.id && status === 'unknown' && journal.unverified?.['rto.restoredMs']) return true
     if (recovery === undefined || (status === 'fail' && recovery.status !== 'fail')) return false
