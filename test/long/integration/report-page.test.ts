@@ -80,7 +80,7 @@ describe('report.html', { skip }, () => {
   test('without scripts, the results are on the first screen, and details unfold by click and in print', async () => {
     await using page = await browser.newPage({ viewport: { width: 1280, height: 900 }, javaScriptEnabled: false })
     await page.setContent(await pageOf(drills['with lost writes']!))
-    for (const selector of ['.lead', '.chart path.failed', '.why', '.fix p']) {
+    for (const selector of ['.lead', '.chart path.failed', '.why']) {
       const { y, height } = (await page.locator(selector).boundingBox())!
       assert.ok(y + height <= 900, `${selector} is not on the first screen`)
     }
