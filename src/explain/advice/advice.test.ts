@@ -71,7 +71,7 @@ const textOf = (journal: Journal): string =>
 
 const screen = { columns: 60, hasColor: false }
 const summaryOf = (journal: Journal): string => renderTerminalSummary(journal, { report: '', screen })
-const moves: AppModel = { connections: { connecting: 1 }, case: 'new-address' }
+const moves: AppModel = { connections: { hung: 1, connecting: 1 }, case: 'new-address' }
 const exits: AppModel = { respond: recoversAfter(Infinity), case: 'reset', exitsAfterMs: -4000 }
 
 test('every output has the snippet once and unwrapped, and only a report has its notes', async () => {
@@ -98,6 +98,8 @@ test('every output has the snippet once and unwrapped, and only a report has its
 test('a service gets only the lines for its own symptoms', async () => {
   const silent = await drill(hangs, 'pypi/acme 3.3')
   assert.doesNotMatch(summaryOf(silent), /connect_timeout|on_error/)
+  const connecting = await drill({ ...moves, connections: { connecting: 1 } }, 'pypi/acme 3.3')
+  assert.equal(textOf(connecting), 'Acme in app: Set `connect_timeout`.')
   const moved = await drill(moves, 'pypi/acme 3.3')
   const ofWorker = { ...moved, advice: moved.advice!.map((entry) => ({ ...entry, services: ['worker'] })) }
   assert.deepEqual(
