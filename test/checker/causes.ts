@@ -148,11 +148,14 @@ export function causesOf(
       .sort((one, other) => one.done - other.done)
     const followedUntil = (kept.at(-1)?.sent ?? -Infinity) - 1e9
     if (lost.some(({ sent, done }) => sent >= t0 && done < followedUntil && !isExplained(sent))) return true
-    const isolated = new Set(
-      record.faults
-        .filter((fault) => nanoseconds(fault.firstNs, origin) <= t0 && healOf(fault, origin) > t0)
-        .flatMap(({ isolatedAreas = [] }) => isolatedAreas),
+    const active = record.faults.filter(
+      (fault) => nanoseconds(fault.firstNs, origin) <= t0 && healOf(fault, origin) > t0,
     )
+    const isolated = new Set(active.flatMap(({ isolatedAreas = [] }) => isolatedAreas))
+    const before = operations.filter((op) => !op.isProbe && !op.shed && !isolated.has(op.area) && op.intended < t0)
+    const isLast = (op: Op) =>
+      before.every((other) => other.area !== op.area || other.isWrite !== op.isWrite || other.intended <= op.intended)
+    if (active.length > 0 && before.some((op) => isFailedOrSlow(op, thresholds) && isLast(op))) return false
     return bad.some((op) => !isolated.has(op.area) && op.intended >= t0 && outcomeTime(op, thresholds) < limit)
   })
   const causes = certain.length + noticed.length === 0 ? scripts.slice(0, 1) : [...certain, ...noticed]

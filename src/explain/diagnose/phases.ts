@@ -1,6 +1,6 @@
 // Divides an outage into contiguous phases. Each ends at a log line, a role change or an event of the drill.
 import type { Evidence, Phase, PhaseEnd } from '#schema/journal/diagnosis.ts'
-import { restoreSteps } from '#judge/measure/incidents/causes.ts'
+import { restoreSteps, scriptsOf } from '#judge/measure/incidents/causes.ts'
 import { termsAt } from '#judge/measure/metrics/roles.ts'
 import { type Span, spanSince } from '#schema/nanoseconds.ts'
 import { evidenceOf, findMatches, type Line } from './logs.ts'
@@ -47,7 +47,8 @@ function patternBoundaries(outage: Outage): readonly Boundary[] {
  */
 function interventions(outage: Outage): readonly Boundary[] {
   const { context, incident, t0Ms, durationMs, stuckUntilMs, hasEnded, newPrimary } = outage
-  const ends = context.causes
+  const responses = scriptsOf(context.record).filter(({ t0Ns }) => context.causes.every((cause) => cause.t0Ns !== t0Ns))
+  const ends = [...context.causes, ...responses]
     .filter(({ kind, refused }) => !['fault', 'outside', 'outage'].includes(kind) && !refused)
     .map((command) => ({ name: 'wait for command', atMs: command.t0Ms - t0Ms, text: command.title }))
     .filter(({ atMs }) => atMs > 0 && atMs < (newPrimary?.atMs ?? 0))

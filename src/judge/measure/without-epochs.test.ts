@@ -195,10 +195,17 @@ void test('a script after which writes vanish starts an incident, although a lat
   assert.ok(Math.max(journal.rto.restoredMs ?? 0, journal.rto.ongoingOutageMs ?? 0) >= 12_000)
 })
 
+const script = [20_000, { exec: { command: 'true', in: 'db1', within: '5s' } }] as const
+const planWithScript = [...cutPlan, script].toSorted(([left], [right]) => left - right)
+
+void test('a script that responds to an outage starts no incident', () =>
+  assert.deepEqual(causes(measure(plainRecord(outage(10_000, 21_000), planWithScript))), ['fault']))
+
 void test('an isolated area does not notice a script', () => {
-  const exec = [20_000, { exec: { command: 'true', in: 'db1', within: '5s' } }] as const
-  const plan = [...cutPlan, exec].toSorted(([left], [right]) => left - right)
-  const record = plainRecord((ms, isLocal) => outage(10_000, isLocal ? 41_000 : 16_000)(ms, isLocal), plan)
+  const record = plainRecord(
+    (ms, isLocal) => (isLocal && ms >= 20_000 ? outage(20_000, 41_000) : outage(10_000, 16_000))(ms, isLocal),
+    planWithScript,
+  )
   assert.deepEqual(causes(measure(record)), ['fault'])
   assert.deepEqual(causes(measure(withoutIsolation(record))), ['fault', 'exec'])
 })

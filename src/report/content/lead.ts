@@ -1,4 +1,5 @@
 // The sentence that opens a report: what broke, and what that did to the clients and the data.
+import { countsTowardsRto } from '#judge/measure/incidents/causes.ts'
 import type { FailoverMode } from '#schema/faults/database-failover.ts'
 import { parseFaultTarget } from '#schema/faults/fault-target.ts'
 import { faultName } from '#schema/faults/faults.ts'
@@ -8,7 +9,7 @@ import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatList, formatMs } from '#schema/values.ts'
 import { nameOfThirdParty } from '#schema/world/third-parties.ts'
 import { storeLosses } from '../format/format-metrics.ts'
-import { describeDowntime, isAppDrill, separateIncidents, type Statement, statementsOf } from './statements.ts'
+import { describeDowntime, isAppDrill, type Statement, statementsOf } from './statements.ts'
 
 const maxNamedEvents = 3
 
@@ -103,10 +104,10 @@ function describeEvents(journal: Journal): string {
 
 /** Converts a statement to a clause of the report's opening sentence, which names no incident ID. */
 function clauseOf(journal: Journal, { id, status, text }: Statement): string {
-  const { rto, dataSets } = journal
+  const { rto, dataSets, incidents } = journal
   const isOutage = id === 'rto' && status !== 'unknown' && (rto.restoredMs || rto.ongoingOutageMs)
   if (!isOutage || dataSets !== undefined) return text
-  const outages = separateIncidents(journal).filter(({ restoredMs }) => restoredMs !== 0)
+  const outages = incidents.filter(({ cause, restoredMs }) => countsTowardsRto(cause) && restoredMs !== 0)
   return describeDowntime(journal) + (outages.length > 1 ? ' in the longest outage' : '')
 }
 

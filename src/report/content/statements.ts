@@ -3,9 +3,8 @@ import { formatLossWindow } from '#judge/measure/format.ts'
 import { countsTowardsRto } from '#judge/measure/incidents/causes.ts'
 import { policy } from '#judge/policy.ts'
 import { describeResolution, noLoss } from '#judge/rules/objectives/loss.ts'
-import { dataSetJournals, type Incident, type Journal } from '#schema/journal/journal.ts'
+import { dataSetJournals, type Journal } from '#schema/journal/journal.ts'
 import { type RuleResult, type RuleStatus, withholdsPass } from '#schema/journal/rules.ts'
-import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs, wasOrWere } from '#schema/values.ts'
 import { formatMetric, notApplicable, storeLosses } from '../format/format-metrics.ts'
 import { conflictCaveat } from './consistency.ts'
@@ -81,20 +80,9 @@ export function describeDowntime(journal: Journal): string {
   return metric.why === null ? metric.text : `the recovery time is ${metric.text}: ${metric.why}`
 }
 
-/** The incidents that count towards the RTO, without a command that only responded to an outage in progress. */
-export function separateIncidents({ incidents }: Journal): readonly Incident[] {
-  const counted = incidents.filter(({ cause }) => countsTowardsRto(cause))
-  const beganDuring = (incident: Incident, { t0, restoredMs, ongoingOutageMs }: Incident): boolean =>
-    sinceMs(BigInt(t0.ns), incident.t0.ns) < (restoredMs ?? ongoingOutageMs ?? 0)
-  return counted.filter(
-    (incident, index) =>
-      incident.cause === 'fault' || !counted.slice(0, index).some((earlier) => beganDuring(incident, earlier)),
-  )
-}
-
 function describeOutage(journal: Journal): string {
-  const counted = separateIncidents(journal)
-  const worst = journal.incidents.find(({ id }) => id === journal.rto.incident)
+  const counted = journal.incidents.filter(({ cause }) => countsTowardsRto(cause))
+  const worst = counted.find(({ id }) => id === journal.rto.incident)
   const isOneOfSeveral = worst !== undefined && counted.length > 1 && worst.restoredMs !== 0
   const scope = isOneOfSeveral ? ` in "${worst.id}", the worst of ${counted.length} incidents` : ''
   const held =

@@ -85,11 +85,7 @@ function isMoving({ runbook, events, steps }: DrillRecord): boolean {
   return steps.every(({ action, toNs }) => action === null || BigInt(toNs) < BigInt(sent.atNs))
 }
 
-function isWorthShowing({ context, incidents }: Drill, { cause, restored, failures }: MeasuredIncident): boolean {
-  // Skip a command that only responded to an outage in progress, such as a promotion.
-  const wasDown = ({ cause: { t0Ms }, restored: { ms } }: MeasuredIncident): boolean =>
-    t0Ms < cause.t0Ms && cause.t0Ms < t0Ms + (ms ?? 0)
-  if (cause.kind !== 'fault' && incidents.some(wasDown)) return false
+function isWorthShowing({ context }: Drill, { cause, restored, failures }: MeasuredIncident): boolean {
   // Skip a planned move without failed requests. It only delayed writes, and for much less than the measured recovery
   // time.
   if (failures.length === 0 && ['switchover', 'failback'].includes(cause.kind)) return false

@@ -8,7 +8,7 @@ import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
 import { allLeaves, type LeafStep, methodLeaves } from '#schema/runbook/runbook-steps.ts'
 import { policy } from '../../policy.ts'
 import type { History } from '../history/history.ts'
-import { isBadOperation, outcomeTimeMs } from '../history/operations.ts'
+import { type ClientOperation, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import type { DrillRecord, ExecutedStep } from '../record.ts'
 import { faultEnds, faultSpans, timedFaults } from '../history/fault-spans.ts'
 import { findOnsetMs } from './onset.ts'
@@ -145,14 +145,29 @@ function isResponse(record: DrillRecord, step: ExecutedStep): boolean {
   return faultSpans(record, true).some(({ fault, fromMs, toMs }) => !fault.background && fromMs <= atMs && atMs < toMs)
 }
 
+/** Every script except the restores, whether or not it starts an incident. */
+export function scriptsOf(record: DrillRecord): readonly Cause[] {
+  const restores = restoreSteps(record)
+  return stepCauses(record, (step) => isScript(step) && !restores.includes(step))
+}
+
+/** Whether some area's last operation of some kind was bad. */
+function endsBadly(operations: readonly ClientOperation[], p99Ms: number): boolean {
+  return Map.groupBy(operations, ({ area, kind }) => `${area} ${kind}`)
+    .values()
+    .some((series) => {
+      const lastMs = series.reduce((latestMs, { intendedMs }) => Math.max(latestMs, intendedMs), -Infinity)
+      return series.some((operation) => operation.intendedMs === lastMs && isBadOperation(operation, p99Ms))
+    })
+}
+
 /**
  * The scripts that count as causes. An `exec` or `http` step may only inspect the world, so it counts only if clients
  * noticed it or there is no other cause.
  */
 function scriptCauses({ record, operations, acks, lost }: History, others: readonly Cause[]): readonly Cause[] {
   const { p99 } = record.runbook['steady-state-hypothesis']
-  const restores = restoreSteps(record)
-  const scripts = stepCauses(record, (step) => isScript(step) && !restores.includes(step))
+  const scripts = scriptsOf(record)
   const changes = [...[...others, ...scripts].map(({ t0Ms }) => t0Ms), ...faultEnds(record).map(({ fromMs }) => fromMs)]
   const bad = operations.filter((operation) => !operation.shed && isBadOperation(operation, p99))
   const gone = new Set(lost)
@@ -168,6 +183,9 @@ function scriptCauses({ record, operations, acks, lost }: History, others: reado
       return true
     const active = faultSpans(record, true).filter(({ fromMs, toMs }) => fromMs <= t0Ms && t0Ms < toMs)
     const isolated = new Set(active.flatMap(({ fault }) => fault.isolatedAreas))
+    const earlier = operations.filter(({ shed, area, intendedMs }) => !shed && !isolated.has(area) && intendedMs < t0Ms)
+    // A script that responds to the outage of a fault, such as a promotion, has not caused the later failures.
+    if (active.length > 0 && endsBadly(earlier, p99)) return false
     return bad.some(
       (operation) =>
         !isolated.has(operation.area) && operation.intendedMs >= t0Ms && outcomeTimeMs(operation, p99) < untilMs,
