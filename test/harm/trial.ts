@@ -29,12 +29,12 @@ interface Sender {
 }
 
 /** Sends each app's operation into the trouble. It is proven if the server saw each, and each failed or was delayed. */
-async function meet(senders: readonly Sender[], name: string, { start, delayMs, limitMs }: Trouble) {
+async function meet(senders: readonly Sender[], name: string, { start, delayMs, limitMs, isUnnoticed }: Trouble) {
   const end = await start()
   const startMs = performance.now()
   const answers = Promise.all(
     senders.map(async ({ app, paddings }) => {
-      const isAcknowledged = await app.send(name, paddings)
+      const isAcknowledged = await app.send(name, paddings, isUnnoticed && paddings.length > 1 ? 1 : 0)
       const elapsedMs = Math.round(performance.now() - startMs)
       return {
         isAffected: !isAcknowledged || elapsedMs >= delayMs * timerTolerance,
@@ -42,7 +42,9 @@ async function meet(senders: readonly Sender[], name: string, { start, delayMs, 
       }
     }),
   )
-  await Promise.race([Promise.allSettled([answers]), once(AbortSignal.timeout(limitMs), 'abort')])
+  const answered = Promise.allSettled([answers])
+  const limit = once(AbortSignal.timeout(limitMs), 'abort')
+  await Promise.race(isUnnoticed ? [limit] : [answered, limit])
   const arrivals = await end()
   const outcomes = await answers
   const haveArrived = arrivals === null || arrivals >= senders.length

@@ -13,6 +13,11 @@ export interface Trouble {
   readonly delayMs: number
   /** The trouble ends when all requests have an answer, or else after this time. */
   readonly limitMs: number
+  /**
+   * Set if the server must hear nothing of the client's end. The trouble then lasts for its whole limit, and each
+   * transaction pauses before it, so that the server has nothing to retransmit.
+   */
+  readonly isUnnoticed?: boolean
 }
 
 /**
@@ -41,7 +46,12 @@ function stall(firewall: StartedRigContainer, durationMs: number, dropped: 'repl
     await nft('delete table ip stall')
     return Number(/counter packets (\d+)/.exec(listing)?.[1])
   }
-  return { start: () => nft(table).then(() => end), delayMs: durationMs, limitMs: longWaitMs }
+  return {
+    start: () => nft(table).then(() => end),
+    delayMs: durationMs,
+    limitMs: longWaitMs,
+    isUnnoticed: dropped === 'packets',
+  }
 }
 
 /** Ends each app's session in the middle of its request, as an administrator or a restart of a pooler does. */
