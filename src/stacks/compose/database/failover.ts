@@ -32,6 +32,7 @@ import {
   countSpare,
   findDiscarding,
   findPooled,
+  markWaiting,
   type OwnedSocket,
   parseSockets,
   type PoolSurvey,
@@ -203,7 +204,8 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     // Probes would overlap the load's requests, which can make a pool replace a connection that it would have kept.
     if (mode === 'read-only') await controlLoad(world, 'suspend-probes')
     if (!(await scope.hasRules())) throw new FaultUnproven('the fault was healed during its downtime')
-    const oldSockets = mode === 'read-only' ? await readEstablished(scope) : broken
+    const { unansweredPorts = [] } = cut.inDoubt
+    const oldSockets = mode === 'read-only' ? await readEstablished(scope) : markWaiting(broken, unansweredPorts)
     const { firstNs, lastNs } = await scope.reopen()
     const after = await scope.proveReturn()
     downtimes.push({ entry, downUntilNs: firstNs, backNs: lastNs, oldSockets, emptiedTables })

@@ -33,6 +33,8 @@ export interface InDoubt {
   readonly firstNs?: bigint
   /** The client ports of the connections that lost a reply. */
   readonly mutedPorts: readonly number[]
+  /** Those of the muted connections that lost the reply to a commit. */
+  readonly unansweredPorts?: readonly number[]
 }
 
 /** Plans the delay of the store's replies. Undefined unless a write can have an open transaction in the store. */
@@ -85,7 +87,11 @@ export async function putCommitsInDoubt(
   const request = { keepsIdle, keepsWorker: mode === 'reset' && delay !== undefined, firstSkip: firstSkips[mode] }
   const reply = await requestDroppedReplies(world, store, request)
   const { quietMs, ...dropped } = 'problem' in reply ? { ...reply, commits: 0, mutedPorts: [], quietMs: 0 } : reply
-  const inDoubt = { ...dropped, firstNs: startNs + BigInt(Math.floor(quietMs * 1e6)) }
+  const inDoubt = {
+    ...dropped,
+    unansweredPorts: dropped.mutedPorts,
+    firstNs: startNs + BigInt(Math.floor(quietMs * 1e6)),
+  }
   if (delay === undefined) return inDoubt
   await controlLoad(world, 'pause', { hanging: dropped.mutedPorts.length })
   // A partial write is a failure only if the app acknowledged it, so in the mode `reset`, the load clients wait for the

@@ -7,6 +7,7 @@ import {
   findHung,
   findPooled,
   findUntouched,
+  markWaiting,
   parseSockets,
   stateAfterFailover,
   summarize,
@@ -26,6 +27,10 @@ const statesAfter = (mode: FailoverMode) => sockets.map((socket) => stateAfterFa
 void test('an old connection hangs if it waits for an acknowledgement or a reply', () => {
   assert.deepEqual(statesAfter('new-address'), ['hung', 'hung', 'idle', null, 'connecting'])
   assert.deepEqual(statesAfter('silent'), ['hung', 'hung', 'idle', null, null])
+})
+
+void test('a connection whose reply was dropped hangs, whatever its timestamps say', () => {
+  assert.equal(stateAfterFailover(sockets[2]!, 'silent', markWaiting(old, [4003]), 3000), 'hung')
 })
 
 void test('a read-only connection is active if it was used after the database was back', () => {

@@ -126,9 +126,18 @@ export function stateAfterFailover(
   backMsAgo: number,
 ): HeldState | null {
   if (mode === 'new-address' && !socket.isEstablished) return 'connecting'
-  if (!old.some(({ inode }) => inode === socket.inode)) return null
+  const earlier = old.find(({ inode }) => inode === socket.inode)
+  if (earlier === undefined) return null
   if (mode === 'read-only') return socket.sentMsAgo < backMsAgo ? 'active' : 'idle'
-  return socket.isWaiting ? 'hung' : 'idle'
+  return socket.isWaiting || earlier.isWaiting ? 'hung' : 'idle'
+}
+
+/**
+ * Marks the sockets whose replies were dropped. Their timestamps may not show that they wait, because a request can
+ * follow the previous reply within one tick of the kernel's clock.
+ */
+export function markWaiting(sockets: readonly OwnedSocket[], ports: readonly number[]): readonly OwnedSocket[] {
+  return sockets.map((socket) => (ports.includes(socket.localPort) ? { ...socket, isWaiting: true } : socket))
 }
 
 export function summarize(fault: string, survey: PoolSurvey, atMs: number): ConnectionCount {
