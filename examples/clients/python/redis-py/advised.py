@@ -1,6 +1,17 @@
 import redis
+from redis import Redis
 
-client = redis.Redis(
+
+class Redis(redis.Redis):
+    def execute_command(self, *args, **options):
+        try:
+            return super().execute_command(*args, **options)
+        except redis.ReadOnlyError:
+            self.connection_pool.disconnect(inuse_connections=False)
+            raise
+
+
+client = Redis(
     host="db",
     retry=redis.retry.Retry(redis.backoff.NoBackoff(), 0, (redis.ReadOnlyError,)),
     socket_timeout=5,

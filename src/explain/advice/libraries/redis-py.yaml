@@ -18,6 +18,25 @@ remedies:
         retry=redis.retry.Retry(redis.backoff.NoBackoff(), 0, (redis.ReadOnlyError,)),
       notes:
         - With `redis.asyncio`, use `redis.asyncio.retry.Retry` instead.
+  # The pool reuses its newest connection, so its other ones would each fail a write much later.
+  - cures: [read-only]
+    since: { pypi/redis: '4.4' }
+    change: After a read-only error, also close the idle connections with `connection_pool.disconnect()`. No setting does that.
+    caution: While the server is read-only, each failed write makes the pool reconnect.
+    docs: https://redis.readthedocs.io/en/stable/connections.html#redis.connection.ConnectionPool.disconnect
+    code:
+      workaround: true
+      where: before you create the client, and use this class in place of `redis.Redis`
+      snippet: |-
+        class Redis(redis.Redis):
+            def execute_command(self, *args, **options):
+                try:
+                    return super().execute_command(*args, **options)
+                except redis.ReadOnlyError:
+                    self.connection_pool.disconnect(inuse_connections=False)
+                    raise
+      notes:
+        - If you use a `BlockingConnectionPool`, check that its `disconnect()` accepts this argument. In old versions it does not.
   - cures: [hung, blocking]
     callers: handlers
     change: Close a silent connection with `socket_timeout`.

@@ -12,7 +12,7 @@ remedies:
     caution: A network stall of {{tcp}} s, or a bulk load that is blocked as long, ends the session. Keep bulk loads, session locks and `LISTEN` on connections without this setting.
     docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
     code:
-      where: at the end of the database URL, after `?` or `&`
+      where: at the end of the URL, if its driver is psycopg or psycopg2, after `?` or `&`
       snippet: |-
         tcp_user_timeout={{tcp_ms}}&keepalives_idle={{keepalive}}&keepalives_interval=1
       server: ALTER ROLE app SET tcp_keepalives_idle = 30;
