@@ -36,9 +36,9 @@ const acme = clientLibrary.parse({
         where: 'in pool.py',
         snippet: `pool = Pool(\n    read_timeout={{read_ms}},${longLine}\n)`,
         server: 'SET keepalive = 30',
-        timeouts: { read: { seconds: 10, min: 5 } },
         notes: ['A cursor fails too.'],
       },
+      timeouts: { read: { seconds: 10, min: 5 } },
     },
     {
       cures: ['old-address'],
@@ -151,6 +151,25 @@ test("a wrapper's advice fits its driver and the database", async () => {
   assert.match(await changesWith('pypi/psycopg2'), /tcp_user_timeout/)
   assert.equal(await changesWith('pypi/asyncpg 0.30'), 'Give up on a dead address with `timeout` in `connect_args`.')
   assert.equal(await changesWith('pypi/pg8000'), '')
+})
+
+test('a wrapper gets no code that only one of its installed drivers accepts', async () => {
+  const journal = await drill(hangs, 'pypi/sqlalchemy 2.1', 'pypi/psycopg2', 'pypi/asyncpg 0.30')
+  assert.deepEqual(snippetsOf(journal), [])
+  assert.match(textOf(journal), /^SQLAlchemy in app: .*tcp_user_timeout.* only if the driver is psycopg2\.[^\n]*$/)
+  assert.doesNotMatch(summaryOf(journal), /\{\{/)
+  assert.equal(snippetsOf(await drill(hangs, 'pypi/sqlalchemy 2.1', 'pypi/psycopg2', 'pypi/psycopg')).length, 1)
+})
+
+test('an idle read-only connection that fails a request of a burst is a symptom', async () => {
+  const bursts = [1, 0].map((failed) => ({ sent: 4, failed, timedOut: 0, reached: ['app'] }))
+  const record = await recordOf({ case: 'read-only' })
+  const connections = record.evidence.connections!.map((count) => ({ ...count, bursts }))
+  const { advice } = measure({ ...record, evidence: { ...record.evidence, connections } })
+  assert.deepEqual(
+    advice?.map(({ symptom }) => symptom),
+    ['read-only'],
+  )
 })
 
 test('a library and the driver under it do not get competing snippets', async () => {

@@ -11,6 +11,7 @@ import {
 } from '#schema/journal/client-library.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import { appRecoveryLimitMs } from '#schema/runbook/runbook.ts'
+import { formatList } from '#schema/values.ts'
 import { librariesOf } from './libraries.ts'
 import { type Layers, prefer, recognizeLibrary, showsUse, type Signs } from './recognize.ts'
 import { changeOf, openRequirements } from './remedies.ts'
@@ -33,10 +34,19 @@ interface Candidate {
 function candidatesOf(libraries: ClientLibraries, [top, ...lower]: Layers, signs: Signs): readonly Candidate[] {
   const { name: library, remedies } = top!
   if (lower.length === 0) return [{ library, remedies: remedies.filter(({ drivers }) => drivers === undefined) }]
-  const candidates = prefer(lower, (driver) => showsUse(signs, driver))
-    .map((driver) => remedies.filter(({ drivers }) => drivers?.some((id) => libraries[id] === driver) ?? true))
-    .flatMap((fitting) => (fitting.length > 0 ? { library, remedies: fitting } : []))
-  return candidates.length > 0 ? candidates : candidatesOf(libraries, lower, signs)
+  const possible = prefer(lower, (driver) => showsUse(signs, driver))
+  const fitting = remedies.flatMap((remedy): Remedy | [] => {
+    const suited = possible.filter((driver) => remedy.drivers?.some((id) => libraries[id] === driver) ?? true)
+    if (suited.length === 0) return []
+    if (suited.length === possible.length) return remedy
+    // The code for one driver can keep another from connecting.
+    const condition = `This applies only if the driver is ${formatList(
+      suited.map(({ name }) => name),
+      'disjunction',
+    )}.`
+    return { ...remedy, change: `${remedy.change} ${condition}`, code: undefined }
+  })
+  return fitting.length > 0 ? [{ library, remedies: fitting }] : candidatesOf(libraries, lower, signs)
 }
 
 /** The value in `databases` that marks an RPC library, which calls another service instead of a database. */

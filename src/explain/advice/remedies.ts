@@ -13,7 +13,7 @@ export type TimeoutGoal = number | 'shortest'
 
 const defaultLimitMs = appRecoveryLimitMs({})
 
-type Timeouts = NonNullable<Remedy['code']>['timeouts']
+type Timeouts = Remedy['timeouts']
 
 /** The timeouts for a goal, in whole seconds, which some settings require. */
 function scaleTimeouts(timeouts: Timeouts, goal: TimeoutGoal): Readonly<Record<string, number>> {
@@ -32,16 +32,19 @@ function explainTimeouts(timeouts: Timeouts, goal: TimeoutGoal): string {
   return `The timeouts follow from the objective \`app-recovery: ${goal / 1000}s\`. If you allow more time, firedrill advises longer ones.`
 }
 
-export function changeOf({ change, caution, docs, code }: Remedy, goal: TimeoutGoal = defaultLimitMs): Change {
-  if (code === undefined) return { change, caution, docs }
-  const { timeouts, ...template } = code
+export function changeOf(remedy: Remedy, goal: TimeoutGoal = defaultLimitMs): Change {
+  const { change, caution, docs, code, timeouts } = remedy
   const seconds = scaleTimeouts(timeouts, goal)
   const fill = (text: string): string =>
     text.replaceAll(placeholder, (_, name: string, inMs?: string) => String(seconds[name]! * (inMs ? 1000 : 1)))
+  const described = { change: fill(change), caution: caution && fill(caution), docs }
+  if (code === undefined) return described
   const notes = code.notes.map(fill)
   if (Object.keys(timeouts).length > 0) notes.push(explainTimeouts(timeouts, goal))
-  const filled = { ...template, snippet: fill(code.snippet), server: code.server && fill(code.server), notes }
-  return { change: fill(change), caution: caution && fill(caution), docs, code: filled }
+  return {
+    ...described,
+    code: { ...code, snippet: fill(code.snippet), server: code.server && fill(code.server), notes },
+  }
 }
 
 export const compareVersions = new Intl.Collator('en', { numeric: true }).compare

@@ -91,7 +91,11 @@ function findFailedRequests(record: DrillRecord, journal: Journal, fault: FaultR
   if (fault.store?.isOptional) return findings.length > 0 ? findings : findOptionalNeeds(record, fault)
   const isLate = resultOf(journal, 'app-recovery').impacts?.includes('slow') === true
   findings.push(...brokenConnections(record, fault, { isLate }).map((held) => findingOfHeld(held, fault, journal)))
-  if (connectionsOf(record, fault)?.isServerFull)
+  // A read-only connection that was idle under the load may have failed a request of a burst.
+  const { bursts = [], isServerFull } = connectionsOf(record, fault) ?? {}
+  const refused = bursts.filter(({ failed, timedOut }) => fault.mode === 'read-only' && failed > timedOut)
+  for (const service of refused.flatMap(({ reached }) => reached)) findings.push({ service, symptoms: ['read-only'] })
+  if (isServerFull)
     for (const service of requestHandlers(record, storeOf(fault))) findings.push({ service, symptoms: ['unlimited'] })
   return findings
 }

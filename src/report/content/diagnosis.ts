@@ -127,7 +127,7 @@ function describeErrors({ errors }: Diagnosis): DiagnosisSentence[] {
     )
   if (parts.length === 0) return []
   const quotesApp = mostFrequent.some((group) => group.quotesApp)
-  return [{ text: `Clients saw ${parts.join(', then ')}.`, setting: null, isCause: false, quotesApp }]
+  return [{ text: `Clients saw ${parts.join(' and ')}.`, setting: null, isCause: false, quotesApp }]
 }
 
 /**

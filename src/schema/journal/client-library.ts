@@ -99,12 +99,13 @@ const remedy = change
     callers: z.enum(['handlers', 'workers']).optional(),
     /** The oldest version of each package with which the remedy works. */
     since: z.record(packageName, version).default({}),
-    code: code.extend({ timeouts: z.record(z.string(), timeout).default({}) }).optional(),
+    /** The values of the placeholders in the remedy's texts. */
+    timeouts: z.record(z.string(), timeout).default({}),
   })
   .superRefine((stated, context) => {
     for (const [text, name] of JSON.stringify(stated).matchAll(placeholder))
-      if (!Object.hasOwn(stated.code?.timeouts ?? {}, name!))
-        context.addIssue({ code: 'custom', message: `expected an entry in code.timeouts for ${text}` })
+      if (!Object.hasOwn(stated.timeouts, name!))
+        context.addIssue({ code: 'custom', message: `expected an entry in timeouts for ${text}` })
   })
 export type Remedy = z.infer<typeof remedy>
 

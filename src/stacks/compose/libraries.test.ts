@@ -26,7 +26,7 @@ for (const [correct, wrong, message] of [
   ['postgres', 'oracle', /acme\.yaml:2:.*expected one of .*postgres/],
   ['[Acme]', "['(']", /acme\.yaml:3:.*regular expression/],
   ['hung', 'hang', /acme\.yaml:5:.*hang/],
-  ['=2', '={{limit}}', /acme\.yaml:5:.*entry in code.timeouts for \{\{limit/],
+  ['=2', '={{limit}}', /acme\.yaml:5:.*entry in timeouts for \{\{limit/],
   ['timeout=2', '::error', /acme\.yaml:5:.*no line that starts with ::/],
   ['change', 'since: { npm/acme: 3.10 }, change', /acme\.yaml:5:.*version in quotes/],
   ['https://', 'javascript:', /acme\.yaml:5:.*expected a URL/],

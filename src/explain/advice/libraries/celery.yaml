@@ -13,6 +13,9 @@ remedies:
     change: Detect a dead broker with the socket timeouts and keepalives of `broker_transport_options`.
     caution: After a stall of {{read}} s, Celery sends a task again, so it may run twice, and a task that the worker was fetching may be lost.
     docs: https://docs.celeryq.dev/projects/kombu/en/stable/reference/kombu.transport.redis.html
+    timeouts:
+      connect: { seconds: 2, min: 1 }
+      read: { seconds: 4, min: 3 }
     code:
       where: where you configure Celery, which ignores the options of your own Redis clients
       snippet: |-
@@ -29,9 +32,6 @@ remedies:
                 socket.TCP_USER_TIMEOUT: {{read_ms}},
             },
         }
-      timeouts:
-        connect: { seconds: 2, min: 1 }
-        read: { seconds: 4, min: 3 }
       notes:
         - '`socket_connect_timeout` fails a connection that takes over {{connect}} s to open.'
         - The keepalive options need Linux.
@@ -41,6 +41,8 @@ remedies:
     change: Wait for publisher confirms, with `confirm_publish` in `broker_transport_options`.
     caution: If the broker does not answer for {{read}} s, Celery sends the task again, so it may run twice.
     docs: https://docs.celeryq.dev/en/stable/userguide/calling.html#advanced-options
+    timeouts:
+      read: { seconds: 4, min: 3 }
     code:
       where: where you configure Celery
       snippet: |-
@@ -50,8 +52,6 @@ remedies:
             "read_timeout": {{read}},
             "write_timeout": {{read}},
         }
-      timeouts:
-        read: { seconds: 4, min: 3 }
       notes:
         - '`delay()` waits for a round trip and a disk write. The timeouts end that wait if the broker is lost.'
   - cures: [acknowledged-early]

@@ -9,13 +9,13 @@ remedies:
     change: Close a silent connection with the driver's `socketTimeout`.
     caution: A statement that gets no answer for {{read}} s fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, session locks and `LISTEN` on connections without this timeout.
     docs: https://jdbc.postgresql.org/documentation/use/#connection-parameters
+    timeouts:
+      read: { seconds: 10, min: 2 }
     code:
       where: where you configure the `HikariDataSource`, before the first connection
       snippet: |-
         pool.addDataSourceProperty("socketTimeout", "{{read}}");
       server: ALTER ROLE app SET tcp_keepalives_idle = 30;
-      timeouts:
-        read: { seconds: 10, min: 2 }
       notes:
         - The timeout does not end a large batch that is stuck in sending.
         - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'

@@ -20,24 +20,24 @@ remedies:
     change: Close a silent connection with `socketTimeout`.
     caution: The timeout also expires if a script or the event loop blocks for {{read}} s, and a late reply is then lost.
     docs: https://github.com/redis/ioredis#auto-reconnect
+    timeouts:
+      read: { seconds: 5, min: 1 }
     code:
       where: in the options of `new Redis()`, unless that client blocks, subscribes, uses `WATCH` or belongs to a job queue
       snippet: |-
         socketTimeout: {{read_ms}},
-      timeouts:
-        read: { seconds: 5, min: 1 }
       notes:
         - 'A reconnection ends a `WATCH` unnoticed, so run each such transaction on its own `redis.duplicate({ retryStrategy: null })`, which never reconnects.'
   - cures: [old-address, blocking]
     change: Give up on a dead address with `connectTimeout`.
     caution: A connection that takes over {{connect}} s to open fails.
     docs: https://github.com/redis/ioredis#auto-reconnect
+    timeouts:
+      connect: { seconds: 3, min: 1 }
     code:
       where: in the options of `new Redis()`, unless that client blocks, subscribes, uses `WATCH` or belongs to a job queue
       snippet: |-
         connectTimeout: {{connect_ms}},
-      timeouts:
-        connect: { seconds: 3, min: 1 }
   - cures: [read-only]
     change: Reconnect after a `READONLY` error, with `reconnectOnError`.
     caution: The refused command fails, and is not resent.

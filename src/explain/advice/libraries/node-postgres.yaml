@@ -17,6 +17,8 @@ remedies:
     change: Close a connection whose query gets no answer. No setting does that safely, because `query_timeout` leaves its transaction open for the next request.
     caution: A statement that gets no answer for {{read}} s fails and ends its session, but occupies a server connection until it finishes. Keep migrations, reports, cursors, `COPY`, session locks and `LISTEN` on connections without this timeout.
     docs: https://node-postgres.com/apis/pool#connect
+    timeouts:
+      read: { seconds: 10, min: 2 }
     code:
       workaround: true
       where: after you create the pool
@@ -27,8 +29,6 @@ remedies:
           })
         })
       server: ALTER ROLE app SET tcp_keepalives_idle = 30;
-      timeouts:
-        read: { seconds: 10, min: 2 }
       notes:
         - '`connection.stream` and `readyForQuery` are not documented, so repeat the drill after an upgrade of pg.'
         - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'
@@ -36,12 +36,12 @@ remedies:
     change: Give up on a dead address with `connectionTimeoutMillis`.
     caution: A request that waits {{connect}} s for a new or a free connection fails.
     docs: https://node-postgres.com/apis/pool#new-pool
+    timeouts:
+      connect: { seconds: 3, min: 2 }
     code:
       where: in the options of `new Pool()`
       snippet: |-
         connectionTimeoutMillis: {{connect_ms}},
-      timeouts:
-        connect: { seconds: 3, min: 2 }
   - cures: [read-only]
     change: After a read-only error (code 25006), discard the client with `client.release(true)`, as `pool.query()` does.
     docs: https://node-postgres.com/apis/pool#releasing-clients

@@ -19,6 +19,8 @@ remedies:
     change: Reconnect if a `PING` gets no answer. No setting does that, because `socketTimeout` does not expire while the app keeps sending.
     caution: The timer also expires if a script or the event loop blocks for {{read}} s, and a late reply is then lost.
     docs: https://github.com/redis/node-redis/blob/master/docs/client-configuration.md
+    timeouts:
+      read: { seconds: 5, min: 1 }
     code:
       workaround: true
       where: before `connect()`, unless that client blocks or subscribes
@@ -34,8 +36,6 @@ remedies:
             .catch(console.error)
             .finally(() => clearTimeout(timer))
         }, 1000).unref()
-      timeouts:
-        read: { seconds: 5, min: 1 }
   - cures: [read-only]
     since: { npm/@redis/client: '5' }
     change: Reconnect if the server refuses a write. No setting does that.

@@ -9,6 +9,9 @@ remedies:
     change: Detect a dead server with `TCP_USER_TIMEOUT` and keepalives in `DialFunc`.
     caution: A network stall of {{tcp}} s, or a bulk load that is blocked as long, ends the session. Keep bulk loads, session locks and `LISTEN` on connections without this setting.
     docs: https://pkg.go.dev/github.com/jackc/pgx/v5/pgconn#Config
+    timeouts:
+      tcp: { seconds: 5, min: 2 }
+      keepalive: { seconds: 2, min: 1 }
     code:
       where: after `pgx.ParseConfig()`, or on the `ConnConfig` of a pgxpool; it needs Go 1.23 and golang.org/x/sys/unix
       snippet: |-
@@ -23,9 +26,6 @@ remedies:
         }
         config.DialFunc = dialer.DialContext
       server: ALTER ROLE app SET tcp_keepalives_idle = 30;
-      timeouts:
-        tcp: { seconds: 5, min: 2 }
-        keepalive: { seconds: 2, min: 1 }
       notes:
         - '`TCP_USER_TIMEOUT` (Linux only) limits the wait for an acknowledgment, also when connecting. The keepalives apply it to a query that waits for its result. A slow query is not affected.'
         - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'

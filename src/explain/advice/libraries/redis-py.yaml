@@ -42,18 +42,20 @@ remedies:
     change: Close a silent connection with `socket_timeout`.
     caution: A command that takes {{read}} s fails, and its reply is lost. Subscribers, blocking commands and slow scripts need their own client.
     docs: https://redis.readthedocs.io/en/stable/connections.html
+    timeouts:
+      read: { seconds: 5, min: 1 }
     code:
       where: in the arguments of `redis.Redis()` or `from_url()`, or of your `ConnectionPool` if you pass one
       snippet: |-
         socket_timeout={{read}},
-      timeouts:
-        read: { seconds: 5, min: 1 }
   # `socket_timeout` would end each idle BLPOP or subscription with an error, and lose a reply that was on its way.
   - cures: [hung, blocking]
     callers: workers
     change: Detect a dead server with `socket_keepalive_options`, which spare blocking commands and subscribers.
     caution: A network stall of {{network}} s closes the connection. `BLPOP` loses a job whose reply is lost; `BLMOVE` or a stream keeps it.
     docs: https://redis.readthedocs.io/en/stable/connections.html
+    timeouts:
+      network: { seconds: 5, min: 3 }
     code:
       where: in the arguments of `redis.Redis()` or `from_url()`, or of your `ConnectionPool` if you pass one
       snippet: |-
@@ -64,17 +66,15 @@ remedies:
             socket.TCP_KEEPINTVL: 1,
             socket.TCP_USER_TIMEOUT: {{network_ms}},
         },
-      timeouts:
-        network: { seconds: 5, min: 3 }
       notes:
         - The options need Linux, and `import socket`.
   - cures: [old-address, blocking]
     change: Give up on a dead address with `socket_connect_timeout`.
     caution: A connection that takes over {{connect}} s to open fails.
     docs: https://redis.readthedocs.io/en/stable/connections.html
+    timeouts:
+      connect: { seconds: 3, min: 1 }
     code:
       where: in the arguments of `redis.Redis()` or `from_url()`, or of your `ConnectionPool` if you pass one
       snippet: |-
         socket_connect_timeout={{connect}},
-      timeouts:
-        connect: { seconds: 3, min: 1 }

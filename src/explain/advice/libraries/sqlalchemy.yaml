@@ -11,14 +11,14 @@ remedies:
     change: Detect a dead server with `tcp_user_timeout`, `keepalives_idle` and `keepalives_interval`.
     caution: A network stall of {{tcp}} s, or a bulk load that is blocked as long, ends the session. Keep bulk loads, session locks and `LISTEN` on connections without this setting.
     docs: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
+    timeouts:
+      tcp: { seconds: 5, min: 2 }
+      keepalive: { seconds: 2, min: 1 }
     code:
       where: at the end of the URL, if its driver is psycopg or psycopg2, after `?` or `&`
       snippet: |-
         tcp_user_timeout={{tcp_ms}}&keepalives_idle={{keepalive}}&keepalives_interval=1
       server: ALTER ROLE app SET tcp_keepalives_idle = 30;
-      timeouts:
-        tcp: { seconds: 5, min: 2 }
-        keepalive: { seconds: 2, min: 1 }
       notes:
         - '`tcp_user_timeout` (Linux only) limits the wait for an acknowledgment, also when connecting. The keepalives apply it to a query that waits for its result. A slow query is not affected.'
         - '`tcp_keepalives_idle` lets the server notice a connection that the client has abandoned. Without it, that session can keep its locks for two hours.'

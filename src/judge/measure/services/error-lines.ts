@@ -83,9 +83,9 @@ const stackFrames = [
   /File "[^"]+", line \d+, in \S+$/,
 ]
 
-/** Whether a line is a stack frame, which may name an error handler, but has no message to quote. */
+/** Whether a line is a stack frame or an aside in parentheses, which may mention an error, but has no message to quote. */
 export function isStackFrame(line: string): boolean {
-  return /^(\t| {2})/.test(line) || stackFrames.some((frame) => frame.test(line))
+  return /^(\t| {2}|\([^()]*\)$)/.test(line) || stackFrames.some((frame) => frame.test(line))
 }
 
 /** Whether a line looks like an error only because it has a count of errors, which may cover any period. */
