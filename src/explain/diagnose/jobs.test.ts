@@ -214,6 +214,7 @@ test('a stack frame is distinguished from a message', () => {
     '#3 /var/www/db.php(12): PDO->errorInfo()',
     'node:internal/errors:496',
     'ERROR at org.example.ErrorHandler.fail(ErrorHandler.java:17)',
+    '(Background on this error at: https://sqlalche.me/e/21/e3q8)',
   ]
   const messages = [
     "jobs.rb:12:in 'perform': connection refused (PG::Error)",
