@@ -3,6 +3,7 @@ require "yaml"
 
 url = ENV.fetch("DATABASE_URL")
 database_yml = <<~YAML
+  adapter: postgresql
   tcp_user_timeout: 5000
   keepalives_idle: 2
   keepalives_interval: 1
