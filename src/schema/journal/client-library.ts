@@ -74,7 +74,7 @@ const code = z.strictObject({
 const change = z.strictObject({
   /** Sentences that say what to do, and name the setting. */
   change: textBlock,
-  /** What can fail or break because of the change. Every output shows it. */
+  /** The failures that the change can cause. Every output shows it. */
   caution: textBlock.optional(),
   docs: link,
   code: code.optional(),

@@ -31,9 +31,9 @@ export interface InDoubt {
   readonly problem?: string
   /** No request was affected before this time. Absent if none was. */
   readonly firstNs?: bigint
-  /** The client ports of the connections that lost a reply. */
+  /** The client ports of the connections whose packets are dropped. */
   readonly mutedPorts: readonly number[]
-  /** Those of the muted connections that lost the reply to a commit. */
+  /** The client ports of the connections that wait for the reply to a commit. */
   readonly unansweredPorts?: readonly number[]
 }
 
