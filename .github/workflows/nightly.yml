@@ -36,3 +36,4 @@ jobs:
             drills/
             !drills/latest
             .firedrill/failed-up/
+            .firedrill/test-*.log

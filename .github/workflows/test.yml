@@ -38,6 +38,7 @@ jobs:
             drills/
             !drills/latest
             .firedrill/failed-up/
+            .firedrill/test-*.log
   # A new user's first steps, without root.
   first-drill:
     strategy:

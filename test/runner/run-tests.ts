@@ -1,24 +1,15 @@
 // The implementation of `firedrill test`.
 import { randomBytes } from 'node:crypto'
 import { globSync } from 'node:fs'
-import { relative } from 'node:path'
+import { join, relative } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { buildImages, type BuildOptions } from '#world/images/build-images.ts'
 import { removeWorld } from '#world/down.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
-import { createInterruptSignal, hostConfig, print, printNotice } from '#cli/shared.ts'
+import { createInterruptSignal, hostConfig, printNotice } from '#cli/shared.ts'
 import { fileLimitsMs, type RunnerOptions, runTestGroups, type TestGroup } from './test-runner.ts'
-import {
-  describeLeftOut,
-  generatesCases,
-  isLong,
-  planTests,
-  selectShard,
-  suiteNames,
-  type TestPlan,
-  worldOf,
-} from './test-plan.ts'
+import { generatesCases, isLong, planTests, selectShard, suiteNames, type TestPlan, worldOf } from './test-plan.ts'
 import { shippedImages } from './shipped-images.ts'
 
 /** Three small compose stacks fit on two cores. Two larger worlds would distort each other's drills. */
@@ -55,18 +46,20 @@ export async function runTests(names: readonly string[], { shard, totals }: Test
   }
   const hasLongFiles = plan.worlds.flat().some(isLong)
   const fileLimitMs = hasLongFiles ? fileLimitsMs.long : fileLimitsMs.ci
-  const options = { isShard: shard !== undefined, totalsFile: totals, fileLimitMs }
-  const passed = await (needsDocker
-    ? withImages(unit, plan, options)
-    : runTestGroups([unit.plain, unit.generated], checkout, options))
-  if (selectors.join() === 'quick') print(`\n${describeLeftOut(files)}`)
-  return passed
+  const suite = suiteNames.find((name) => name === selectors.join()) ?? 'files'
+  const logFile = join(checkout, '.firedrill', `test-${suite}.log`)
+  const options = { cwd: checkout, logFile, isShard: shard !== undefined, totalsFile: totals, fileLimitMs }
+  if (suite === 'quick') printNotice('this is the quick suite; "./firedrill test rest" runs the other tests of CI')
+  if (!needsDocker) return runTestGroups([unit.plain, unit.generated], options)
+  const images = suite === 'quick' ? shippedImages(false) : [...shippedImages(false), 'disks', 'clock', 'downloader']
+  return withImages(unit, plan, images, options)
 }
 
 /** Sets up Docker and builds images while the tests that do not need them run. */
 async function withImages(
   { plain, generated }: UnitGroups,
   { integration, worlds, final }: TestPlan,
+  commonImages: readonly string[],
   options: RunnerOptions,
 ): Promise<boolean> {
   const config = hostConfig()
@@ -79,7 +72,7 @@ async function withImages(
     connecting
       .then((engine) => buildImages(engine, config, names, signal, options))
       .catch((error: unknown) => unbuilt.abort(error))
-  const images = [...shippedImages(false), 'disks', 'clock', 'downloader']
+  const images = [...commonImages]
   // A world builds the images that it lacks, but an integration test does not.
   if (integration.length > 0) images.push('porcupine')
   // The object store takes minutes to compile. Of the integration tests, only long ones use it.
@@ -110,7 +103,7 @@ async function withImages(
       })),
       { name: 'independent checker', files: final, concurrency: 1 },
     ]
-    const passed = await runTestGroups(groups, checkout, { ...options, signal, run, afterGroup: removeWorlds })
+    const passed = await runTestGroups(groups, { ...options, signal, run, afterGroup: removeWorlds })
     unbuilt.signal.throwIfAborted()
     return passed
   } finally {

@@ -1,30 +1,37 @@
 // Adds up the results of the groups of a test run, and of earlier runs that share its file.
-import { writeFileSync } from 'node:fs'
-import { relative } from 'node:path'
-import type { TestEvent } from 'node:test/reporters'
+import { createWriteStream, writeFileSync } from 'node:fs'
+import { relative, resolve } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { spec, type TestEvent } from 'node:test/reporters'
 import { messageOf } from '#util/errors.ts'
 import { tryReadFile } from '#util/files.ts'
 import { summarizeCoverage } from './coverage.ts'
 
-type Timing = readonly [name: string, seconds: number]
-
 interface Results {
   readonly totals: Record<string, number>
   readonly failures: string[]
-  readonly groups: Timing[]
-  readonly files: Timing[]
 }
 
 interface CountedGroup {
-  readonly name: string
   readonly files: readonly string[]
   readonly batched?: boolean
   readonly inBackground?: boolean
 }
 
+interface GroupResult {
+  passed: number
+  failed: number
+  hasPassed: boolean
+  seconds: number
+}
+
+/** Node's runner adds `exitCode` if the process of a test file has failed. */
+type TestError = Error & { failureType?: string; exitCode?: number | null }
+type Failure = Extract<TestEvent, { type: 'test:fail' }>['data']
+
 const shownSlowFiles = 15
 /** Characters kept at each end of a long failure message. The end matters because commands print their error last. */
-const reasonEdgeLength = 400
+const reasonEdgeLength = 600
 /** Matches the totals that Node's runner prints after each group. */
 const total = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/
 
@@ -35,78 +42,123 @@ export class Tally {
   readonly #file: string | undefined
   readonly #results: Results
   readonly #coverage: string[] = []
+  readonly #timings: (readonly [file: string, seconds: number])[] = []
+  /** The end of the standard error of each test process, by its absolute path. */
+  readonly #stderr = new Map<string, string>()
   readonly #startedMs = performance.now()
 
   constructor(cwd: string, file: string | undefined) {
     this.#cwd = cwd
     this.#file = file
     const earlier = file && tryReadFile(file)
-    this.#results = earlier ? (JSON.parse(earlier) as Results) : { totals: {}, failures: [], groups: [], files: [] }
+    this.#results = earlier ? (JSON.parse(earlier) as Results) : { totals: {}, failures: [] }
+  }
+
+  /**
+   * Counts the results of a group, and appends them to a file in the format of Node's `spec` reporter.
+   * @param onProgress receives the group's counts after each test
+   */
+  async log(
+    group: CountedGroup,
+    events: AsyncIterable<TestEvent>,
+    logFile: string,
+    onProgress: (counts: string) => void,
+  ): Promise<GroupResult> {
+    const result = { passed: 0, failed: 0, hasPassed: false, seconds: 0 }
+    const counted = this.#count(group, events, result, () => onProgress(formatCounts(result)))
+    await pipeline(counted, new spec(), createWriteStream(logFile, { flags: 'a' }))
+    this.hasPassed &&= result.hasPassed
+    return result
   }
 
   /** Passes on the events of a group, except for its totals and coverage. */
-  async *count(group: CountedGroup, events: AsyncIterable<TestEvent>): AsyncGenerator<TestEvent> {
-    const { totals, failures, groups, files } = this.#results
+  async *#count(
+    group: CountedGroup,
+    events: AsyncIterable<TestEvent>,
+    result: GroupResult,
+    onTest: () => void,
+  ): AsyncGenerator<TestEvent> {
+    const { totals } = this.#results
     for await (const event of events) {
-      if (event.type === 'test:coverage') {
-        this.#coverage.push(...summarizeCoverage(event.data.summary.files, this.#cwd))
-        continue
+      this.#timeFile(group, event)
+      switch (event.type) {
+        case 'test:coverage':
+          this.#coverage.push(...summarizeCoverage(event.data.summary.files, this.#cwd))
+          continue
+        case 'test:diagnostic': {
+          const [, name, count] = total.exec(event.data.message) ?? []
+          if (name === undefined) break
+          if (name !== 'duration_ms') totals[name] = (totals[name] ?? 0) + Number(count)
+          continue
+        }
+        case 'test:summary':
+          this.hasPassed &&= event.data.success
+          // The group's summary follows those of its files.
+          result.hasPassed = event.data.success
+          result.seconds = event.data.duration_ms / 1000
+          break
+        case 'test:stderr':
+          this.#keepStderr(event.data.file, event.data.message)
+          break
+        case 'test:pass':
+          if (event.data.details.type !== 'suite') result.passed += 1
+          onTest()
+          break
+        case 'test:fail':
+          // The failed tests of a suite are reported individually.
+          if ((event.data.details.error as TestError).failureType === 'subtestsFailed') break
+          this.#results.failures.push(this.#formatFailure(event.data))
+          result.failed += 1
+          onTest()
+          break
+        default:
       }
-      if (event.type === 'test:summary') {
-        const { success, file, duration_ms: tookMs } = event.data
-        this.hasPassed &&= success
-        if (file === undefined)
-          groups.push([group.name + (group.inBackground ? ', in the background' : ''), tookMs / 1000])
-        else if (group.batched !== true) files.push([relative(this.#cwd, file), tookMs / 1000])
-      }
-      // In the background, a file's time is mostly a wait for the CPU.
-      if (
-        event.type === 'test:complete' &&
-        group.batched &&
-        !group.inBackground &&
-        group.files.includes(event.data.name)
-      )
-        files.push([event.data.name, event.data.details.duration_ms / 1000])
-      if (event.type === 'test:fail') failures.push(...formatFailure(event.data, this.#cwd))
-      const [, name, count] = event.type === 'test:diagnostic' ? (total.exec(event.data.message) ?? []) : []
-      if (name === undefined) yield event
-      else if (name !== 'duration_ms') totals[name] = (totals[name] ?? 0) + Number(count)
+      yield event
     }
   }
 
+  slowestFiles(): readonly string[] {
+    return this.#timings
+      .toSorted(([, left], [, right]) => right - left)
+      .slice(0, shownSlowFiles)
+      .map(([file, seconds]) => `${seconds.toFixed(1).padStart(7)} s  ${file}`)
+  }
+
   /** Saves the results, and returns the summary. Its failures are next to the totals, and so in the tail of a CI log. */
-  finish(): readonly TestEvent[] {
-    const { totals, failures, groups, files } = this.#results
+  finish(): readonly string[] {
+    const { totals, failures } = this.#results
     // Groups can overlap, so this is not the sum of their times.
     totals['duration_ms'] = (totals['duration_ms'] ?? 0) + Math.round(performance.now() - this.#startedMs)
     if (this.#file !== undefined) writeFileSync(this.#file, JSON.stringify(this.#results))
-    const slowest = files.toSorted(([, left], [, right]) => right - left).slice(0, shownSlowFiles)
-    const lines = [
-      ...this.#coverage,
-      'groups:',
-      ...groups.map(formatTiming),
-      'slowest files:',
-      ...slowest.map(formatTiming),
-      ...failures,
-      ...Object.entries(totals).map(([name, count]) => `${name} ${count}`),
-    ]
-    return lines.map((message) => ({ type: 'test:diagnostic', data: { nesting: 0, message, level: 'info' } }))
+    return [...this.#coverage, ...failures, ...Object.entries(totals).map(([name, count]) => `ℹ ${name} ${count}`)]
+  }
+
+  #timeFile({ batched, inBackground, files }: CountedGroup, { type, data }: TestEvent): void {
+    // In the background, a file's time is mostly a wait for the CPU.
+    if (inBackground) return
+    if (batched && type === 'test:complete' && files.includes(data.name))
+      this.#timings.push([data.name, data.details.duration_ms / 1000])
+    if (!batched && type === 'test:summary' && data.file !== undefined)
+      this.#timings.push([relative(this.#cwd, data.file), data.duration_ms / 1000])
+  }
+
+  #keepStderr(file: string, text: string): void {
+    const path = resolve(this.#cwd, file)
+    this.#stderr.set(path, `${this.#stderr.get(path) ?? ''}${text}`.slice(-reasonEdgeLength))
+  }
+
+  #formatFailure({ name, file = '', line, details }: Failure): string {
+    const error = details.error as TestError
+    const path = resolve(this.#cwd, file)
+    const hasProcessDied = error.exitCode !== undefined
+    const output = hasProcessDied ? (this.#stderr.get(path) ?? '') : ''
+    const reason = shortened(`${messageOf(error.cause ?? error)}\n${output}`.trim())
+    return `\n✖ ${name} (${relative(this.#cwd, path)}:${line})\n${reason.replaceAll(/^(?=.)/gm, '    ')}\n`
   }
 }
 
-function formatTiming([name, seconds]: Timing): string {
-  return `${seconds.toFixed(1).padStart(7)} s  ${name}`
-}
-
-/** Formats a test failure as one line. Skips suites, because their failed tests are reported individually. */
-function formatFailure(
-  { name, file, details }: Extract<TestEvent, { type: 'test:fail' }>['data'],
-  cwd: string,
-): string[] {
-  const { cause, failureType } = details.error as Error & { failureType?: string }
-  if (failureType === 'subtestsFailed') return []
-  const reason = messageOf(cause ?? details.error).replaceAll(/\s+/g, ' ')
-  return [`failed: ${name} (${relative(cwd, file ?? '')}): ${shortened(reason)}`]
+export function formatCounts({ passed, failed }: GroupResult): string {
+  return failed === 0 ? `${passed} passed` : `${passed} passed, ${failed} failed`
 }
 
 function shortened(reason: string): string {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { test } from 'node:test'
 import { checkout } from '#world/host/checkout.ts'
-import { describeLeftOut, planTests, selectShard, worldOf } from './test-plan.ts'
+import { planTests, selectShard } from './test-plan.ts'
 
 const unit = 'src/world/up.test.ts'
 const integration = 'test/integration/wan.test.ts'
@@ -61,17 +61,7 @@ void test('the two levels of CI run every file outside test/long exactly once, a
   for (const level of ['quick', 'rest']) assert.deepEqual(planTests([level], realFiles).final, final)
 })
 
-void test('no shared world is started by both levels', () => {
-  const [quick, rest] = ['quick', 'rest'].map(
-    (level) => new Set(planTests([level], realFiles).worlds.flat().map(worldOf)),
-  )
-  // Each file in compose/ has its own world.
-  assert.deepEqual([...quick!.intersection(rest!)], ['compose'])
-})
-
-void test('the quick suite has the recorded drills and real ones, and names what it lacks', () => {
-  const drills = ['active-passive/region-loss', 'compose/worker', 'compose/database-plugin']
-  for (const file of ['test/judge/golden.test.ts', ...drills.map((drill) => `test/e2e/${drill}.test.ts`)])
+void test('the quick suite has the corpus and a real region-loss', () => {
+  for (const file of ['test/corpus/corpus.test.ts', 'test/e2e/active-passive/region-loss.test.ts'])
     assert.ok(filesOf('quick').includes(file), file)
-  assert.match(describeLeftOut(realFiles), /\d+ integration test files\n.*patroni.*\n.*\.\/firedrill test rest/)
 })

@@ -16,7 +16,7 @@ const drillCheck = 'test/checker/every-drill.test.ts'
 /** The slowest tests of a concurrent group start first, so that the concurrent files finish at about the same time. */
 const slowest = {
   integration: ['agent', 'agent-rebuild', 'bridge', 'harmless-advice', 'relay', 'two-drivers', 'watchdog'],
-  compose: ['cases', 'map', 'miniflux', 'optional-cache', 'redis-faults', 'second-region', 'worker'],
+  compose: ['cases', 'dashboard', 'map', 'miniflux', 'optional-cache', 'patroni', 'second-region', 'worker'],
 }
 const isSlow = (file: string): boolean => Object.values(slowest).flat().includes(basename(file, '.test.ts'))
 const slowestFirst = (left: string, right: string): number => Number(isSlow(right)) - Number(isSlow(left))
@@ -26,16 +26,16 @@ const kindOf = (file: string): string => /^test\/(?:long\/)?(integration|e2e)\//
 
 /** The unit tests that generate many cases. They take most of the unit tests' time. */
 export const generatesCases = (file: string): boolean =>
-  /^test\/(property|consistency)\/|(\.property|checker-agreement|earned-pass|\/mutations|\/simulator|fuzz\/(schedule|plan)|soak\/generate)\.test\.ts$/.test(
+  /^test\/(property|consistency)\/|(\.property|checker-agreement|earned-pass|one-recovery|sample-stages|\/mutations|\/simulator|fuzz\/(schedule|plan)|soak\/generate)\.test\.ts$/.test(
     file,
   )
 
-/** The files in compose/ run three at a time, and are divided so that neither level leaves a slot idle for long. */
-const quickWorlds =
-  /^test\/e2e\/(active-passive\/|compose\/(worker|redis-faults|optional-cache|database-plugin|smoke)\.)/
+/** The unit tests in these folders start many programs, or simulate long runs. */
+const slowUnitFolders = /^test\/(project|runner|simulate)\//
 
 function isQuick(file: string): boolean {
-  return kindOf(file) === 'unit' ? !isLong(file) && !generatesCases(file) : quickWorlds.test(file)
+  if (kindOf(file) !== 'unit') return file.startsWith('test/e2e/active-passive/')
+  return !isLong(file) && !generatesCases(file) && !slowUnitFolders.test(file)
 }
 
 const suites = new Map<string, (file: string) => boolean>([
@@ -71,20 +71,6 @@ export function planTests(selectors: readonly string[], files: readonly string[]
     ),
     final: runsDrills ? [drillCheck] : [],
   }
-}
-
-/** Tells the user of the quick suite which tests it lacks. */
-export function describeLeftOut(files: readonly string[]): string {
-  const { unit, integration, worlds } = planTests(['rest'], files)
-  const names = worlds.flat().map((file) => basename(file, '.test.ts'))
-  return [
-    'This was the quick suite. It left out:',
-    `  ${unit.length} unit test files that generate many cases`,
-    `  ${integration.length} integration test files`,
-    `  ${names.length} end-to-end test files: ${names.join(', ')}`,
-    'Run them with ./firedrill test rest, or both levels with .ci/run.',
-    `The nightly suite has ${files.filter(isLong).length} more files: ./firedrill test long`,
-  ].join('\n')
 }
 
 export function worldOf(file: string): string {

@@ -1,14 +1,12 @@
 // Runs groups of test files in sequence with Node's test runner, and reports them as a single run.
-import { once } from 'node:events'
-import { mkdtemp, mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { appendFile, mkdtemp, mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
-import { Readable } from 'node:stream'
+import { dirname, join, relative } from 'node:path'
 import { run as runFiles } from 'node:test'
-import { spec, type TestEvent } from 'node:test/reporters'
 import { loadHostConfig } from '#util/config.ts'
+import { printNotice, printProgress, showStep } from '#world/host/progress.ts'
 import { notProductCode } from './coverage.ts'
-import { Tally } from './tally.ts'
+import { formatCounts, Tally } from './tally.ts'
 
 export interface TestGroup {
   readonly name: string
@@ -19,9 +17,9 @@ export interface TestGroup {
   readonly batched?: boolean
   /** Print the line coverage of the product code. */
   readonly coverage?: boolean
-  /** Work that starts with the group and never rejects. It may use the terminal, so results are printed after it ends. */
+  /** Work that starts with the group and never rejects. The next group waits for it. */
   readonly beside?: () => Promise<unknown>
-  /** Run a batched group at the lowest priority, beside the next groups. Its results are printed after theirs. */
+  /** Run a batched group at the lowest priority, beside the next groups. Its results are logged after theirs. */
   readonly inBackground?: boolean
   /** Wait for the groups in the background first. */
   readonly needsIdleMachine?: boolean
@@ -31,9 +29,13 @@ export interface TestGroup {
 export const fileLimitsMs = { ci: 15 * 60_000, long: 45 * 60_000 }
 
 export interface RunnerOptions {
+  /** The folder to which the paths of the test files are relative. */
+  readonly cwd: string
+  /** Receives all output of the tests. An existing file is replaced. */
+  readonly logFile: string
   /** Stops the running files and skips the rest. */
   readonly signal?: AbortSignal | undefined
-  readonly fileLimitMs?: number
+  readonly fileLimitMs: number
   /** Run ID, included in the names of the test worlds (test/rigs/world-name.ts). */
   readonly run?: string
   readonly isShard?: boolean
@@ -43,32 +45,13 @@ export interface RunnerOptions {
   readonly totalsFile?: string | undefined
 }
 
-/** @returns whether every test passed. The output's last lines are the totals of all groups, and the failures. */
-export async function runTestGroups(
-  groups: readonly TestGroup[],
-  cwd: string,
-  {
-    signal,
-    fileLimitMs = fileLimitsMs.ci,
-    run = '0000',
-    isShard = false,
-    afterGroup = async () => {},
-    totalsFile,
-  }: RunnerOptions = {},
-): Promise<boolean> {
+/**
+ * Shows the progress of each group, and writes all output of the tests to the log.
+ * @returns whether every test passed. The last lines on standard output are the failures, and the totals of all groups.
+ */
+export async function runTestGroups(groups: readonly TestGroup[], options: RunnerOptions): Promise<boolean> {
+  const { cwd, logFile, signal, fileLimitMs, totalsFile, run = '0000', isShard = false } = options
   const tally = new Tally(cwd, totalsFile)
-  const options = { cwd, signal, fileLimitMs, run, isShard, afterGroup, totalsFile }
-  const output = Readable.from(eventsOf(groups, options, tally)).pipe(new spec())
-  output.pipe(process.stdout, { end: false })
-  await once(output, 'end')
-  return tally.hasPassed && signal?.aborted !== true
-}
-
-async function* eventsOf(
-  groups: readonly TestGroup[],
-  { cwd, signal, fileLimitMs, run, isShard, afterGroup }: Required<RunnerOptions> & { readonly cwd: string },
-  tally: Tally,
-): AsyncGenerator<TestEvent> {
   const env = {
     ...loadHostConfig().environment,
     FIREDRILL_TESTS_SINCE: new Date().toISOString(),
@@ -78,31 +61,41 @@ async function* eventsOf(
   }
   const execArgv = ['--import', new URL('./file-limit.ts', import.meta.url).href]
   await using scratch = await mkdtempDisposable(join(tmpdir(), 'firedrill-tests-'))
-  const start = async (group: TestGroup): Promise<AsyncIterable<TestEvent>> => {
-    const { concurrency, coverage = false } = group
+  await writeFile(logFile, '')
+  printNotice(`the whole log is written to ${relative(process.cwd(), logFile)}`)
+
+  /** Starts a group. The returned function logs its results as they arrive, and resolves when the group has ended. */
+  const start = async (group: TestGroup): Promise<() => Promise<void>> => {
+    const { name, concurrency, coverage = false } = group
     const files = group.batched === true ? await writeBatches(group, scratch.path) : group.files
-    const options = { files, concurrency, cwd, env, execArgv, signal, coverage, coverageExcludeGlobs: notProductCode }
-    return tally.count(group, runFiles(options))
+    const coverageExcludeGlobs = notProductCode
+    const events = runFiles({ files, concurrency, cwd, env, execArgv, signal, coverage, coverageExcludeGlobs })
+    return async () => {
+      const result = await showStep(name, (note) => tally.log(group, events, logFile, note))
+      printProgress(
+        `${result.hasPassed ? '✔' : '✖'} ${name}: ${formatCounts(result)} in ${result.seconds.toFixed(0)} s`,
+      )
+    }
   }
-  const background: AsyncIterable<TestEvent>[] = []
+
+  const background: (() => Promise<void>)[] = []
   for (const group of groups) {
-    if (group.needsIdleMachine === true) for (const events of background.splice(0)) yield* events
+    if (group.needsIdleMachine === true) for (const finish of background.splice(0)) await finish()
     if (signal?.aborted === true) break
-    if (group.files.length === 0) {
-      await group.beside?.()
-      continue
+    if (group.files.length === 0) await group.beside?.()
+    else if (group.inBackground === true) background.push(await start(group))
+    else {
+      const finish = await start(group)
+      await Promise.all([finish(), group.beside?.()])
+      await options.afterGroup?.()
     }
-    const events = await start(group)
-    if (group.inBackground === true) {
-      background.push(events)
-      continue
-    }
-    await group.beside?.()
-    yield* events
-    await afterGroup()
   }
-  for (const events of background) yield* events
-  yield* tally.finish()
+  for (const finish of background) await finish()
+
+  const summary = tally.finish().join('\n')
+  await appendFile(logFile, ['slowest files:', ...tally.slowestFiles(), summary, ''].join('\n'))
+  console.log(summary)
+  return tally.hasPassed && signal?.aborted !== true
 }
 
 /** Batches by the folders of the root and of src/, except that the judge and the stacks are split by area, and the simulator runs apart. */
