@@ -84,7 +84,7 @@ export interface FaultStep {
 }
 
 /**
- * A kind of fault. See "Adding a fault" in HACKING.md.
+ * A kind of fault. See "Adding a fault" in contributing/extending.md.
  * @typeParam Needs `unknown` for a fault that uses no containers, and so can affect an external system
  */
 export interface Fault<

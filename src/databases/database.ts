@@ -1,4 +1,4 @@
-// Everything that the core knows about a database. See "Adding a database" in HACKING.md.
+// Everything that the core knows about a database. See "Adding a database" in contributing/extending.md.
 import type { TableRows } from '#schema/load/key-tables.ts'
 import type { ConnectionAttribute } from '#schema/journal/client-library.ts'
 import type { Durability } from '#schema/faults/crash.ts'

@@ -1,4 +1,4 @@
-// A source of evidence that works under any fault. See "Adding a rule" in HACKING.md.
+// A source of evidence that works under any fault. See "Adding an observer" in contributing/extending.md.
 import type { Evidence } from '#schema/record/evidence.ts'
 import type { Runbook, SingleStep } from '#schema/runbook/runbook.ts'
 import type { Redact } from '#util/secrets.ts'

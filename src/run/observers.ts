@@ -1,4 +1,4 @@
-// The sources of evidence that a drill reads. See "Adding a rule" in HACKING.md.
+// The sources of evidence that a drill reads. See "Adding an observer" in contributing/extending.md.
 import type { Observer } from '#plugins/observer.ts'
 import { stackOf } from '#plugins/registry.ts'
 import type { Topology } from '#schema/topology/topology.ts'

@@ -1,4 +1,4 @@
-// The only module through which a stack may import the core. See "Adding a stack" in HACKING.md.
+// The only module through which a stack may import the core. See "Adding a stack" in contributing/extending.md.
 
 // The stack.
 export type { Stack, SurveyedWorker } from '#plugins/stack.ts'

@@ -1,4 +1,4 @@
-// Judges each record of the corpus, and compares the result with the truth. See "The corpus" in HACKING.md.
+// Judges each record of the corpus, and compares the result with the truth. See "The corpus" in contributing/test-rigs.md.
 import assert from 'node:assert/strict'
 import { mkdtempDisposableSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,4 @@
-// The corpus: how to record each entry, and its true outcome. See "The corpus" in HACKING.md.
+// The corpus: how to record each entry, and its true outcome. See "The corpus" in contributing/test-rigs.md.
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Journal } from '#schema/journal/journal.ts'

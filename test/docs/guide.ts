@@ -1,4 +1,4 @@
-// Reads the steps of a guide from its Markdown. "Documentation" in HACKING.md describes the conventions.
+// Reads the steps of a guide from its Markdown. "Tested guides" in contributing/writing.md describes the conventions.
 
 export type GuideStep =
   | { readonly kind: 'command'; readonly command: string; readonly output: readonly string[] }

@@ -1,5 +1,5 @@
 // Measures recorded real drills again and compares each result with its expected journal. See "Recorded drills" in
-// HACKING.md.
+// contributing/test-rigs.md.
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { mkdtempDisposableSync, readdirSync, writeFileSync } from 'node:fs'

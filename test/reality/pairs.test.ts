@@ -14,7 +14,7 @@ const defaults = {
 }
 
 for (const command of ['run', 'map'] as const)
-  void test(`each default case of ${command} has a real event (see "Real events" in HACKING.md)`, () => {
+  void test(`each default case of ${command} has a real event (see "Real events" in contributing/test-rigs.md)`, () => {
     const names = defaults[command].map(({ name }) => name)
     const missing = names.filter((name) => !pairs.some(({ cases }) => cases[command]?.endsWith(`-${name}`)))
     assert.deepEqual(missing, [])

@@ -1,4 +1,4 @@
-// Follows "Adding a database" in HACKING.md: adds test/fixtures/memcached/ to a copy of the core.
+// Follows "Adding a database" in contributing/extending.md: adds test/fixtures/memcached/ to a copy of the core.
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

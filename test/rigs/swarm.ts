@@ -1,5 +1,5 @@
 // A Swarm of three Docker engines on one machine: its own engine (context lab-1, the hub), lab-2 (SSH) and lab-3 (TLS).
-// Tests call startSwarm. Shells and runbook steps run this file as a program; see HACKING.md.
+// Tests call startSwarm. Shells and runbook steps run this file as a program; see contributing/test-rigs.md.
 import { execFile, spawnSync } from 'node:child_process'
 import { rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'

@@ -1,4 +1,4 @@
-// Selects and orders test files. A file's folder decides how it runs; see "Tests" in HACKING.md.
+// Selects and orders test files. A file's folder decides how it runs; see "Writing tests" in HACKING.md.
 import { basename, dirname } from 'node:path'
 import { EnvironmentError } from '#util/errors.ts'
 

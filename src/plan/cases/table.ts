@@ -1,4 +1,4 @@
-// The built-in cases of an app. `run`, `map` and `gameday` differ only in which they select. See "Adding a case" in HACKING.md.
+// The built-in cases of an app. `run`, `map` and `gameday` differ only in which they select. See "Adding a case" in contributing/extending.md.
 import type { FaultSettings } from '#schema/faults/faults.ts'
 import type { FailoverMode } from '#schema/faults/database-failover.ts'
 import { type Discovery, type Ends, type MapFault, slowRoundTripMs } from '#schema/journal/map.ts'

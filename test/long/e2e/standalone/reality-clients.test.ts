@@ -1,4 +1,4 @@
-// Compares the published client table with real failovers. See "Real events" in HACKING.md.
+// Compares the published client table with real failovers. See "Real events" in contributing/test-rigs.md.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// See "Real events" in HACKING.md.
+// See "Real events" in contributing/test-rigs.md.
 import { comparePair } from '#test/reality/compare-pair.ts'
 import { servicePairs } from '#test/reality/pairs.ts'
 
