@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
-import type { Journal } from '#schema/journal/journal.ts'
 import { type Operation, operation } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import { eu, na } from '#test/fixtures/layouts.ts'
+import { goldenJournal } from '#test/fixtures/recordings.ts'
 import { ClientHistory } from './client-history.ts'
 
 type Behavior = (seq: number, kind: Operation['kind']) => { readonly tookMs?: number; readonly fails?: boolean }
@@ -95,8 +95,8 @@ test('an overloaded service that still completes its queue is not down', () => {
   assert.doesNotMatch(changes, / down/)
 })
 
-test("a real outage begins and ends as in the drill's report, in each area", () => {
-  const { incidents, loadNs } = JSON.parse(readFileSync('test/golden/sentinel/journal.json', 'utf8')) as Journal
+test("a real outage begins and ends as in the drill's report, in each area", async () => {
+  const { incidents, loadNs } = await goldenJournal('sentinel')
   const { t0, areas } = incidents[0]!
   const sinceStart = (ns: string | null): string | null => ns && `${BigInt(ns) - BigInt(loadNs!.from)}`
   const lines = gunzipSync(readFileSync('test/golden/sentinel/ops.ndjson.gz')).toString().trim().split('\n')

@@ -1,30 +1,36 @@
-// Measures recorded real drills again and compares each result with its expected journal. See "Recorded drills" in
+// Measures recorded real drills again and compares each with its expected results. See "Recorded drills" in
 // contributing/test-rigs.md.
-import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
-import { mkdtempDisposableSync, readdirSync, writeFileSync } from 'node:fs'
+import { mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { Ajv2020 } from 'ajv/dist/2020.js'
 import { journalText } from '#record/drill-folder.ts'
 import { renderTerminalSummary } from '#report/terminal/summary.ts'
 import { reportDrill } from '#report/stored/past-drill.ts'
-import { recomputeDrill } from '#run/recompute.ts'
+import { checkout } from '#world/host/checkout.ts'
 import { checkFolder } from '../checker/check-record.ts'
-import { unpackRecording } from '../fixtures/recordings.ts'
+import { goldenFolder, judgeRecording } from '../fixtures/recordings.ts'
 import { assertSameWithoutNames } from '../fixtures/without-names.ts'
+import { goldenResults } from './golden-results.ts'
 
-const recordings = join(import.meta.dirname, '../golden')
+const publishedSchema = JSON.parse(readFileSync(join(checkout, 'docs/reference/journal.schema.json'), 'utf8')) as object
+const satisfiesSchema = new Ajv2020({ strict: false }).compile(publishedSchema)
 
-for (const name of readdirSync(recordings))
-  test(`the recorded drill ${name} gives its expected journal, and a report`, async (context) => {
+for (const name of readdirSync(goldenFolder))
+  test(`the recorded drill ${name} gives its expected results, a valid journal and a report`, async (context) => {
     using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-golden-'))
-    unpackRecording(join(recordings, name), folder.path)
-    const { journal } = await recomputeDrill(folder.path, '.')
-    context.assert.fileSnapshot(journal, join(recordings, name, 'journal.json'), { serializers: [journalText] })
+    const journal = await judgeRecording(join(goldenFolder, name), folder.path)
+    context.assert.fileSnapshot(journal, join(goldenFolder, name, 'results.txt'), { serializers: [goldenResults] })
     await assertSameWithoutNames(folder.path, journal)
 
-    writeFileSync(join(folder.path, 'journal.json'), journalText(journal))
+    const text = journalText(journal)
+    const stored = JSON.parse(text) as object
+    assert.ok(satisfiesSchema(stored), JSON.stringify(satisfiesSchema.errors))
+    assert.equal(satisfiesSchema({ ...stored, verdict: 'maybe' }), false)
+
+    writeFileSync(join(folder.path, 'journal.json'), text)
     assert.deepEqual((await checkFolder(folder.path)).differences, [])
     const summary = renderTerminalSummary((await reportDrill(folder.path, '.')).journal, { report: '' })
     assert.match(summary, new RegExp(journal.verdict, 'i'))

@@ -1,16 +1,14 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'node:test'
-import { type Journal, journal as journalShape } from '#schema/journal/journal.ts'
+import type { Journal } from '#schema/journal/journal.ts'
+import { goldenJournal } from '#test/fixtures/recordings.ts'
 import { mapStrings } from '#util/json-strings.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
 import { redactor } from '#util/secrets.ts'
 import { errorSuite, renderJunit, renderSuites } from '../ci/junit.ts'
 import { renderMarkdown } from '../ci/markdown.ts'
 
-const file = join(import.meta.dirname, '../../../test/golden/sentinel-with-logs/journal.json')
-const recorded = journalShape.parse(JSON.parse(readFileSync(file, 'utf8')))
+const recorded = await goldenJournal('sentinel-with-logs')
 const failure = `the exit code was 1: ${quoteOutput('a › STEP')}; try again`
 const evidence = { atMs: 0, service: 'app', text: 'CAUSE' }
 const incident = recorded.incidents[0]!

@@ -1,6 +1,5 @@
 // To accept a change of the snapshots, run this file with --test-update-snapshots.
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
@@ -14,20 +13,17 @@ import {
   withCheck,
   withWrites,
 } from '#test/fixtures/modelled-failovers.ts'
-import { type CaseResult, type Journal, journal as journalShape } from '#schema/journal/journal.ts'
+import type { CaseResult, Journal } from '#schema/journal/journal.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { plainRecord } from '#test/fixtures/plain-histories.ts'
+import { goldenJournal } from '#test/fixtures/recordings.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
-import { checkout } from '#world/host/checkout.ts'
 import { screenOf } from '#world/host/terminal.ts'
 import { renderMarkdown } from '../ci/markdown.ts'
 import { caveatFindings, combinedFindings, gapFindings, gapsOf } from '../content/caveats.ts'
 import { formatRpo } from '../format/format-metrics.ts'
 import { renderTerminalReport } from './screen.ts'
 import { renderTerminalSummary } from './summary.ts'
-
-const recorded = (name: string): Journal =>
-  journalShape.parse(JSON.parse(readFileSync(join(checkout, 'test/golden', name, 'journal.json'), 'utf8')))
 
 const commands = { report: './firedrill report --open', rerun: './firedrill run --world demo' }
 const summarize = (journal: Journal, columns = Infinity, hasColor = false): string =>
@@ -65,9 +61,9 @@ const examples = {
     },
   }),
   'cases-unknown': await withCases(withWrites, { reset: { connections: { spare: 0 } }, silent: {} }),
-  pass: recorded('active-passive'),
-  fail: recorded('patroni-loses-etcd'),
-  unknown: recorded('no-failover'),
+  pass: await goldenJournal('active-passive'),
+  fail: await goldenJournal('patroni-loses-etcd'),
+  unknown: await goldenJournal('no-failover'),
 }
 
 for (const [name, journal] of Object.entries(examples))
@@ -84,9 +80,9 @@ for (const [name, journal] of Object.entries(examples))
       assert.equal(stripVTControlCharacters(colored), summary)
     })
 
-void test('an ordinary PASS has no warning', () => {
+void test('an ordinary PASS has no warning', async () => {
   for (const name of ['active-passive', 'active-active', 'cold-standby', 'etcd-permanent-loss'])
-    assert.doesNotMatch(summarize(recorded(name)), /^ {2}!/m)
+    assert.doesNotMatch(summarize(await goldenJournal(name)), /^ {2}!/m)
 })
 
 void test('redirected output has 100 columns, except for commands', () => {
@@ -155,13 +151,16 @@ void test('failed writes that are partial are reported for one case only', () =>
   assert.equal(summarize(journalOfCases('drill', cases)).match(/\d writes\./g)?.length, 1)
 })
 
-void test('the full report of a PASS states for how long it watched for a relapse', () => {
-  const journal = { ...recorded('patroni-asynchronous'), finalObservation: { watchedMs: 7600, waitedMs: 7500 } }
+void test('the full report of a PASS states for how long it watched for a relapse', async () => {
+  const journal = {
+    ...(await goldenJournal('patroni-asynchronous')),
+    finalObservation: { watchedMs: 7600, waitedMs: 7500 },
+  }
   assert.match(inFull({ ...journal, verdict: 'pass' }), /load ended 7 s after the last fault, heal or command/)
 })
 
-void test('a failback is called an outage only if a request failed', () => {
-  const journal = recorded('active-passive')
+void test('a failback is called an outage only if a request failed', async () => {
+  const journal = await goldenJournal('active-passive')
   assert.match(inFull(journal), /How long did the failback take\? \(failback\)/)
   const incidents = journal.incidents.map((incident) => ({ ...incident, failed: 1 }))
   assert.match(inFull({ ...journal, incidents }), /Why did the outage last [\d.]+ s\? \(failback\)/)
@@ -188,17 +187,17 @@ void test('cases that were not selected count as not tested', () => {
   assert.match(summarize(journalOfCases('drill', cases)), /This run left out the case silent\./)
 })
 
-void test('a PASS shows a loss that no objective forbids, a doubt, and the outage of a returning region', () => {
-  const summary = summarize(recorded('sentinel'))
+void test('a PASS shows a loss that no objective forbids, a doubt, and the outage of a returning region', async () => {
+  const summary = summarize(await goldenJournal('sentinel'))
   assert.match(summary, /! rpo +4 acknowledged writes were lost.*set rpo: 0s/)
   assert.match(summary, /! two-primaries/)
   assert.match(summary, /region-return +The clients in us-east-1 were served again .* after the heal/)
 })
 
-void test('every cause of a missed objective is shown, with its setting', () => {
+void test('every cause of a missed objective is shown, with its setting', async () => {
   const record = plainRecord((ms) => (ms > 7000 && ms < 10_000 ? 'db1 lost' : 'db1'))
   const journal = measure({ ...record, runbook: { ...record.runbook, objectives: { rpo: 0 } } })
-  const diagnosis = recorded('sentinel').incidents[0]!.diagnosis!
+  const diagnosis = (await goldenJournal('sentinel')).incidents[0]!.diagnosis!
   const causes = Array.from({ length: 20 }, (_, index) => ({ summary: `Cause ${index}`, setting: `s${index}` }))
   journal.incidents[0]!.diagnosis = {
     ...diagnosis,
@@ -208,16 +207,16 @@ void test('every cause of a missed objective is shown, with its setting', () => 
   for (const cause of causes) assert.ok(summary.includes(`${cause.summary}. (setting: ${cause.setting})`), summary)
 })
 
-void test('the promotion of a stale server explains the loss, and blames no election', () => {
-  const summary = summarize(recorded('stale-primary'))
+void test('the promotion of a stale server explains the loss, and blames no election', async () => {
+  const summary = summarize(await goldenJournal('stale-primary'))
   assert.match(summary, /190 acknowledged writes were lost, spanning a period of 10\.59-11\.07 s, and 33 of them were/)
   assert.match(summary, /Why +redis3 acknowledged 190 writes that redis1 lacked.*returned with stale data/)
   assert.match(summary, /Not tested +Only one standby was tried/)
   assert.doesNotMatch(summary, /election/)
 })
 
-void test('an image that ran instead of its source is the first gap', () => {
-  const journal = recorded('stale-primary')
+void test('an image that ran instead of its source is the first gap', async () => {
+  const journal = await goldenJournal('stale-primary')
   const stack = { ...journal.stack, unbuiltImages: ['The drill ran the image notes:dev instead.'] }
   assert.match(summarize({ ...journal, stack }), /Not tested +The drill ran the image notes:dev instead/)
 })
@@ -249,8 +248,8 @@ void test('retries are untested only if no case had a commit in doubt', async ()
   assert.match(inFull(tested), /dropped the reply to 2 commits/)
 })
 
-test('measuring the loss takes a write, and no read', () => {
-  const journal = recorded('sentinel')
+test('measuring the loss takes a write, and no read', async () => {
+  const journal = await goldenJournal('sentinel')
   assert.match(
     formatRpo({ ...journal, stack: { ...journal.stack, isAvailabilityOnly: true } }),
     /with a "write" request/,
