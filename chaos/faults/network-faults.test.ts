@@ -83,7 +83,8 @@ void test('a power loss of the last running region is verified from container st
   assert.match(await proveFault(world, entry), /no container of region a runs, and no other region is running/)
 })
 
-void test('a power loss is not healed until packets pass, even if the containers are running', async () => {
+void test('a power loss is not healed until packets pass, even if the containers are running', async (context) => {
+  skipPauses(context)
   const world = createFakeWorld()
   const { entry } = await injectFault(world, 'd', specOf({ kind: 'power-loss', target: 'region a' }))
   const silent = {
@@ -108,7 +109,8 @@ void test('link degradation fails verification if a later change overrides the s
   await assert.rejects(proveFault(world, entry), unproven(/delayMs on a -> b is 90 instead of 300/))
 })
 
-void test('a delay fails verification if a handshake is too fast', async () => {
+void test('a delay fails verification if a handshake is too fast', async (context) => {
+  skipPauses(context)
   const world = createFakeWorld()
   const { entry } = await injectFault(world, 'd', specOf({ kind: 'link-degrade', target: 'a -> b', delay: '300ms' }))
   world.onExec = () => '81000\n'

@@ -149,8 +149,8 @@ export class Tally {
 
   #formatFailure({ name, file = '', line, details }: Failure): string {
     const error = details.error as TestError
-    const path = resolve(this.#cwd, file)
     const hasProcessDied = error.exitCode !== undefined
+    const path = resolve(this.#cwd, hasProcessDied ? name : file)
     const output = hasProcessDied ? (this.#stderr.get(path) ?? '') : ''
     const reason = shortened(`${messageOf(error.cause ?? error)}\n${output}`.trim())
     return `\n✖ ${name} (${relative(this.#cwd, path)}:${line})\n${reason.replaceAll(/^(?=.)/gm, '    ')}\n`
