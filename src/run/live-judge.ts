@@ -1,4 +1,6 @@
-// Judges a drill while it runs, and waits for as long as a rule is pending.
+// Judges a drill while it runs, and waits for as long as a rule is pending. Judging repeatedly does not make a pass
+// more likely: the sample's stages are fixed beforehand, an error does not restart the sample, and the final judgment
+// includes every operation.
 import { buildHistory } from '#judge/measure/history/history.ts'
 import type { MeasurementContext } from '#judge/measure/incidents/context.ts'
 import { findUnsteadyAreas, isHanging } from '#judge/measure/incidents/steady-state.ts'

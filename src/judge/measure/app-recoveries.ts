@@ -1,4 +1,4 @@
-// The time that an app stays down after the targets of a fault have returned (contributing/measuring.md).
+// The time that an app stays down after the targets of a fault have returned.
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { isWithin, sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { appRecoveryLimitMs } from '#schema/runbook/runbook.ts'

@@ -1,4 +1,4 @@
-// The connections that a fault has broken and the apps still hold (contributing/measuring.md#broken-connections).
+// The connections that a fault has broken and the apps still hold.
 import { z } from 'zod'
 
 /**

@@ -1,4 +1,4 @@
-// The subscriptions of services to a managed store (contributing/measuring.md#subscriptions).
+// The subscriptions of services to a managed store.
 import { z } from 'zod'
 
 /** The kind that is recorded for a session if the store cannot determine whether it is a subscription. */

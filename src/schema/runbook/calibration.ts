@@ -1,4 +1,4 @@
-// The load of a built-in runbook is fitted to a user's app (contributing/measuring.md#the-load-on-an-app).
+// The load of a built-in runbook is fitted to a user's app.
 import { z } from 'zod'
 import { formatMs } from '../values.ts'
 

@@ -1,5 +1,4 @@
-// Evaluates the apps' connection pools after a fault, from periodic counts of their connections
-// (contributing/measuring.md#broken-connections).
+// Evaluates the apps' connection pools after a fault, from periodic counts of their connections.
 import { type ConnectionCount, heldIn, isClean } from '#schema/record/connections.ts'
 import { type FaultRecord, hasTarget } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'

@@ -1,4 +1,4 @@
-// Determines whether each service of a compose stack has recovered (contributing/measuring.md#the-recovery-of-each-service).
+// Determines whether each service of a compose stack has recovered.
 import { heldIn } from '#schema/record/connections.ts'
 import { appRecoveryLimitMs, regionReturnLimitMs, type Runbook } from '#schema/runbook/runbook.ts'
 import { crashesIn, emulatedFailovers } from '#schema/runbook/runbook-steps.ts'

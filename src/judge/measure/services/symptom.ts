@@ -1,5 +1,4 @@
-// The types and the assessment logic that all symptoms of a service share
-// (contributing/measuring.md#the-recovery-of-each-service).
+// The types and the assessment logic that all symptoms of a service share.
 import { availableNsOf } from '#schema/journal/journal.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import type { HealthyPeriod, IgnoreSettings, ServiceEvidence } from '#schema/record/service-recovery.ts'

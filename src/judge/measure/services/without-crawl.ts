@@ -1,5 +1,6 @@
 // Removes from the evidence the period in which firedrill crawled the app's pages, so that the crawl's errors and
-// traffic do not count as normal (contributing/measuring.md#the-recovery-of-each-service).
+// traffic do not count as normal. This hides neither a recovery nor a lasting error, because a heal, a move or a fault
+// always follows a crawl under load.
 import type { Evidence } from '#schema/record/evidence.ts'
 import type { LoggedError, ObservedService } from '#schema/record/service-recovery.ts'
 import type { CallerTraffic } from '#schema/record/traffic.ts'

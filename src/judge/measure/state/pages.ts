@@ -1,4 +1,4 @@
-// Decides whether a page still works (contributing/measuring.md#state-that-stays-behind).
+// Decides whether a page still works.
 import type { PageReading } from '#schema/record/app-state.ts'
 import { policy } from '../../policy.ts'
 

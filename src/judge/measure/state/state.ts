@@ -114,6 +114,8 @@ function measureMove(comparison: StateComparison, { record, lostMarkers, effects
       named,
     )
   }
+  // The files' access times would show more exactly which folders a page needs, but a snapshot reads every file, and
+  // many engines do not keep them.
   const needed = items.filter((item) => broken.some((page) => namedBy(page).includes(item)))
   const isConclusive = comparison.isServing || needed.length > 0
   const unexplained = [...broken.filter(({ namedFolders }) => !namedFolders), ...unanswered]

@@ -1,5 +1,4 @@
-// Decides whether the measured time spent waiting for a CPU (run-queue delay) can explain a missed limit. See
-// contributing/measuring.md#cpu-starvation.
+// Decides whether the measured time spent waiting for a CPU (run-queue delay) can explain a missed limit.
 import type { CpuWaitInterval } from '#schema/record/cpu-wait.ts'
 import type { CpuWait } from '#schema/journal/journal.ts'
 import { formatMs } from '#schema/values.ts'

@@ -1,4 +1,4 @@
-// Determines which effects of writes were late, lost or repeated. contributing/measuring.md has the definitions.
+// Determines which effects of writes were late, lost or repeated.
 import type { Consistency } from '#schema/journal/consistency.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import type { EffectEvidence } from '#schema/load/effect.ts'

@@ -1,4 +1,4 @@
-// Compares the tables that hold the written keys, before the first fault and at the end (contributing/measuring.md#tables).
+// Compares the tables that hold the written keys, before the first fault and at the end.
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import type { TableReads, TableRows } from '#schema/load/key-tables.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'

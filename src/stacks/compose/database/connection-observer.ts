@@ -1,4 +1,4 @@
-// Counts the broken connections that the apps hold after any fault (contributing/measuring.md#broken-connections).
+// Counts the broken connections that the apps hold after any fault.
 import { listWithFailover, nameOf } from '#databases/registry.ts'
 import { type DrillRecord, type Observer, poolLimitMs, promotionMsOf, runningContainerNames } from '#stacks/plugin.ts'
 import { type Burst, type ConnectionCount, heldIn, isClean } from '#schema/record/connections.ts'

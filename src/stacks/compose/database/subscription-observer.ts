@@ -1,4 +1,4 @@
-// Lists the services that subscribe to each managed store (contributing/measuring.md#subscriptions).
+// Lists the services that subscribe to each managed store.
 import type { DrillRecord, Observation } from '#stacks/plugin.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { targetName } from '#schema/topology/service.ts'

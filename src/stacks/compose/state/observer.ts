@@ -1,4 +1,4 @@
-// Finds the state that stays behind when other containers, or a restored store, take over (contributing/measuring.md#state-that-stays-behind).
+// Finds the state that stays behind when other containers, or a restored store, take over.
 import { type DrillRecord, findDefect, type Observation, type Observer, type ObserverScope } from '#stacks/plugin.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { type ComparedPage, locationOf, type StateComparison } from '#schema/record/app-state.ts'
