@@ -109,8 +109,7 @@ void test('link degradation fails verification if a later change overrides the s
   await assert.rejects(proveFault(world, entry), unproven(/delayMs on a -> b is 90 instead of 300/))
 })
 
-void test('a delay fails verification if a handshake is too fast', async (context) => {
-  skipPauses(context)
+void test('a delay fails verification if a handshake is too fast', async () => {
   const world = createFakeWorld()
   const { entry } = await injectFault(world, 'd', specOf({ kind: 'link-degrade', target: 'a -> b', delay: '300ms' }))
   world.onExec = () => '81000\n'

@@ -65,7 +65,7 @@ export class Tally {
     onProgress: (counts: string) => void,
   ): Promise<GroupResult> {
     const result = { passed: 0, failed: 0, hasPassed: false, seconds: 0 }
-    const counted = this.#count(group, events, result, () => onProgress(formatCounts(result)))
+    const counted = this.#count(group, events, result, onProgress)
     await pipeline(counted, new spec(), createWriteStream(logFile, { flags: 'a' }))
     this.hasPassed &&= result.hasPassed
     return result
@@ -76,44 +76,32 @@ export class Tally {
     group: CountedGroup,
     events: AsyncIterable<TestEvent>,
     result: GroupResult,
-    onTest: () => void,
+    onProgress: (counts: string) => void,
   ): AsyncGenerator<TestEvent> {
-    const { totals } = this.#results
+    const { totals, failures } = this.#results
     for await (const event of events) {
-      this.#timeFile(group, event)
-      switch (event.type) {
-        case 'test:coverage':
-          this.#coverage.push(...summarizeCoverage(event.data.summary.files, this.#cwd))
-          continue
-        case 'test:diagnostic': {
-          const [, name, count] = total.exec(event.data.message) ?? []
-          if (name === undefined) break
-          if (name !== 'duration_ms') totals[name] = (totals[name] ?? 0) + Number(count)
-          continue
-        }
-        case 'test:summary':
-          this.hasPassed &&= event.data.success
-          // The group's summary follows those of its files.
-          result.hasPassed = event.data.success
-          result.seconds = event.data.duration_ms / 1000
-          break
-        case 'test:stderr':
-          this.#keepStderr(event.data.file, event.data.message)
-          break
-        case 'test:pass':
-          if (event.data.details.type !== 'suite') result.passed += 1
-          onTest()
-          break
-        case 'test:fail':
-          // The failed tests of a suite are reported individually.
-          if ((event.data.details.error as TestError).failureType === 'subtestsFailed') break
-          this.#results.failures.push(this.#formatFailure(event.data))
-          result.failed += 1
-          onTest()
-          break
-        default:
+      if (event.type === 'test:coverage') {
+        this.#coverage.push(...summarizeCoverage(event.data.summary.files, this.#cwd))
+        continue
       }
-      yield event
+      this.#timeFile(group, event)
+      if (event.type === 'test:summary') {
+        this.hasPassed &&= event.data.success
+        // The group's summary follows those of its files.
+        result.hasPassed = event.data.success
+        result.seconds = event.data.duration_ms / 1000
+      }
+      if (event.type === 'test:stderr') this.#keepStderr(event.data.file, event.data.message)
+      if (event.type === 'test:pass' && event.data.details.type !== 'suite') result.passed += 1
+      // The failed tests of a suite are reported individually.
+      if (event.type === 'test:fail' && (event.data.details.error as TestError).failureType !== 'subtestsFailed') {
+        failures.push(this.#formatFailure(event.data))
+        result.failed += 1
+      }
+      onProgress(formatCounts(result))
+      const [, name, count] = event.type === 'test:diagnostic' ? (total.exec(event.data.message) ?? []) : []
+      if (name === undefined) yield event
+      else if (name !== 'duration_ms') totals[name] = (totals[name] ?? 0) + Number(count)
     }
   }
 
