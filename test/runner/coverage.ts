@@ -22,7 +22,7 @@ export function summarizeCoverage(loaded: readonly FileCoverage[], root: string)
       if (measured === undefined) unloaded += 1
     }
     const percent = ((100 * covered) / total).toFixed(1)
-    return `${percent.padStart(7)} %  ${label.padEnd(14)}${total} lines, ${unloaded} of ${files.length} files not loaded`
+    return `${percent.padStart(7)} %  ${label.padEnd(16)}${total} lines, ${unloaded} of ${files.length} files not loaded`
   }
   // The positions that Node reports for a .tsx file are those of its compiled form.
   const sources = globSync('*/**/*.ts', { cwd: root, exclude: notProductCode }).toSorted()
