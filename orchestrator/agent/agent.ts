@@ -15,7 +15,6 @@ import { chooseIntervals } from './core/pacing.ts'
 import type { PrimaryTerm } from './archive.ts'
 import { Backups } from './backups.ts'
 import { Heartbeats } from './heartbeats.ts'
-import { createAgentMetrics } from './metrics.ts'
 import { Node } from './node.ts'
 import { clusterOf, paths } from './paths.ts'
 import { Peers } from './peers.ts'
@@ -23,7 +22,7 @@ import { postgresAccount } from './postgres-server.ts'
 import { openProbeSession, Probe } from './probe.ts'
 import { killPostgres } from './processes.ts'
 import { ReplicationLink } from './replication-link.ts'
-import { type DiskSpaceMonitor, readDiskSpace } from './disk-space.ts'
+import type { DiskSpaceMonitor } from './disk-space.ts'
 import { createRoutes } from './routes.ts'
 import { writeClusterConfig, writeHostRules } from './settings.ts'
 import { prepareVolume } from './volume.ts'
@@ -116,7 +115,6 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     node.server,
     (sample, beganMs) => node.observe(sample, beganMs),
   )
-  const metrics = createAgentMetrics(status, () => readDiskSpace(paths.volume))
   const server = createRoutes({
     token: secrets.control,
     dataSet: dataSet.name,
@@ -126,7 +124,6 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     events,
     // Replication lag is computed from these responses, and the periodic sample of a standby is too old for that.
     status: () => awaitWithTimeout(probe.run(), freshSampleMs).then(status),
-    metrics,
     log,
   })
 

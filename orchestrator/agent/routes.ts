@@ -18,10 +18,8 @@ import { createControlListener } from '#util/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#util/event-log.ts'
 import type { Log } from '#util/log.ts'
 import { expectShape, expectSite } from '#util/malformed.ts'
-import { addMetricsRoute } from '#util/metrics.ts'
 import { expectDataSet } from '#services/shared/reference/expect-data-set.ts'
 import { listTails, readTail } from './lost-tail.ts'
-import type { AgentMetrics } from './metrics.ts'
 import type { Node } from './node.ts'
 import { type Cluster, paths } from './paths.ts'
 import { Refused, Superseded } from './core/refused.ts'
@@ -35,12 +33,11 @@ export type RouteOptions = {
   node: Node
   events: EventLog
   status: () => Promise<AgentStatus>
-  metrics: AgentMetrics
   log: Log
 }
 
 export function createRoutes(options: RouteOptions): FastifyInstance {
-  const { cluster, node, events, status, metrics, log } = options
+  const { cluster, node, events, status, log } = options
   const server = createControlListener(options.token, {
     onError: (error) => log.error({ err: error }, 'a command failed'),
   })
@@ -55,15 +52,11 @@ export function createRoutes(options: RouteOptions): FastifyInstance {
       const { dataSet, ...fields } = expectShape(anyAgentCommand, incoming.body)
       expectDataSet(options.dataSet, dataSet)
       const request = expectShape(shape, fields)
-      const ended = metrics.timeCommand(path.slice(1))
       try {
         const answer = await execute(request)
-        ended('obeyed')
         return await reply.code(success).send(answer)
       } catch (error) {
-        const isRefused = error instanceof Refused || error instanceof Superseded
-        ended(isRefused ? 'refused' : 'failed')
-        if (!isRefused) throw error
+        if (!(error instanceof Refused || error instanceof Superseded)) throw error
         log.info({ path, body: request, reason: error.message }, 'refused')
         return reply.code(409).send({ refused: true, promised: node.view().persisted.promised, reason: error.message })
       }
@@ -85,7 +78,6 @@ export function createRoutes(options: RouteOptions): FastifyInstance {
 
   server.get('/status', () => status())
   server.get('/disk', async () => await readDiskSpace(paths.volume))
-  addMetricsRoute(server, metrics.registry)
   addEventsRoute(server, events)
   server.get('/exports', async () => ({ exports: await listTails(cluster) }))
   server.get<{ Params: { name: string } }>('/exports/:name', async (incoming, reply) => {

@@ -1,5 +1,4 @@
 // The controller's I/O shell: feeds inputs to the pure core and starts the resulting effects in order.
-import type { Registry } from 'prom-client'
 import type { Heartbeat } from '#services/shared/reference/heartbeat.ts'
 import type { ControllerStatus, MoveReply } from '#services/shared/reference/controller.ts'
 import type { Region } from '#schema/topology/sites.ts'
@@ -28,7 +27,6 @@ import type { LocalProbes } from './probes.ts'
 import type { RemoteCalls } from './calls.ts'
 import type { EpochStore } from './epoch-store.ts'
 import type { Publisher } from './publish.ts'
-import { ControllerMetrics } from './metrics.ts'
 
 export interface ControllerPorts {
   readonly heartbeats: Pick<HeartbeatSender, 'send'>
@@ -44,7 +42,6 @@ export class Controller {
   readonly #settings: Settings
   readonly #ports: ControllerPorts
   readonly #lateness = new LatenessTracker()
-  readonly #metrics: ControllerMetrics
   readonly #performer: CommandHandlers<ControllerCommands>
   readonly #requests = new Map<string, (reply: MoveReply) => void>()
   readonly #tasks: Readonly<Record<Task, () => Promise<void> | void>> = {
@@ -64,11 +61,6 @@ export class Controller {
     this.#settings = settings
     this.#ports = ports
     this.#state = initialState(settings, monotonicMs())
-    this.#metrics = new ControllerMetrics(settings, () => ({
-      status: this.status(),
-      epochHeld: ownEpoch(this.#state),
-      lateMs: this.#state.lateMs,
-    }))
     this.#performer = this.#commands()
   }
 
@@ -81,12 +73,7 @@ export class Controller {
     })
   }
 
-  get metrics(): Registry {
-    return this.#metrics.registry
-  }
-
   received(heartbeat: Heartbeat): void {
-    this.#metrics.received(heartbeat, monotonicMs())
     if (heartbeat.from === 'agent')
       this.#dispatch({
         kind: 'agent-heartbeat',
@@ -173,7 +160,6 @@ export class Controller {
 
   #perform(effect: Effect): void {
     if (isNotification(effect)) return this.#notify(effect)
-    if (effect.kind === 'claim') this.#metrics.attempted(this.#state.move?.goal.kind ?? 'failover')
     const result = runProcedure(executeEffect(effect), this.#performer)
     this.#logFailure(result.then((input) => input !== null && this.#dispatch(input)))
   }
@@ -182,7 +168,6 @@ export class Controller {
     const { publisher, events } = this.#ports
     switch (effect.kind) {
       case 'announce':
-        this.#metrics.announced(effect.event, monotonicMs())
         return events.add(effect.event.kind, effect.event.epoch, effect.event.reason, effect.event.detail)
       case 'heartbeat':
         return this.#heartbeat()
@@ -216,10 +201,7 @@ export class Controller {
       drain: (region, epoch, forwardTo) => calls.drain(region, epoch, forwardTo),
       undrain: (region, epoch) => calls.undrain(region, epoch),
       requestPermit: (region) => calls.requestPermit(region),
-      givePermit: (permit) => {
-        this.#metrics.permitSent()
-        return calls.givePermit(permit)
-      },
+      givePermit: (permit) => calls.givePermit(permit),
       fence: (region, epoch) => calls.fence('/fence', region, epoch),
       restore: (region, order) => calls.restore(region, order),
       provision: (region, epoch) => calls.provision(region, epoch),

@@ -1,7 +1,6 @@
 // Tests the controller's API: authentication, validation and status codes.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
-import { Registry } from 'prom-client'
 import { settingsOf } from '#test/fixtures/core-states.ts'
 import { EventLog } from '#util/event-log.ts'
 import { createLog } from '#util/log.ts'
@@ -17,7 +16,6 @@ function serverThat(done: boolean): ReturnType<typeof createServer> {
   events.add('suspect', undefined, `seen at ${monotonicMs()}`)
   events.add('promoted', 2, 'done', { region: 'b' })
   const controller: ServerOptions['controller'] = {
-    metrics: new Registry(),
     status: () => ({
       region: a,
       incarnation: 'a1',

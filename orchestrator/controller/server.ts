@@ -10,7 +10,6 @@ import {
 import { createControlListener } from '#util/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#util/event-log.ts'
 import { expectShape, expectSite } from '#util/malformed.ts'
-import { addMetricsRoute } from '#util/metrics.ts'
 import { expectDataSet } from '#services/shared/reference/expect-data-set.ts'
 import type { Settings } from './core/settings.ts'
 import type { Controller } from './controller.ts'
@@ -20,7 +19,7 @@ const moveTimeoutMs = 30_000
 export interface ServerOptions {
   readonly settings: Settings
   readonly token: string
-  readonly controller: Pick<Controller, 'status' | 'runCommand' | 'metrics'>
+  readonly controller: Pick<Controller, 'status' | 'runCommand'>
   readonly events: EventLog
 }
 
@@ -28,7 +27,6 @@ export function createServer(options: ServerOptions): FastifyInstance {
   const { settings, controller, events } = options
   const server = createControlListener(options.token)
   server.get('/status', () => controllerStatus.parse(controller.status()))
-  addMetricsRoute(server, controller.metrics)
   addEventsRoute(server, events)
   server.post('/switchover', async (request, reply) => {
     const { dataSet, to, force } = expectShape(switchoverRequest, request.body)

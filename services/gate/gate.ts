@@ -24,7 +24,6 @@ import { cacheEpoch, knownPrimary } from './core/authority.ts'
 import type { DrainRequest } from './core/drain.ts'
 import type { Readiness } from './core/readiness.ts'
 import { forwardRead, forwardWrite, isAbsent, probeGate } from './forward.ts'
-import { createMetrics, type Metrics } from './metrics.ts'
 import { PostgresWatch } from './postgres-watch.ts'
 import { Projection } from './projection.ts'
 import { createPublicListener, type ReadResult, type PublicHandlers, type ReadReadiness } from './public-listener.ts'
@@ -72,7 +71,6 @@ export class Gate implements PublicHandlers, ControlHandlers {
   readonly #options: GateOptions
   readonly events: EventLog
   readonly regions: readonly Region[]
-  readonly #metrics: Metrics
   readonly #steps: GateSteps<WriteRequest>
   readonly #commands: CommandHandlers<GateCommands<WriteRequest>>
   readonly #watch: PostgresWatch
@@ -107,11 +105,6 @@ export class Gate implements PublicHandlers, ControlHandlers {
     this.#relay = new Relay({
       ...options,
       permittedEpoch: () => (this.#steps.mayWrite ? this.#steps.permittedEpoch : null),
-    })
-    this.#metrics = createMetrics({
-      bus: async () => await this.bus(),
-      epoch: () => this.epoch(),
-      ready: () => this.readyForWrites().ready,
     })
     this.publicListener = createPublicListener(this)
     this.controlListener = createGateControl(options.token, this)
@@ -248,21 +241,13 @@ export class Gate implements PublicHandlers, ControlHandlers {
   }
 
   async write(write: WriteRequest, holdMs: number): Promise<WriteResponse> {
-    const endTimer = this.#metrics.writeSeconds.startTimer()
-    const answer = await this.#runProcedure(this.#steps.write(write, holdMs))
-    endTimer()
-    const outcome = answer.status < 300 ? 'ok' : answer.status === 504 ? 'unknown' : 'failed'
-    this.#metrics.writes.inc({ outcome })
-    return answer
+    return await this.#runProcedure(this.#steps.write(write, holdMs))
   }
 
   async read(path: string, isForwarded: boolean): Promise<ReadResult> {
     const epoch = cacheEpoch(this.#steps.authority, monotonicNs())
     const permitted = epoch !== null
-    const found = (page: ReadResponse, source: ReadResult['source']): ReadResult => {
-      this.#metrics.reads.inc({ source })
-      return { page, source, permitted }
-    }
+    const found = (page: ReadResponse, source: ReadResult['source']): ReadResult => ({ page, source, permitted })
     // Avoid the local Postgres during a drain: it is about to stop, and even a read can write WAL (hint bits).
     const early = isForwarded || this.#steps.drainingTo === null ? null : await this.#readElsewhere(path)
     if (early !== null && !isAbsent(early)) return found(early, 'forwarded')
@@ -314,11 +299,6 @@ export class Gate implements PublicHandlers, ControlHandlers {
         reason: 'Postgres is responding but may be isolated: replication has made no recent progress',
       }
     return { state: 'fresh', reason: 'Postgres is responding' }
-  }
-
-  async metrics(): ReturnType<PublicHandlers['metrics']> {
-    const { registry } = this.#metrics
-    return { type: registry.contentType, text: await registry.metrics() }
   }
 
   async bus(): Promise<BusReply> {

@@ -1,4 +1,4 @@
-// The gate's public HTTP server. It serves the health and metrics endpoints and proxies all other paths to the app.
+// The gate's public HTTP server. It serves the health endpoints and proxies all other paths to the app.
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { maxRequestBodyBytes } from '#services/shared/reference/attachments.ts'
@@ -34,7 +34,6 @@ export interface PublicHandlers {
   readyForWrites(): Readiness
   readyForReads(): ReadReadiness
   primary(): Region | null
-  metrics(): Promise<{ readonly type: string; readonly text: string }>
 }
 
 const idempotencyKey = z.string().regex(/^[\x20-\x7e]{8,128}$/)
@@ -88,10 +87,6 @@ export function createPublicListener(handlers: PublicHandlers): FastifyInstance 
     const { state, reason } =
       incoming.query.for === 'writes' ? forWrites(handlers.readyForWrites()) : handlers.readyForReads()
     return reply.code(statusOf[state]).send({ ready: state === 'fresh', reason, primary: handlers.primary() })
-  })
-  server.get('/metrics', async (_incoming, reply) => {
-    const { type, text } = await handlers.metrics()
-    return reply.type(type).send(text)
   })
   return server
 }

@@ -1,4 +1,4 @@
-// Records damaged objects and their repair for the timeline, the metrics, `status` and `backup verify`.
+// Records damaged objects and their repair for the timeline, `status` and `backup verify`.
 import { type DamageReport, describeObject, recentDamageMs } from '#services/shared/reference/object-damage.ts'
 import type { EventLog } from '#util/event-log.ts'
 
@@ -13,7 +13,6 @@ export class DamageLog {
   /** By key, oldest first. */
   readonly #reports = new Map<string, Omit<DamageReport, 'ageMs'> & { readonly foundMs: number }>()
   /** By data set. */
-  readonly #repairs = new Map<string, number>()
 
   constructor(host: string, events: Pick<EventLog, 'add'>, nowMs: () => number) {
     this.#host = host
@@ -31,14 +30,8 @@ export class DamageLog {
   repaired(key: string, source: string): void {
     const report = this.#reports.get(key)
     if (report !== undefined) report.repairedFrom = source
-    const [dataSet = ''] = key.split('/')
-    this.#repairs.set(dataSet, this.repairCount(dataSet) + 1)
     const reason = `${this.#host} repaired ${describeObject(key)} from ${source}`
     this.#events.add('object-repaired', undefined, reason, { key, source })
-  }
-
-  repairCount(dataSet: string): number {
-    return this.#repairs.get(dataSet) ?? 0
   }
 
   list(dataSet: string): readonly DamageReport[] {

@@ -175,7 +175,6 @@ addMonitoringRoutes(server, {
   others,
   token: secrets.control,
   dataSets,
-  stores: [...buckets.values()].map((bucket) => bucket.store),
   damageLog,
   windowOf: (dataSet) => catalog.window(dataSet),
 })

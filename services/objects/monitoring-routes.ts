@@ -1,4 +1,4 @@
-// The routes that report the health of a store: recovery windows, damaged objects and metrics.
+// The routes that report the health of a store: recovery windows and damaged objects.
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { acknowledgeRequest } from '#services/shared/reference/object-damage.ts'
@@ -8,8 +8,6 @@ import { monotonicMs } from '#util/clock.ts'
 import { call } from '#util/http.ts'
 import { expectShape } from '#util/malformed.ts'
 import type { DamageLog } from './damage-log.ts'
-import { createStoreMetrics } from './metrics.ts'
-import type { ObjectStore } from './store.ts'
 import { RemoteWindow } from './windows.ts'
 
 interface MonitoringOptions {
@@ -17,13 +15,12 @@ interface MonitoringOptions {
   readonly others: readonly Region[]
   readonly token: string
   readonly dataSets: readonly string[]
-  readonly stores: readonly ObjectStore[]
   readonly damageLog: DamageLog
   readonly windowOf: (dataSet: string) => Promise<RecoveryWindow>
 }
 
 export function addMonitoringRoutes(server: FastifyInstance, options: MonitoringOptions): void {
-  const { region, others, token, dataSets, stores, damageLog, windowOf } = options
+  const { region, others, token, dataSets, damageLog, windowOf } = options
   const dataSetQuery = z.object({ dataSet: z.enum(dataSets) })
   const request = { method: 'GET', token, reply: recoveryWindow, timeoutMs: 3000 } as const
   const remoteWindow = (dataSet: string, other: Region): RemoteWindow => {
@@ -41,11 +38,5 @@ export function addMonitoringRoutes(server: FastifyInstance, options: Monitoring
   server.post('/damage/acknowledge', ({ body }) => {
     damageLog.acknowledge(expectShape(acknowledgeRequest, body).keys)
     return {}
-  })
-  server.get('/metrics', async ({ query }, reply) => {
-    const { dataSet } = expectShape(dataSetQuery, query)
-    const damaged = stores.flatMap((store) => store.damaged(`${dataSet}/`))
-    const registry = createStoreMetrics(await windowOf(dataSet), damaged.length, damageLog.repairCount(dataSet))
-    return reply.type(registry.contentType).send(await registry.metrics())
   })
 }

@@ -36,7 +36,6 @@ function restartWan(context: TestContext) {
 void test('a fence is restored at startup, and can be cleared only for a region', async (context) => {
   const { links, send } = restartWan(context)
   assert.deepEqual(links.state().fenced, [b])
-  assert.match((await send('GET', '/metrics')).body, /firedrill_wan_region_fenced\{region="b"\} 1/)
   assert.equal((await send('DELETE', '/fence/na')).statusCode, 400)
   await send('DELETE', '/fence/b')
   assert.deepEqual(links.state().fenced, [])

@@ -7,7 +7,7 @@ import { servicePorts } from '#services/shared/ports.ts'
 import { createFenceListener, FenceDevice } from './fence-device.ts'
 import { addIntentRoutes } from './intents.ts'
 import { createProvisionerListener, Provisioner } from './provisioner.ts'
-import { addFenceMetrics, addFenceRoutes, addProvisionerRoutes } from './routes.ts'
+import { addFenceRoutes, addProvisionerRoutes } from './routes.ts'
 import { wanAddress } from './site-addressing.ts'
 
 export const secretNames = Object.keys(referenceSecrets.shape)
@@ -29,9 +29,8 @@ export function createExtension({ config, links, stateFolder, log }: WanContext)
         await listener.listen({ host: wanAddress(config.addressPlan, site), port: servicePorts.provisioner })
       }
     },
-    addRoutes(gateway, metrics) {
+    addRoutes(gateway) {
       addFenceRoutes(gateway, device, layout)
-      addFenceMetrics(metrics, layout, device)
       addProvisionerRoutes(gateway, provisioner)
       addIntentRoutes(gateway, `${stateFolder}/intents.json`)
     },

@@ -1,11 +1,9 @@
-// The gateway's routes and metrics for the fence device and the provisioner.
+// The gateway's routes for the fence device and the provisioner.
 import type { FastifyInstance } from 'fastify'
-import type { Registry } from 'prom-client'
 import { z } from 'zod'
 import type { Layout } from '#schema/topology/layout.ts'
 import { regionName } from '#schema/topology/sites.ts'
 import { expectShape, expectSite } from '#util/malformed.ts'
-import { registerGauge, registerGauges } from '#util/metrics.ts'
 import { fenceBreak } from '#services/shared/reference/fence.ts'
 import { provisionerBreak } from '#services/shared/reference/provisioner.ts'
 import type { FenceDevice } from './fence-device.ts'
@@ -57,22 +55,4 @@ export function addProvisionerRoutes(server: FastifyInstance, provisioner: Provi
     provisioner.breakage.heal()
     return provisioner.state()
   })
-}
-
-export function addFenceMetrics(registry: Registry, { regions }: Layout, device: Pick<FenceDevice, 'state'>): void {
-  registerGauges(registry, {
-    name: 'firedrill_wan_region_fenced',
-    help: '1 if the fence device has cut the region off.',
-    labels: ['region'],
-    values: () => {
-      const fenced = device.state().dataSets.flatMap((dataSet) => dataSet.fenced)
-      return regions.map((region) => [{ region }, Number(fenced.includes(region))])
-    },
-  })
-  registerGauge(
-    registry,
-    'firedrill_wan_fence_device_broken',
-    '1 while a fault is injected into the fence device.',
-    () => Number(device.state().broken !== null),
-  )
 }

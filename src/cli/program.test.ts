@@ -61,7 +61,7 @@ for (const [line, expected] of [
   ['fuzz --mtbf 1m', /--mtbf applies only to a soak test/],
   ['up --build-only --recreate', /cannot be used with/],
   ['up --print-compose --set disks=1GiB', /cannot create real disks/],
-  ['status --metrics --json', /cannot be used with/],
+  ['status --dashboard --json', /cannot be used with/],
   ['switchover', /required option '--to <region>'/],
   ['run region-loss --dry-run --rate 1', /too short to measure at --rate 1\/s.*or set --rate >= 2\/s/],
   ['run region-loss --dry-run --rate 60 --set load.rate=70/s', /--rate conflicts with --set load\.rate=70\/s/],
@@ -88,7 +88,7 @@ void test('every example in the help parses', async () => {
 })
 
 void test('commands that use drill results accept --out, which defaults to ./drills', async () => {
-  for (const line of ['run', 'report', 'compare patterns', 'status --metrics', 'fuzz']) {
+  for (const line of ['run', 'report', 'compare patterns', 'fuzz']) {
     assert.equal((await parseOptions(line))['out'], resolve('drills'), line)
     assert.equal((await parseOptions(`${line} --out results`))['out'], resolve('results'), line)
   }

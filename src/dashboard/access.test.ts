@@ -20,7 +20,7 @@ function reasonOf(access: Access): string {
 }
 
 void test('a missing or wrong token is refused for every non-static path', () => {
-  for (const url of ['//', '/x', '/client/../api/offers', '/api/live', '/api/offers', '/metrics', '/report.html']) {
+  for (const url of ['//', '/x', '/client/../api/offers', '/api/live', '/api/offers', '/report.html']) {
     assert.match(reasonOf(request({}, 'GET', url)), /token is missing/)
     assert.match(reasonOf(request({ authorization: 'Bearer wrong' }, 'GET', url)), /token is invalid/)
   }

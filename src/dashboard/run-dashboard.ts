@@ -4,7 +4,6 @@ import { rmSync, writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
 import { isFaultHidden } from '#run/game-day/client.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
 import { dashboardFile, dashboardLockFile } from '#world/host/checkout.ts'
 import { tryLock } from '#world/host/process-lock.ts'
 import { findContainer, requireInventory } from '#world/docker/world-containers.ts'
@@ -54,18 +53,7 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
   const poller = new WorldPoller(hasDocker ? source.docker : source, observed, publishing)
   const token = randomBytes(24).toString('base64url')
   let port = 0
-  const server = await createDashboardServer({
-    poller,
-    live,
-    metrics: async () => {
-      // Imported lazily, because most dashboards are never scraped.
-      const { renderWorldMetrics } = await import('./metrics/world-metrics.ts')
-      if (!hasDocker) return renderWorldMetrics(source, 'drills')
-      await using opened = await openWorldOn(source.docker, world)
-      return await renderWorldMetrics(opened, 'drills')
-    },
-    credentials: () => ({ port, token }),
-  })
+  const server = await createDashboardServer({ poller, live, credentials: () => ({ port, token }) })
   await server.listen({ host: '127.0.0.1', port: 0 })
   port = (server.server.address() as AddressInfo).port
   const address: DashboardAddress = { pid: process.pid, port, token }

@@ -43,8 +43,6 @@ const reportHeaders: FastifyHelmetOptions = {
 export interface ServerDependencies {
   readonly poller: WorldPoller
   readonly live: StateBroadcaster
-  /** Renders the world's metrics in the Prometheus text format. */
-  readonly metrics: () => Promise<string>
   /** A function, because the port is unknown until the server listens. */
   readonly credentials: () => Pick<AccessPolicy, 'port' | 'token'>
 }
@@ -76,14 +74,10 @@ function addAccessCheck(server: FastifyInstance, policy: () => AccessPolicy): vo
   })
 }
 
-function addPages(server: FastifyInstance, { poller, live, metrics }: ServerDependencies): void {
+function addPages(server: FastifyInstance, { poller, live }: ServerDependencies): void {
   server.get('/', { helmet: pageHeaders }, (_incoming, reply) =>
     reply.type('text/html; charset=utf-8').send(renderPage()),
   )
-  server.get('/metrics', async (_incoming, reply) => {
-    const { Registry } = await import('prom-client')
-    return reply.type(Registry.PROMETHEUS_CONTENT_TYPE).send(await metrics())
-  })
   server.get('/api/live', (_incoming, reply) => {
     reply.hijack()
     reply.raw.writeHead(200, { 'content-type': 'application/x-ndjson; charset=utf-8' })

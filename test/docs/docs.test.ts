@@ -100,8 +100,8 @@ const isTopology = new Ajv({ strict: false }).compile(topologyFileSchema)
 /** Completes an excerpt of a runbook or a topology, and checks it against its schema. */
 function yamlProblem(text: string): string | null {
   const value = parseYaml(text) as Record<string, unknown> | unknown[]
-  // GitHub workflows and Prometheus's configuration.
-  if (/\b(uses|scrape_configs):/.test(text)) return null
+  // GitHub workflows.
+  if (/\buses:/.test(text)) return null
   const excerpt: Record<string, unknown> = Array.isArray(value) ? { method: value } : value
   if (Object.keys(excerpt).some((key) => ['method', 'cases', 'load', 'abort-when'].includes(key)))
     return isRunbook({ title: 'A drill', load: { rate: '50/s' }, method: [{ hold: '5s' }], ...excerpt })

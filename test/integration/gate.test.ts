@@ -447,11 +447,6 @@ describe('the order service behind its gate', () => {
     }
   })
 
-  test('exposes metrics', async () => {
-    const { body: text } = await get('/metrics')
-    assert.match(text, /firedrill_writes_total\{outcome="ok"\} \d+/)
-  })
-
   test('without its app, the region is not ready and writes are reported as failed', async () => {
     const port = portOf(shop)
     await shop.close()

@@ -7,7 +7,7 @@ import { commitModes } from './topology.ts'
 import { epochNumber } from './epoch-limits.ts'
 
 /** States of a Postgres node. `rewinding` covers pg_rewind and base backups, when the node counts towards no quorum. */
-export const nodeStates = ['stopped', 'starting', 'standby', 'promoting', 'primary', 'rewinding', 'crashed'] as const
+const nodeStates = ['stopped', 'starting', 'standby', 'promoting', 'primary', 'rewinding', 'crashed'] as const
 export type NodeState = (typeof nodeStates)[number]
 
 export const agentStatus = z.object({

@@ -2,12 +2,11 @@
 import { sitesOf } from '#schema/topology/layout.ts'
 import type { AreaHost, RegionHost } from '#services/shared/reference/host-numbers.ts'
 import { hostClass, hostsOf } from '#services/shared/reference/hosts.ts'
-import { type ReferenceTopology, topologyForDataSet } from '#services/shared/reference/topology.ts'
-import { ports, type Region, type Site } from '#schema/topology/sites.ts'
-import type { MetricsEndpoint, Service } from '#schema/topology/service.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { ports, type Region } from '#schema/topology/sites.ts'
+import type { Service } from '#schema/topology/service.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { cpuShares, defaultMemoryMiB } from '#schema/topology/capacity.ts'
-import { dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import type { SiteService } from '#services/shared/site-containers.ts'
 import { connectCommands } from '#services/shared/connect-commands.ts'
 
@@ -70,7 +69,6 @@ export function referenceServices(topology: ReferenceTopology): readonly Referen
       const own = { ...hosts[service], ...(service === 'objects' && topology.attachments && { cpuShares: serving }) }
       const facts = {
         ...drillFacts[service],
-        metrics: metricsEndpoints(topology, site, service),
         clock: clockOf(topology, service),
         connectCommand: connectCommands[service],
       }
@@ -83,17 +81,6 @@ export function referenceServices(topology: ReferenceTopology): readonly Referen
 function clockOf(topology: ReferenceTopology, service: Host): Service['clock'] {
   if (service === 'client' || (service === 'app' && topology.app !== null)) return undefined
   return service === 'kafka' ? { isSensitive: true } : {}
-}
-
-function metricsEndpoints(topology: ReferenceTopology, site: Site, service: Host): readonly MetricsEndpoint[] {
-  return dataSetsOf(topology).flatMap((dataSet) => {
-    const { name } = dataSet
-    if (!(service in hostsOf(topologyForDataSet(topology, dataSet), site))) return []
-    if (service === 'controller' || service === 'postgres') return { dataSet: name, port: portsOf(dataSet).control }
-    if (service === 'gate') return { dataSet: name, port: portsOf(dataSet).app }
-    if (service === 'objects') return { dataSet: name, port: ports.control, path: `/metrics?dataSet=${name}` }
-    return []
-  })
 }
 
 /** The values of `roleLabel`. See contributing/world.md#the-failover_role-label. */

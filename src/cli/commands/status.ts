@@ -3,39 +3,28 @@ import { isFaultHidden } from '#run/game-day/client.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { ensureDashboard } from '#dashboard/address.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { readStatus } from '../target/read-status.ts'
 import { ensureWatchdog } from '../watchdog/watchdog.ts'
 import { formatWorldFlag, hostConfig, print, worldOption } from '../shared.ts'
 import { formatStatus, hasProblem } from '../output/status-screen.ts'
-import { outOption, type OutOptions } from '../options/out-option.ts'
 
-interface StatusOptions extends OutOptions {
+interface StatusOptions {
   readonly world: string
   readonly json?: true
   readonly dashboard?: true
-  readonly metrics?: true
 }
 
 export function registerStatus(program: Command): void {
   program
     .command('status')
-    .description("show a world's state, its dashboard URL or its metrics")
+    .description("show a world's state, or its dashboard URL")
     .addOption(worldOption())
     .option('--json', 'print the result as JSON')
-    .addOption(
-      new Option('--dashboard', 'only start the live dashboard and print its URL').conflicts(['json', 'metrics']),
-    )
-    .addOption(
-      new Option('--metrics', 'only print Prometheus metrics of the world and of the drills in --out').conflicts(
-        'json',
-      ),
-    )
-    .addOption(outOption())
+    .addOption(new Option('--dashboard', 'only start the live dashboard and print its URL').conflicts('json'))
     .addHelpText(
       'after',
-      '\nExit codes: 0 healthy, 1 a problem or an active fault, 3 usage or environment error.\n--dashboard and --metrics never exit with 1.',
+      '\nExit codes: 0 healthy, 1 a problem or an active fault, 3 usage or environment error.\n--dashboard never exits with 1.',
     )
     .action(showStatus)
 }
@@ -43,12 +32,6 @@ export function registerStatus(program: Command): void {
 async function showStatus(options: StatusOptions): Promise<void> {
   if (options.dashboard === true) return print(await ensureDashboard(options.world, hostConfig().environment))
   const engine = await requireEngine(hostConfig())
-  if (options.metrics === true) {
-    await using world = await openWorldOn(engine.docker, options.world)
-    // Loaded late, because --help imports every command.
-    const { renderWorldMetrics } = await import('#dashboard/metrics/world-metrics.ts')
-    return print(await renderWorldMetrics(world, options.out))
-  }
   if (await isFaultHidden(options.world))
     throw new EnvironmentError(
       `the status would reveal the fault of the blind game day; use your own tools, or ${firedrill} gameday finish${formatWorldFlag(options.world)}`,

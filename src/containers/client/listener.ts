@@ -20,13 +20,11 @@ import { monotonicNs } from '#util/clock.ts'
 import { createControlListener } from '#util/control-listener.ts'
 import type { Log } from '#util/log.ts'
 import { expectShape, MalformedRequest } from '#util/malformed.ts'
-import { addMetricsRoute } from '#util/metrics.ts'
 import type { ClientSetup } from './client-setup.ts'
 import type { Driver } from './drivers/driver.ts'
 import { sendExtraRequests } from './extra-requests.ts'
 import { readReplicas } from './final-values.ts'
 import { type Load, startLoad } from './load.ts'
-import { createClientMetrics } from './metrics.ts'
 import { createOperationLog } from './operation-log.ts'
 import type { Locator } from './steering/locator.ts'
 import { type loadSteering, steer, transportOf } from './steering/steer.ts'
@@ -95,9 +93,7 @@ export function createClientListener(client: ClientSetup, options: ListenerOptio
     return { ...(latest?.load.status() ?? idle), run, processSinceNs, drill, timeoutMs }
   }
 
-  const metrics = createClientMetrics(status)
   const control = createControlListener(token)
-  addMetricsRoute(control, metrics.registry)
   client.addRoutes?.(control, async (patienceMs) => latest?.load.write(patienceMs))
   addDriverRoutes(control, client, options)
 
@@ -118,7 +114,7 @@ export function createClientListener(client: ClientSetup, options: ListenerOptio
     run = randomUUID()
     const ending = new AbortController()
     const driver = steered(direct, locate?.(ending.signal, client.dataSet))
-    const started = startLoad({ layout: topology, area: site, plan, driver, log: metrics.counting(operations) })
+    const started = startLoad({ layout: topology, area: site, plan, driver, log: operations })
     void started.ended.then(() => ending.abort())
     latest = { plan, load: started }
     log.info({ plan, run }, 'load started')

@@ -1,6 +1,5 @@
 // A stack can run its own code in the WAN, by naming a module in the container's FIREDRILL_MODULE.
 import type { FastifyInstance } from 'fastify'
-import type { Registry } from 'prom-client'
 import type { Secrets, TestbedConfig } from '#util/config.ts'
 import type { Log } from '#util/log.ts'
 import type { Links } from './links.ts'
@@ -24,7 +23,7 @@ export interface WanContext {
 export interface WanExtension {
   /** Opens its listeners in the sites. */
   listen(secrets: Secrets): Promise<void>
-  addRoutes(gateway: FastifyInstance, metrics: Registry): void
+  addRoutes(gateway: FastifyInstance): void
   /** Additional keys for GET /snapshot. */
   snapshot(): object
   /** Called whenever a ledger entry is renewed. */

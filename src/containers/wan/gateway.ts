@@ -7,12 +7,10 @@ import type { WanSnapshot } from '#schema/world/wan-snapshot.ts'
 import { createControlListener, sameText } from '#util/control-listener.ts'
 import type { Log } from '#util/log.ts'
 import { expectShape, expectSite, MalformedRequest } from '#util/malformed.ts'
-import { addMetricsRoute } from '#util/metrics.ts'
 import { handleConnect } from './connect.ts'
 import { addLedgerRoutes, byId, type Ledger } from './ledger.ts'
 import type { Links } from './links.ts'
 import { addLockRoutes } from './locks.ts'
-import { createWanMetrics } from './metrics.ts'
 import { readCpuTimes } from './cpu-times.ts'
 import type { WanExtension } from './extension.ts'
 
@@ -81,13 +79,7 @@ export function createGateway(parts: GatewayDependencies): FastifyInstance {
   })
   addLockRoutes(server, parts.locksFile)
   server.get('/snapshot', () => snapshotOf(parts))
-  const metrics = createWanMetrics({
-    counters: () => links.counters(),
-    links: () => links.state(),
-    ledger: () => ledger.entries(),
-  })
-  extension?.addRoutes(server, metrics)
-  addMetricsRoute(server, metrics)
+  extension?.addRoutes(server)
   server.server.on('connect', (request, client, head: Buffer) => {
     const authorized = sameText(request.headers['proxy-authorization'] ?? '', `Bearer ${parts.token}`)
     handleConnect({ ...parts, request, client, head, authorized, tokenDescription })

@@ -298,7 +298,7 @@ export const machineLoad = z.object({
 })
 export type MachineLoadSummary = z.infer<typeof machineLoad>
 
-export const incidentCauses = [
+const incidentCauses = [
   'fault',
   'switchover',
   'failover',

@@ -32,13 +32,6 @@ interface SkewableClock {
   readonly isSensitive?: true
 }
 
-export interface MetricsEndpoint {
-  readonly dataSet: string
-  readonly port: number
-  /** Default: /metrics. */
-  readonly path?: string
-}
-
 export interface Resources {
   readonly cpus: number
   readonly memoryBytes: number
@@ -67,8 +60,6 @@ export interface Service extends Target {
   readonly sharesNetworkWith?: string
   /** Set if its control listener serves GET /events. Missing `required` events make some results unknown. */
   readonly events?: 'required' | 'optional' | undefined
-  /** The listeners that serve Prometheus metrics. */
-  readonly metrics?: readonly MetricsEndpoint[]
   /** True if it has no control listener for data sets other than the first. */
   readonly hasSingleListener?: boolean
   /** True if a drill checks its clock through its control listener, as it does for the load clients. */

@@ -76,7 +76,7 @@ void test('a game day in the browser passes, agrees with the operation log, and 
 void test('a request without the token, or from another origin, is forbidden', async () => {
   const { origin, hash } = new URL(dashboardUrl(world))
   const authorization = hash.replace('#token=', 'Bearer ')
-  for (const path of ['//', '/api/live', '/api/offers?subject=db', '/metrics', '/report.html', '/report.html?ticket=x'])
+  for (const path of ['//', '/api/live', '/api/offers?subject=db', '/report.html', '/report.html?ticket=x'])
     assert.equal((await fetch(origin + path)).status, 403, path)
   async function sendStep(credentials: Record<string, string>): Promise<number> {
     const headers = { ...credentials, 'content-type': 'application/json' }

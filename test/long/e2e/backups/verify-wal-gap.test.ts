@@ -33,13 +33,12 @@ function waitForRepairs(name: string, count: number): Promise<boolean> {
   })
 }
 
-void test('a segment lost in one store is repaired, counted and mentioned', async () => {
+void test('a segment lost in one store is repaired and mentioned', async () => {
   const name = await loseSegment([b])
   await waitForRepairs(name, 1)
   const { stdout } = await run('backup', 'list')
   assert.match(stdout, new RegExp(`${name} .* missing in objects.b .* repaired since, from objects`))
   assert.equal(stdout.match(/^objects\.\w: restorable from /gm)?.length, 3, stdout)
-  assert.match((await run('status', '--metrics')).stdout, /^firedrill_objects_repaired_total\{.*site="b".*\} [1-9]/m)
 })
 
 void test('a segment lost in every store fails verification and appears in the status', async () => {

@@ -1,4 +1,4 @@
-// Checks the labels (`lint`), metrics and events of a real world before and after a failover.
+// Checks the labels (`lint`) and events of a real world before and after a failover.
 import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -9,7 +9,6 @@ import { timelineEvent } from '#schema/record/timeline.ts'
 import { findContainer, worldLabel } from '#world/docker/world-containers.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { firedrill, lintRoles } from '#test/rigs/firedrill.ts'
-import { describeAllMetrics } from '#test/rigs/every-metric.ts'
 import { acquireSharedWorld, docker, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 
 /** Starts a container with the world's label, and removes it when the test ends. */
@@ -24,14 +23,6 @@ async function plant(context: TestContext, name: string, labels: Readonly<Record
   })
   context.after(async () => container.remove({ force: true }))
   await container.start()
-}
-
-/** Samples of one metric as `{labels} value`. */
-function samplesOf(page: string, name: string): readonly string[] {
-  return page
-    .split('\n')
-    .filter((line) => line.startsWith(`${name}{`) || line.startsWith(`${name} `))
-    .map((line) => line.slice(name.length))
 }
 
 suite('a monitored world', () => {
@@ -69,27 +60,6 @@ suite('a monitored world', () => {
       findings[1] ?? '',
       /-wrong: .*: failover_role contradicting: expected standby \(redis of region b, home is a\), found "arbiter"; set label/,
     )
-  })
-
-  test('exports metrics for all services, and only documented ones', async () => {
-    const { exitCode, stdout: page } = await firedrill('status', '--metrics', '--world', world)
-    assert.equal(exitCode, 0)
-    assert.deepEqual(
-      samplesOf(page, 'firedrill_scrape_up').filter((sample) => !sample.endsWith(' 1')),
-      [],
-    )
-    const known = await describeAllMetrics()
-    const exported = [...page.matchAll(/^# TYPE (\S+) (\S+)$/gm)]
-    for (const [, name = '', type] of exported) assert.equal(known.get(name)?.type, type, name)
-    assert.deepEqual(
-      samplesOf(page, 'firedrill_agent_state').filter((sample) => sample.endsWith('"primary"} 1')),
-      ['{service="postgres",site="a",data_set="orders",state="primary"} 1'],
-    )
-    assert.equal(samplesOf(page, 'firedrill_agent_follower_lag_bytes').length, 2)
-    assert.ok(
-      samplesOf(page, 'firedrill_controller_heartbeats_received_total').some((sample) => !sample.endsWith(' 0')),
-    )
-    assert.equal(samplesOf(page, 'firedrill_wan_link_delay_seconds').length, 30 * 6)
   })
 
   test('splits a failover into its phases', async () => {
@@ -147,29 +117,5 @@ method:
       ),
     )
     assert.match(stdout, new RegExp(`postgres-a: failover_role moved: .* found standby since epoch ${epoch};`))
-  })
-
-  test('reflects the failover in its metrics', async () => {
-    const { stdout: page } = await firedrill('status', '--metrics', '--world', world)
-    const { epoch } = journal.epochs.at(-1) ?? { epoch: 0 }
-    assert.ok(samplesOf(page, 'firedrill_controller_epoch_held').some((sample) => sample.endsWith(` ${epoch}`)))
-    const phases = samplesOf(page, 'firedrill_controller_failover_phase_seconds')
-    for (const phase of ['decide', 'fence', 'promote', 'steer'])
-      assert.ok(
-        phases.some((sample) => sample.includes(`phase="${phase}"`)),
-        phases.join(),
-      )
-    assert.match(
-      samplesOf(page, 'firedrill_controller_attempt_outcomes_total').join('\n'),
-      /kind="failover",outcome="promoted"\} [1-9]/,
-    )
-    assert.match(samplesOf(page, 'firedrill_controller_suspicions_total').join('\n'), /region="a"\} [1-9]/)
-    assert.ok(
-      samplesOf(page, 'firedrill_client_operations_total').some((sample) => /outcome="ok"\} [1-9]/.test(sample)),
-    )
-    assert.match(
-      samplesOf(page, 'firedrill_agent_order_seconds_count').join('\n'),
-      /order="promote",outcome="obeyed"\} [1-9]/,
-    )
   })
 })

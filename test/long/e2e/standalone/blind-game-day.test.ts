@@ -99,7 +99,6 @@ void test('a blind game day reveals its fault only at the end, and records the r
   await page.send({ 'wait-for': { event: 'resynced', within: '1s' } }, 409)
   await page.send({ 'wait-for': { event: 'steady', within: '1s' } }, 409)
   for (const subject of ['app.local', 'db.local', 'region local']) await page.load(`/api/offers?subject=${subject}`)
-  assert.doesNotMatch(await page.load('/metrics'), /service="(?!client)/)
   await page.load((JSON.parse(await page.load('/api/report-ticket', 200, {})) as { done: string }).done, 404)
   const tryCommand = async (line: string): Promise<void> => {
     const { stdout, stderr, exitCode } = await command(...line.split(' '))
