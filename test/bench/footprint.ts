@@ -47,7 +47,7 @@ type FootprintOptions = BenchOptions & { readonly rate: number }
 const testbedComponents: Readonly<Record<string, string>> = { wan: 'wan', pod: 'pods', client: 'clients' }
 
 /** Splits two readings of the containers, and the footprints of the host processes, into stack and testbed. */
-export function splitFootprint(
+function splitFootprint(
   topology: Topology,
   before: readonly ResourceUsage[],
   after: readonly ResourceUsage[],

@@ -22,7 +22,7 @@ async function read(world: ContainerWorld): Promise<Reading> {
   return { seconds: Number(atNs) / 1e9, packets: sum(links.map(({ packets }) => packets)), hosts }
 }
 
-export function usageBetween(before: Reading, after: Reading, total: Usage): Usage {
+function usageBetween(before: Reading, after: Reading, total: Usage): Usage {
   for (const [host, { cpuTimes: first }] of Object.entries(before.hosts)) {
     const last = after.hosts[host]!.cpuTimes
     const busy = Math.round(100 - (100 * (last.idle - first.idle)) / (last.all - first.all))

@@ -37,10 +37,10 @@ export async function readUsage(world: ContainerWorld, container: Target): Promi
 }
 
 /** Reads this process, the world's watchdog and dashboard, and a local Docker daemon. Empty on a host without procfs. */
-export function hostUsage(world: string, procfs = '/proc'): readonly ResourceUsage[] {
-  const pids = existsSync(procfs) ? readdirSync(procfs).filter((name) => /^\d+$/.test(name)) : []
+export function hostUsage(world: string): readonly ResourceUsage[] {
+  const pids = existsSync('/proc') ? readdirSync('/proc').filter((name) => /^\d+$/.test(name)) : []
   return pids.flatMap((id) => {
-    const read = (file: string): string => readFileSync(`${procfs}/${id}/${file}`, 'utf8')
+    const read = (file: string): string => readFileSync(`/proc/${id}/${file}`, 'utf8')
     try {
       const component = Number(id) === process.pid ? 'harness' : componentOf(read('cmdline').split('\0'), world)
       if (component === null) return []

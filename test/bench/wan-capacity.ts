@@ -45,7 +45,7 @@ type LoadStep = Readonly<Record<'packetsPerSecond' | 'mbitPerSecond' | 'errorP95
 export type WanCapacity = Readonly<{ highest: LoadStep | null; limit: 'wan' | 'generator'; steps: readonly LoadStep[] }>
 
 /** Ends when a rate is inaccurate twice, because a single stall of the machine is not the WAN's limit. */
-export async function findCapacity(send: (rate: number) => Promise<Probe & { arrived: number }>): Promise<WanCapacity> {
+async function findCapacity(send: (rate: number) => Promise<Probe & { arrived: number }>): Promise<WanCapacity> {
   const steps: LoadStep[] = []
   const attempt = async (rate: number): Promise<LoadStep | null> => {
     const { sent, seconds, rtts, arrived } = await send(rate)

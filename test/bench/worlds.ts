@@ -48,7 +48,7 @@ export async function benchBridge({ world: name, rate, json }: KindOptions): Pro
   process.exitCode = exitCodes[result.verdict]
 }
 
-export function scaleTopology(count: number, set: readonly string[]): Promise<Topology> {
+function scaleTopology(count: number, set: readonly string[]): Promise<Topology> {
   const topology = ['one-region', 'two-regions-and-a-witness'][count - 1] ?? 'standard'
   return topologyFromOptions({ topology, set: [`regions=[${'abcdefg'.split('', count).join()}]`, ...set] })
 }
