@@ -33,7 +33,7 @@ export async function findKernelObstacle(world: RunningWorld, spec: FaultSpec): 
 }
 
 /** Returns the reason why this world or machine does not support the fault, or null if it does. */
-export async function unsupportedReason(world: RunningWorld, spec: FaultSpec): Promise<string | null> {
+async function unsupportedReason(world: RunningWorld, spec: FaultSpec): Promise<string | null> {
   if (!supportsFault(world.topology, spec.kind))
     return `a ${world.topology.stack} stack does not support this fault kind`
   const fault = faultOfWorld(world, spec.kind)

@@ -28,7 +28,7 @@ export async function containerUsage(world: ContainerWorld): Promise<readonly Re
   return Promise.all(running.map((container) => readUsage(world, container)))
 }
 
-export async function readUsage(world: ContainerWorld, container: Target): Promise<ResourceUsage> {
+async function readUsage(world: ContainerWorld, container: Target): Promise<ResourceUsage> {
   const id = targetName(container)
   const { wallMs, cpuMs, anonymousBytes } = await world.statistics(container)
   if (cpuMs === null || anonymousBytes === null)

@@ -9,8 +9,7 @@ import { createLoadPlan } from '#plan/load/load-plan.ts'
 import { percentile } from '#judge/measure/incidents/windows.ts'
 import { pause } from '#util/wait.ts'
 import { median } from '#util/distribution.ts'
-import type { DeveloperBenchOptions } from './options.ts'
-import type { BenchResult } from './bench.ts'
+import type { BenchOptions, BenchResult } from './bench.ts'
 import { probeLink } from './wan-capacity.ts'
 import { runScript } from './run-script.ts'
 
@@ -77,7 +76,7 @@ async function measureThroughput(world: ReferenceWorld, signal: AbortSignal): Pr
   return z.object({ bitsPerSecond: z.number() }).parse(JSON.parse(output)).bitsPerSecond
 }
 
-export async function benchWan(options: DeveloperBenchOptions): Promise<BenchResult> {
+export async function benchWan(options: BenchOptions<ReferenceWorld>): Promise<BenchResult> {
   const { world, progress, signal } = options
   const bitsPerSecond = await progress.step('Throughput of one link, idle world', () =>
     measureThroughput(world, signal),

@@ -1,10 +1,8 @@
 // Provides the worlds in which benchmarks run, and prints the results.
 import { exitCodes } from '#schema/journal/journal.ts'
-import { bridgeNames } from '#services/shared/multi-writer/topology.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { messageOf } from '#util/errors.ts'
 import { buildImages } from '#world/images/build-images.ts'
-import type { WorldLock } from '#world/locks/world-lock.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { drillProgress } from '#cli/output/drill-progress.ts'
 import { type OutOptions, requireWritableOut } from '#cli/options/out-option.ts'
@@ -16,7 +14,6 @@ import { imagesOf } from '#world/registry.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
 import { formatScaleRow, measureLoaded, measureUsage, scaleHeader, type ScaleRow } from './scale.ts'
 import { describeCapacity, measureCapacity, type WanCapacity } from './wan-capacity.ts'
-import { type BridgeMetrics, compareBridges, measureBridge } from './bridge.ts'
 
 export interface BenchCommandOptions extends OutOptions, RecreateOptions {
   readonly world: string
@@ -25,27 +22,10 @@ export interface BenchCommandOptions extends OutOptions, RecreateOptions {
   readonly json?: true
 }
 
-interface KindOptions extends BenchCommandOptions {
+interface ScaleOptions extends BenchCommandOptions {
   readonly rate: number
   readonly regions?: string
   readonly set: readonly string[]
-}
-
-/** Gives each bridge a new world, one after the other. */
-export async function benchBridge({ world: name, rate, json }: KindOptions): Promise<void> {
-  const interrupted = createInterruptSignal('removing the world')
-  const measured: BridgeMetrics[] = []
-  for (const bridge of bridgeNames) {
-    const topology = await topologyFromOptions({ topology: 'multi-writer', set: [`bridge=${bridge}`] })
-    await withTemporaryWorld({ name, doing: 'bench bridge', interrupted }, async (manager) => {
-      const { signal } = manager
-      const world = await manager.ready(topology)
-      measured.push(await drillProgress.step(`Measure the ${bridge} bridge`, () => measureBridge(world, rate, signal)))
-    })
-  }
-  const result = compareBridges(rate, measured[0]!, measured[1]!)
-  print(json === true ? JSON.stringify(result.json, null, 2) : result.screen)
-  process.exitCode = exitCodes[result.verdict]
 }
 
 function scaleTopology(count: number, set: readonly string[]): Promise<Topology> {
@@ -54,7 +34,7 @@ function scaleTopology(count: number, set: readonly string[]): Promise<Topology>
 }
 
 /** Gives each size a new world, and measures the WAN's capacity in the first. */
-export async function benchScale({ world: name, regions, set, rate, json }: KindOptions): Promise<void> {
+export async function benchScale({ world: name, regions, set, rate, json }: ScaleOptions): Promise<void> {
   const counts = (regions ?? '1,2,3,4,5,6,7').split(',').map(integerParser('--regions', 1, 7))
   const topologies = await Promise.all(counts.map((count) => scaleTopology(count, set)))
   const interrupted = createInterruptSignal('removing the world')
@@ -92,7 +72,7 @@ export async function runBenchmark(
   kind: string,
   topology: Topology,
   options: BenchCommandOptions,
-  run: (common: BenchOptions, lock: WorldLock) => Promise<BenchResult>,
+  run: (common: BenchOptions) => Promise<BenchResult>,
 ): Promise<void> {
   const interrupted = createInterruptSignal('healing the injected faults')
   requireWritableOut(options)
@@ -104,10 +84,10 @@ export async function runBenchmark(
     doing: `bench ${kind}`,
     purpose: 'drill',
   })
-  const { lock, signal } = manager
+  const { signal } = manager
   const world = await manager.ready(topology)
   const recreate: BenchOptions['recreate'] = (why) => manager.recreate(why, topology)
-  const result = await run({ world, recreate, drillsFolder: options.out, progress: drillProgress, signal }, lock)
+  const result = await run({ world, recreate, drillsFolder: options.out, progress: drillProgress, signal })
   print(options.json === true ? JSON.stringify(result.json, null, 2) : result.screen)
   process.exitCode = signal.aborted ? exitCodes.unknown : exitCodes[result.verdict]
 }

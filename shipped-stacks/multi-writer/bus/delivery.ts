@@ -16,7 +16,7 @@ type Span = Readonly<{ from: Offsets; to: Offsets }>
 
 type Counts = NonNullable<GroupDelivery>['counts']
 
-export function countDelivery({ from, to }: Span, effects: readonly EventId[]): Counts {
+function countDelivery({ from, to }: Span, effects: readonly EventId[]): Counts {
   const changes = new Map<string, Message>()
   for (const [origin, last] of Object.entries(to))
     for (let seq = (from[origin] ?? 0) + 1; seq <= last; seq += 1)

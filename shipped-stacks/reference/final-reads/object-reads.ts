@@ -29,7 +29,7 @@ async function attachmentsOf(
 }
 
 /** Returns the attachments that are intact in a region's store. @throws Error if the store does not respond */
-export async function findIntactAttachments(
+async function findIntactAttachments(
   view: DataSetView,
   region: Region,
   all: readonly Attachment[],

@@ -1,17 +1,14 @@
-// Consumer groups over a region loss with each bridge, and the bridge benchmark. Timing is not asserted.
+// Consumer groups over a region loss with each bridge. Timing is not asserted.
 import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
 import { journal as journalShape } from '#schema/journal/journal.ts'
 import { groupNames } from '#services/shared/multi-writer/delivery.ts'
 import { bridgeNames } from '#services/shared/multi-writer/topology.ts'
 import { loadHostConfig } from '#util/config.ts'
-import type { BridgeMetrics } from '#test/bench/bridge.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { removeWorld } from '#world/down.ts'
-import { checkout } from '#world/host/checkout.ts'
-import { runProcess } from '#util/child-process.ts'
 import { resultOf } from '#schema/journal/rules.ts'
 
 const world = testWorldName('bus')
@@ -39,17 +36,3 @@ for (const bridge of bridgeNames)
       assert.ok(delivered > lost && delivered + lost >= consistency!.writes, JSON.stringify(rows))
     }
   })
-
-void test('the bridge benchmark measures both bridges under the same load', async () => {
-  const argv = ['test/bench/main.ts', 'bridge', '--world', world, '--json']
-  const { exitCode, stdout, stderr } = await runProcess([process.execPath, ...argv], {
-    cwd: checkout,
-    environment: process.env,
-  })
-  assert.equal(exitCode, 0, stderr)
-  const { builtIn, mirrormaker } = JSON.parse(stdout) as Record<'builtIn' | 'mirrormaker', BridgeMetrics>
-  assert.equal(builtIn.delivered, mirrormaker.delivered)
-  for (const { p50Ms, cores, delivered } of [builtIn, mirrormaker])
-    assert.ok(p50Ms !== null && cores > 0 && delivered > 0)
-  assert.ok(builtIn.memoryMb <= mirrormaker.memoryMb / 2, stdout)
-})
