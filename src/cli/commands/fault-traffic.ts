@@ -18,7 +18,7 @@ export function registerShiftTraffic(parent: Command): void {
     .argument('<region>', 'region to move traffic from')
     .argument('<percent>', 'such as 50 or 50%; it replaces an earlier shift, and 0 ends it', parsePercent)
     .addOption(worldOption())
-    .option('--to <region>', "region that receives the traffic (default: the policy's next choice)")
+    .option('--to <region>', 'region that receives the traffic (default: the next nearest one)')
     .addOption(stepJsonOption())
     .action((from: string, percent: number, { to, ...options }: StepOptions & { readonly to?: string }) =>
       send(options, { kind: 'shift-traffic', from, percent, to }),

@@ -27,17 +27,7 @@ for (const [steering, expected] of [
   ['{ mode: dns, tll: 5s }', /3:26: .*did you mean.*ttl/],
   ['{ mode: dns, ttl: 25h }', /3:31: topology.steering.ttl: expected .*at most/],
   ['{ mode: dns, populations: { obedient: 90 } }', /steering.populations: .*add up to 90/],
-  ['{ mode: glb, policy: weighted, weights: { a: 60, b: 60 } }', /steering.weights: .*add up to 120/],
   ['{ mode: glb, ttl: 30s }', /3:26: topology.steering.ttl: this setting requires the mode dns, not glb/],
-  ['{ mode: anycast, policy: latency }', /requires the mode glb or dns or anycast-glb/],
-  ['{ mode: glb, order: [b] }', /steering.order: .*"policy: failover"/],
-  ['{ mode: glb, policy: weighted }', /requires weights/],
-  ['{ mode: glb, policy: latency }', /requires the mode dns/],
-  ['{ mode: dns, geo: { na: [b, x] } }', /3:41: topology.steering.geo.na\[1\]: expected one of a, b, c/],
-  ['{ mode: dns, geo: { x: [a] } }', /geo.x: expected one of na, eu, ap/],
-  ['{ mode: dns, area-populations: { x: { obedient: 100 } } }', /populations.x: expected one of na/],
-  ['{ mode: dns, policy: failover, order: [x] }', /order\[0\]: expected one of a, b, c/],
-  ['{ mode: dns, policy: weighted, weights: { x: 100 } }', /weights.x: expected one of a, b, c/],
   ['{ mode: dns, populations: { public-resolver: 100 } }\n  areas: { na: a }', /a second client area/],
 ] as const)
   test(`rejects steering: ${steering.split('\n')[0]}`, () => {
@@ -53,7 +43,7 @@ test('polling settings require a URL only if the stack pushes its readiness', ()
 
 test('worlds differ only if their effective settings do', () => {
   const count = (left: string, right: string) => topologyDifferences(parse(left), parse(right)).length
-  assert.equal(count('glb', '{ mode: glb, policy: geo, health-check: {} }'), 0)
+  assert.equal(count('glb', '{ mode: glb, health-check: {} }'), 0)
   assert.equal(count('{ mode: dns, ttl: 1m, groups: 30 }', '{ groups: 30, ttl: 60s, mode: dns }'), 0)
   assert.equal(count('dns', '{ mode: dns, ttl: 5s }'), 1)
 })
@@ -64,10 +54,13 @@ test('the stored form keeps every value', () => {
 })
 
 test("options override a runbook's own setting", () => {
-  const own = '{ mode: dns, ttl: 5s, policy: failover }'
+  const own = '{ mode: dns, ttl: 5s, health-check: { hold-down: 3s } }'
   const set = ['topology.steering.ttl=7s']
   assert.deepEqual(parse('glb', ['topology.steering=dns', ...set]).steering, { mode: 'dns', ttl: '7s' })
-  assert.deepEqual(parse(own, ['topology.steering=glb']).steering, { mode: 'glb', policy: 'failover' })
+  assert.deepEqual(parse(own, ['topology.steering=glb']).steering, {
+    mode: 'glb',
+    'health-check': { 'hold-down': '3s' },
+  })
   assertRejected(own, /^--set topology.steering.ttl=7s: .*not glb/, ['topology.steering=glb', ...set])
 })
 
@@ -83,8 +76,8 @@ for (const topology of ['standard', 'multi-writer'])
 
 test('steering options are validated against a compose topology', async () => {
   const file = 'examples/patroni/async.yaml'
-  const set = ['topology.steering={ mode: dns, policy: failover, order: [x] }']
-  const expected = /steering.order\[0\]: expected one of/
+  const set = ['topology.steering={ mode: glb, ttl: 5s }']
+  const expected = /steering.ttl: this setting requires the mode dns/
   await assert.rejects(topologyFromOptions({ topology: file, set }), expected)
   const { problems } = await loadRunbooks(['region-loss'], {
     topology: await loadTopology(file),

@@ -26,12 +26,8 @@ export function steeringCaveats(topology: Pick<Topology, 'steering'>): readonly 
       'This lab has one AS hop. The internet converges more slowly, sometimes over minutes (Labovitz et al., "Delayed Internet Routing Convergence", SIGCOMM 2000).',
     ]
   if (settings?.mode !== 'dns') return []
-  const list = (mix: object): string =>
-    Object.entries(mix)
-      .map(([name, percent]) => `${percent} % ${name}`)
-      .join(', ')
-  const areas = Object.entries(settings['area-populations']).map(([area, mix]) => `; in ${area}, ${list(mix)}`)
-  return [`The client mix is an assumption, not a measurement: ${list(settings.populations)}${areas.join('')}.`]
+  const mix = Object.entries(settings.populations).map(([name, percent]) => `${percent} % ${name}`)
+  return [`The client mix is an assumption, not a measurement: ${mix.join(', ')}.`]
 }
 
 export function recoveryLabel({ population, requests }: Recovery): string {

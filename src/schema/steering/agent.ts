@@ -31,7 +31,7 @@ export type Origins = z.infer<typeof origins>
 export const trafficOverrides = z.object({
   /** Grows with every change, and is at least the Unix time of the change in ns; 0 initially. */
   version: nanoseconds,
-  /** `percent` of the traffic that would go to a region goes to `to` instead, or by default to the policy's next choice. */
+  /** `percent` of the traffic that would go to a region goes to `to` instead, or by default to the next nearest region. */
   shifts: z.record(regionName, z.object({ percent, to: regionName.optional() })),
   /** These regions are used only if no other is healthy. */
   drained: z.array(regionName),

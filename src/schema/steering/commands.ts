@@ -17,7 +17,7 @@ export const trafficRegion = z
 export const shiftSpec = z.strictObject({
   from: trafficRegion.describe('The region to move traffic from, such as `a` or `region of primary`.'),
   percent: percent.describe("The percentage of the region's normal traffic. It replaces an earlier shift; 0 ends it."),
-  to: trafficRegion.optional().describe("The region that receives the traffic. By default, the policy's next choice."),
+  to: trafficRegion.optional().describe('The region that receives the traffic. By default, the next nearest one.'),
 })
 
 /** In a runbook, a `Name` can be a role. Only `shift-traffic` has `percent` and `to`. */

@@ -1,6 +1,5 @@
 // The `steering` setting of a topology. docs/reference/steering.md describes it.
 import { z } from 'zod'
-import { areaName, regionName } from '../topology/sites.ts'
 import { durationWithin } from '../values.ts'
 
 export const steeringModes = ['glb', 'dns', 'anycast', 'anycast-glb'] as const
@@ -45,29 +44,6 @@ const healthCheck = z.strictObject({
     .describe('How long a region that has failed must pass every check before it is used again.'),
 })
 
-/** Settings that decide which region an area uses, in DNS and in the load balancer. */
-export const policySettings = {
-  policy: z
-    .enum(['geo', 'latency', 'weighted', 'failover'])
-    .default('geo')
-    .describe('How a healthy region is chosen. `latency` requires DNS steering.'),
-  geo: z
-    .record(areaName, z.array(regionName).min(1))
-    .default({})
-    .describe('The regions that each client area prefers, in order. The other regions follow, nearest first.'),
-  weights: z
-    .record(regionName, percent)
-    .check(addsUp)
-    .optional()
-    .describe('With the policy `weighted`, the percentage of the traffic that each region receives.'),
-  order: z
-    .array(regionName)
-    .default([])
-    .describe(
-      'With the policy `failover`, the regions in order of preference. The home region and then the other regions follow them.',
-    ),
-}
-
 export const dnsSettings = {
   ttl: ttl.prefault('30s').describe('How long an answer may be cached.'),
   'negative-ttl': ttl.prefault('5s').describe('How long the absence of a record may be cached (RFC 2308).'),
@@ -76,7 +52,6 @@ export const dnsSettings = {
     .default(true)
     .describe('Require a majority of the health checkers to declare a region unhealthy.'),
   populations: mix.default({ obedient: 100 }).describe('The percentage of clients with each behavior.'),
-  'area-populations': z.record(areaName, mix).default({}).describe('Overrides `populations` for an area.'),
   groups: count
     .min(20)
     .max(100)
@@ -87,26 +62,10 @@ export const dnsSettings = {
 
 export const glbSettings = {
   'eject-after': count.optional().describe('Eject a region after this many consecutive failed requests.'),
-  'slow-start': between(0, 3_600_000, 'at most 1h')
-    .prefault(0)
-    .describe(
-      'The time over which the load balancer gradually increases the traffic to a region that is healthy again.',
-    ),
-  'spill-over': count
-    .optional()
-    .describe(
-      'If a load balancer has this many requests in progress in a region, it sends further requests to the next region.',
-    ),
-  'panic-threshold': percent
-    .default(1)
-    .describe('The load balancer ignores the health checks while less than this percentage of the regions is healthy.'),
 }
 
 export const anycastSettings = {
   bfd: z.boolean().default(true).describe('Detect a silent router with BFD (RFC 5880).'),
-  'bfd-interval': between(10, 10_000, '10ms to 10s').prefault('100ms').describe('The time between BFD packets.'),
-  'bfd-multiplier': count.max(255).default(3).describe('Missed BFD packets after which a session is down.'),
-  'hold-time': between(0, 3_600_000, 'at most 1h').prefault('90s').describe('The BGP hold time (RFC 4271).'),
   'fail-open': z
     .boolean()
     .default(false)
@@ -116,7 +75,6 @@ export const anycastSettings = {
 export const steeringSettings = z.strictObject({
   mode: z.enum(steeringModes).describe('How clients find a region.'),
   'health-check': healthCheck.prefault({}).describe('How regions are checked.'),
-  ...policySettings,
   ...dnsSettings,
   ...glbSettings,
   ...anycastSettings,
@@ -163,7 +121,7 @@ export function steeringOf({ steering }: { readonly steering?: StatedSteering | 
   return steering ? steeringSettings.parse(steering) : null
 }
 
-/** Whether steering sends writes to the primary of the latest epoch, regardless of its policy and of traffic overrides. */
+/** Whether steering sends writes to the primary of the latest epoch, regardless of distance and of traffic overrides. */
 export function routesWrites(
   topology: { readonly steering?: StatedSteering | undefined },
   hasEpochs: boolean,

@@ -190,9 +190,4 @@ describe('the load balancer behind anycast', () => {
     await logs('edge.eu', /lost its network because client\.eu stopped/)
     await movesTo(t, b, () => rig.container('edge.eu').restart())
   })
-
-  test("an invalid hold time is reported with BIRD's message", async () => {
-    await rig.startAgent(a, { steering: { mode: 'anycast-glb', 'hold-time': '2s' } })
-    await logs('router.a', /BIRD refused its configuration: ".*Hold time must be in range/)
-  })
 })

@@ -27,24 +27,15 @@ import { findBuildProxies } from '#world/images/build-proxies.ts'
 
 const addresses = { [a]: '198.19.1.9', [b]: '198.19.1.25', [c]: '198.19.1.41' }
 const [euClient, apClient] = ['198.19.1.200/32', '198.19.1.201/32']
-const policies = { geo: {}, failover: { order: ['c', 'b', 'a'] }, weighted: { weights: { a: 60, b: 30, c: 10 } } }
 
-/** One name for each policy and set of failed regions, such as `geo-ab`. */
-const cases = Object.entries(policies).flatMap(([policy, settings]) =>
-  [[], [a], [b], [c], [a, b], [a, c], [b, c], [a, b, c]].map((down) => {
-    const label = `${policy}-${down.join('') || 'none'}`
-    const config = dnsConfig({ policy, ...settings }, [label])
-    const view = zoneView({ config, book: sharedBook, state: stateOf(voteOf(down, null, label)) })
-    return { policy, down, label, name: `${label}.firedrill.test`, view }
-  }),
-)
-const resources = (policy: string, body: string): string =>
-  cases
-    .filter((testCase) => testCase.policy === policy)
-    .map(({ label }) => `${label} => { service_types => ${label}, ${body} }`)
-    .join('\n')
+/** One name for each set of failed regions, such as `geo-ab`. */
+const cases = [[], [a], [b], [c], [a, b], [a, c], [b, c], [a, b, c]].map((down) => {
+  const label = `geo-${down.join('') || 'none'}`
+  const view = zoneView({ config: dnsConfig({}, [label]), book: sharedBook, state: stateOf(voteOf(down, null, label)) })
+  return { down, label, name: `${label}.firedrill.test`, view }
+})
 const dcmap = `dcmap => { a => ${addresses[a]}, b => ${addresses[b]}, c => ${addresses[c]} }`
-const plugins: Record<string, string> = { geo: 'geoip', failover: 'metafo', weighted: 'weighted' }
+const resources = cases.map(({ label }) => `${label} => { service_types => ${label}, map => areas, ${dcmap} }`)
 
 const files = {
   config: `
@@ -54,12 +45,7 @@ const files = {
       static => {}
       geoip => {
         maps => { areas => { datacenters => [a, b, c], nets => { ${euClient} => [b, a, c], ${apClient} => [c, a, b] } } }
-        resources => { ${resources('geo', `map => areas, ${dcmap}`)} }
-      }
-      metafo => { resources => { ${resources('failover', `datacenters => [c, b, a], ${dcmap}`)} } }
-      weighted => {
-        up_thresh => 0.01
-        ${resources('weighted', `a => [${addresses[a]}, 60], b => [${addresses[b]}, 30], c => [${addresses[c]}, 10]`)}
+        resources => { ${resources.join('\n')} }
       }
     }`,
   admin_state: cases
@@ -69,7 +55,7 @@ const files = {
     '$TTL 30',
     '@ 5 SOA dns.a hostmaster 1 3600 600 86400 5',
     ...[a, b, c].flatMap((region, index) => [`@ NS dns.${region}`, `dns.${region} A 198.19.1.${16 * index + 8}`]),
-    ...cases.map(({ label, policy }) => `${label} 30/30 DYNA ${plugins[policy]}!${label}`),
+    ...cases.map(({ label }) => `${label} 30/30 DYNA geoip!${label}`),
     `_status TXT "${'x'.repeat(600)}"\n`,
   ].join('\n'),
 }
@@ -104,35 +90,19 @@ function essentials(reply: Reply) {
   return { id, rcode, flags, questions, records, authorities, edns: optOf(reply)?.extendedRcode, ecs: subnetOf(reply) }
 }
 
-for (const { label, policy, down, name, view } of cases.filter((testCase) => testCase.down.length < 3))
-  if (policy === 'weighted')
-    void it(`${label}: the same proportions`, async () => {
-      const [query, count] = [encodeQuery(name), 1000]
-      const ours = Array.from({ length: count }, (_, index) =>
-        replyTo(query, { ...view, point: index / count }),
-      ).flatMap(dataOf)
-      const theirs: unknown[] = []
-      for (let sent = 0; sent < count; sent += 1) theirs.push(...dataOf(await askGdnsd(query)))
-      assert.deepEqual(new Set(ours), new Set(theirs))
-      for (const address of Object.values(addresses)) {
-        const fraction = (all: unknown[]): number => all.filter((answered) => answered === address).length / count
-        // More than six standard deviations of gdnsd's random choice.
-        assert.ok(Math.abs(fraction(ours) - fraction(theirs)) < 0.1, address)
-      }
-    })
-  else
-    void it(`${label}: the same response for each client`, async () => {
-      for (const client of [undefined, euClient, apClient]) {
-        const query = encodeQuery(name, 'A', client === undefined ? {} : withSubnet(client))
-        const expected = essentials(await askGdnsd(query))
-        // gdnsd takes the scope from its map, even if only one region is left for all clients.
-        if (client !== undefined && down.length === 2) expected.ecs = `${client}/0`
-        assert.deepEqual(essentials(replyTo(query, view)), expected)
-      }
-    })
+for (const { label, down, name, view } of cases.filter((testCase) => testCase.down.length < 3))
+  void it(`${label}: the same response for each client`, async () => {
+    for (const client of [undefined, euClient, apClient]) {
+      const query = encodeQuery(name, 'A', client === undefined ? {} : withSubnet(client))
+      const expected = essentials(await askGdnsd(query))
+      // gdnsd takes the scope from its map, even if only one region is left for all clients.
+      if (client !== undefined && down.length === 2) expected.ecs = `${client}/0`
+      assert.deepEqual(essentials(replyTo(query, view)), expected)
+    }
+  })
 
 void it("both fail open, and our list of all regions starts with gdnsd's single choice", async () => {
-  for (const { name, view } of cases.filter(({ down, policy }) => down.length === 3 && policy !== 'weighted')) {
+  for (const { name, view } of cases.filter(({ down }) => down.length === 3)) {
     const query = encodeQuery(name, 'A', withSubnet(euClient))
     const ours = dataOf(replyTo(query, view))
     assert.deepEqual([ours.length, ours.slice(0, 1)], [3, dataOf(await askGdnsd(query))])

@@ -91,32 +91,20 @@ afterEach(async () => {
 })
 after(() => rig[Symbol.asyncDispose]())
 
-void it('follows the failover order, records health changes, and fails open when it is blind', async () => {
-  await start({ policy: 'failover', order: [c, b] })
-  await assertPercentages({ c: 100 })
-  await fake(c).pause()
-  await untilUnhealthy(c)
+void it('uses the nearest healthy region, records health changes, and fails open when it is blind', async () => {
+  await start({})
   await assertPercentages({ b: 100 })
-  await fake(c).unpause()
+  await fake(b).pause()
+  await untilUnhealthy(b)
+  await assertPercentages({ a: 100 })
+  await fake(b).unpause()
   await untilUnhealthy()
-  assert.deepEqual(await eventsOf(c), ['region-down', 'region-up'])
+  assert.deepEqual(await eventsOf(b), ['region-down', 'region-up'])
   await glb.call('PUT', '/failures/blind', { expiresInMs: 60_000 })
   await untilUnhealthy(a, b, c)
-  await assertPercentages({ c: 100 })
+  await assertPercentages({ b: 100 })
   await glb.call('DELETE', '/failures/blind')
   await untilUnhealthy()
-})
-
-void it('divides traffic by weight among the healthy regions, and among all in a panic', async () => {
-  await start({ policy: 'weighted', weights: { a: 50, b: 30, c: 20 }, 'panic-threshold': 50 })
-  await assertPercentages({ a: 50, b: 30, c: 20 })
-  await fake(a).set({ healthy: false })
-  await untilUnhealthy(a)
-  assert.equal((await glb.status()).unhealthy[a], 'GET http://gate.a:8080/healthz: status 503')
-  await assertPercentages({ b: 60, c: 40 })
-  await fake(b).set({ healthy: false })
-  await untilUnhealthy(a, b)
-  await assertPercentages({ a: 50, b: 30, c: 20 })
 })
 
 void it('shifts and drains without losing a request in progress, and stays drained after a restart', async () => {
@@ -141,7 +129,7 @@ void it('shifts and drains without losing a request in progress, and stays drain
 void it('keeps writes in a drained write region under the readiness feed', async () => {
   await setAll({ reads: true })
   await fake(b).set({ writes: true })
-  await start({ 'spill-over': 5, 'eject-after': 5 }, { healthUrl: null })
+  await start({ 'eject-after': 5 }, { healthUrl: null })
   await glb.setTraffic({ drained: [b] })
   assert.deepEqual([await send('POST'), await send('GET')], [b, a])
 })
@@ -168,34 +156,9 @@ void it('ejects a region that fails requests but passes its checks, keeps it as 
   assert.deepEqual(await eventsOf(b), ['region-down', 'region-up', 'region-down'])
 })
 
-void it('ramps up a returning region under the geo policy, but not at startup', async () => {
-  await start({ 'slow-start': '10s' })
-  await assertPercentages({ b: 100 })
-  await fake(b).set({ healthy: false })
-  await untilUnhealthy(b)
-  await fake(b).set({ healthy: true })
-  await eventually('a request in b', async () => (await send()) === b)
-  await eventually('a later request in a', async () => (await send()) === a)
-  await eventually('the end of the ramp', async () => (await glb.status()).routes['orders']?.reads[b] === 1)
-  await assertPercentages({ b: 100 })
-})
-
-void it('spills over in order of preference, but not to a drained region', async () => {
-  await start({ 'spill-over': 2 })
-  const inB = await occupy(b, 2)
-  await assertPercentages({ a: 100 })
-  const inA = await occupy(a, 2)
-  await assertPercentages({ c: 100 })
-  await glb.setTraffic({ drained: [c] })
-  assert.equal(await send(), 'none 503 failed')
-  await setAll({ behaviour: 'accept' })
-  assert.deepEqual(await Promise.all([...inB, ...inA]), [b, b, a, a])
-  await assertPercentages({ b: 100 })
-})
-
-void it('holds down a region that has failed, but not one that resolves late, and can fail closed', async () => {
+void it('holds down a region that has failed, but not one that resolves late', async () => {
   const hosts = { [a]: 'gate.a', [b]: 'late.invalid' }
-  await start({ 'health-check': { 'hold-down': '1h' }, 'panic-threshold': 0 }, { hosts }, [b])
+  await start({ 'health-check': { 'hold-down': '1h' } }, { hosts }, [b])
   assert.equal(await send(), a)
   const entry = `${rig.net}.${lastOctet(standardLayout, b, regionHosts.gate)} late.invalid`
   await glb.container.exec(['sh', '-c', `echo ${entry} >> /etc/hosts`], 'root')
@@ -207,9 +170,6 @@ void it('holds down a region that has failed, but not one that resolves late, an
   await fake(b).set({ healthy: true })
   await eventually('enough passed checks', async () => (await glb.container.log()).includes('check.b/b is UP', logged))
   await assertPercentages({ a: 100 })
-  await fake(a).set({ healthy: false })
-  await untilUnhealthy(a, b)
-  assert.equal(await send(), 'none 503 failed')
 })
 
 void it('names the region in its own errors', async () => {

@@ -46,19 +46,18 @@ export function birdConfig({ self, peers }: Peering, settings: SteeringSettings,
   default bgp_local_pref ${nearestPreference - rank};
 }`,
   )
-  const interval = `interval ${settings['bfd-interval'] * 1000} us`
   return `log stderr all;
 router id 0.0.0.${self.id};
 protocol device {}
 protocol static own { ipv4; ${ownRoute(self, announcement, settings['fail-open'])} }
 protocol kernel { ipv4 { export filter { krt_prefsrc = ${self.address}; if source = RTS_BGP then accept; reject; }; }; }
 # BFD detects a failure only once it is up. The short idle interval brings it up before BGP.
-protocol bfd { accept ipv4 direct; interface "*" { ${interval}; idle tx ${interval}; multiplier ${settings['bfd-multiplier']}; }; }
+protocol bfd { accept ipv4 direct; interface "*" { interval 100 ms; idle tx interval 100 ms; multiplier 3; }; }
 filter ranked { ${penalties.join('\n  ')} accept; }
 template bgp peers {
   local as ${self.asNumber};
   bfd ${settings.bfd ? 'on' : 'off'};
-  hold time ${settings['hold-time'] / 1000};
+  hold time 90;
   # Graceful restart would keep the route of a dead router.
   graceful restart off;
   # By default, BIRD waits for 60 to 300 s after an error, and for 120 s between connection attempts.

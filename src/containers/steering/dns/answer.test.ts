@@ -92,18 +92,16 @@ void describe('a client subnet', () => {
       assert.deepEqual([dataOf(reply), subnetOf(reply)], [[address], `${prefix}/${scope}`])
     })
   void it('gets scope 0 if the answer does not depend on the location', () => {
-    const scopeOf = (name: string, type: string, settings = {}, state = stateOf(voteOf([], b))) => {
-      const shared = zoneView({ book: sharedBook, config: dnsConfig(settings), state })
+    const scopeOf = (name: string, type: string, state = stateOf(voteOf([], b))) => {
+      const shared = zoneView({ book: sharedBook, state })
       return Number(subnetOf(sendQuery(name, type, withSubnet('198.19.1.200/32'), shared))?.split('/')[2])
     }
     assert.equal(scopeOf(reads, 'A'), 32)
     assert.equal(scopeOf(writes, 'A'), 0)
-    assert.equal(scopeOf(reads, 'A', { policy: 'failover' }), 0)
-    assert.equal(scopeOf(reads, 'A', { policy: 'weighted', weights: { a: 30, b: 70 } }), 0)
     assert.equal(scopeOf(reads, 'AAAA'), 0)
     assert.equal(scopeOf('firedrill.test', 'NS'), 0)
     assert.equal(scopeOf('nothing.firedrill.test', 'A'), 0)
-    assert.equal(scopeOf(reads, 'A', {}, stateOf(voteOf([c]), { shifts: { [a]: { percent: 90 } } })), 32)
+    assert.equal(scopeOf(reads, 'A', stateOf(voteOf([c]), { shifts: { [a]: { percent: 90 } } })), 32)
   })
   for (const [defect, ...options] of [
     ['a truncated header', '0001'],

@@ -64,7 +64,7 @@ function decide(question: Question, subnet: ClientSubnet | undefined, view: Zone
   // Preserve the case of the queried name, because resolvers may check it (0x20 encoding).
   const answers = matching.map((record) => ({ ...record, name: question.name }))
   // Detect whether the answer depends on the client's site. The extreme points 0 and 1 are compared too, because two
-  // different weighted splits can give the same answer at this query's random point.
+  // different splits can give the same answer at this query's random point.
   const samples = (from: Site) => [0, view.point, 1].map((point) => recordsOf(name, from, { ...view, point }))
   const differs = (other: Site): boolean => !isDeepStrictEqual(samples(other), samples(view.resolverSite))
   return { code: rcode.noError, answers, scope: scope > 0 && sitesOf(view.config.topology).some(differs) ? scope : 0 }

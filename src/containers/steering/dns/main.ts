@@ -9,11 +9,8 @@ import { loadAddressBook } from '../addresses.ts'
 import { createAgent } from '../agent.ts'
 import { HealthMonitor } from '../health.ts'
 import { answerMessage } from './answer.ts'
-import { LatencyFilter, timeHandshake } from './latency.ts'
 import { listenDns } from './listener.ts'
 import { DnsRouter, peerReport, reportIntervalMs } from './router.ts'
-
-const probeIntervalMs = 1000
 
 const agent = await createAgent('dns')
 const { config, token } = agent
@@ -41,17 +38,6 @@ function sendReport(): void {
 repeat({ everyMs: reportIntervalMs }, sendReport)
 health.on('change', sendReport)
 agent.on('change', sendReport)
-
-for (const area of config.settings.policy === 'latency' ? areas : []) {
-  const filter = new LatencyFilter()
-  repeat({ everyMs: probeIntervalMs, immediate: true, fixedDelay: true }, async () => {
-    const address = book.hostAddress(`resolver.${area}`, site)
-    const ms = filter.add(address === null ? null : await timeHandshake(address, ports.dns))
-    if (ms === null || ms === router.latencies[area]) return
-    router.latencies[area] = ms
-    sendReport()
-  })
-}
 
 const zone = { config, book, isFailing: agent.isFailing.bind(agent) }
 await listenDns('0.0.0.0', ports.dns, (message, transport, source) => {

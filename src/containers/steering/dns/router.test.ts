@@ -32,7 +32,7 @@ function start(settings = {}, uptimeMs = 1000) {
     return router.state?.health
   }
   const receive = (from: Region, down: Region[], more = {}) => {
-    router.receive({ from, sentMs: fake.nowMs, vote: voteOf(down), latencies: {}, traffic, ...more })
+    router.receive({ from, sentMs: fake.nowMs, vote: voteOf(down), traffic, ...more })
     return router.state?.health
   }
   run(uptimeMs)
@@ -43,12 +43,12 @@ void it("neither answers nor votes before it has checked and has had time to rec
   const { checks, router, run, receive } = start({}, 0)
   assert.equal(run(500), undefined)
   const { traffic } = stateOf(voteOf([]), { version: '5', drained: [a] })
-  receive(c, [], { traffic, latencies: { na: 7 } })
+  receive(c, [], { traffic })
   checks.hasChecked = false
   assert.deepEqual([run(1000), router.update().vote, router.status().problems?.length], [undefined, null, 1])
   checks.hasChecked = true
   assert.deepEqual(router.update().traffic, traffic)
-  assert.deepEqual(router.state, { health: voteOf([]), traffic, latencies: { b: {}, c: { na: 7 } } })
+  assert.deepEqual(router.state, { health: voteOf([]), traffic })
   assert.deepEqual(router.status().problems, [])
 })
 

@@ -26,7 +26,6 @@ export const peerReport = z.object({
   from: regionName,
   sentMs: z.number(),
   vote: vote.nullable(),
-  latencies: z.record(z.string(), z.number()),
   traffic: trafficOverrides,
 })
 type PeerReport = z.infer<typeof peerReport>
@@ -35,8 +34,6 @@ type Agent = Pick<SteeringAgent, 'config' | 'traffic' | 'offerTraffic' | 'isFail
 type Checks = Pick<HealthMonitor, 'hasChecked' | 'level' | 'writeRegion' | 'unhealthy'>
 
 export class DnsRouter {
-  /** This region's round trips in ms, by client area. */
-  readonly latencies: Record<string, number> = {}
   readonly #agent: Agent
   readonly #checks: Checks
   readonly #clock: () => number
@@ -77,7 +74,7 @@ export class DnsRouter {
     this.#ranMs = nowMs
     const own = nowMs >= this.#readyMs && this.#checks.hasChecked ? this.#ownVote() : null
     const from = nearestRegion(config.topology, config.site)
-    const report = { from, sentMs: nowMs, vote: own, latencies: { ...this.latencies }, traffic }
+    const report = { from, sentMs: nowMs, vote: own, traffic }
     if (own === null) this.#state = null
     else if (this.#state === null || !this.#agent.isFailing('stale')) this.#decide(report)
     return report
@@ -106,8 +103,7 @@ export class DnsRouter {
     const voters = [own, ...peers.filter(({ expiresMs }) => settings.quorum && expiresMs > own.sentMs)]
     const votes = voters.map(({ vote }) => vote).filter((vote) => vote != null)
     const health = countVotes(origins, votes)
-    const latencies = Object.fromEntries([own, ...peers].map((report) => [report.from, report.latencies]))
-    this.#state = { health, latencies, traffic: own.traffic }
+    this.#state = { health, traffic: own.traffic }
     const isDown = (region: Region): boolean => Object.values(health).some(({ levels }) => levels[region] === 'down')
     const regions = siteKeys(origins.hosts)
     for (const region of regions.filter((candidate) => isDown(candidate) !== this.#down.includes(candidate))) {

@@ -8,7 +8,6 @@ import { chooseRegions, countVotes } from './routing.ts'
 
 const { origins } = dnsConfig()
 const route = { dataSet: origins.dataSets[0]!, kind: 'writes', site: eu } as const
-const weighted = { policy: 'weighted', weights: { a: 50, b: 25, c: 25 } }
 
 /** The region of each of eu's groups, as one letter. */
 function groups(settings: object, state = stateOf()): string {
@@ -35,24 +34,13 @@ void it("takes a peer's write region only if its own choice is down", () => {
   assert.deepEqual(countVotes(origins, [voteOf([a], a), voteOf([a], a)]), voteOf([a], a))
 })
 
-void it('follows the policy among the healthy regions', () => {
-  const measured = { ...stateOf(), latencies: { [b]: { eu: 300 }, [c]: { eu: 90 } } }
-  assert.match(groups({}, measured), /^b+$/)
-  assert.match(groups({ geo: { eu: ['b', 'c'] } }, stateOf(voteOf([b]))), /^c+$/)
-  assert.match(groups({ policy: 'failover', order: ['c'] }), /^c+$/)
-  assert.match(groups({ policy: 'failover', order: ['c'] }, stateOf(voteOf([c]))), /^a+$/)
-  assert.match(groups({ policy: 'latency' }), /^b+$/)
-  assert.match(groups({ policy: 'latency' }, measured), /^c+$/)
-  assert.match(groups({ policy: 'latency' }, { ...measured, health: voteOf([c]) }), /^a+$/)
+void it('answers with the nearest healthy region', () => {
+  assert.match(groups({}), /^b+$/)
+  assert.match(groups({}, stateOf(voteOf([b]))), /^a+$/)
 })
 
-void it('sends writes to the write region regardless of policy and overrides', () => {
-  assert.match(groups(weighted, stateOf(voteOf([], c), { drained: [c] })), /^c+$/)
-})
-
-void it('moves only the groups of a failed region', () => {
-  assert.equal(groups(weighted), 'aaaaaaaaaabbbbbccccc')
-  assert.equal(groups(weighted, stateOf(voteOf([a]))), 'bbbbbcccccbbbbbccccc')
+void it('sends writes to the write region regardless of distance and overrides', () => {
+  assert.match(groups({}, stateOf(voteOf([], c), { drained: [c] })), /^c+$/)
 })
 
 void it('shifts an exact percentage of the groups, and moves none back as the shift grows', () => {
@@ -62,19 +50,16 @@ void it('shifts an exact percentage of the groups, and moves none back as the sh
   }
 })
 
-void it('matches any weights: to within one group, and exactly for the plain name', () => {
+void it('matches any shift: to within one group, and exactly for the plain name', () => {
   fc.assert(
-    fc.property(fc.nat(50), fc.nat(50), fc.integer({ min: 20, max: 40 }), (first, second, count) => {
-      const weights = { a: first, b: 100 - first - second, c: second }
-      const settings = { policy: 'weighted', weights, groups: count }
-      const [config, assigned] = [dnsConfig(settings), groups(settings)]
+    fc.property(fc.nat(100), fc.integer({ min: 20, max: 40 }), (percent, count) => {
+      const settings = { groups: count }
+      const state = stateOf(voteOf([]), { shifts: { [b]: { percent, to: c } } })
       const plain = Array.from({ length: 100 }, (_, index) =>
-        chooseRegions(config, stateOf(), route, { group: null, point: (index + 0.5) / 100 }),
+        chooseRegions(dnsConfig(settings), state, route, { group: null, point: (index + 0.5) / 100 }),
       ).join('')
-      for (const [region, weight] of Object.entries(weights)) {
-        assert.ok(Math.abs(assigned.split(region).length - 1 - (weight * count) / 100) < 1)
-        assert.equal(plain.split(region).length - 1, weight)
-      }
+      assert.ok(Math.abs(groups(settings, state).split(c).length - 1 - (percent * count) / 100) < 1)
+      assert.equal(plain.split(c).length - 1, percent)
     }),
     { numRuns: 30 },
   )

@@ -1,9 +1,9 @@
 // Pure rules that turn the DNS servers' votes into the regions to which a name resolves.
 import { z } from 'zod'
-import { isRemoteArea, mapSites, roundTripMs } from '#schema/topology/layout.ts'
+import { mapSites, nearestFirst } from '#schema/topology/layout.ts'
 import { type Region, regionName, type Site } from '#schema/topology/sites.ts'
 import * as api from '#schema/steering/agent.ts'
-import { preferredRegions, splitTraffic } from '#schema/steering/policy.ts'
+import { splitTraffic } from '#schema/steering/split-traffic.ts'
 import type { SteeringConfig } from '#util/config.ts'
 
 /** One health checker's view, by data set. `writes` is null unless the stack routes writes. */
@@ -18,8 +18,6 @@ export type RoutingConfig = Pick<SteeringConfig, 'topology' | 'settings' | 'orig
 /** Servers with the same state give a client group the same answer. */
 export interface RoutingState {
   readonly health: Vote
-  /** Measured round trips in ms, by region and client area. */
-  readonly latencies: Readonly<Record<Region, Readonly<Record<string, number>>>>
   readonly traffic: api.TrafficOverrides
 }
 
@@ -50,24 +48,16 @@ export function countVotes({ dataSets }: api.Origins, votes: readonly Vote[]): V
   return Object.fromEntries(dataSets.map((dataSet) => [dataSet.name, count(dataSet)]))
 }
 
-/** `split` is empty if all regions are down. `normal` is the split without failures or overrides. */
+/** `split` is empty if all regions are down. */
 export function planRoute(
-  { topology, settings }: RoutingConfig,
-  { health, latencies, traffic }: RoutingState,
+  { topology }: RoutingConfig,
+  { health, traffic }: RoutingState,
   { dataSet, kind, site }: Route,
-): Readonly<{ preferred: readonly Region[]; split: api.TrafficSplit; normal: api.TrafficSplit }> {
+): Readonly<{ preferred: readonly Region[]; split: api.TrafficSplit }> {
   const { levels, writes } = health[dataSet.name] ?? {}
-  if (kind === 'writes' && writes) return { preferred: [writes], split: { [writes]: 1 }, normal: { [writes]: 1 } }
-  const latencyOf = (region: Region): number => latencies[region]?.[site] ?? roundTripMs(topology, site, region)
-  const preferred = [...preferredRegions(topology, settings, site, dataSet.regions)]
-  if (settings.policy === 'latency' && isRemoteArea(topology, site))
-    preferred.sort((left, right) => latencyOf(left) - latencyOf(right))
-  const policy = { preferred, weights: settings.policy === 'weighted' ? settings.weights : undefined }
-  return {
-    preferred,
-    split: splitTraffic({ ...policy, levelOf: (region) => levels?.[region] ?? 'down', traffic }),
-    normal: splitTraffic({ ...policy, levelOf: () => 'healthy', traffic: { shifts: {}, drained: [] } }),
-  }
+  if (kind === 'writes' && writes) return { preferred: [writes], split: { [writes]: 1 } }
+  const preferred = nearestFirst(topology, site, dataSet.regions)
+  return { preferred, split: splitTraffic({ preferred, levelOf: (region) => levels?.[region] ?? 'down', traffic }) }
 }
 
 /**
@@ -81,18 +71,11 @@ export function chooseRegions(
   route: Route,
   client: { readonly group: number | null; readonly point: number },
 ): readonly Region[] {
-  const { preferred, split, normal } = planRoute(config, state, route)
+  const { preferred, split } = planRoute(config, state, route)
   if (Object.keys(split).length === 0) return preferred
-  const pick = (fractions: api.TrafficSplit, point: number): Region => {
-    // The initial value absorbs rounding errors in the sum.
-    let sum = 1e-9
-    return route.dataSet.regions.find((region) => fractions[region] && point < (sum += fractions[region]))!
-  }
-  if (client.group === null) return [pick(split, client.point)]
   const { groups } = config.settings
-  const points = Array.from({ length: groups }, (_, group) => (group + 0.5) / groups)
-  const vacant = points.map((point) => pick(split, point))
-  const take = (region: Region) => (vacant.includes(region) ? vacant.splice(vacant.indexOf(region), 1) : null)
-  const staying = points.map((point) => take(pick(normal, point)))
-  return staying.map((kept) => kept ?? vacant.splice(0, 1))[client.group % groups]!
+  const point = client.group === null ? client.point : ((client.group % groups) + 0.5) / groups
+  // The initial value absorbs rounding errors in the sum.
+  let sum = 1e-9
+  return [preferred.find((region) => split[region] && point < (sum += split[region]))!]
 }

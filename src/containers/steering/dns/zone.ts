@@ -34,7 +34,6 @@ function describeState(config: RoutingConfig, state: RoutingState): string[][] {
   return config.origins.dataSets.flatMap((dataSet) => [
     ...dataSet.regions.map((region) => [
       `${dataSet.name} in ${region} is ${state.health[dataSet.name]?.levels[region]}`,
-      ...Object.entries(state.latencies[region] ?? {}).map(([area, ms]) => `${area}=${ms}ms`),
     ]),
     ...remoteAreasOf(config.topology).flatMap((site) =>
       kinds.map((kind) => {

@@ -1,19 +1,16 @@
-// Turns health, the policy and the operator's overrides into HAProxy's routes. No JavaScript runs per request.
+// Turns health and the operator's overrides into HAProxy's routes. No JavaScript runs per request.
 import { EventEmitter } from 'node:events'
-import { siteKeys } from '#schema/topology/layout.ts'
+import { nearestFirst, siteKeys } from '#schema/topology/layout.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import type { AgentStatus, HealthLevel } from '#schema/steering/agent.ts'
-import { preferredRegions } from '#schema/steering/policy.ts'
-import { monotonicMs } from '#util/clock.ts'
 import type { ModeStatus, SteeringAgent } from '../agent.ts'
 import { HealthMonitor } from '../health.ts'
 import type { Backend } from './config.ts'
 import { Haproxy } from './haproxy.ts'
-import { chooseRoute, type Route, spareOf } from './route.ts'
+import { chooseRoute, type Route } from './route.ts'
 
 /** Envoy's default `base_ejection_time`. */
 const ejectionMs = 30_000
-const rampStepMs = 100
 
 /** Runs HAProxy on each data set's port until the process exits. Emits `change` when health or a route may have changed. */
 export class LoadBalancer extends EventEmitter<{ change: [] }> {
@@ -25,20 +22,14 @@ export class LoadBalancer extends EventEmitter<{ change: [] }> {
   readonly #ejected = new Map<Region, string>()
   /** A region is absent until it has been up once. */
   readonly #isUp = new Map<Region, boolean>()
-  /**
-   * When a region's slow start began, by `DATA_SET/REGION`. Null while the region is out of use, and absent before its
-   * first use.
-   */
-  readonly #returnedMs = new Map<string, number | null>()
-  readonly #rampTimer = setTimeout(() => this.#update(), rampStepMs)
 
   /**
-   * @param pinned a region that receives all requests for the data sets that it serves, regardless of its health, the
-   *   policy and the overrides
+   * @param pinned a region that receives all requests for the data sets that it serves, regardless of its health and
+   *   of the overrides
    */
   constructor(agent: SteeringAgent, pinned?: Region) {
     super()
-    const { origins, topology, settings, site } = agent.config
+    const { origins, topology, site } = agent.config
     const [all, hasFeed] = [siteKeys(origins.hosts), origins.healthUrl === null]
     const checked = pinned ? [pinned] : all
     const observers = new Map<Region, (failure: string | null) => void>()
@@ -47,9 +38,7 @@ export class LoadBalancer extends EventEmitter<{ change: [] }> {
     this.health = new HealthMonitor(agent, checked, hasFeed ? undefined : (_, region, to) => observers.set(region, to))
     this.health.on('change', () => this.#update())
     this.#backends = origins.dataSets.map((dataSet) => {
-      const regions = preferredRegions(topology, settings, site, dataSet.regions).filter((region) =>
-        all.includes(region),
-      )
+      const regions = nearestFirst(topology, site, dataSet.regions).filter((region) => all.includes(region))
       return { ...dataSet, regions, route: this.#route(dataSet.name, regions) }
     })
     this.#haproxy = new Haproxy(agent.config, this.#backends, hasFeed || origins.isManual ? [] : checked)
@@ -80,28 +69,14 @@ export class LoadBalancer extends EventEmitter<{ change: [] }> {
   }
 
   #route(name: string, preferred: readonly Region[], previous?: Route): Route {
-    const { policy, weights, 'slow-start': slowStartMs, 'panic-threshold': threshold } = this.#agent.config.settings
     const writeRegion = this.health.writeRegion(name)
     if (this.#pinned && preferred.includes(this.#pinned))
-      return { split: { [this.#pinned]: 1 }, spare: [], writeRegion, isPanicking: false }
+      return { split: { [this.#pinned]: 1 }, writeRegion, isPanicking: false }
     const levelOf = (region: Region): HealthLevel => {
       const level = this.health.level(region, name)
       return level === 'healthy' && this.#ejected.has(region) ? 'degraded' : level
     }
-    const input = { preferred, levelOf, traffic: this.#agent.traffic, weights: policy === 'weighted' ? weights : {} }
-    const [usable, nowMs] = [spareOf(input), monotonicMs()]
-    const warming = preferred.flatMap((region) => {
-      const key = `${name}/${region}`
-      const known = this.#returnedMs.get(key)
-      const sinceMs = usable.includes(region) ? (known === undefined ? -Infinity : (known ?? nowMs)) : null
-      if (known !== undefined || sinceMs !== null) this.#returnedMs.set(key, sinceMs)
-      return sinceMs !== null && nowMs < sinceMs + slowStartMs
-        ? [[region, (nowMs - sinceMs) / slowStartMs] as const]
-        : []
-    })
-    if (warming.length > 0) this.#rampTimer.refresh()
-    // The first route is chosen before any check, so it ignores health.
-    return chooseRoute({ ...input, writeRegion, warming, panicPercent: previous ? threshold : 100 }, previous)
+    return chooseRoute({ preferred, levelOf, traffic: this.#agent.traffic, writeRegion }, previous)
   }
 
   #update(): void {

@@ -23,14 +23,7 @@ function ownError(status: number, outcome: 'failed' | 'unknown', reason: string)
 }
 
 function proxy({ settings, origins }: SteeringConfig, { name, port, regions, route }: Backend): string {
-  const { 'spill-over': limit, 'eject-after': errors } = settings
-  const hasRoom = (region: Region): string => `{ srv_conn(${name}/${region}) lt ${limit} }`
-  // Sets `txn.room` if a server with a weight is below its connection limit. Spill-over needs this test, because
-  // HAProxy's round robin skips a full server, but never falls back to a server of weight 0.
-  const findRoom = (region: Region): string =>
-    `http-request set-var(txn.room) int(1) if { srv_uweight(${name}/${region}) gt 0 } ${hasRoom(region)}`
-  const spillTo = (region: Region): string =>
-    `use-server ${region} if !{ var(txn.room) -m found } ${hasRoom(region)} { var(proc.spare${port}) -m sub /${region}/ }`
+  const errors = settings['eject-after']
   return `
 frontend ${name}
   bind :${port}
@@ -42,9 +35,7 @@ frontend ${name}
 backend ${name}
   log global
   balance roundrobin
-  ${limit ? [`default-server maxconn ${limit}`, ...regions.map(findRoom)].join('\n  ') : ''}
   ${route.writeRegion ? `use-server %[var(proc.writes${port},${route.writeRegion})] unless { method GET HEAD OPTIONS }` : ''}
-  ${limit ? regions.map(spillTo).join('\n  ') : ''}
   # An outlier is only logged, and never marked down, because it remains a last resort.
   ${errors ? `default-server check inter 24h fall 1000000000 observe layer7 error-limit ${errors} on-error fail-check` : ''}
   ${regions.map((region) => `server ${region} ${origins.hosts[region]}:${port} weight ${weightOf(route, region)}`).join('\n  ')}`

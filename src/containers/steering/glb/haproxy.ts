@@ -56,7 +56,6 @@ export class Haproxy extends EventEmitter<{ check: [Region, failure: string | nu
     this.#send([
       'experimental-mode on', // for `set var`
       `set var proc.writes${port} str(${route.writeRegion})`,
-      `set var proc.spare${port} str(/${route.spare.join('/')}/)`,
       ...heaviestFirst.map((region) => `set server ${name}/${region} weight ${weightOf(route, region)}`),
     ])
   }

@@ -1,15 +1,16 @@
 // How load clients and the resolver agent query an area's unbound instances.
 import { Resolver } from 'node:dns/promises'
-import { type Area, ports } from '#schema/topology/sites.ts'
+import { ports } from '#schema/topology/sites.ts'
 import { type Population, populationNames } from '#schema/steering/settings.ts'
 import type { SteeringConfig } from '#util/config.ts'
 
 export type Answer = Readonly<{ addresses: readonly string[]; ttlMs: number }>
 
-/** The populations that exist in the site's area, each with its percentage. */
-export function populationsOf({ settings, site }: SteeringConfig): readonly (readonly [Population, number])[] {
-  const mix = settings['area-populations'][site as Area] ?? settings.populations
-  return populationNames.map((name) => [name, mix[name] ?? 0] as const).filter(([, percent]) => percent > 0)
+/** The populations that exist, each with its percentage. */
+export function populationsOf({ settings }: SteeringConfig): readonly (readonly [Population, number])[] {
+  return populationNames
+    .map((name) => [name, settings.populations[name] ?? 0] as const)
+    .filter(([, percent]) => percent > 0)
 }
 
 const ownInstances: Partial<Record<Population, number>> = { 'min-ttl': 5301, 'serve-stale': 5302 }

@@ -75,7 +75,7 @@ export function observeClients(
     const all = operations.filter((operation) => operation.area === area)
     if (settings.mode !== 'dns') return [{ population: undefined, weight: 1, bounds: boundsOf(all, all, observation) }]
     return populationNames.flatMap((population) => {
-      const weight = (settings['area-populations'][area] ?? settings.populations)[population] ?? 0
+      const weight = settings.populations[population] ?? 0
       const peers = all.filter((operation) => operation.population === population)
       const groups = Map.groupBy(peers, ({ group }) => group)
       const client = (group: number) => ({

@@ -99,9 +99,8 @@ void test('detection ends with the last reachable DNS server', () => {
   assert.equal(recovery[1]?.prediction, null)
 })
 
-void test('there is no prediction if the region returns, or under weights', () => {
+void test('there is no prediction if the region returns', () => {
   assert.equal(obedient({ events: [...detected, steeringEvent(9000, 'b', 'region-up')] }).prediction, null)
-  assert.equal(obedient({ steering: { mode: 'dns', policy: 'weighted', weights: { a: 50, b: 50 } } }).prediction, null)
 })
 
 void test('writes of the reference stack follow the new primary', () => {

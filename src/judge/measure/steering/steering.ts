@@ -104,13 +104,11 @@ function agentReactions(context: Context, observation: Observation, isFault: boo
   const brokenConnections = routeMoved?.status === 'measured' && !Number.isNaN(broken) ? broken : null
   const isBack = ofKind('region-up').some(({ detail }) => lost.has(String(detail?.['region'])))
   const reads = isFault ? detection : timeOf(ofKind('traffic-changed'), servers)
-  // Weighted routing and partial shifts move only some of an area's client groups. The DNS caches of those groups do
+  // A partial shift moves only some of an area's client groups. The DNS caches of those groups do
   // not expire at even intervals, so no recovery curve can be predicted.
-  const isUneven =
-    settings.policy === 'weighted' ||
-    record.steps.some(
-      ({ traffic, fromNs }) => traffic && traffic.percent % 100 > 0 && sinceMs(record.originNs, fromNs) < toMs,
-    )
+  const isUneven = record.steps.some(
+    ({ traffic, fromNs }) => traffic && traffic.percent % 100 > 0 && sinceMs(record.originNs, fromNs) < toMs,
+  )
   const moves = ofKind('writes-moved')
   const writes = moves.length > new Set(moves.map(({ site }) => site)).size ? null : timeOf(moves, servers)
   const answers = { reads: isBack || isUneven || lost.size > 1 ? null : reads, writes }

@@ -1,41 +1,19 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { a, b, c, eu } from '#test/fixtures/layouts.ts'
-import { standardLayout } from '../topology/layout.ts'
+import { a, b, c } from '#test/fixtures/layouts.ts'
 import type { HealthLevel } from './agent.ts'
-import { preferredRegions, splitTraffic } from './policy.ts'
-import { steeringSettings } from './settings.ts'
+import { splitTraffic } from './split-traffic.ts'
 
-function split({ levels = {} as Record<string, HealthLevel>, weights = {}, shifts = {}, drained = [a].slice(1) }) {
+function split({ levels = {} as Record<string, HealthLevel>, shifts = {}, drained = [a].slice(1) }) {
   const levelOf = (region: string): HealthLevel => levels[region] ?? 'healthy'
-  return splitTraffic({ preferred: [a, b, c], weights, levelOf, traffic: { shifts, drained } })
+  return splitTraffic({ preferred: [a, b, c], levelOf, traffic: { shifts, drained } })
 }
-
-test('an area prefers its stated regions and then the nearest; under failover, its location does not matter', () => {
-  const order = (settings: object, regions = [a, b, c]) =>
-    preferredRegions(
-      { ...standardLayout, stack: 'any', home: a },
-      steeringSettings.parse({ mode: 'dns', ...settings }),
-      eu,
-      regions,
-    )
-  assert.deepEqual(order({}), [b, a, c])
-  assert.deepEqual(order({ geo: { eu: [c] } }), [c, b, a])
-  assert.deepEqual(order({ geo: { eu: [c] } }, [a, b]), [b, a])
-  assert.deepEqual(order({ policy: 'failover', order: [c] }), [c, a, b])
-})
 
 test('traffic goes to the first of the healthiest regions', () => {
   assert.deepEqual(split({}), { a: 1 })
   assert.deepEqual(split({ levels: { a: 'down', b: 'degraded' } }), { c: 1 })
   assert.deepEqual(split({ levels: { a: 'down', b: 'degraded', c: 'down' } }), { b: 1 })
   assert.deepEqual(split({ levels: { a: 'down', b: 'down', c: 'down' } }), {})
-})
-
-test('weights are shared among the survivors, and a region without one is the last resort', () => {
-  assert.deepEqual(split({ weights: { a: 60, b: 30, c: 10 }, levels: { a: 'down' } }), { b: 0.75, c: 0.25 })
-  assert.deepEqual(split({ weights: { b: 100 } }), { b: 1 })
-  assert.deepEqual(split({ weights: { b: 100 }, levels: { b: 'down' } }), { a: 1 })
 })
 
 test('a shift moves its percentage, but not to a region that is down or being evacuated', () => {
