@@ -59,15 +59,6 @@ export interface ResetSupport<T extends Topology = Topology> {
   readonly testbed: string
   /** One fingerprint for each step of the setup. See `setupProgress`. */
   readonly steps: readonly string[]
-  /** Set if the images of some containers may change without affecting the data. */
-  readonly code?:
-    | {
-        /** A fingerprint of all inputs except the images below. If it changes, the snapshot is unusable. */
-        readonly dataInputs: string
-        /** A fingerprint of each image that may change, by container. */
-        readonly images: Readonly<Record<string, string>>
-      }
-    | undefined
   /** The reason why the world can have no snapshot. Each reset then repeats the setup. */
   readonly obstacle: string | undefined
   /** A snapshot that is older than this is not used. */

@@ -16,7 +16,7 @@ test('the removal of a world includes the image that Docker is still committing'
   const container = rig.docker.getContainer(id)
   const store = new SnapshotStore(rig.docker, rig.name, await container.inspect())
   // The result does not matter, because this stands for the killed command.
-  const saving = store.save([{ id, isStateless: false }]).catch(() => {})
+  const saving = store.save([id]).catch(() => {})
   // Docker pauses a container while it commits it.
   await eventually('the commit', async () => (await container.inspect()).State.Paused)
   await Promise.all([removeWorld(rig.docker, rig.name), saving])

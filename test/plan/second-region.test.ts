@@ -85,7 +85,6 @@ const mistakes: readonly (readonly [line: string, settings: object, message: Reg
   ['validate', inRegion({ copy: 'app:/tmp' }), /expected a list, found "app:.tmp" .*in brackets/],
   ['validate', inRegion(['app:/tmp']), /expected a mapping such as \{ pattern: … \}/],
   ['validate', { ...attachments, ...inRegion({ copy: ['app:/static/css'] }) }, /app mounts .static read-only/],
-  ['validate', { 'setup-inputs': ['migrations/*.sql'] }, /setup-inputs\[0\]: no file matches/],
   ['validate', { setup: ['login hunter2'] }, /such as \{ in: app, command: .*, found text$/m],
   ['validate', { workload: { write: { put: 'http://app/${key}' } } }, /For the placeholder, write \{key\}/],
   ['validate', { drills: { 'region-loss': { decision: '5m' } } }, /drills.region-loss.decision: the outage includes/],

@@ -34,7 +34,7 @@ function derive(definition: Definition, isHubRemote = false) {
     root: `/${host ?? 'hub'}`,
     mounts: copiesOn(host, definition.topology, definition.mounts, isHubRemote),
   }))
-  const image = { reference: 'x', volumes: [], contents: '', settings: '' }
+  const image = { reference: 'x', volumes: [], contents: '' }
   const images = { services: { db1: image, db2: image, db3: image, init: image }, driver: image }
   const allocation = { world: 'w', creationId: 'id', prefixes: ['198.18.0'], tag: 'tag' }
   return { copies, ...buildWorldFile({ definition, project, images, copies, secrets: [] }, allocation) }

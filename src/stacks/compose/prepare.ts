@@ -10,7 +10,6 @@ import type { Definition } from './definition.ts'
 import { refuseSharing } from './hosts.ts'
 import { obtainImages } from './project.ts'
 import { withSharedVolumes } from './second-region/volumes.ts'
-import { replaceableCodeOf } from './snapshots/replaceable-code.ts'
 import { resetSupportOf } from './snapshots/support.ts'
 import { startStack } from './startup.ts'
 import { originsOf } from './steering.ts'
@@ -88,7 +87,6 @@ export async function prepareStack(
     reset: resetSupportOf(definition, {
       file: composeFile(defaultAllocation()),
       clientInputs,
-      code: replaceableCodeOf(definition, images.services, inputs),
     }),
     start: (start) => startStack(start, definition, { copies, images, actions }, context),
   }

@@ -28,8 +28,6 @@ export interface Image {
   readonly preload?: string | undefined
   /** A hash of the image's layers and settings. The image ID may change even if a build is fully cached. */
   readonly contents: string
-  /** A hash of the settings that a container takes from the image. */
-  readonly settings: string
 }
 
 export interface Images {
@@ -65,7 +63,6 @@ async function inspectImage(docker: Dockerode, reference: string, locate: (messa
     entrypoint: [Config?.Entrypoint ?? []].flat(),
     command: Config?.Cmd ?? [],
     preload: Config?.Env?.find((variable) => variable.startsWith('LD_PRELOAD='))?.replace('LD_PRELOAD=', ''),
-    settings: hash('sha256', JSON.stringify({ ...Config, Image: undefined })),
     contents: hash('sha256', JSON.stringify([RootFS, Config])),
   }
 }

@@ -21,7 +21,6 @@ import { analyzeRegions, copyRpo } from './second-region/analysis.ts'
 import { RegionOperator } from './second-region/operator.ts'
 import { observeStandby } from './second-region/standby.ts'
 import { readRegionState, readServingRegions } from './second-region/state.ts'
-import { listSetupInputs } from './snapshots/replaceable-code.ts'
 import { isStarting } from './startup.ts'
 import { stateObserver } from './state/observer.ts'
 import { dataSetName, servingRegions } from './steering.ts'
@@ -85,7 +84,6 @@ export const composeStack: Stack<ComposeTopology> = {
     // These are the checks of `prepare` that need no Docker, so that `validate` and a dry run make them too.
     refuseSharing(definition)
     listComposeActions(outline, topology.instances)
-    listSetupInputs(definition)
     const describeAccess = () => [
       ...describeMounts(topology, outline, mounts),
       ...describeInternetAccess(outline, settings.allow),

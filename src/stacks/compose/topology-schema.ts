@@ -149,11 +149,6 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
       .array(setupCommand, { error: 'expected a list such as [{ in: app, command: ./migrate }]' })
       .default([])
       .describe('Commands that run once in each world, in this order, such as migrations or the creation of a user.'),
-    'setup-inputs': names
-      .optional()
-      .describe(
-        "The files that determine the data after the setup, such as migrations, as patterns relative to this file. An edit of an app's other files then keeps the snapshot.",
-      ),
     dependencies: z
       .record(z.string(), dependency, {
         error: 'expected dependencies by service, such as { db: { url: postgres://db/app }, queue: { port: 5672 } }',

@@ -16,7 +16,7 @@ async function derive(context: TestContext, more: string, topology = threeRegion
   const folder = writeProject(context, { 'docker-compose.yml': threeDatabases + more, 'topology.yaml': topology })
   const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
   const project = { name: 'shop', ...composeProject.parse(definition.outline.files[0]?.data) }
-  const image = { reference: 'postgres', volumes: ['/declared'], contents: '', settings: '' }
+  const image = { reference: 'postgres', volumes: ['/declared'], contents: '' }
   const copied = copiesOn(undefined, definition.topology, definition.mounts, false)
   const input = {
     definition,
@@ -168,7 +168,7 @@ test('the variables of secrets and configs accompany the compose file, but are n
   const granted = 'secrets: { token: { environment: TOKEN } }\nconfigs: { page: { environment: PAGE } }'
   const files = { 'docker-compose.yml': threeDatabases + granted, '.env': 'TOKEN=swordfish\nPAGE=welcome\nOTHER=1' }
   const definition = await loadDefinition(join(writeProject(context, files), 'topology.yaml'), {})
-  const image = { reference: 'postgres', volumes: [], contents: '', settings: '' }
+  const image = { reference: 'postgres', volumes: [], contents: '' }
   const images = { services: { db1: image, db2: image, db3: image } }
   const input = { definition, project: definition.outline.project, images, secrets: [] }
   const file = buildWorldFile({ ...input, copies: [{ root: null, mounts: [] }] }, defaultAllocation())

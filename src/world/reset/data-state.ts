@@ -29,11 +29,6 @@ const snapshot = z.object({
   /** The text of `setupFile`. */
   setup: z.string(),
   /**
-   * See `ResetSupport.code`. `images` lists only the containers that hold data. If one of these images changes, the
-   * snapshot is unusable.
-   */
-  code: z.object({ dataInputs: z.string(), images: z.record(z.string(), z.string()) }).optional(),
-  /**
    * The containers that have been seen to write data to files. This is remembered, because a restored container may not
    * have written anything since the restore.
    */

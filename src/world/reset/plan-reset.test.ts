@@ -3,12 +3,10 @@ import { test } from 'node:test'
 import type { DataState, Snapshot } from './data-state.ts'
 import { planReset, type ResetFacts } from './plan-reset.ts'
 
-const code = { dataInputs: 'migrations', images: { 'app.local': 'old', 'uploads.local': 'old' } }
 const snapshot: Snapshot = {
   takenMs: 0,
   steps: ['migrate', 'add user'],
   setup: '',
-  code: { ...code, images: { 'uploads.local': 'old' } },
   writers: [],
   volumes: [],
   containers: [],
@@ -25,16 +23,12 @@ const withSupport = (support: Partial<ResetFacts['support']>, fingerprint = 'fir
   support: { ...unchanged.support, ...support },
 })
 const withState = (state: Partial<DataState>): ResetFacts => ({ ...unchanged, state: { ...unchanged.state, ...state } })
-const withImage = (name: string) => ({ code: { ...code, images: { ...code.images, [name]: 'new' } } })
 
 const cases: Record<string, readonly [ResetFacts, string]> = {
   'nothing has changed': [unchanged, 'restore'],
   'a restore was interrupted': [withState({ isIncomplete: true }), 'restore'],
   'a step was appended': [withSupport({ steps: [...snapshot.steps, 'seed'] }), 'restore'],
-  'an app without data has other code': [withSupport(withImage('app.local'), 'edited'), 'restore'],
-  'an app with data has other code': [withSupport(withImage('uploads.local'), 'edited'), 'set-up'],
-  'an input changed, and the setup may read anything': [withSupport({}, 'edited'), 'set-up'],
-  'an input of the setup changed': [withSupport({ code: { ...code, dataInputs: 'more' } }, 'edited'), 'set-up'],
+  'an input changed': [withSupport({}, 'edited'), 'set-up'],
   'a step was removed': [withSupport({ steps: ['migrate'] }), 'set-up'],
   'a step was edited': [withSupport({ steps: ['migrate all', 'add user'] }), 'set-up'],
   'the snapshot was interrupted': [withState({ isIncomplete: true, snapshot: undefined }), 'set-up'],

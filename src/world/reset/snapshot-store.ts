@@ -73,22 +73,17 @@ export class SnapshotStore {
   }
 
   /** Replaces the volumes of an earlier snapshot. Its images remain, because the containers may be based on them. */
-  async save(containers: readonly Readonly<{ id: string; isStateless: boolean }>[]): Promise<SnapshotFiles> {
+  async save(ids: readonly string[]): Promise<SnapshotFiles> {
     const docker = this.#docker
-    const originals = await Promise.all(containers.map(({ id }) => docker.getContainer(id).inspect()))
+    const originals = await Promise.all(ids.map((id) => docker.getContainer(id).inspect()))
     const volumes = [...new Set(originals.flatMap((original) => this.#writableVolumesOf(original)))]
     await docker.createVolume({ Name: storeOf(this.#world), Labels: this.#labels })
     const repo = repositoryOf(this.#world)
-    const tags = containers.map(({ isStateless }) => (isStateless ? null : randomUUID()))
+    const tags = ids.map(() => randomUUID())
     await mkdir(worldFolder(this.#world), { recursive: true })
-    await writeFile(
-      pendingFileOf(this.#world),
-      tags.flatMap((tag) => (tag === null ? [] : `${repo}:${tag}\n`)).join(''),
-    )
+    await writeFile(pendingFileOf(this.#world), tags.map((tag) => `${repo}:${tag}\n`).join(''))
     const commits = originals.map(async (original, index) => {
       const tag = tags[index]!
-      // A stateless container keeps its image's tag, which follows later builds.
-      if (tag === null) return specOf(original, original.Config.Image)
       // Overwrite the creation ID in the image. A restored container with the same ID as its image would be ignored as
       // a user's copy (see `withoutCopies`).
       const origin = `${firstCreationLabel}=${firstCreationOf(original)} ${firstImageLabel}=${firstImageOf(original)}`
@@ -131,18 +126,6 @@ export class SnapshotStore {
     const script = `find "$@" -type f -size +0 -newermt '${Created}' | head -n 1000`
     const files = await this.#run(script, mounts, { VolumesFrom: [`${id}:ro`] })
     return files.split('\n').some((path) => path !== '' && !noisePaths.test(path))
-  }
-
-  /**
-   * Whether the container can be replaced by one from a newer image. It must have written no data, and its volumes must
-   * be empty, because Docker may have filled them with files from the old image.
-   */
-  async isStateless(id: string): Promise<boolean> {
-    const { Config, Mounts } = await this.#docker.getContainer(id).inspect()
-    if (Config.Image.startsWith(repositoryOf(this.#world)) || (await this.hasWrittenData(id))) return false
-    const volumes = Mounts.filter(({ Name }) => Name !== undefined).map(({ Destination }) => Destination)
-    if (volumes.length === 0) return true
-    return (await this.#run('find "$@" ! -type d -print -quit', volumes, { VolumesFrom: [`${id}:ro`] })) === ''
   }
 
   /**

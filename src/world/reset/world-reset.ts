@@ -41,8 +41,6 @@ import {
 import { planReset, type ResetPlan } from './plan-reset.ts'
 import { removeSnapshot, SnapshotStore } from './snapshot-store.ts'
 
-const slowSetupMs = 15_000
-
 /** Whether a service runs one of the user's images, so that its data is part of a snapshot. */
 const isOfStack = ({ kind, image }: Service): boolean => kind === 'stack' && image === undefined
 const isPod = ({ kind }: Service): boolean => kind === 'pod'
@@ -170,16 +168,9 @@ export class WorldReset {
   }
 
   async #save(): Promise<Omit<Snapshot, 'setup' | 'writers'>> {
-    const { steps, code } = this.#support
-    const images = { ...code?.images }
-    const containers = this.#services.filter(isOfStack).map(async (service) => {
-      const id = await this.#world.id(service)
-      const isStateless = targetName(service) in images && (await this.#store.isStateless(id))
-      if (isStateless) delete images[targetName(service)]
-      return { id, isStateless }
-    })
-    const files = await this.#store.save(await Promise.all(containers))
-    return { ...files, takenMs: await this.#nowMs(), steps: [...steps], code: code && { ...code, images } }
+    const ids = await Promise.all(this.#services.filter(isOfStack).map((service) => this.#world.id(service)))
+    const files = await this.#store.save(ids)
+    return { ...files, takenMs: await this.#nowMs(), steps: [...this.#support.steps] }
   }
 
   async #restore(snapshot: Snapshot): Promise<void> {
@@ -204,7 +195,6 @@ export class WorldReset {
     const { options, inputs, compose, wan } = this.#parts
     const { name, docker, topology } = this.#world
     const startedMs = performance.now()
-    const isAfterEdit = this.#state.snapshot !== undefined && this.#state.fingerprint !== inputs.stack.fingerprint
     options.say(`setting up world ${name} again: ${why}`)
     await this.#step(`Start world ${name}`, async (note) => {
       await this.#update({ isIncomplete: true, snapshot: undefined })
@@ -230,8 +220,6 @@ export class WorldReset {
     await markCreationFinished(name)
     const tookMs = performance.now() - startedMs
     options.say(`started world ${name} in ${Math.round(tookMs / 1000)} s`)
-    if (isAfterEdit && tookMs > slowSetupMs && this.#support.code === undefined && this.#support.steps.length > 0)
-      options.say('to keep the data after an edit of the app\'s code, list its migration files in "setup-inputs"')
   }
 
   /**

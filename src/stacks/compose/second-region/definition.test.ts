@@ -39,7 +39,7 @@ function load(context: TestContext, topology = '', compose = services) {
 async function buildWorld(context: TestContext, topology = '') {
   const definition = await load(context, topology)
   const { project } = definition.outline
-  const image = { reference: 'shop', volumes: [], contents: '', settings: '' }
+  const image = { reference: 'shop', volumes: [], contents: '' }
   const images = { services: Object.fromEntries(Object.keys(project.services).map((name) => [name, image])) }
   const copies = [{ root: '/docker', mounts: copiesOn(undefined, definition.topology, definition.mounts, false) }]
   const allocation = { ...defaultAllocation(), prefixes: ['10.0.1', '10.0.2', '10.0.3'] }

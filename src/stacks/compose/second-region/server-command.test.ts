@@ -8,7 +8,6 @@ const image = {
   reference: '',
   volumes: [],
   contents: '',
-  settings: '',
   entrypoint: ['env'],
   command: ['printf', '%s|'],
 }

@@ -47,7 +47,7 @@ function testbedOf(topology: ComposeTopology, { services, networks }: StackCompo
   return [services['wan'], entries, networks]
 }
 
-interface Inputs extends Pick<ResetSupport, 'code'> {
+interface Inputs {
   /** The world's compose file, with any addresses. */
   readonly file: StackComposeFile
   /** The other inputs of the load clients. */
@@ -60,7 +60,7 @@ interface Inputs extends Pick<ResetSupport, 'code'> {
  */
 export function resetSupportOf(
   definition: Definition,
-  { file, clientInputs, code }: Inputs,
+  { file, clientInputs }: Inputs,
 ): ResetSupport<ComposeTopology> | undefined {
   const { topology, settings } = definition
   if (topology.swarm !== undefined || topology.regions.length > 1 || membersOf(topology).length > 1) return undefined
@@ -68,7 +68,6 @@ export function resetSupportOf(
   return {
     testbed: hash('sha256', JSON.stringify([testbedOf(topology, file), clientInputs])),
     steps: settings.setup.map(stepOf),
-    code,
     obstacle: findObstacle(definition),
     maxAgeMs: hasCaptures ? maxAgeWithTokensMs : maxAgeMs,
     stop: stopServices,

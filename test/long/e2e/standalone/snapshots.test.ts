@@ -19,7 +19,6 @@ const folder = mkdtempSync(join(tmpdir(), 'firedrill-snapshots-'))
 const apps = join(checkout, 'examples/apps')
 cpSync(join(apps, 'node-postgres'), join(folder, 'app'), { recursive: true })
 mkdirSync(join(folder, 'uploads'))
-writeFileSync(join(folder, 'app/migration.sql'), '')
 after(async () => {
   await firedrill('down', '--world', name)
   rmSync(folder, { recursive: true })
@@ -57,7 +56,6 @@ const topology = {
   outside: ['files'],
   disks: '256MiB',
   workload: { write: { put: 'http://app:8080/notes/{key}' } },
-  'setup-inputs': ['app/*.sql'],
   setup: [
     { in: 'db', command: `psql -U notes -c 'CREATE UNLOGGED TABLE run AS SELECT gen_random_uuid()'` },
     { in: 'cache', command: 'redis-cli set seed 1' },
@@ -115,19 +113,16 @@ void test('a restore returns the files, rows and addresses that the setup left',
   })
 })
 
-void test("an appended command and an edit of the app keep the snapshot's data", async () => {
+void test("an appended command keeps the snapshot's data, and runs only once", async () => {
   topology.setup.push({ in: 'cache', command: 'redis-cli incr seed' })
-  for (const edit of ['// first', '// second']) {
-    appendFileSync(join(folder, 'app/pool.cjs'), edit)
+  for (let reset = 0; reset < 2; reset += 1)
     await inWorld(async (world) => {
       assert.deepEqual([await readRun(world), await run(world, 'cache', 'redis-cli get seed')], [firstRun, '2'])
-      assert.ok((await run(world, 'app', 'cat /srv/pool.cjs')).endsWith(edit))
     })
-  }
 })
 
-void test('an edited migration repeats the setup, and a store without persistence loses nothing', async () => {
-  appendFileSync(join(folder, 'app/migration.sql'), 'SELECT 1')
+void test('an edit of the app repeats the setup, and a store without persistence loses nothing', async () => {
+  appendFileSync(join(folder, 'app/pool.cjs'), '// edited')
   services.cache.command[4] = ''
   const runs = new Set([firstRun])
   for (const count of [2, 3])
