@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { librariesOf } from '#explain/advice/libraries.ts'
+import { builtInLibraries } from '#explain/advice/libraries.ts'
 import { loadDefinition } from '#experiments/definition.ts'
 import { readResult } from '#experiments/result.ts'
 import { checkout } from '#world/host/checkout.ts'
@@ -35,7 +35,7 @@ for (const client of clients)
   })
 
 void test('no other advice has code', () => {
-  const remedies = Object.values(librariesOf({})).flatMap((library) => library.remedies)
+  const remedies = Object.values(builtInLibraries()).flatMap((library) => library.remedies)
   const proven = [...clients.flatMap(({ id }) => testedRemedies(id)), ...proofs.flatMap(remediesOf), confirmChannel]
   assert.deepEqual(
     remedies.filter((remedy) => remedy.code !== undefined && !proven.includes(remedy)),

@@ -3,7 +3,7 @@ import { caseTable } from '#plan/cases/table.ts'
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { librariesOf } from '#explain/advice/libraries.ts'
+import { builtInLibraries } from '#explain/advice/libraries.ts'
 import { isOutage } from '#report/content/impacts.ts'
 import { type Impact, impacts } from '#schema/journal/rules.ts'
 import { changeOf } from '#explain/advice/remedies.ts'
@@ -16,7 +16,7 @@ import { checkout } from '#world/host/checkout.ts'
 import { testedRemedies } from '../harm/clients.ts'
 import { agreementSection } from '../reality/agreement.ts'
 
-const libraries = librariesOf({})
+const libraries = builtInLibraries()
 
 export interface Client {
   readonly id: string

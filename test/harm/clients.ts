@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { librariesOf } from '#explain/advice/libraries.ts'
+import { builtInLibraries } from '#explain/advice/libraries.ts'
 import { changeOf, type TimeoutGoal } from '#explain/advice/remedies.ts'
 import { loadDefinition } from '#experiments/definition.ts'
 import type { Remedy } from '#schema/journal/client-library.ts'
@@ -20,7 +20,7 @@ export const clients = Object.fromEntries(
 
 /** The remedies that the advised app follows. */
 export function testedRemedies(client: string): readonly Remedy[] {
-  return librariesOf({})[client]!.remedies.filter(({ code, callers }) => code !== undefined && callers !== 'workers')
+  return builtInLibraries()[client]!.remedies.filter(({ code, callers }) => code !== undefined && callers !== 'workers')
 }
 
 export const snippetOf = (remedy: Remedy, goal?: TimeoutGoal): string => changeOf(remedy, goal).code!.snippet

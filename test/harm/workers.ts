@@ -1,5 +1,5 @@
 // The broken systems on which the advice for job queues and gRPC is proven. Paths are relative to the checkout.
-import { librariesOf } from '#explain/advice/libraries.ts'
+import { builtInLibraries } from '#explain/advice/libraries.ts'
 import type { Remedy, Symptom } from '#schema/journal/client-library.ts'
 
 export interface Proof {
@@ -72,7 +72,7 @@ export const proofs: readonly Proof[] = [
 
 /** The remedies that a worker gets for a symptom. */
 export function remediesOf({ library, symptom }: Pick<Proof, 'library' | 'symptom'>): readonly Remedy[] {
-  const { remedies } = librariesOf({})[library]!
+  const { remedies } = builtInLibraries()[library]!
   return remedies.filter(({ cures, callers }) => cures.includes(symptom) && callers !== 'handlers')
 }
 

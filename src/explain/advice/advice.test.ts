@@ -10,11 +10,11 @@ import { type ClientFacts, clientLibrary } from '#schema/journal/client-library.
 import type { Journal } from '#schema/journal/journal.ts'
 import { resultOf } from '#schema/journal/rules.ts'
 import { application, every, logs, withFreshWorld } from '#test/rules/services.ts'
-import { measure } from '#test/fixtures/measure.ts'
+import { measure as measureWithBuiltIns } from '#test/fixtures/measure.ts'
 import { type AppModel, modelledFailover, recoversAfter } from '#test/fixtures/modelled-failovers.ts'
 import { healthy, modelledCase, product } from '#test/fixtures/modelled-map.ts'
 import { withAdvice } from './advice.ts'
-import { librariesOf } from './libraries.ts'
+import { builtInLibraries } from './libraries.ts'
 import { findPackages } from './recognize.ts'
 import { findFailedClients } from './symptoms.ts'
 
@@ -49,15 +49,16 @@ const acme = clientLibrary.parse({
     { cures: ['exited'], change: 'Set `on_error`.', docs },
   ],
 })
+const libraries = { ...builtInLibraries(), acme }
+const measure = (record: DrillRecord): Journal => withAdvice(measureWithBuiltIns(record), record, libraries)
 const hangs: AppModel = { connections: { hung: 1 } }
 
 /** @param packages each with an optional version, after a space */
 async function recordOf(model: AppModel, ...packages: string[]): Promise<DrillRecord> {
   const record = await modelledFailover(model)
-  const runbook = { ...record.runbook, topology: { ...record.runbook.topology, libraries: { acme } } }
-  const installed = findPackages(librariesOf(runbook.topology), packages.join('\n'))
+  const installed = findPackages(libraries, packages.join('\n'))
   const clients = [{ service: 'app', store: 'db', attributes: [], ...installed }]
-  return { ...record, runbook, evidence: { ...record.evidence, clients } }
+  return { ...record, evidence: { ...record.evidence, clients } }
 }
 
 const drill = async (model: AppModel, ...packages: string[]) => measure(await recordOf(model, ...packages))
@@ -222,7 +223,7 @@ async function adviceForRedis(packages: string, worker: Partial<ClientFacts>, ot
     runbook: { ...record.runbook, topology: { ...topology, dependencies } },
     evidence: { ...record.evidence, clients, traffic, services },
   }
-  const { advice } = withAdvice(measure(record), changed)
+  const { advice } = withAdvice(measure(record), changed, libraries)
   return advice!.map(({ library, isAmbiguous }) => `${library}${isAmbiguous ? '?' : ''}`).join(' ')
 }
 

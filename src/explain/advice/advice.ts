@@ -12,7 +12,7 @@ import {
 import type { Journal } from '#schema/journal/journal.ts'
 import { appRecoveryLimitMs } from '#schema/runbook/runbook.ts'
 import { formatList } from '#schema/values.ts'
-import { librariesOf } from './libraries.ts'
+import { builtInLibraries } from './libraries.ts'
 import { type Layers, prefer, recognizeLibrary, showsUse, type Signs } from './recognize.ts'
 import { changeOf, openRequirements } from './remedies.ts'
 import { type FailedClient, findFailedClients, productOf } from './symptoms.ts'
@@ -87,8 +87,12 @@ function holdsJobs(record: DrillRecord, store: string, users: readonly string[])
  * The libraries that may be to blame. An image may contain a job library that its service never loads, or uses with
  * another store.
  */
-function findCandidates(record: DrillRecord, client: FailedClient, symptom: Symptom): readonly Candidate[] {
-  const libraries = librariesOf(record.runbook.topology)
+function findCandidates(
+  libraries: ClientLibraries,
+  record: DrillRecord,
+  client: FailedClient,
+  symptom: Symptom,
+): readonly Candidate[] {
   const product = client.protocol ?? productOf(record, client.store)
   const signs = signsOf(record, client)
   const { jobs, direct } = recognizeLibrary(libraries, product ?? anyService, signs)
@@ -119,7 +123,7 @@ const unrecognized: Option = { library: null, changes: [], requirements: [] }
 
 const isSpecific = ({ changes, requirements }: Option): boolean => changes.length > 0 || requirements.length > 0
 
-function adviseClient(record: DrillRecord, client: FailedClient): readonly Advice[] {
+function adviseClient(libraries: ClientLibraries, record: DrillRecord, client: FailedClient): readonly Advice[] {
   const { runbook, evidence } = record
   const facts = evidence.clients?.find(({ service, store }) => service === client.service && store === client.store)
   const { workers: all } = new DependencyMap(evidence.services?.services ?? [], evidence.traffic ?? [])
@@ -130,10 +134,10 @@ function adviseClient(record: DrillRecord, client: FailedClient): readonly Advic
   const goal = mustFailFast ? 'shortest' : appRecoveryLimitMs(runbook.objectives)
 
   const signs = signsOf(record, client)
-  const used = Object.values(librariesOf(runbook.topology)).filter((library) => showsUse(signs, library))
+  const used = Object.values(libraries).filter((library) => showsUse(signs, library))
 
   return client.symptoms.flatMap((symptom) => {
-    const candidates = findCandidates(record, client, symptom)
+    const candidates = findCandidates(libraries, record, client, symptom)
     const options = candidates.map(({ library, remedies }): Option => {
       const needed = remedies.filter(({ cures, callers = caller }) => cures.includes(symptom) && callers === caller)
       const requirements = needed.flatMap((remedy) => openRequirements(remedy, facts?.versions))
@@ -162,8 +166,8 @@ function adviseClient(record: DrillRecord, client: FailedClient): readonly Advic
 }
 
 /** Adds the advice to the journal. Services that need the same change share an entry. */
-export function withAdvice(journal: Journal, record: DrillRecord): Journal {
-  const entries = findFailedClients(record, journal).flatMap((client) => adviseClient(record, client))
+export function withAdvice(journal: Journal, record: DrillRecord, libraries = builtInLibraries()): Journal {
+  const entries = findFailedClients(record, journal).flatMap((client) => adviseClient(libraries, record, client))
   if (entries.length === 0) return journal
   const groups = Map.groupBy(entries, (entry) => JSON.stringify({ ...entry, services: null }))
   const advice = [...groups.values()].map((same) => ({

@@ -1,9 +1,8 @@
-// Loads the files in libraries/. docs/reference/diagnosis.md describes their format.
+// Loads the files in libraries/. libraries/README.md describes their format.
 import { globSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { parse } from 'yaml'
 import { type ClientLibraries, clientLibrary } from '#schema/journal/client-library.ts'
-import type { Topology } from '#schema/topology/topology.ts'
 import { checkout } from '#world/host/checkout.ts'
 
 let builtIn: ClientLibraries | undefined
@@ -14,7 +13,6 @@ function readBuiltIn(): ClientLibraries {
   return Object.fromEntries(files.map((file) => [basename(file, '.yaml'), read(file)]))
 }
 
-/** The built-in libraries and the user's own. A user's file replaces the built-in one of the same name. */
-export function librariesOf({ libraries }: Pick<Topology, 'libraries'>): ClientLibraries {
-  return { ...(builtIn ??= readBuiltIn()), ...libraries }
+export function builtInLibraries(): ClientLibraries {
+  return (builtIn ??= readBuiltIn())
 }

@@ -1,7 +1,9 @@
 // Handmade logs for situations that the recorded drills in test/golden/ lack.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { computeJournal } from '#judge/journal/journal.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
+import { withStackFacts } from '#record/stack-facts.ts'
 import { diagnosesOf } from '#report/content/diagnosis.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import { resultOf } from '#schema/journal/rules.ts'
@@ -10,13 +12,22 @@ import { sortByTime } from '#schema/nanoseconds.ts'
 import { goodRecord, ns } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { europe, type Fate, plainRecord, promotedAt, us } from '#test/fixtures/plain-histories.ts'
+import { diagnose } from './diagnose.ts'
 
 type Log = readonly (readonly [seconds: number, service: string, text: string])[]
 
 /** Times are in seconds from the fault, which cuts db1 off until 30 s. */
 function drill(
   log: Log,
-  { promoted = 25, served = 25.5, returned = 0, settings = {}, isFenced = true, reason = 'timeout' } = {},
+  {
+    promoted = 25,
+    served = 25.5,
+    returned = 0,
+    settings = {},
+    judge = measure,
+    isFenced = true,
+    reason = 'timeout',
+  } = {},
 ) {
   const record = plainRecord((sentMs, isLocal) => {
     if (sentMs < 10_000) return 'db1'
@@ -29,7 +40,7 @@ function drill(
     { service: 'db2', region: europe, role: 'standby' },
   ] as const
   const topology = { ...record.runbook.topology, diagnosis: diagnosisSettings.parse(settings) }
-  const journal = measure({
+  const journal = judge({
     ...record,
     runbook: { ...record.runbook, topology },
     operations: record.operations.map((sent) => ({ ...sent, reason: sent.outcome === 'ok' ? null : reason })),
@@ -88,9 +99,11 @@ const noise: Record<string, Log> = {
   'the region that is cut off': [[9, 'db1', 'no replicas']],
   'the same lines at startup': [[-20, 'sentinel2', '+sdown master']],
 }
+const measureWithoutPatterns = (record: DrillRecord): Journal =>
+  computeJournal(withStackFacts(record), {}, (measured) => diagnose(measured, []))
 for (const [name, lines] of Object.entries(noise))
   void test(`without patterns, the three longest waits are found despite ${name}`, () => {
-    assert.deepEqual(drill([...splitVote, ...lines], { settings: { 'built-in': false } }).waits, [
+    assert.deepEqual(drill([...splitVote, ...lines], { judge: measureWithoutPatterns }).waits, [
       [5, '+sdown master', null],
       [10, '-failover-abort-not-elected master', null],
       [10, '+elected-leader master', null],

@@ -73,8 +73,7 @@ export function diagnose(metrics: Drill, builtIn: readonly LogPattern[]): readon
   const { context, incidents, split } = metrics
   if (incidents[0] === undefined) return []
   const settings = context.record.runbook.topology.diagnosis
-  const patterns = [...(settings?.patterns ?? [])]
-  if (settings?.['built-in'] !== false) patterns.push(...builtIn)
+  const patterns = [...(settings?.patterns ?? []), ...builtIn]
   const lines = classifyLogs(context, incidents[0].cause.t0Ms)
   const observations = { ...metrics, patterns, lines, roles: roleChangesOf(context.record) }
   const diagnoses = incidents.map((incident) => {

@@ -1,6 +1,6 @@
 // Reads the evidence that identifies the client library of each service that failed a case.
 import { namespaceOwner } from '#chaos/proof/targets.ts'
-import { librariesOf } from '#explain/advice/libraries.ts'
+import { builtInLibraries } from '#explain/advice/libraries.ts'
 import { findPackages } from '#explain/advice/recognize.ts'
 import { callersOf, findFailedClients } from '#explain/advice/symptoms.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
@@ -20,7 +20,7 @@ async function readPackages(world: ContainerWorld, target: Service): Promise<Ins
   knownPackages.set(world, known)
   if (known.has(target.service)) return known.get(target.service)!
   const { stdout } = await world.execWithTools(target, ['firedrill-packages'], timeoutMs)
-  const installed = findPackages(librariesOf(world.topology), stdout)
+  const installed = findPackages(builtInLibraries(), stdout)
   // The service may not have loaded its library yet.
   if (installed.packages.some((name) => !name.startsWith('runtime/'))) known.set(target.service, installed)
   return installed

@@ -37,7 +37,6 @@ export const logPattern = z
 export type LogPattern = z.infer<typeof logPattern>
 
 export const diagnosisSettings = z.strictObject({
-  'built-in': z.boolean().default(true).describe('Also use the built-in patterns.'),
   patterns: z.array(logPattern).default([]).describe('Your own patterns.'),
 })
 export type DiagnosisSettings = z.infer<typeof diagnosisSettings>

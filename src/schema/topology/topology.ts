@@ -1,7 +1,6 @@
 // The part of a topology that every stack has. A stack extends it with its own settings.
 import { z } from 'zod'
 import { type IgnoreSettings, ignoreSettings } from '#schema/record/service-recovery.ts'
-import { type ClientLibraries, clientLibrary } from '../journal/client-library.ts'
 import type { EffectFacts } from '../load/effect.ts'
 import type { RequestFacts } from '../load/http-template.ts'
 import { type DiagnosisSettings, diagnosisSettings } from '../journal/log-patterns.ts'
@@ -36,8 +35,6 @@ export type Topology = Layout &
     /** The size of each real disk in bytes. Without it, volumes are folders on Docker's own disk. */
     disks?: number | undefined
     diagnosis?: DiagnosisSettings | undefined
-    /** The user's own definitions of client libraries, from which advice is generated. */
-    libraries?: ClientLibraries | undefined
     ignore?: IgnoreSettings | undefined
     /** The targets of `database-failover`. */
     dependencies?: readonly Dependency[] | undefined
@@ -78,7 +75,6 @@ export const storedTopology = z.looseObject({
   stack: z.string(),
   home: regionName,
   diagnosis: diagnosisSettings.optional(),
-  libraries: z.record(z.string(), clientLibrary).optional(),
   ignore: ignoreSettings.optional(),
   external: externalSystem.optional(),
   swarm: swarmPlacement.optional(),

@@ -21,7 +21,6 @@ import { ExpansionBudget } from './expansion.ts'
 import { checkAllowed } from './external-hosts.ts'
 import { otherNames } from './compose-model.ts'
 import { builtInPlaceholders } from './http-workload.ts'
-import { readLibraries } from './libraries.ts'
 import { withLifecycle } from './lifecycle.ts'
 import { addMountedSecrets } from './mounted-secrets.ts'
 import { checkOmitted, withoutOmitted } from './omit.ts'
@@ -160,7 +159,6 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
     ...(settings.diagnosis && { diagnosis: settings.diagnosis }),
-    ...(settings.libraries && { libraries: await readLibraries(file, settings.libraries) }),
     ...(settings.ignore && { ignore: settings.ignore }),
     ...(settings.disks && { disks: settings.disks }),
     ...hostSettings.parse(settings),

@@ -163,7 +163,6 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
       .describe('The services that store the data, as `SERVICE` or `SERVICE:PORT`.'),
     primary: roleProbe.optional().describe('How to find the primary, or `none` if several members accept writes.'),
     diagnosis: diagnosisSettings.optional().describe('Log patterns that explain an outage.'),
-    libraries: names.optional().describe('Files with advice for further client libraries, relative to this file.'),
     ignore: ignoreSettings.optional().describe('Symptoms that the rules accept.'),
     allow: z
       .record(z.string(), z.array(z.enum(permissions)), {

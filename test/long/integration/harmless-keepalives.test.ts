@@ -1,7 +1,7 @@
 // The advised keepalives must spare a call that rightly waits for a long time. Each test also plants the harm.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
-import { librariesOf } from '#explain/advice/libraries.ts'
+import { builtInLibraries } from '#explain/advice/libraries.ts'
 import { changeOf } from '#explain/advice/remedies.ts'
 import { snippetOf } from '#test/harm/clients.ts'
 import { advised, remediesOf } from '#test/harm/workers.ts'
@@ -58,7 +58,7 @@ void suite('calls that outlast the keepalives', { concurrency: true }, () => {
     const client = await rig.container(image).withNetwork(network.started).withCommand(['sleep', 'infinity']).run()
     const [inApp, inWorker] = await Promise.all(
       ['handlers', 'workers'].map((kind) => {
-        const remedy = librariesOf({})['redis-py']!.remedies.find(({ callers }) => callers === kind)!
+        const remedy = builtInLibraries()['redis-py']!.remedies.find(({ callers }) => callers === kind)!
         const snippet = snippetOf(remedy, 'shortest')
         return client.exec([
           'python3',
