@@ -151,7 +151,7 @@ export function formatMs(value: number | null): string {
   return Math.abs(value) < 1000 ? `${Math.round(value)} ms` : `${(value / 1000).toFixed(2)} s`
 }
 
-/** The maximum length of a file's text after its YAML aliases, parameters, `repeat` steps or variables are expanded. */
+/** The maximum length of a file's text after its YAML aliases, parameters or variables are expanded. */
 export const maxExpandedLength = 4 * 1024 * 1024
 export const expansionLimit = `${maxExpandedLength / 1024 / 1024} MiB`
 

@@ -33,7 +33,7 @@ test('each case has its own steps, fault IDs, heals and objectives', () => {
 rollback: [{ heal: pause }]
 cases:
   - { name: one, method: [${pause}, { hold: 9s }] }
-  - { name: two, method: [{ repeat: { times: 2, steps: [{ hold: 1s }] } }, ${failover}, { hold: 9s }] }
+  - { name: two, method: [{ hold: 1s }, { hold: 1s }, ${failover}, { hold: 9s }] }
   - { name: three, method: [${failover}, { hold: 9s }, { hold: 1s, only: reference }] }`)
   assert.deepEqual(
     runbooksToRun(runbook).map(({ method, objectives, rollback }) => [method.length, objectives, rollback[0]?.skipped]),

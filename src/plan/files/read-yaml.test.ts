@@ -156,17 +156,11 @@ void test('reads from a slow pipe, and rejects a pipe without a writer', async (
 })
 
 const withParameter = (length: number): string => `parameters: { p: ${'x'.repeat(length)} }\n${good}`
-const repeated = `${good}  - repeat: { times: 500, steps: [{ fault: { id: f, kind: link-degrade, target: 'a -> b', loss: 1 } }] }\n`
 const expanding: Record<string, readonly [string, RegExp]> = {
   'a parameter in one value': [`${withParameter(100_000)}x: ${'${p}'.repeat(6000)}`, /parameters expand/],
   'a parameter in many values': [`${withParameter(2000)}x: [${"'${p}',".repeat(6000)}]`, /parameters expand/],
   'aliases of a parameter': [`${withParameter(100_000)}x: [&a '\${p}', ${'*a, '.repeat(90)}]`, /aliases expand/],
   'aliases of empty lists': [`${good}x:\n${bomb.replace('[1, 1]', '[]')}`, /aliases expand/],
-  'heals of a repeated fault': [`${repeated}${'  - heal: f\n'.repeat(5)}`, /heals of repeated faults/],
-  'a repeat of a large step': [
-    repeated.replace(/fault: .*?\}/, `exec: { in: app.a, command: [${'word, '.repeat(2000)}] }`),
-    /repeats expand/,
-  ],
 }
 for (const [label, [text, message]] of Object.entries(expanding))
   void test(`limits the expansion of ${label}`, () => {

@@ -32,7 +32,6 @@ const synonyms: Readonly<Record<string, string>> = {
   exec: 'run shell sh script cmd command',
   http: 'curl request get post url',
   manual: 'ask prompt confirm approve',
-  repeat: 'loop times',
   notes: 'comment description name',
   // The options of a fault.
   kind: 'type',

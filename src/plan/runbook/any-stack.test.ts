@@ -72,16 +72,8 @@ void test('--set overrides the topology file, which overrides the stacks block',
   assert.deepEqual(parse([outage, 'hold: 5s'], '', { ...base, topology }).objectives, { rto: 20_000, rpo: 9000 })
 })
 
-void test('unrolls a repeat with unique fault ids, and does not assume that the primary stays', () => {
-  const repeat = `repeat: { times: 2, steps: [{ ${outage} }, { wait-for: { event: failover-complete } }, { heal: out }] }`
+void test('does not assume that the primary stays', () => {
   for (const options of [base, onPlain]) {
-    const runbook = parse([repeat], 'rollback: [{ heal: out }]', options)
-    assert.deepEqual(
-      runbook.method.flatMap(({ fault, heal }) => fault?.id ?? heal ?? []),
-      ['out-1', 'out-1', 'out-2', 'out-2'],
-    )
-    assert.deepEqual(runbook.rollback.map(titleOf), ['Heal out-1', 'Heal out-2'])
-    assert.deepEqual(JSON.parse(JSON.stringify(runbook)), runbook)
     parse([outage, 'hold: 9s', 'fault: { id: next, kind: region-freeze, target: region of primary }'], '', options)
   }
 })
@@ -132,8 +124,6 @@ for (const [step, rest, expected] of [
   ['exec: { command: ls, in: db9 }', '', 'no service "db9"'],
   ['http: { url: "http://example.com/" }', '', 'expected one of db1, db2, db3'],
   ['hold: 1s, only: refrence', '', 'expected one of the stacks'],
-  ['repeat: { times: 3, steps: [{ heal: x }] }', '', String.raw`repeat.steps\[0\].heal: there is no fault`],
-  ['repeat: { times: 501, steps: [{ hold: 1s }, { hold: 1s }] }', '', 'add up to 1002 steps'],
   ['hold: 1s', 'rollback: [{ exec: { command: ls } }]', 'Pass --allow-exec'],
   ['hold: 1s', 'abort-when: { epochs: "> 1" }', 'has no epochs'],
   ['hold: 1s', 'abort-when: { probes: [{ prometheus: { url: "http://db1", query: up } }] }', 'one of above, below'],

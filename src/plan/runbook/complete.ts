@@ -1,29 +1,20 @@
-// Turns a runbook file into a complete runbook: fills in defaults, unrolls repeats and marks unsupported optional steps.
+// Turns a runbook file into a complete runbook: fills in defaults and marks unsupported optional steps.
 import { isMix } from '#schema/load/http-template.ts'
 import { describeStack } from '#plugins/registry.ts'
-import { maxFaultIdLength } from '#schema/names.ts'
 import {
   type FileStep,
-  maxSteps,
   type Runbook,
   type RunbookFile,
   type StatedDefaults,
   type Step,
 } from '#schema/runbook/runbook.ts'
 import type { Topology } from '#schema/topology/topology.ts'
-import { expansionLimit, maxExpandedLength } from '#schema/values.ts'
 import { findSkippedDisturbance, mapLeaves, type Path } from '#schema/runbook/runbook-steps.ts'
 import type { Problem } from '#schema/problem.ts'
 import { unsupportedInStep } from '../checks/capabilities.ts'
 import { withAdjustableLoad } from '../load/fit-load.ts'
 import { applyLimits, type LimitContext, type LimitedRunbook } from './objectives.ts'
 import { applyProviders } from './provider-cases.ts'
-
-const leavesOf = (steps: readonly FileStep[]): readonly FileStep[] =>
-  steps.flatMap((step) => step.parallel?.flat() ?? [step])
-const faultIdsIn = (steps: readonly FileStep[]): readonly string[] =>
-  leavesOf(steps).flatMap(({ fault }) => fault?.id ?? [])
-const roundsOf = (times: number): readonly number[] => Array.from({ length: times }, (_, index) => index + 1)
 
 /** The problems that prevent `completeRunbook`. */
 export function completionProblems(file: RunbookFile, topology: Topology): readonly Problem[] {
@@ -57,11 +48,7 @@ export function completionProblems(file: RunbookFile, topology: Topology): reado
       ? []
       : { path: ['rollback', index, 'case'], message: `no case has the name ${step.case}. Check "cases".` },
   )
-  return [
-    ...repeatedNames,
-    ...unknownCases,
-    ...methodsOf(file).flatMap((method) => repeatProblems(method, file.rollback)),
-  ]
+  return [...repeatedNames, ...unknownCases]
 }
 
 interface StepList {
@@ -73,68 +60,6 @@ interface StepList {
 function methodsOf(file: RunbookFile): readonly StepList[] {
   if (file.cases === undefined) return [{ path: ['method'], steps: file.method ?? [] }]
   return file.cases.map(({ method }, index) => ({ path: ['cases', index, 'method'], steps: method }))
-}
-
-function repeatProblems(
-  { path: methodPath, steps: method }: StepList,
-  rollback: readonly FileStep[],
-): readonly Problem[] {
-  const rounds = new Map(
-    method
-      .toReversed()
-      .flatMap(({ repeat }) => faultIdsIn(repeat?.steps ?? []).map((id) => [id, repeat?.times] as const)),
-  )
-  const heals = Math.max(
-    ...[method, rollback].map((steps) => steps.reduce((sum, { heal = '' }) => sum + (rounds.get(heal) ?? 0), 0)),
-  )
-  if (heals > maxSteps)
-    return [
-      { path: methodPath, message: `the heals of repeated faults add up to ${heals} steps. Use at most ${maxSteps}.` },
-    ]
-  let total = 0
-  let length = 0
-  return method.flatMap(({ repeat }, index) => {
-    if (repeat === undefined) return []
-    const path = [...methodPath, index, 'repeat']
-    total += repeat.times * leavesOf(repeat.steps).length
-    if (total > maxSteps)
-      return [{ path: [...path, 'times'], message: `the repeats add up to ${total} steps. Use at most ${maxSteps}.` }]
-    length += repeat.times * JSON.stringify(repeat.steps).length
-    if (length > maxExpandedLength)
-      return [
-        { path, message: `the repeats expand to more than ${expansionLimit}. Use fewer rounds or shorter steps.` },
-      ]
-    return faultIdsIn(repeat.steps)
-      .filter((id) => `${id}-${repeat.times}`.length > maxFaultIdLength)
-      .map((id) => ({ path, message: `the fault id ${id} is too long to append a round number. Shorten it.` }))
-  })
-}
-
-/** Returns each step with its path in the file. Outside a repeat, a heal of one of its faults covers every round. */
-function unroll(
-  { path: listPath, steps }: StepList,
-  method: readonly FileStep[],
-): readonly { readonly step: FileStep; readonly path: Path }[] {
-  return steps.flatMap((step, index): ReturnType<typeof unroll> => {
-    const { repeat, heal = '' } = step
-    const path = [...listPath, index]
-    if (repeat === undefined) {
-      const source = method.find((candidate) => faultIdsIn(candidate.repeat?.steps ?? []).includes(heal))?.repeat
-      if (source === undefined || faultIdsIn(method).includes(heal)) return [{ step, path }]
-      return roundsOf(source.times).map((round) => ({ step: { ...step, heal: `${heal}-${round}` }, path }))
-    }
-    const ids = faultIdsIn(repeat.steps)
-    return roundsOf(repeat.times).flatMap((round) =>
-      repeat.steps.map((repeated, within) => {
-        const copy = { optional: step.optional, ...structuredClone(repeated) }
-        for (const leaf of leavesOf([copy])) {
-          if (leaf.fault !== undefined) leaf.fault.id += `-${round}`
-          if (leaf.heal !== undefined && ids.includes(leaf.heal)) leaf.heal += `-${round}`
-        }
-        return { step: copy, path: [...path, 'repeat', 'steps', within] }
-      }),
-    )
-  })
 }
 
 /** If a fault is skipped, also skips the `until` hold directly after it, because there is no recovery to wait for. */
@@ -173,13 +98,10 @@ export function completeRunbook(
     return { ...full, skipped }
   }
   const lists = methodsOf(file)
-  const methods = lists.map((list) => unroll(list, list.steps))
-  const allSteps = lists.flatMap(({ steps }) => steps)
-  const unrolled = { method: methods.flat(), rollback: unroll({ path: ['rollback'], steps: file.rollback }, allSteps) }
-  const completed = methods.map((steps) => {
+  const completed = lists.map(({ steps }) => {
     // Another case may use the same IDs.
     skippedFaults.clear()
-    return skipFollowUps(steps.map(({ step }) => completeStep(step)))
+    return skipFollowUps(steps.map((step) => completeStep(step)))
   })
   const runbook: Runbook = {
     ...shared,
@@ -188,7 +110,7 @@ export function completeRunbook(
     'steady-state-hypothesis': defaults['steady-state-hypothesis'],
     objectives: {},
     method: completed.flat(),
-    rollback: unrolled.rollback.map(({ step }) => completeStep(step)),
+    rollback: file.rollback.map((step) => completeStep(step)),
   }
   if (cases !== undefined)
     runbook.cases = completed.map((method, index) => ({
@@ -200,10 +122,11 @@ export function completeRunbook(
       isSelected: true,
       skipped: findSkippedDisturbance({ ...runbook, method })?.step.skipped,
     }))
+  const stepPaths = lists.flatMap(({ path, steps }) => steps.map((_step, index) => [...path, index]))
   const pathInFile = (path: Path): Path => {
     const [block, index, ...rest] = path
-    const origin = block === 'method' || block === 'rollback' ? unrolled[block][Number(index)] : undefined
-    return origin === undefined ? path : [...origin.path, ...rest]
+    const origin = block === 'method' ? stepPaths[Number(index)] : undefined
+    return origin === undefined ? path : [...origin, ...rest]
   }
   const fitted = applyProviders(runbook, (path) => context.originInRunbook(pathInFile(path)).kind === 'built-in')
   return { ...applyLimits(withAdjustableLoad(fitted, context), file, defaults.stated ?? stated, context), pathInFile }

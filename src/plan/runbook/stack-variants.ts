@@ -30,7 +30,6 @@ export function selectStack(document: Document, stack: string, isShipped = false
       ...['only', 'except'].flatMap((key) => unknown([...path, key], node.get(key))),
       ...selectSteps([...path, 'method']),
       ...selectSteps([...path, 'parallel']),
-      ...selectSteps([...path, 'repeat', 'steps']),
     ]
   }
   const [stacks, shared, own] = [['stacks'], ['topology'], ['stacks', stack, 'topology']].map((path) =>

@@ -385,13 +385,10 @@ function checkRunbook(
   const { runbook, pathInFile } = completed
   const unsupported = [...completed.problems, ...capabilityProblems(runbook, options)]
   const problems = unsupported.length > 0 ? unsupported : semanticProblems(runbook, options)
-  // Report a repeated step only for the first round in which it is wrong.
-  const byOrigin = [...Map.groupBy(problems, ({ path }) => formatPath(pathInFile(path))).values()]
-  const distinct = byOrigin.flatMap((group) => group.filter(({ path }) => path[1] === group[0]?.path[1]))
   return {
     ...completed,
     advice: parsed.data.advice,
-    problems: distinct.map((problem) => ({ ...problem, path: pathInFile(problem.path) })),
+    problems: problems.map((problem) => ({ ...problem, path: pathInFile(problem.path) })),
   }
 }
 

@@ -255,17 +255,7 @@ function methodSchema(faultSchema: z.ZodType<FaultSpec>) {
     .optional()
     .meta({ description: 'Inject a fault and verify that it has taken effect.' })
   const singleFileStep = stepOf({ ...singleKeys, fault, ...fileKeys }, singleKinds).meta({ id: 'step' })
-  const repeatedStep = stepOf({ ...singleFileStep.shape, parallel: parallelKey(singleFileStep) }, stepKinds).meta({
-    id: 'repeated-step',
-  })
-  const repeatKey = z
-    .strictObject({
-      times: z.number().int().min(1).max(maxSteps).meta({ description: 'The number of rounds.' }),
-      steps: stepList(repeatedStep).meta({ description: 'The steps of one round. They cannot include `repeat`.' }),
-    })
-    .optional()
-    .meta({ description: 'Run steps several times. The round number is appended to the id of each fault.' })
-  const fileStep = stepOf({ ...repeatedStep.shape, repeat: repeatKey }, [...stepKinds, 'repeat'])
+  const fileStep = stepOf({ ...singleFileStep.shape, parallel: parallelKey(singleFileStep) }, stepKinds)
   return stepList(fileStep).meta({ id: 'method' })
 }
 export type FileStep = z.infer<ReturnType<typeof methodSchema>>[number]
@@ -464,7 +454,7 @@ export const runbookFile = z.strictObject({
 })
 export type RunbookFile = Omit<z.infer<typeof runbookFile>, 'topology'>
 
-/** A runbook after loading, with all defaults filled in and all `repeat` steps expanded. */
+/** A runbook after loading, with all defaults filled in. */
 export const runbook = runbookFile.omit({ stacks: true, advice: true }).extend({
   objectives: objectives.default({}),
   /** Set if steps are added to the method while the drill runs, as in a game day. */
