@@ -91,13 +91,11 @@ async function run(
     conditions: testRunbook['abort-when'],
     view: async () => ({
       endedSince: () => [],
-      events: [],
       areas: testRunbook.load.from,
       countedAreas: () => testRunbook.load.from,
       isComplete: true,
       fromNs: 0n,
       nowNs: await world.wan.clockNs(),
-      epochBefore: 0,
       endsWithinMs: 1000,
       hangingIn: () => 0,
     }),

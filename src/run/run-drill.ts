@@ -336,7 +336,7 @@ function prepare({
   })
   const counted: CountedAreas = (areas, sinceNs) => steps.countedAreas(areas, sinceNs)
   const abortMonitors = collector.loads.map((load, index) => {
-    const common = abortMonitorOptions(collector, load, epochsBefore[index]!, counted)
+    const common = abortMonitorOptions(collector, load, counted)
     return new AbortMonitor(index === 0 ? { ...common, probes } : { ...common, of: ` of ${load.dataSet.name}` })
   })
   const hosts = monitorHosts(options.world, collector, options.signal)

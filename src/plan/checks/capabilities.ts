@@ -142,7 +142,7 @@ export function capabilityProblems(
   { hasOpenMethod }: Pick<Runbook, 'hasOpenMethod'> = {},
 ): readonly Problem[] {
   const { topology, load } = runbook
-  const { workloads: writable, hasEpochs, isAvailabilityOnly } = describeStack(topology)
+  const { workloads: writable, isAvailabilityOnly } = describeStack(topology)
   const workloads = isAvailabilityOnly ? ['set'] : writable
   const failover = allLeaves(runbook).find(
     ({ step: { fault, skipped } }) => fault?.kind === 'database-failover' && !isOneWayTarget(fault.target) && !skipped,
@@ -166,10 +166,5 @@ export function capabilityProblems(
       message: `this topology does not support the ${load.workload} workload. Use workload: ${workloads.join(' or ')}.`,
     })
   else problems.push(...workloadProblems(runbook))
-  if (runbook['abort-when']?.epochs !== undefined && !hasEpochs)
-    problems.push({
-      path: ['abort-when', 'epochs'],
-      message: `the ${topology.stack} stack has no epochs. Remove this condition.`,
-    })
   return [...problems, ...trafficProblems(runbook)]
 }

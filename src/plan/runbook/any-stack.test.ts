@@ -125,7 +125,6 @@ for (const [step, rest, expected] of [
   ['http: { url: "http://example.com/" }', '', 'expected one of db1, db2, db3'],
   ['hold: 1s, only: refrence', '', 'expected one of the stacks'],
   ['hold: 1s', 'rollback: [{ exec: { command: ls } }]', 'Pass --allow-exec'],
-  ['hold: 1s', 'abort-when: { epochs: "> 1" }', 'has no epochs'],
   ['hold: 1s', 'abort-when: { probes: [{ prometheus: { url: "http://db1", query: up } }] }', 'one of above, below'],
   ['hold: 1s', 'topology: { commit: async }', 'configures the reference stack'],
   ['hold: 1s', 'stacks: { plain: { region-count: 5 } }', 'requires 5 regions'],

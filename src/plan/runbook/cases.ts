@@ -30,10 +30,9 @@ export function casesOf({ cases = [], ...whole }: Runbook): readonly RunbookCase
     const own: Runbook = { ...whole, method: whole.method.slice(firstStep, firstStep + stepCount) }
     const others: Runbook = { ...whole, method: whole.method.toSpliced(firstStep, stepCount) }
     const otherFaults = new Set(faultIdsIn(allLeaves(others))).difference(new Set(faultIdsIn(allLeaves(own))))
-    const rollback = whole.rollback.map((step) => {
-      const isOfOtherCase = otherFaults.has(step.heal ?? '') || (step.case ?? name) !== name
-      return isOfOtherCase ? { ...step, skipped: 'it belongs to another case' } : step
-    })
+    const rollback = whole.rollback.map((step) =>
+      otherFaults.has(step.heal ?? '') ? { ...step, skipped: 'it belongs to another case' } : step,
+    )
     const pathInWhole = (path: Path): Path =>
       path[0] === 'method' && path.length > 1 ? path.with(1, Number(path[1]) + firstStep) : path
     const runbook = withExercisedObjectives({ ...own, rollback, case: { name, kind, services } })

@@ -38,17 +38,11 @@ export function completionProblems(file: RunbookFile, topology: Topology): reado
       },
     ]
   const { cases = [] } = file
-  const repeatedNames = cases.flatMap(({ name }, index) =>
+  return cases.flatMap(({ name }, index) =>
     cases.findIndex((other) => other.name === name) === index
       ? []
       : { path: ['cases', index, 'name'], message: `another case already has the name ${name}. Choose a unique name.` },
   )
-  const unknownCases = file.rollback.flatMap((step, index) =>
-    step.case === undefined || cases.some(({ name }) => name === step.case)
-      ? []
-      : { path: ['rollback', index, 'case'], message: `no case has the name ${step.case}. Check "cases".` },
-  )
-  return [...repeatedNames, ...unknownCases]
 }
 
 interface StepList {

@@ -45,7 +45,7 @@ topology: { home: '\${target}', max-loss: '\${time}' }
 objectives: { rto: '\${time}', failback-failed: '\${count}', unexplained-incidents: '\${count}' }
 load: { rate: '\${rate}', reads: '\${share}', from: [na, eu] }
 steady-state-hypothesis: { success-rate: '\${least}', p99: '<= 500ms' }
-abort-when: { success-rate: '< 50% for 20s', p99: '> 2s for \${time}', no-acks-for: '\${time}', epochs: '> 3' }
+abort-when: { success-rate: '< 50% for 20s', p99: '> 2s for \${time}', no-acks-for: '\${time}' }
 method:
   - hold: \${time}
     expect: { failed: '\${count}' }

@@ -400,7 +400,7 @@ void test('a branch can heal earlier faults but not those of a parallel branch; 
   ])
   assert.match(
     problems(branched.replace('heal: second', 'manual: Really?')).join('\n'),
-    /^book\.yaml:13:5: rollback\[0\]\.manual: expected one of the keys hold, heal, action, exec, http, shift-traffic, drain, undrain, notes, wait-for, optional, only, except, case, found the key "manual"$/,
+    /^book\.yaml:13:5: rollback\[0\]\.manual: expected one of the keys hold, heal, action, exec, http, shift-traffic, drain, undrain, notes, wait-for, optional, only, except, found the key "manual"$/,
   )
   assert.match(
     problems(branched.replace('- heal: outage\n      -', '- parallel: [{ hold: 1s }, { hold: 1s }]\n      -')).join(
@@ -433,11 +433,11 @@ void test('rejects alias bombs, deep nesting and circular aliases in one line', 
 
 void test('--set accepts unquoted bounds, and both name and parameters.name', () => {
   const parsed = parseRunbook('book.yaml', validRunbookYaml, {
-    set: ['steady-state-hypothesis.success-rate=>= 97%', 'abort-when.epochs=> 3'],
+    set: ['steady-state-hypothesis.success-rate=>= 97%', 'abort-when.no-acks-for=3s'],
     canApprove: true,
   })
   assert.equal(parsed['steady-state-hypothesis']['success-rate'], 0.97)
-  assert.equal(parsed['abort-when']?.epochs, 3)
+  assert.equal(parsed['abort-when']?.['no-acks-for'], 3000)
   const long = validRunbookYaml.replace(
     /^title: .*$/m,
     'title: ${name}\nparameters: { name: { default: x, description: y } }',

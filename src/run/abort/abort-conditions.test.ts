@@ -24,21 +24,12 @@ function reached(settings: Record<string, string>, operations: readonly ClientOp
   const ended = all.filter(({ doneNs }) => BigInt(doneNs) <= BigInt(ns(nowMs)))
   const trigger = findAbortTrigger(abortConditions.parse(settings), {
     endedSince: (ns) => ended.filter(({ doneNs }) => BigInt(doneNs) >= ns),
-    events: [2, 3, 3].map((epoch) => ({
-      atNs: ns(1000),
-      source: 'controller',
-      site: 'b',
-      kind: 'epoch-taken',
-      epoch,
-      reason: '',
-    })),
     areas: [na],
     countedAreas: () => [na],
 
     isComplete: true,
     fromNs: 0n,
     nowNs: BigInt(ns(nowMs)),
-    epochBefore: 1,
     endsWithinMs: 1000,
     hangingIn: (_, fromNs, untilNs) =>
       all.filter((operation) => {
@@ -91,20 +82,13 @@ void test('no-acks-for counts from the last ack, or from the start of the load',
   assert.match(reached({ 'no-acks-for': '30s' }, []), /no write was acked for 30\.00 s/)
 })
 
-void test('counts each epoch taken during the drill once', () => {
-  assert.equal(reached({ epochs: '> 2' }, fine), '')
-  assert.equal(reached({ epochs: '> 1' }, fine), 'epochs: 2 epochs were taken (limit > 1)')
-})
-
 const view = {
   endedSince: () => [],
-  events: [],
   areas: [na],
   countedAreas: () => [na],
   isComplete: true,
   fromNs: 0n,
   nowNs: BigInt(ns(5000)),
-  epochBefore: 0,
   endsWithinMs: 1000,
   hangingIn: () => 0,
 }
@@ -127,7 +111,7 @@ void test('a met condition aborts with its reason and fails the check; an unmet 
     isSystemAtFault: true,
   })
   const calm = new AbortMonitor({
-    conditions: abortConditions.parse({ 'no-acks-for': '6s', epochs: '> 3' }),
+    conditions: abortConditions.parse({ 'no-acks-for': '6s' }),
     view: () => Promise.resolve(view),
     hasResponsiveClient: () => true,
     reached: () => Promise.resolve(),

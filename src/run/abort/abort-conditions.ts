@@ -1,10 +1,9 @@
-// Evaluates a runbook's abort conditions against the operations and events collected so far. Pure.
+// Evaluates a runbook's abort conditions against the operations collected so far. Pure.
 import { type ClientOperation, isAcked, toClientOperation } from '#judge/measure/history/operations.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { ProbeSpec } from '#schema/runbook/custom-steps.ts'
 import type { AbortConditions } from '#schema/runbook/runbook-conditions.ts'
 import type { Area } from '#schema/topology/sites.ts'
-import type { TimelineEvent } from '#schema/record/timeline.ts'
 import { formatMs } from '#schema/values.ts'
 import { percentile } from '#judge/measure/incidents/windows.ts'
 import type { Operation } from '#schema/load/operation.ts'
@@ -12,7 +11,6 @@ import type { Operation } from '#schema/load/operation.ts'
 export interface AbortView {
   /** Returns the operations that completed at or after `ns`, without scanning the whole history. */
   readonly endedSince: (ns: bigint) => readonly Operation[]
-  readonly events: readonly TimelineEvent[]
   /** Client areas whose operations are up to date. */
   readonly areas: readonly Area[]
   /** Returns the client areas that send load, except those that a fault has isolated at any time since `sinceNs`. */
@@ -23,7 +21,6 @@ export interface AbortView {
   readonly fromNs: bigint
   /** Every operation that completed before this time has been collected. */
   readonly nowNs: bigint
-  readonly epochBefore: number
   /** An operation that has not completed after this long counts as hanging. */
   readonly endsWithinMs: number
   /** Counts an area's operations that were scheduled in the interval and have not completed. */
@@ -41,12 +38,11 @@ export interface AbortTrigger {
 /** @returns the first condition that is met, or null */
 export function findAbortTrigger(conditions: AbortConditions, view: AbortView): AbortTrigger | null {
   const rate = conditions['success-rate']
-  const { p99, epochs, 'no-acks-for': silenceMs } = conditions
+  const { p99, 'no-acks-for': silenceMs } = conditions
   const reasons: readonly (readonly [keyof AbortConditions, string | null])[] = [
     ['success-rate', rate === undefined ? null : checkSuccessRate(rate, view)],
     ['p99', p99 === undefined ? null : checkLatency(p99, view)],
     ['no-acks-for', silenceMs === undefined ? null : checkRecentAck(silenceMs, view)],
-    ['epochs', epochs === undefined ? null : checkEpochCount(epochs, view)],
   ]
   for (const [condition, reason] of reasons) if (reason !== null) return { condition, reason }
   return null
@@ -54,12 +50,11 @@ export function findAbortTrigger(conditions: AbortConditions, view: AbortView): 
 
 /** Formats each condition in runbook syntax. */
 export function describeAbortConditions(conditions: AbortConditions): readonly string[] {
-  const { 'success-rate': rate, p99, epochs, 'no-acks-for': silenceMs } = conditions
+  const { 'success-rate': rate, p99, 'no-acks-for': silenceMs } = conditions
   return [
     ...(rate === undefined ? [] : [`success-rate ${rate.text}`]),
     ...(p99 === undefined ? [] : [`p99 ${p99.text}`]),
     ...(silenceMs === undefined ? [] : [`no-acks-for ${formatMs(silenceMs)}`]),
-    ...(epochs === undefined ? [] : [`epochs > ${epochs}`]),
     ...(conditions.probes ?? []).map(describeProbe),
   ]
 }
@@ -152,13 +147,4 @@ function checkRecentAck(silenceMs: number, view: AbortView): string | null {
     sinceLoadMs,
   )
   return `no write was acked for ${formatMs(sinceAckMs)} (limit ${formatMs(silenceMs)})`
-}
-
-function checkEpochCount(maxEpochs: number, view: AbortView): string | null {
-  const taken = new Set(
-    view.events.flatMap(({ kind, epoch }) =>
-      kind === 'epoch-taken' && epoch !== undefined && epoch > view.epochBefore ? [epoch] : [],
-    ),
-  )
-  return taken.size > maxEpochs ? `${taken.size} epochs were taken (limit > ${maxEpochs})` : null
 }

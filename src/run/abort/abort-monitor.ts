@@ -124,10 +124,9 @@ export class AbortMonitor {
 export function abortMonitorOptions(
   collector: Collector,
   load: DataSetLoad,
-  epochBefore: number,
   counted: CountedAreas,
 ): AbortMonitorOptions {
-  const { runbook, dataSet } = load
+  const { runbook } = load
   return {
     conditions: runbook['abort-when'],
     view: async () => {
@@ -136,13 +135,11 @@ export function abortMonitorOptions(
       const nowNs = requestedNs - BigInt(Math.ceil(load.readAgoMs(areas) * 1e6))
       return {
         endedSince: (ns) => load.endedSince(ns),
-        events: collector.eventsOf(dataSet),
         areas,
         countedAreas: (sinceNs) => counted(runbook.load.from, sinceNs),
         isComplete: areas.length === runbook.load.from.length,
         fromNs: load.fromNs,
         nowNs,
-        epochBefore,
         endsWithinMs: hangThresholdMs(runbook),
         hangingIn: (...span) => load.hangingIn(...span),
       }

@@ -69,15 +69,6 @@ export const abortConditions = z
     'no-acks-for': someTime
       .optional()
       .meta({ description: 'Abort if no write is acknowledged for this duration, such as `60s`.' }),
-    epochs: z
-      .string({ error: 'expected a limit such as "> 3"' })
-      .regex(/^> ?\d+$/, 'expected a limit such as "> 3"')
-      .transform((text) => Number(text.slice(1)))
-      .pipe(z.number().max(1e6, 'expected at most "> 1000000"'))
-      .optional()
-      .meta({
-        description: 'Abort if the number of new epochs (failovers and switchovers) exceeds a limit, such as `"> 3"`.',
-      }),
     probes: z
       .array(probeSpec)
       .min(1)
@@ -86,7 +77,7 @@ export const abortConditions = z
       .meta({ description: 'Abort if an HTTP or Prometheus probe fails.' }),
   })
   .refine((value) => Object.keys(value).length > 0, {
-    message: 'expected at least one of success-rate, p99, no-acks-for, epochs, probes',
+    message: 'expected at least one of success-rate, p99, no-acks-for, probes',
   })
 export type AbortConditions = z.infer<typeof abortConditions>
 

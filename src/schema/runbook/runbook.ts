@@ -274,8 +274,6 @@ const caseLabels = {
   services: z.array(nonEmptyText).optional().describe('The services that the case tests, for `--service`.'),
 }
 
-const caseKey = caseName.optional().describe('Run the step only after this case.')
-
 /** The keys of a runbook file that have steps. The caller supplies the schema of a fault, because stacks add kinds. */
 export function stepsShape(faultSchema: z.ZodType<FaultSpec>) {
   const method = methodSchema(faultSchema)
@@ -447,7 +445,7 @@ export const runbookFile = z.strictObject({
   }),
   ...stepsShape(anyFault),
   rollback: z
-    .array(stepOf({ ...rollbackKeys, ...fileKeys, case: caseKey }, rollbackKinds))
+    .array(stepOf({ ...rollbackKeys, ...fileKeys }, rollbackKinds))
     .default([])
     .meta({ description: 'Cleanup steps that always run at the end, even after an abort, a failed step or Ctrl-C.' }),
   advice: advice.optional().describe('Guidance for people, shown by `--dry-run`. It has no effect on the drill.'),
@@ -513,7 +511,7 @@ export const runbook = runbookFile.omit({ stacks: true, advice: true }).extend({
     .optional(),
   /** Set if this is one case of a runbook. */
   case: z.object({ name: caseName, ...caseLabels }).optional(),
-  rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys, case: caseKey }, rollbackKinds)).default([]),
+  rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys }, rollbackKinds)).default([]),
 })
 export type Runbook<T extends Topology = Topology> = Omit<z.infer<typeof runbook>, 'topology'> & { topology: T }
 
