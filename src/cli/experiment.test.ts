@@ -70,8 +70,8 @@ test('the targets of each variant form a group', async () => {
 })
 
 test('the runbook is not changed', async () => {
-  const { trials } = await plan('links-flapping', { runs: 3 })
-  assert.deepEqual(trials[0]?.loaded, await loadRunbook('links-flapping', { set: [], canApprove: false }))
+  const { trials } = await plan('standby-loss', { runs: 3 })
+  assert.deepEqual(trials[0]?.loaded, await loadRunbook('standby-loss', { set: [], canApprove: false }))
 })
 
 test('variants alternate with their own seeds, and a resumed experiment repeats only what could not start', async () => {

@@ -21,7 +21,7 @@ function parse(steps: readonly string[], rest = '', options: ValidateOptions = o
 
 void test('exactly the runbooks in cluster/ run on another stack, with or without a primary', async (context) => {
   const names = [...builtInRunbooks().keys()]
-  assert.equal(clusterRunbooks.length, 20)
+  assert.equal(clusterRunbooks.length, 10)
   const world = { ...plainTopology, disks: 2 ** 30 }
   for (const hasPrimary of [true, false]) {
     const description = { ...plainStack.describe(plainTopology), hasPrimary }
