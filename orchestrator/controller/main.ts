@@ -1,7 +1,6 @@
 // The controllers' process: one controller for each data set.
 import { randomUUID } from 'node:crypto'
 import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
-import { successorsOf } from '#services/shared/reference/failover-policy.ts'
 import { electorateOf, otherElectors } from '#schema/topology/layout.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import { addressOf } from '#services/shared/site-addresses.ts'
@@ -51,7 +50,6 @@ async function createController(dataSet: DataSet): Promise<Controller> {
     region,
     incarnation,
     pattern: config.pattern,
-    successors: successorsOf(config.failoverRegion, config, dataSet, config.dataSets),
     maxLossMs: config.maxLossMs,
     acceptDataLoss: config.acceptDataLoss,
   })

@@ -37,7 +37,6 @@ function isRelevant(name: string, value: unknown, topology: ReferenceTopology): 
   if (value == null || ['stack', 'regions', 'areas', 'witness', 'links', 'swarm'].includes(name)) return false
   if (name === 'max-loss' || name === 'accept-data-loss') return topology.commit === 'async'
   if (['backups', 'attachments', 'clocks', 'encrypted'].includes(name)) return value === true
-  if (name === 'failover-region') return value !== 'most-wal'
   if (name === 'stream-ahead') return value === false
   return typeof value !== 'object' || Object.keys(value).length > 0
 }

@@ -1,4 +1,4 @@
-// Generates a schedule's pattern, failover policy and pattern-specific faults. They use separate random streams, so they do
+// Generates a schedule's pattern and pattern-specific faults. They use separate random streams, so they do
 // not affect the rest of a seed's schedule.
 import {
   defaultPattern,
@@ -13,7 +13,6 @@ import { generateFault } from './faults/generate-fault.ts'
 import { archiveFaultKinds, type Fault, sizeFaultKinds } from './faults/kinds.ts'
 
 const patternStream = 7
-const policyStream = 8
 const faultStream = 9
 const disasterStream = 20
 
@@ -49,20 +48,7 @@ export function withPattern(
   return { ...options, pattern, regionCount, commit: isCold(pattern) ? 'async' : options.commit, dataSetCount: 1 }
 }
 
-/** Searches with a fixed region count and no pattern, such as mutation searches, always use `most-wal`. */
-export function generatePolicy(
-  seed: number,
-  regionCount: number,
-  requested: ScheduleOptions,
-): Schedule['failoverRegion'] {
-  if (requested.regionCount !== null && requested.pattern === undefined) return 'most-wal'
-  const random = new SeededRandom(seed, policyStream)
-  const list = random.shuffle(Array.from({ length: regionCount }, (_, at) => at))
-  const listed = list.slice(0, random.between(1, regionCount))
-  return random.pick<Schedule['failoverRegion']>(['most-wal', 'most-wal', 'nearest', 'capacity', listed])
-}
-
-/** Like the policy, it is generated only if the region count is random or a pattern is requested. */
+/** It is generated only if the region count is random or a pattern is requested. */
 export function generateDisaster(seed: number, requested: ScheduleOptions): Schedule['disaster'] {
   if (requested.regionCount !== null && requested.pattern === undefined) return undefined
   const random = new SeededRandom(seed, disasterStream)

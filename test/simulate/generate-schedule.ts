@@ -3,7 +3,7 @@
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { SeededRandom } from '#util/random.ts'
 import type { Schedule, ScheduleOptions } from './schedule.ts'
-import { generateDisaster, generatePatternFaults, generatePolicy, withPattern } from './generate-pattern.ts'
+import { generateDisaster, generatePatternFaults, withPattern } from './generate-pattern.ts'
 import { generateFault } from './faults/generate-fault.ts'
 import { type Fault, type FaultKind, faultKinds } from './faults/kinds.ts'
 import { generateCorrelatedFaults } from './faults/correlated.ts'
@@ -45,7 +45,6 @@ export function generateSchedule(seed: number, requested: ScheduleOptions): Sche
     replicaCount: pickReplicaCount(seed, regionCount, hasWitness),
     ...generateDataSets(seed, commit, { ...options, ...homes }),
     pattern,
-    failoverRegion: generatePolicy(seed, regionCount, requested),
     commit,
     acceptDataLoss: commit === 'async' && random.withProbability(0.1),
     maxLossMs: random.pick([0, 500, 5000, 60_000]),

@@ -12,9 +12,9 @@ function setDown({ world }: StoryWorld, isDown: boolean, ...regions: readonly Re
   for (const gate of world.lane.gates) if (regions.includes(gate.region)) gate.isAppDown = isDown
 }
 
-/** Loses region a. The policy prefers b, whose app is down. */
+/** Loses region a. Region b is next in line, but its app is down. */
 function failOver(options: Partial<Schedule>): StoryWorld {
-  const story = StoryWorld.steady({ failoverRegion: [1, 2], writeEveryMs: 1000, ...options })
+  const story = StoryWorld.steady({ writeEveryMs: 1000, ...options })
   scaleDown(story.world, 0)
   setDown(story, true, b)
   story.run(25_000)

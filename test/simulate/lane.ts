@@ -4,7 +4,6 @@ import { dataSetSettings } from '#orchestrator/controller/core/settings.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import type { DataSet } from '#services/shared/reference/data-set.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
-import { successorsOf } from '#services/shared/reference/failover-policy.ts'
 import { areasOf, mapSites, regionAt, standardLayout } from '#schema/topology/layout.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import type { Region } from '#schema/topology/sites.ts'
@@ -77,7 +76,7 @@ export class Lane {
   constructor(infrastructure: SharedInfrastructure, schedule: Schedule, dataSet: DataSet, all: readonly DataSet[]) {
     const { regions, timeline, random, network, clocks, coverage, etcd, fence, provisioner } = infrastructure
     const { replicas } = dataSet
-    const { pattern, failoverRegion } = schedule
+    const { pattern } = schedule
     this.#infrastructure = infrastructure
     this.replicas = replicas
     this.isPair = isPair(replicas, schedule.commit)
@@ -145,13 +144,10 @@ export class Lane {
     })
     const areas = mapSites(areaNames, (name) => regionAt(regions, areaNames.indexOf(name) % regions.length))
     const layout = { regions, areas, witness: null, pattern }
-    const policy =
-      typeof failoverRegion === 'string' ? failoverRegion : failoverRegion.flatMap((at) => regions[at] ?? [])
     const settings = {
       ...dataSetSettings(dataSet, all, schedule.commit),
       electorate: regions,
       pattern,
-      successors: successorsOf(policy, layout, dataSet, all),
       maxLossMs: schedule.maxLossMs,
       acceptDataLoss: schedule.acceptDataLoss,
     }

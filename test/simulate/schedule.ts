@@ -20,8 +20,6 @@ export interface Schedule {
   /** Index of the data set that faults target. Others in the same containers are affected too. */
   readonly aimedAt: number
   readonly pattern: PatternName
-  /** A list contains region indexes. */
-  readonly failoverRegion: 'most-wal' | 'nearest' | 'capacity' | readonly number[]
   readonly commit: 'quorum' | 'async'
   readonly acceptDataLoss: boolean
   readonly maxLossMs: number

@@ -99,7 +99,6 @@ function without(schedule: Schedule, site: number): Schedule {
 
 const scheduleSimplifications: readonly ((schedule: Schedule) => Schedule)[] = [
   (schedule) => ({ ...schedule, pattern: defaultPattern }),
-  (schedule) => ({ ...schedule, failoverRegion: 'most-wal' }),
   (schedule) => ({ ...schedule, replicaCount: null }),
   (schedule) => ({ ...schedule, hasWitness: false, replicaCount: null }),
   (schedule) => ({ ...schedule, dataSetCount: schedule.aimedAt + 1 }),

@@ -27,7 +27,7 @@ import { ensureRecordedAlone, nameSuccessor } from './pairing.ts'
 import { sendDueFollowCommands, isDue, sendFollowCommand } from './promoting.ts'
 import { majorityOf, timings } from './settings.ts'
 import { announce, claimOf, type MoveGoal, type Move, type State, type Transition } from './state.ts'
-import { awaitedSuccessor, describePolicyChoice, successors } from './successors.ts'
+import { successors } from './successors.ts'
 
 type Fencing = Extract<Move, { phase: 'fencing' }>
 type Promoting = Extract<Move, { phase: 'promoting' }>
@@ -353,7 +353,7 @@ function targetWaitMs(state: State, goal: MoveGoal): number {
  * unless a switchover target has every drained write and new writes are still paused.
  */
 function mustWait(state: State, move: Fencing, now: number): boolean {
-  const target = targetOf(state, move.goal) ?? awaitedSuccessor(state, move.goal, now)
+  const target = targetOf(state, move.goal)
   const promise = move.promises.find((candidate) => candidate.region === target)
   if (target !== null && promise === undefined && now - move.sinceMs < targetWaitMs(state, move.goal)) return true
   if (state.settings.commit !== 'async') return false
@@ -403,9 +403,7 @@ function promote(
     epoch,
     { way: fence.way, nodes },
   )
-  const whyNot = (region: Region): string => (nodes.includes(region) ? 'has less WAL' : 'has not promised')
-  const policy = describePolicyChoice(transition.state, move.goal, chosen.region, whyNot)
-  const reason = `${chosen.region} has the greatest position, ${chosen.position.epoch}:${chosen.position.lsn}, of ${nodes.join(', ')}${floor}${policy}`
+  const reason = `${chosen.region} has the greatest position, ${chosen.position.epoch}:${chosen.position.lsn}, of ${nodes.join(', ')}${floor}`
   announce(transition, 'promote', gateReason === null ? reason : `${reason}; ${gateReason}`, epoch, {
     region: chosen.region,
   })

@@ -44,15 +44,6 @@ suite('restoring a region', () => {
     assert.deepEqual(run.commandedRegions('restore'), [])
   })
 
-  test('the first choice of the policy is restored, unless its controller is silent', () => {
-    const settings = { ...cold, successors: { by: 'a list', order: [c, b, a] } } as const
-    const [alive, dead] = [new FailoverFixture(settings), new FailoverFixture(settings)]
-    alive.tick(pace, c)
-    dead.tick(pace)
-    assert.deepEqual([alive.commandedRegions('provision'), dead.commandedRegions('provision')], [[c], [b]])
-    assert.match(dead.eventReasons('restore'), /: c is unreachable/)
-  })
-
   test('a witness is not restored, even if it is the requested target', () => {
     const goal = failoverFrom(a)
     assert.ok(goal.kind === 'failover')

@@ -12,7 +12,7 @@ import { agentSilenceMs, controllerSilenceMs } from './health.ts'
 import type { Failure } from './inputs.ts'
 import { timings } from './settings.ts'
 import { announce, type Move, type RestoreProgress, type State, type Transition } from './state.ts'
-import { describePolicyChoice, successors } from './successors.ts'
+import { successors } from './successors.ts'
 
 type Fencing = Extract<Move, { phase: 'fencing' }>
 
@@ -52,9 +52,7 @@ export function restoreRegion(transition: Transition): void {
   if (region === null)
     return updateRestore(transition, move, { region, failed: [], nextMs: now + timings.restoreRetryMs })
   if (region !== restoring.region) {
-    const whyNot = (candidate: Region): string =>
-      restoring.failed.includes(candidate) ? 'has failed' : 'is unreachable'
-    const reason = `No node with data is reachable: restoring ${region} from backups${describePolicyChoice(state, goal, region, whyNot)}`
+    const reason = `No node with data is reachable: restoring ${region} from backups`
     announce(transition, 'restore', reason, claim.epoch, { region })
   }
   const isStarted = region === restoring.region && restoring.stage === 'done'

@@ -1,6 +1,5 @@
 // The control plane's timeouts and intervals, and a controller's settings.
 import type { DataSet } from '#services/shared/reference/data-set.ts'
-import type { Successors } from '#services/shared/reference/failover-policy.ts'
 import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#services/shared/reference/heartbeat.ts'
 import type { PatternName } from '#services/shared/reference/patterns/patterns.ts'
 import { permitRenewMs, permitValidMs } from '#services/shared/reference/permit.ts'
@@ -193,7 +192,6 @@ export interface Settings {
   /** Whether any data set has only two nodes (`isPair`). If so, the etcd leader is placed on the witness. */
   readonly hasPair: boolean
   readonly pattern: PatternName
-  readonly successors: Successors
   readonly home: Region
   readonly commit: CommitMode
   readonly maxLossMs: number

@@ -32,7 +32,6 @@ export type WorldConfig = AddressPlan &
   Readonly<{
     /** The first one is at `home`. */
     dataSets: readonly DataSet[]
-    failoverRegion: ReferenceTopology['failover-region']
     maxLossMs: number
     /** Writes per second. */
     standbyCapacity?: number | undefined
@@ -67,7 +66,6 @@ export function loadWorldConfig(source?: Variables): WorldConfig {
     ...topology,
     world: config.world,
     dataSets: Object.freeze(dataSetsOf(topology)),
-    failoverRegion: topology['failover-region'],
     maxLossMs: topology['max-loss'],
     standbyCapacity: topology['standby-capacity'],
     acceptDataLoss: topology['accept-data-loss'],

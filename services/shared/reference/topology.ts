@@ -10,7 +10,6 @@ import { drillMs, durationWithin } from '#schema/values.ts'
 import { totalRate } from '#schema/runbook/runbook-load.ts'
 import { diskSettings } from '#schema/topology/disks.ts'
 import { type DataSet, dataSetName, maxAdditionalDataSets } from './data-set.ts'
-import { failoverPolicy } from './failover-policy.ts'
 import { regionsWith, storesIn } from './hosts.ts'
 import { patternNames, defaultPattern } from './patterns/patterns.ts'
 import { replicasSchema, storesSchema } from './placement.ts'
@@ -91,10 +90,6 @@ export const referenceTopology = z.strictObject({
   }),
   clocks: z.boolean().default(false).meta({
     description: 'Preload the library that `clock-skew` needs. A runbook with that fault sets this automatically.',
-  }),
-  'failover-region': failoverPolicy.default('most-wal').meta({
-    description:
-      'How to choose the new primary among the regions with the most WAL. `most-wal`: no further preference. `nearest`: closest to the clients. `capacity`: a running region that is home to the fewest data sets. A list of regions gives an explicit order of preference.',
   }),
   app: z
     .string()

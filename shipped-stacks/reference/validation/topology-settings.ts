@@ -36,7 +36,6 @@ const checkedKeys = {
   home: true,
   backups: true,
   attachments: true,
-  'failover-region': true,
   regions: true,
   areas: true,
   witness: true,
@@ -101,13 +100,6 @@ function topologyProblems(topology: ReferenceTopology): readonly Problem[] {
 const anyHome = referenceTopology.shape.home.catch(regionAt(standardLayout.regions, 0))
 const checkedSettings = referenceTopology.pick(checkedKeys).extend({ home: anyHome }).strip()
 
-function preferenceProblems(topology: ReferenceTopology): readonly Problem[] {
-  const policy = topology['failover-region']
-  return (typeof policy === 'string' ? [] : policy).flatMap((region, index) =>
-    unknownRegion(topology, ['failover-region', index], region),
-  )
-}
-
 function standbyCapacityProblems({ pattern, 'standby-capacity': capacity }: ReferenceTopology): readonly Problem[] {
   if (capacity === undefined || patterns[pattern].standby?.cpus.gate !== undefined) return []
   const message = `pattern ${pattern} has no standby that runs at a reduced size. Remove this setting, or use warm-standby.`
@@ -137,7 +129,6 @@ export function draftTopology(stated: unknown): TopologyDraft | null {
   if (siteProblems.length > 0) return { settings, topology, problems: siteProblems }
   const problems = [
     ...placementProblems(topology),
-    ...preferenceProblems(topology),
     ...standbyCapacityProblems(topology),
     ...healthCheckProblems(own['steering']),
   ]

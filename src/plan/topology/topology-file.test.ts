@@ -130,11 +130,6 @@ for (const [label, text, expected] of [
     /^world\.yaml:1:10: pattern: active-active supports at most 4 regions/,
   ],
   [
-    'an unknown failover region',
-    'failover-region: [c, z]\n',
-    /^world\.yaml:1:22: failover-region\[1\]: expected one of a, b, c, found "z"$/,
-  ],
-  [
     'pilot-light with one region',
     'pattern: pilot-light\nregions: [a]\nareas: { na: a }\ncommit: async\n',
     /^world\.yaml:1:10: pattern: pilot-light needs at least two regions/,

@@ -1,6 +1,6 @@
 # Used by app-does-not-start.test.ts.
 title: Lose the primary region of a pilot light
-topology: { steering: glb, pattern: pilot-light, failover-region: [b, c] }
+topology: { steering: glb, pattern: pilot-light }
 objectives: { rpo: 0s }
 load: { rate: 20/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 2s' }

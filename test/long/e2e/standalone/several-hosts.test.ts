@@ -8,7 +8,7 @@ import { swarmWorld } from '#test/rigs/swarm-world.ts'
 import type { WorldStatus } from '#world/status.ts'
 
 const { rig, attempt, succeed, shell, assertNothingLeft } = await swarmWorld('hosts')
-const placement = ['--set', 'topology.hosts={ a: lab-2, b: lab-3 }', '--set', 'topology.failover-region=[b, c, a]']
+const placement = ['--set', 'topology.hosts={ a: lab-2, b: lab-3 }']
 const drill = ['region-loss', '--json', '--no-dashboard', ...placement]
 const status = async () => JSON.parse((await attempt('status', '--json')).stdout) as WorldStatus
 
