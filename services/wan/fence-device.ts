@@ -73,15 +73,14 @@ export function createFenceListener(options: {
   readonly device: FenceDevice
   readonly links: Links
   readonly token: string
-  readonly fencePath: 'in-band' | 'out-of-band'
 }): FastifyInstance {
-  const { layout, device, links, fencePath } = options
+  const { layout, device, links } = options
   const server = createControlListener(options.token, {
     tokenDescription: 'the bearer token `fence` of the secrets file',
   })
   server.addHook('onRequest', async (request, reply) => {
     const site = callingSite(layout, request.ip)
-    const cut = fencePath === 'in-band' && site !== undefined && links.isControlCut(site)
+    const cut = site !== undefined && links.isControlCut(site)
     // Simulate a dropped request: send no response and leave the connection open.
     if (cut || device.breakage.failure === 'silent') reply.hijack()
     else if (device.breakage.failure === 'refuse') {

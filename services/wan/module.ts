@@ -19,9 +19,8 @@ export function createExtension({ config, links, stateFolder, log }: WanContext)
   return {
     async listen(secrets) {
       const tokens = referenceSecrets.parse(secrets)
-      const fencePath = layout['fence-path']
       for (const site of sitesOf(layout)) {
-        const listener = createFenceListener({ layout, device, links, token: tokens.fence, fencePath })
+        const listener = createFenceListener({ layout, device, links, token: tokens.fence })
         await listener.listen({ host: wanAddress(config.addressPlan, site), port: ports.control })
       }
       for (const site of electorateOf(layout)) {

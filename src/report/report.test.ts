@@ -58,7 +58,7 @@ void test('settings use runbook syntax', () => {
   const { topology } = journal
   assert.match(
     describeTopology(topology, describeStack(topology).summary),
-    /^pattern active-passive; steering glb; commit quorum; home a; fence-path in-band$/,
+    /^pattern active-passive; steering glb; commit quorum; home a$/,
   )
   const async = { ...topology, commit: 'async', steering: { mode: 'dns', ttl: '5s' }, disks: 2 ** 29 } as const
   assert.match(
@@ -69,7 +69,7 @@ void test('settings use runbook syntax', () => {
 
 void test('the report names every region and area', async () => {
   const html = await renderHtml({ ...journal, topology: { ...journal.topology, ...topologyWith(wideLayout) } })
-  assert.match(html, /; home a; .*; regions a,b,c,d,e; areas na:a,eu:b,ap:c,sa:e</)
+  assert.match(html, /; home a; regions a,b,c,d,e; areas na:a,eu:b,ap:c,sa:e</)
 })
 
 void test('junit.xml has a case for each objective and check, and reports unknown as an error', () => {

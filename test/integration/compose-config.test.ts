@@ -31,7 +31,7 @@ interface Effective {
 for (const settings of [
   {},
   { commit: 'async', 'max-loss': '0s', steering: { mode: 'dns', ttl: '0s' }, 'accept-data-loss': true },
-  { home: 'c', steering: { mode: 'dns', ttl: '24h' }, 'max-loss': '24h', 'fence-path': 'out-of-band' },
+  { home: 'c', steering: { mode: 'dns', ttl: '24h' }, 'max-loss': '24h' },
   { 'max-loss': '33.3s', steering: 'anycast-glb', disks: '0.3GiB' },
 ])
   test(`compose and every container accept ${JSON.stringify(settings)}`, async () => {

@@ -36,7 +36,6 @@ export type WorldConfig = AddressPlan &
     /** Writes per second. */
     standbyCapacity?: number | undefined
     acceptDataLoss: boolean
-    fencePath: ReferenceTopology['fence-path']
     streamAhead: boolean
     cacheLifetimeMs: number
     timelineWaitMs: number
@@ -69,7 +68,6 @@ export function loadWorldConfig(source?: Variables): WorldConfig {
     maxLossMs: topology['max-loss'],
     standbyCapacity: topology['standby-capacity'],
     acceptDataLoss: topology['accept-data-loss'],
-    fencePath: topology['fence-path'],
     streamAhead: topology['stream-ahead'],
     cacheLifetimeMs: cacheLifetimeMs(topology),
     timelineWaitMs: readVariables(environment, source).FIREDRILL_TIMELINE_LOOK_MS,

@@ -20,7 +20,6 @@ const maxLossMs = drillMs.min(0)
 
 export const commitModes = ['quorum', 'async'] as const
 export type CommitMode = (typeof commitModes)[number]
-export const fencePaths = ['in-band', 'out-of-band'] as const
 
 /** Whether the two-region protocol applies, in which the primary may commit alone after a failure (contributing/safety.md#two-regions). */
 export function isPair(regions: readonly Region[], commit: CommitMode): boolean {
@@ -108,10 +107,6 @@ export const referenceTopology = z.strictObject({
     .boolean()
     .default(false)
     .meta({ description: 'With `commit: async`, promote a standby even if its lag exceeds `max-loss`.' }),
-  'fence-path': z.enum(fencePaths).default('in-band').meta({
-    description:
-      'How controllers reach the fence device. With `in-band`, a site whose control links are down cannot reach it; with `out-of-band`, it can.',
-  }),
   'stream-ahead': z.boolean().default(true).meta({
     description:
       'Let agents request WAL from a new primary before Postgres does, which saves round trips during a failover. Set to false for standard Postgres behavior.',

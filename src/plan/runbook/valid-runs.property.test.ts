@@ -164,7 +164,6 @@ function generateRunbook(random: SeededRandom): string {
     ...maybe(random, 'max-loss', durations),
     ...maybe(random, 'disks', sizes),
     'accept-data-loss': random.withProbability(0.5),
-    'fence-path': random.pick(['in-band', 'out-of-band']),
   }
   const load = {
     rate: random.withProbability(0.8) ? '100/s' : random.pick(rates),
