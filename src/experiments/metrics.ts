@@ -33,39 +33,24 @@ function fromCheckers(measure: (results: readonly Consistency[]) => Measurement)
 
 /**
  * Returns a metric that counts consistency anomalies of the given kinds.
- * @param outOf the kinds of successful operations by whose number the count is divided. If omitted, it is not divided.
+ * @param outOf the kinds of successful operations by whose number the count is divided
  */
-function anomalies(
-  kinds: ('lost-updates' | 'stale-reads' | 'diverged-keys')[],
-  outOf?: ('reads' | 'writes')[],
-): Measure {
+function anomalies(kinds: ('lost-updates' | 'stale-reads')[], outOf: ('reads' | 'writes')[]): Measure {
   return fromCheckers((results) => {
     const tallies = results.flatMap(({ lostUpdates, counts }) =>
       kinds.map((kind) => (kind === 'lost-updates' ? lostUpdates : counts[kind]!)),
     )
     const count = sum(tallies.map((tally) => tally.count))
-    const proven = outOf
-      ? rate(count, sum(results.flatMap((result) => outOf.map((kind) => result[kind]))))
-      : measured(count)
+    const proven = rate(count, sum(results.flatMap((result) => outOf.map((kind) => result[kind]))))
     const why = tallies.find(({ reason }) => reason !== null)?.reason
     if (why == null) return proven
     return count === 0 ? unknown(`none is proven, but ${why}`) : { ...proven, status: 'at least', high: undefined, why }
   })
 }
 
-function staleAge(statistic: 'median' | 'max'): Measure {
-  return fromCheckers((results) =>
-    worstOf(results.flatMap(({ staleAgeMs }) => (staleAgeMs ? measured(staleAgeMs[statistic]) : []))),
-  )
-}
-
-function convergenceOf({ convergence }: Consistency): Measurement {
-  if (convergence == null) return notApplicable
-  const { minMs, maxMs, reason } = convergence
-  return maxMs === null
-    ? { status: minMs > 0 ? 'at least' : 'unknown', low: minMs, why: reason }
-    : measured(minMs, maxMs)
-}
+const maxStaleAge = fromCheckers((results) =>
+  worstOf(results.flatMap(({ staleAgeMs }) => (staleAgeMs ? measured(staleAgeMs.max) : []))),
+)
 
 /**
  * Whether the history was linearizable. The checker, Porcupine, supports only the `register` workload, but a single
@@ -123,11 +108,11 @@ type Capacity = Readonly<{ cpus: number; memoryBytes: number }>
 /** The cost in units of one core with 4 GiB (docs/learn/patterns.md). */
 const costOf = ({ cpus, memoryBytes }: Capacity): number => (cpus + memoryBytes / 2 ** 32) / 2
 
-function reserved(sites: 'all' | 'standbys', amountOf: (capacity: Capacity) => number): Measure {
+function reservedCost(sites: 'all' | 'standbys'): Measure {
   return ({ stack: { capacity }, topology }) => {
     if (capacity === undefined) return unknown('a service declares no CPU or memory')
     const counted = Object.entries(capacity).filter(([site]) => sites === 'all' || site !== topology.home)
-    return measured(sum(counted.map(([, resources]) => amountOf(resources))))
+    return measured(sum(counted.map(([, resources]) => costOf(resources))))
   }
 }
 
@@ -177,14 +162,7 @@ export const metrics: Readonly<Record<string, Metric>> = {
   'lost-updates': testable('lost updates', 'ratio', anomalies(['lost-updates'], ['writes'])),
   'stale-reads': testable('stale reads', 'ratio', anomalies(['stale-reads'], ['reads'])),
   anomalies: testable('anomalies', 'ratio', anomalies(['lost-updates', 'stale-reads'], ['reads', 'writes'])),
-  'diverged-keys': descriptive('diverged keys', 'number', anomalies(['diverged-keys'])),
-  'stale-age': testable('median age', 'ms', staleAge('median')),
-  'stale-age-max': testable('maximum age', 'ms', staleAge('max')),
-  convergence: testable(
-    'time to converge',
-    'ms',
-    fromCheckers((results) => worstOf(results.map(convergenceOf))),
-  ),
+  'stale-age-max': testable('maximum age', 'ms', maxStaleAge),
   linearizable: descriptive('linearizable', 'number', fromCheckers(linearizable)),
   detection: testable(
     'detection',
@@ -201,18 +179,8 @@ export const metrics: Readonly<Record<string, Metric>> = {
     populationNames.map((name) => [`clients-${name}`, testable(name, 'ms', clientsRecovered(name))]),
   ),
   'broken-connections': descriptive('broken connections', 'number', fromSteering(brokenConnections)),
-  cost: descriptive('cost (units)', 'number', reserved('all', costOf)),
-  'standby-cost': descriptive('standbys: cost', 'number', reserved('standbys', costOf)),
-  'standby-memory': descriptive(
-    'standbys: memory',
-    'bytes',
-    reserved('standbys', ({ memoryBytes }) => memoryBytes),
-  ),
-  'standby-cpus': descriptive(
-    'standbys: cores',
-    'number',
-    reserved('standbys', ({ cpus }) => cpus),
-  ),
+  cost: descriptive('cost (units)', 'number', reservedCost('all')),
+  'standby-cost': descriptive('standbys: cost', 'number', reservedCost('standbys')),
   'standby-containers': descriptive(
     'standby: containers',
     'number',
@@ -226,9 +194,6 @@ export const metrics: Readonly<Record<string, Metric>> = {
   'failed-cases': descriptive('failed cases', 'number', failedCases),
   'round-trip': descriptive('round trip', 'ms', roundTrip),
   'bytes-per-write': testable('WAN bytes per write', 'bytes', bytesPerWrite),
-  'cpu-wait': descriptive('CPU wait', 'ratio', ({ machineLoad }) =>
-    machineLoad?.cpuWait ? measured(machineLoad.cpuWait.ratio) : notApplicable,
-  ),
   target: descriptive('target', 'number', ({ faults }) =>
     textual(
       [...new Set(faults.flatMap(({ members, target }) => (members?.length ? members : target)))].join(', ') || '-',

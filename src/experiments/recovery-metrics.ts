@@ -1,11 +1,10 @@
 // Metrics of downtime, data loss and latency. With several data sets, counts are added and the worst time is taken.
 import { median, sum } from '#util/distribution.ts'
-import { failbackGapResolution, storeLosses, unknownReason } from '#report/format/format-metrics.ts'
+import { storeLosses, unknownReason } from '#report/format/format-metrics.ts'
 import {
   type AreaRto,
   countUnsuccessfulRequests,
   dataSetJournals,
-  type Incident,
   type Journal,
   type Range,
 } from '#schema/journal/journal.ts'
@@ -71,45 +70,16 @@ function firstWrite(journal: Journal): Measurement {
   return time(journal, 'rto.firstWriteMs', firstWriteRange)
 }
 
-function gap(
-  journal: Journal,
-  path: string,
-  ms: number | null,
-  resolutionMs: number | null,
-  isOpen: boolean,
-): Measurement {
-  if (ms === null) return missing(journal, path)
-  const low = Math.max(0, ms - (resolutionMs ?? 0))
-  if (isOpen) return { status: 'not recovered', low }
-  const isCutOff = journal.incidents.some(
-    ({ longestGapMs, firstWriteRange }) => longestGapMs === ms && firstWriteRange?.highMs === null,
-  )
-  return isCutOff ? { status: 'at least', low } : measured(low, ms)
-}
-
 function worstTime(title: string, measure: (dataSet: Journal) => Measurement | readonly Measurement[]): Metric {
   return testable(title, 'ms', (journal) => worstOf(dataSetJournals(journal).flatMap((dataSet) => measure(dataSet))))
 }
 
-/** The recovery times of the selected incidents: overall, or of each area on one side. */
-function recoveries(journal: Journal, select: (incident: Incident) => boolean, side?: Side): readonly Measurement[] {
-  return journal.incidents.flatMap((incident, index) => {
-    if (!select(incident)) return []
-    if (side === undefined) return restored(journal, `incidents[${index}]`, incident)
-    const areas = areasOn(journal, side).filter((area) => area in incident.areas)
-    return areas.map((area) => {
-      const own = incident.areas[area]!
-      // A null `highMs` means that the measurement ended before the outage was known to be over. The journal sets that
-      // only on the incident, so it is copied to the area here.
-      const isCutOff = own.restoredRange !== null && incident.restoredRange?.highMs === null
-      const restoredRange = isCutOff ? { lowMs: own.restoredRange!.lowMs, highMs: null } : own.restoredRange
-      return restored(journal, `incidents[${index}].areas.${area}`, { ...own, restoredRange })
-    })
-  })
+/** The recovery times of the outages that faults caused. */
+function faultRecoveries(journal: Journal): readonly Measurement[] {
+  return journal.incidents.flatMap((incident, index) =>
+    incident.cause === 'fault' ? restored(journal, `incidents[${index}]`, incident) : [],
+  )
 }
-
-const isFault = ({ cause }: Incident): boolean => cause === 'fault'
-const isOtherOutage = ({ cause }: Incident): boolean => cause !== 'fault' && cause !== 'failback'
 
 type Fraction = readonly [path: string, count: number | null, total: number]
 
@@ -182,40 +152,21 @@ function physicalMinimum(journal: Journal, writePath?: WritePath): Measurement {
 export const recoveryMetrics = {
   rto: worstTime('RTO', (journal) => restored(journal, 'rto', journal.rto)),
   'first-write': testable('first write', 'ms', (journal) => worstOf(withWrites(journal).map(firstWrite))),
-  'fault-rto': worstTime('RTO of the fault', (journal) => recoveries(journal, isFault)),
-  'near-rto': worstTime('RTO, its clients', (journal) => recoveries(journal, isFault, 'near')),
-  'others-rto': worstTime('RTO, other clients', (journal) => recoveries(journal, isFault, 'others')),
-  'other-outage': worstTime('other outage', (journal) => [measured(0), ...recoveries(journal, isOtherOutage)]),
-  'longest-gap': worstTime('longest gap', (journal) => {
-    const { longestMs, resolutionMs, open } = journal.outage
-    return gap(journal, 'outage.longestMs', longestMs, resolutionMs, open)
-  }),
-  'failback-gap': worstTime('failback gap', (journal) => {
-    const { outageMs, open } = journal.failback
-    return gap(journal, 'failback.outageMs', outageMs, failbackGapResolution(journal), open)
-  }),
+  'fault-rto': worstTime('RTO of the fault', faultRecoveries),
   rpo: testable('RPO', 'ms', (journal) => worstOf(withWrites(journal).map(lossWindow))),
   'lost-writes': testable('lost writes', 'ratio', (journal) => pooledRate(withWrites(journal), lostWrites)),
   'split-brain': testable('split brain', 'ratio', (journal) => pooledRate(withWrites(journal), splitBrain)),
   'failed-requests': testable('failed requests', 'ratio', (journal) =>
     pooledRate(dataSetJournals(journal), failedRequests),
   ),
-  'failed-elsewhere': testable('failed elsewhere', 'ratio', (journal) =>
-    pooledRate(dataSetJournals(journal).slice(1), failedRequests),
-  ),
   'write-latency': testable('write p50', 'ms', latency('write')),
   'write-latency-max': testable('write p50, slowest area', 'ms', (journal) =>
     worstOf(ranked(nearFirst(journal).map((_area, index) => latency('write', index)(journal)))),
   ),
-  'write-latency-1': testable('write p50, near area', 'ms', latency('write', 0)),
-  'write-latency-2': testable('second area', 'ms', latency('write', 1)),
-  'write-latency-3': testable('third area', 'ms', latency('write', 2)),
   'read-latency-1': testable('read p50, near area', 'ms', latency('read', 0)),
   'read-latency-2': testable('second area', 'ms', latency('read', 1)),
-  'read-latency-3': testable('third area', 'ms', latency('read', 2)),
   'write-minimum': descriptive('physical minimum', 'ms', physicalMinimum),
   'minority-writes': descriptive('minority writes', 'ratio', availability('near', 'write')),
   'minority-reads': descriptive('minority reads', 'ratio', availability('near', 'read')),
   'majority-writes': descriptive('majority writes', 'ratio', availability('others', 'write')),
-  'majority-reads': descriptive('majority reads', 'ratio', availability('others', 'read')),
 }

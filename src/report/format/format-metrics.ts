@@ -211,7 +211,7 @@ export function groupUnknownMetrics(journal: Journal): readonly UnknownMetrics[]
 }
 
 /** Uncertainty of the longest failback gap. */
-export function failbackGapResolution({ incidents, failback }: Journal): number | null {
+function failbackGapResolution({ incidents, failback }: Journal): number | null {
   const worst = incidents.find(({ cause, longestGapMs }) => cause === 'failback' && longestGapMs === failback.outageMs)
   return worst?.longestGapResolutionMs ?? null
 }
