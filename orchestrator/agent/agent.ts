@@ -62,7 +62,7 @@ function readSystemIdentifier(): string {
 /** Starts the node and its control API. @throws Error if the node's volume or one of its ports cannot be used */
 export async function startAgent(options: AgentOptions): Promise<Agent> {
   const { config, dataSet, secrets, diskSpace, log } = options
-  const { site: region } = config
+  const { site: region, regions } = config
   const ports = portsOf(dataSet)
   const cluster = clusterOf(region, dataSet)
   const account = postgresAccount()
@@ -70,7 +70,6 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   await killPostgres(cluster, 10_000)
   const persisted = await prepareVolume(cluster, account, log)
   await writeClusterConfig(cluster, config.backups)
-  const regions = dataSet.replicas
   await writeHostRules(cluster, region, regions, config)
   const events = new EventLog('agent', region, dataSet.name, log)
   const link = await ReplicationLink.listen(paths.link, cluster.port, account, events, config.streamAhead)
@@ -163,12 +162,11 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 }
 
 function createStatusReader(
-  { config, dataSet, incarnation, diskSpace }: AgentOptions,
+  { config, incarnation, diskSpace }: AgentOptions,
   node: Node,
   systemIdentifier: string,
 ): () => AgentStatus {
-  const { site: region } = config
-  const regions = dataSet.replicas
+  const { site: region, regions } = config
   return () => {
     const { persisted, role, sample, state, epochCommitted } = node.view()
     const { position } = node

@@ -1,6 +1,6 @@
 // Entry point of a region's Postgres container. Starts one agent per data set.
 import { randomUUID } from 'node:crypto'
-import { type DataSet, dataSetsInRegion } from '#services/shared/reference/data-set.ts'
+import type { DataSet } from '#services/shared/reference/data-set.ts'
 import { electorateOf } from '#schema/topology/layout.ts'
 import { loadSecrets } from '#util/config.ts'
 import { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
@@ -26,7 +26,7 @@ async function main(): Promise<void> {
     key: secrets.control,
   })
   const agents: Agent[] = []
-  const dataSets = dataSetsInRegion(config.dataSets, config.site)
+  const { dataSets } = config
   const diskSpace = new DiskSpaceMonitor(paths.volume, dataSets.length, () => {
     for (const agent of agents) agent.diskSpaceChanged()
   })

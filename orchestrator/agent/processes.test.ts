@@ -6,9 +6,7 @@ import { a, b } from '#test/fixtures/layouts.ts'
 import { clusterOf } from './paths.ts'
 import { belongsToCluster } from './processes.ts'
 
-const [orders, stock] = dataSetsOf({ regions: [a, b], home: a, 'more-data-sets': { stock: b } }).map((dataSet) =>
-  clusterOf(b, dataSet),
-)
+const [orders, stock] = dataSetsOf({ home: a, 'more-data-sets': { stock: b } }).map((dataSet) => clusterOf(b, dataSet))
 assert.ok(orders !== undefined && stock !== undefined)
 
 for (const [own, other] of [

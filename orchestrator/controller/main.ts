@@ -45,7 +45,9 @@ async function createController(dataSet: DataSet): Promise<Controller> {
   const log = createLog('controller', config.logLevel, { site: region, dataSet: dataSet.name })
   const own = portsOf(dataSet)
   const settings: Settings = Object.freeze({
-    ...dataSetSettings(dataSet, config.dataSets, config.commit),
+    ...dataSetSettings(dataSet, config.dataSets),
+    regions: config.regions,
+    commit: config.commit,
     electorate: electorateOf(config),
     region,
     incarnation,
@@ -56,7 +58,7 @@ async function createController(dataSet: DataSet): Promise<Controller> {
   const connections = new WarmConnections()
   const events = new EventLog('controller', region, dataSet.name, log)
   const calls = new RemoteCalls({
-    regions: dataSet.replicas,
+    regions: config.regions,
     dataSet,
     commit: settings.commit,
     controlToken: secrets.control,
@@ -69,13 +71,14 @@ async function createController(dataSet: DataSet): Promise<Controller> {
     calls,
     store: new EpochStore(etcd, settings.dataSet, members),
     publisher: new Publisher({
+      regions: config.regions,
       dataSet,
       token: secrets.control,
       connections,
       onAcknowledged: (epoch, primary) => controller.steered(epoch, primary),
       onFailed: (host, reason) => log.debug({ host, reason }, 'could not publish the write region'),
     }),
-    probes: dataSet.replicas.includes(region) ? createLocalProbes(region, own.app, storesAlive) : noopProbes,
+    probes: config.regions.includes(region) ? createLocalProbes(region, own.app, storesAlive) : noopProbes,
     events,
     log,
   })

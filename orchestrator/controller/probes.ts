@@ -70,7 +70,7 @@ export function watchStores(layout: Layout, region: Region): StoresAlive {
 
 export type LocalProbes = () => Promise<StoresAlive & { readonly app: boolean }>
 
-/** For a site that votes but has no replica of the data set. */
+/** For a witness, which votes but has no data. */
 export const noopProbes: LocalProbes = () => Promise.resolve({ app: false, ...mapStores(derivedStores, () => false) })
 
 /** Probes the app through its gate. @param appPort of the data set's gate */

@@ -10,6 +10,7 @@ import type { WarmConnections } from '#services/shared/clients/warm-connections.
 import { callTimeouts } from './core/settings.ts'
 
 export interface PublishOptions {
+  readonly regions: readonly Region[]
   readonly dataSet: DataSet
   readonly token: string
   readonly connections: WarmConnections
@@ -29,7 +30,7 @@ export class Publisher {
     const { dataSet } = this.#options
     const body = { dataSet: dataSet.name, epoch, region }
     const taken = (): void => this.#options.onAcknowledged(epoch, region)
-    for (const site of [region, ...otherRegions({ regions: dataSet.replicas }, region)])
+    for (const site of [region, ...otherRegions(this.#options, region)])
       for (const host of ['gate', 'bridge'] as const)
         this.#put(
           host,

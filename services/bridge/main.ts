@@ -1,5 +1,5 @@
 // Entry point of the bridge. Copies each data set's events from the other regions and reports its progress.
-import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#services/shared/reference/data-set.ts'
+import { type DataSet, portsOf, topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
 import { writeRegion } from '#services/shared/reference/permit.ts'
 import { otherRegions } from '#schema/topology/layout.ts'
@@ -20,7 +20,7 @@ const secrets = await loadSecrets(config)
 async function startBridge(dataSet: DataSet): Promise<void> {
   const log = createLog('bridge', config.logLevel, { site, dataSet: dataSet.name })
   const open = withTopicPrefix(topicPrefixOf(dataSet), openKafka)
-  const sources = otherRegions({ regions: dataSet.replicas }, site)
+  const sources = otherRegions(config, site)
   const bridge = new Bridge({ region: site, sources, topic: ordersTopic, open, log })
   const control = createControlListener(secrets.control)
   control.get('/positions', async () => bridge.positions())
@@ -38,5 +38,5 @@ async function startBridge(dataSet: DataSet): Promise<void> {
   log.info('bridging')
 }
 
-for (const dataSet of dataSetsInRegion(config.dataSets, site)) await startBridge(dataSet)
+for (const dataSet of config.dataSets) await startBridge(dataSet)
 process.on('SIGTERM', () => process.exit(0))

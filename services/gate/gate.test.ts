@@ -19,7 +19,7 @@ void test('a leaving gate is not ready for reads unless its region becomes the w
     openPostgres: nobody,
     openKafka: nobody,
     kafka: 'kafka.invalid:1',
-    redis: null,
+    redis: 'redis.invalid:1',
     bridge: () => 'bridge.invalid:1',
     gate: () => 'gate.invalid:1',
     app: 'app.invalid:1',

@@ -52,8 +52,7 @@ export interface GateOptions {
   readonly openPostgres: (duty: string) => Promise<Session>
   readonly openKafka: OpenKafka
   readonly kafka: string
-  /** Address of Redis; null if the region has none, which disables the cache and the projection. */
-  readonly redis: string | null
+  readonly redis: string
   readonly bridge: (region: Region) => string
   readonly gate: (region: Region) => string
   /** `host:port` of the local app. */
@@ -76,10 +75,10 @@ export class Gate implements PublicHandlers, ControlHandlers {
   readonly #watch: PostgresWatch
   readonly #waiting = new ConditionVariable()
   readonly #app: RegionApp
-  readonly #cache: Cache | null = null
+  readonly #cache: Cache
   readonly #relay: Relay
-  readonly #projection: Projection | null = null
-  readonly #redis: readonly RedisPort[] = []
+  readonly #projection: Projection
+  readonly #redis: readonly RedisPort[]
   /** Null before the first check: the gate forwards requests to the app, but does not yet report it as alive. */
   #isServing: boolean | null = null
   #pendingAppCheck: Promise<boolean> | null = null
@@ -91,13 +90,11 @@ export class Gate implements PublicHandlers, ControlHandlers {
     this.#options = options
     this.events = new EventLog('gate', region, dataSet.name, log)
     this.regions = [region, ...options.others]
-    if (options.redis !== null) {
-      const cacheRedis = connectRedis(options.redis, dataSet.place, 250)
-      const projectionRedis = connectRedis(options.redis, dataSet.place, 5000)
-      this.#redis = [cacheRedis, projectionRedis]
-      this.#cache = new Cache(cacheRedis)
-      this.#projection = new Projection({ ...options, redis: projectionRedis })
-    }
+    const cacheRedis = connectRedis(options.redis, dataSet.place, 250)
+    const projectionRedis = connectRedis(options.redis, dataSet.place, 5000)
+    this.#redis = [cacheRedis, projectionRedis]
+    this.#cache = new Cache(cacheRedis)
+    this.#projection = new Projection({ ...options, redis: projectionRedis })
     this.#watch = new PostgresWatch(options.openPostgres)
     this.#app = new RegionApp(options.app, options.standbyCapacity)
     this.#commands = this.#performer()
@@ -170,7 +167,7 @@ export class Gate implements PublicHandlers, ControlHandlers {
     void this.#runProcedure(this.#steps.watch())
     void this.#watchApp()
     this.#relay.start()
-    this.#projection?.start()
+    this.#projection.start()
   }
 
   async #watchApp(): Promise<void> {
@@ -198,7 +195,7 @@ export class Gate implements PublicHandlers, ControlHandlers {
     await this.controlListener.close()
     this.#isStopped = true
     this.#watch.close()
-    await Promise.all([this.#relay.stop(), this.#projection?.stop()])
+    await Promise.all([this.#relay.stop(), this.#projection.stop()])
     await this.#app.close()
     for (const redis of this.#redis) redis.disconnect()
   }
@@ -251,13 +248,13 @@ export class Gate implements PublicHandlers, ControlHandlers {
     // Avoid the local Postgres during a drain: it is about to stop, and even a read can write WAL (hint bits).
     const early = isForwarded || this.#steps.drainingTo === null ? null : await this.#readElsewhere(path)
     if (early !== null && !isAbsent(early)) return found(early, 'forwarded')
-    const cached = epoch === null || this.#cache === null ? null : await this.#cache.get(path, epoch)
+    const cached = epoch === null ? null : await this.#cache.get(path, epoch)
     if (cached !== null) return found(cached, 'cache')
     let here: ReadResponse | null = null
     let reason: unknown = new Error('the resource is not in this region, and no other region is reachable')
     try {
       here = await this.#app.read(path)
-      if (epoch !== null && here.status === 200 && here.maxAgeS > 0) void this.#cache?.put(path, here, epoch)
+      if (epoch !== null && here.status === 200 && here.maxAgeS > 0) void this.#cache.put(path, here, epoch)
     } catch (error) {
       reason = error
       void this.#checkApp()
@@ -304,7 +301,7 @@ export class Gate implements PublicHandlers, ControlHandlers {
   async bus(): Promise<BusReply> {
     return {
       region: this.#options.region,
-      projection: (await this.#projection?.counts()) ?? null,
+      projection: await this.#projection.counts(),
       relay: this.#relay.status(),
     }
   }

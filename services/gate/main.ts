@@ -1,7 +1,6 @@
 // Entry point of a region's gates, one per data set.
-import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#services/shared/reference/data-set.ts'
+import { type DataSet, portsOf, topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { otherRegions } from '#schema/topology/layout.ts'
-import { regionsWith } from '#services/shared/reference/hosts.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import { ports } from '#schema/topology/sites.ts'
 import { loadSecrets } from '#util/config.ts'
@@ -30,7 +29,7 @@ async function startGate(dataSet: DataSet): Promise<void> {
   const own = portsOf(dataSet)
   const gate = new Gate({
     region: site,
-    others: otherRegions({ regions: dataSet.replicas }, site),
+    others: otherRegions(config, site),
     dataSet,
     commit: config.commit,
     keepsOutbox: isCold(config.pattern),
@@ -49,7 +48,7 @@ async function startGate(dataSet: DataSet): Promise<void> {
       }),
     openKafka: withTopicPrefix(topicPrefixOf(dataSet), openKafka),
     kafka: `kafka.${site}:${servicePorts.kafka}`,
-    redis: regionsWith(config, 'redis').includes(site) ? `redis.${site}:${servicePorts.redis}` : null,
+    redis: `redis.${site}:${servicePorts.redis}`,
     bridge: (region) => `bridge.${region}:${own.control}`,
     gate: (region) => `gate.${region}:${own.app}`,
     app: `app.${site}:${own.app}`,
@@ -63,6 +62,6 @@ async function startGate(dataSet: DataSet): Promise<void> {
   log.info({ commit: config.commit }, 'listening')
 }
 
-for (const dataSet of dataSetsInRegion(config.dataSets, site)) await startGate(dataSet)
+for (const dataSet of config.dataSets) await startGate(dataSet)
 await feed.listen(ports.readiness)
 process.on('SIGTERM', () => process.exit(0))

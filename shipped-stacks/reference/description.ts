@@ -1,7 +1,6 @@
 // The capabilities and runbook defaults of the reference stack.
 import { formatMs } from '#schema/values.ts'
 import { regionsWith, storesIn } from '#services/shared/reference/hosts.ts'
-import type { Placement } from '#services/shared/reference/placement.ts'
 import { storeLabels, storeNames } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { RunbookDefaults } from '#schema/runbook/runbook.ts'
@@ -42,9 +41,9 @@ function isRelevant(name: string, value: unknown, topology: ReferenceTopology): 
 }
 
 function formatSetting([name, value]: readonly [string, unknown]): string {
-  if (name === 'replicas' || name === 'stores')
-    return Object.entries(value as Placement)
-      .map(([component, regions = []]) => `${component} in ${regions.join(',') || 'no region'}`)
+  if (name === 'stores')
+    return Object.entries(value as Record<string, readonly string[]>)
+      .map(([store, regions]) => `${store} in ${regions.join(',') || 'no region'}`)
       .join('; ')
   if (typeof value !== 'number') return `${name} ${formatSettingValue(value)}`
   if (name === 'standby-capacity') return `${name} ${value}/s`

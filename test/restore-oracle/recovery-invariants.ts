@@ -84,7 +84,7 @@ async function checkWindows(
   const check = { invariant: windowInvariant, variant: mayHaveGap ? 'caught up' : 'caught up without a gap' }
   const [first, last] = [samples.at(mayHaveGap ? -1 : 0), samples.at(-1)]
   if (!first || !last) return { ...check, status: 'unknown', reason: "the primary's WAL position was never read" }
-  const poll = async () => windowProblems(view.dataSet.replicas, await readRecoveryWindows(view), [first, last])
+  const poll = async () => windowProblems(view.topology.regions, await readRecoveryWindows(view), [first, last])
   const problems = await waitUntil(poll, catchUpWithinMs, signal)
   const reason = `${view.dataSet.name}: ${problems.join('; ') || `up to ${lsnFromBigInt(last.lsn)}`}`
   return { ...check, status: problems.length > 0 ? 'fail' : 'pass', reason }

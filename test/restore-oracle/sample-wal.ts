@@ -26,6 +26,6 @@ export function sampleWal(view: DataSetView, stop: AbortSignal): readonly WalSam
     await using postgres = new RegionPostgres(view, region)
     await repeat({ everyMs: intervalMs, immediate: true, signal: stop }, () => read(postgres)).ended
   }
-  void Promise.allSettled(view.dataSet.replicas.map(poll))
+  void Promise.allSettled(view.topology.regions.map(poll))
   return samples
 }

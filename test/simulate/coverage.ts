@@ -112,7 +112,7 @@ export const coveragePoints: Readonly<Record<string, readonly string[]>> = {
   drain: ['accepted', 'refused'],
   'planned move': ['completed', 'refused', 'aborted'],
   bridge: ['copy', 'foreign', 'refused'],
-  'data sets': ['one', 'several', 'in some regions only'],
+  'data sets': ['one', 'several'],
   pattern: patternNames,
   provisioner: ['full', 'standby', 'down', 'old-epoch'],
   fault: allFaultKinds,

@@ -14,7 +14,6 @@ export const runStream = 2
 const witnessStream = 3
 const dataSetStream = 4
 const fewStream = 5
-const replicaStream = 6
 
 const maxDriftPpm = 500
 const maxUptimeMs = 30 * 24 * 3_600_000
@@ -42,7 +41,6 @@ export function generateSchedule(seed: number, requested: ScheduleOptions): Sche
     seed,
     regionCount,
     hasWitness,
-    replicaCount: pickReplicaCount(seed, regionCount, hasWitness),
     ...generateDataSets(seed, commit, { ...options, ...homes }),
     pattern,
     commit,
@@ -80,13 +78,6 @@ function generateDataSets(
   const hasSeveral = commit === 'quorum' && options.regionCount === null && random.withProbability(0.25)
   const dataSetCount = options.dataSetCount ?? (hasSeveral ? random.pick([2, 2, 2, 2, 3, 4]) : 1)
   return { dataSetCount, aimedAt: random.between(0, dataSetCount - 1) }
-}
-
-/** A valid topology has at least three replicas, or two with a witness. */
-function pickReplicaCount(seed: number, regionCount: number, hasWitness: boolean): number | null {
-  const random = new SeededRandom(seed, replicaStream)
-  const [fewest, all] = hasWitness ? [2, regionCount - 1] : [3, regionCount]
-  return fewest < all && random.withProbability(0.7) ? random.between(fewest, all - 1) : null
 }
 
 /** A witness is only added to an even number of Postgres nodes. */

@@ -75,7 +75,7 @@ export class Lane {
 
   constructor(infrastructure: SharedInfrastructure, schedule: Schedule, dataSet: DataSet, all: readonly DataSet[]) {
     const { regions, timeline, random, network, clocks, coverage, etcd, fence, provisioner } = infrastructure
-    const { replicas } = dataSet
+    const replicas = schedule.hasWitness ? regions.slice(0, -1) : regions
     const { pattern } = schedule
     this.#infrastructure = infrastructure
     this.replicas = replicas
@@ -145,7 +145,9 @@ export class Lane {
     const areas = mapSites(areaNames, (name) => regionAt(regions, areaNames.indexOf(name) % regions.length))
     const layout = { regions, areas, witness: null, pattern }
     const settings = {
-      ...dataSetSettings(dataSet, all, schedule.commit),
+      ...dataSetSettings(dataSet, all),
+      regions: replicas,
+      commit: schedule.commit,
       electorate: regions,
       pattern,
       maxLossMs: schedule.maxLossMs,

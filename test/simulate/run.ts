@@ -83,8 +83,6 @@ class Run {
   all(): void {
     const world = this.#world
     world.coverage.count('data sets', world.lanes.length === 1 ? 'one' : 'several')
-    if (new Set(world.lanes.map(({ replicas }) => replicas.length)).size > 1)
-      world.coverage.count('data sets', 'in some regions only')
     world.coverage.count('pattern', this.#schedule.pattern)
     world.boot()
     this.#until('comes-back', livenessBounds.firstEpoch, 'a first epoch', ({ record }) => record?.state === 'active')
@@ -207,7 +205,7 @@ class Run {
     if (rest.length > 0) world.trace(-1, `REST: ${rest.map((site) => world.regions[site]).join(', ')} lost`)
     if (restCrash) this.#crashPrimary()
     const sinceMs = world.now
-    // A minority of regions can be a majority of a partially replicated data set.
+    // With a witness, a majority of the voters can lack a majority of the Postgres nodes.
     const lacksNodes = ({ agents, replicas }: Lane): boolean =>
       agents.filter(({ process }) => !rest.includes(process.site)).length <
       writeQuorumSize({ regions: replicas, commit: world.commit })

@@ -15,8 +15,6 @@ export interface Schedule {
   readonly hasWitness: boolean
   /** Data sets have their homes in consecutive regions. */
   readonly dataSetCount: number
-  /** Replicas of each data set except the first, starting at its home. Null means all regions. */
-  readonly replicaCount: number | null
   /** Index of the data set that faults target. Others in the same containers are affected too. */
   readonly aimedAt: number
   readonly pattern: PatternName

@@ -81,7 +81,6 @@ function without(schedule: Schedule, site: number): Schedule {
     ...schedule,
     regionCount,
     hasWitness: false,
-    replicaCount: null,
     clockPpm: schedule.clockPpm.filter((_, index) => index !== site),
     rest: all(schedule.rest).slice(0, regionCount - majority),
     faults: schedule.faults.map((fault) => {
@@ -99,8 +98,7 @@ function without(schedule: Schedule, site: number): Schedule {
 
 const scheduleSimplifications: readonly ((schedule: Schedule) => Schedule)[] = [
   (schedule) => ({ ...schedule, pattern: defaultPattern }),
-  (schedule) => ({ ...schedule, replicaCount: null }),
-  (schedule) => ({ ...schedule, hasWitness: false, replicaCount: null }),
+  (schedule) => ({ ...schedule, hasWitness: false }),
   (schedule) => ({ ...schedule, dataSetCount: schedule.aimedAt + 1 }),
   (schedule) => ({ ...schedule, dataSetCount: 1, aimedAt: 0 }),
   (schedule) => ({ ...schedule, clockPpm: schedule.clockPpm.map(() => 0) }),

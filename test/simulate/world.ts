@@ -37,13 +37,10 @@ export interface WorldObservers {
   readonly transcript: ((line: string) => void) | null
 }
 
-function dataSetsIn({ dataSetCount, replicaCount }: Schedule, regions: readonly Region[]): readonly DataSet[] {
+function dataSetsIn({ dataSetCount }: Schedule, regions: readonly Region[]): readonly DataSet[] {
   const around = (place: number): Region => regionAt(regions, place % regions.length)
-  const perExtraDataSet = <Value>(valueAt: (place: number) => Value): Record<string, Value> =>
-    Object.fromEntries(furtherNames.slice(0, dataSetCount - 1).map((name, at) => [name, valueAt(at + 1)]))
-  const length = replicaCount ?? regions.length
-  const replicas = perExtraDataSet((place) => Array.from({ length }, (_, at) => around(place + at)))
-  return dataSetsOf({ regions, home: around(0), 'more-data-sets': perExtraDataSet(around), replicas })
+  const further = furtherNames.slice(0, dataSetCount - 1).map((name, at) => [name, around(at + 1)] as const)
+  return dataSetsOf({ home: around(0), 'more-data-sets': Object.fromEntries(further) })
 }
 
 export class World implements SharedInfrastructure {

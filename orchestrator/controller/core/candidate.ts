@@ -126,11 +126,11 @@ export function eligibleCoordinators(state: State, primary: Region, now: number)
  * of either node requires a write to the epoch record.
  */
 export function preferredEtcdLeaders(state: State, primary: Region, now: number): readonly Region[] {
-  const { electorate, regions, hasPair, leaderAvoids } = state.settings
+  const { electorate, regions, commit, leaderAvoids } = state.settings
   const able = eligibleCoordinators(state, primary, now)
   const avoidance = (region: Region): number => Number(leaderAvoids?.includes(region) === true)
   const places = able.some(avoidance) ? able.toSorted((left, right) => avoidance(left) - avoidance(right)) : able
-  if (!hasPair) return places
+  if (!isPair(regions, commit)) return places
   const witnessing = electorate.filter(
     (elector) =>
       !regions.includes(elector) &&

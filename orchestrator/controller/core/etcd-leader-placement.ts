@@ -1,5 +1,6 @@
 // Keeps the etcd leader out of the primary's region, so that a failover does not wait for an election.
 import type { Region } from '#schema/topology/sites.ts'
+import { isPair } from '#services/shared/reference/topology.ts'
 import { preferredEtcdLeaders } from './candidate.ts'
 import { timings } from './settings.ts'
 import { announce, type Leadership, type State, type Transition } from './state.ts'
@@ -27,8 +28,8 @@ export function placeEtcdLeader(transition: Transition): void {
   // The etcd leader is already in a better region, which has only just become reachable again.
   if (eligible.includes(etcdLeader) && eligible.indexOf(etcdLeader) < eligible.indexOf(to)) return
   // Stay on the witness even if its controller is down. Elsewhere, one broken link could cut the primary off from etcd.
-  const { regions, hasPair } = transition.state.settings
-  if (hasPair && !regions.includes(etcdLeader)) return
+  const { regions, commit } = transition.state.settings
+  if (isPair(regions, commit) && !regions.includes(etcdLeader)) return
   const reason = `Moving the etcd leader from ${etcdLeader} to ${to} to avoid an election during a failover`
   announce(transition, 'move-leader', reason, leadership.promotion.fence.claim.epoch, { from: etcdLeader, to })
   transition.effects.push({ kind: 'move-leader', promotion: leadership.promotion, from: etcdLeader, to })

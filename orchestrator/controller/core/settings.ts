@@ -4,7 +4,7 @@ import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#services/share
 import type { PatternName } from '#services/shared/reference/patterns/patterns.ts'
 import { permitRenewMs, permitValidMs } from '#services/shared/reference/permit.ts'
 import type { Region } from '#schema/topology/sites.ts'
-import { type CommitMode, isPair } from '#services/shared/reference/topology.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 
 export const timings = Object.freeze({
   /**
@@ -189,8 +189,6 @@ export interface Settings {
    * set, which alone places the etcd leader.
    */
   readonly leaderAvoids: readonly Region[] | null
-  /** Whether any data set has only two nodes (`isPair`). If so, the etcd leader is placed on the witness. */
-  readonly hasPair: boolean
   readonly pattern: PatternName
   readonly home: Region
   readonly commit: CommitMode
@@ -200,13 +198,11 @@ export interface Settings {
 
 /** The settings that follow from a data set. @param all the data sets of its world */
 export function dataSetSettings(
-  { name, home, replicas, place }: DataSet,
+  { name, home, place }: DataSet,
   all: readonly DataSet[],
-  commit: CommitMode,
-): Pick<Settings, 'dataSet' | 'home' | 'regions' | 'commit' | 'leaderAvoids' | 'hasPair'> {
+): Pick<Settings, 'dataSet' | 'home' | 'leaderAvoids'> {
   const leaderAvoids = place === 0 ? all.slice(1).map((other) => other.home) : null
-  const hasPair = all.some((dataSet) => isPair(dataSet.replicas, commit))
-  return { dataSet: name, home, regions: replicas, commit, leaderAvoids, hasPair }
+  return { dataSet: name, home, leaderAvoids }
 }
 
 export function majorityOf(count: number): number {

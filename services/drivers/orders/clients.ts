@@ -10,7 +10,7 @@ import { loadWorldConfig } from '#services/shared/reference/config.ts'
 import { createOrdersDriver } from './orders.ts'
 
 export function createClients(area: Area): readonly ClientSetup[] {
-  const { dataSets, attachments } = loadWorldConfig()
+  const { dataSets, regions, attachments } = loadWorldConfig()
   const attempt = attemptRequest.bind(null, createConnectionPool())
   const readerOf = (region: Region, port: number): Driver['invoke'] => {
     const driver = createOrdersDriver({
@@ -26,7 +26,7 @@ export function createClients(area: Area): readonly ClientSetup[] {
     dataSet: dataSet.name,
     prepare: async () => ({
       ...createOrdersDriver({ area, attachments, attempt, origin: `http://${dnsNamesOf(dataSet.name).writes}` }),
-      replicas: async () => new Map(dataSet.replicas.map((region) => [region, readerOf(region, portsOf(dataSet).app)])),
+      replicas: async () => new Map(regions.map((region) => [region, readerOf(region, portsOf(dataSet).app)])),
     }),
   }))
 }

@@ -28,7 +28,7 @@ const clockEnvironment = z.object({ LD_PRELOAD: z.string().exactOptional() })
 export type WorldConfig = AddressPlan &
   ReferenceLayout &
   Pick<TestbedConfig, 'world' | 'secretsFile' | 'logLevel'> &
-  Pick<ReferenceTopology, 'home' | 'replicas' | 'app' | 'commit' | 'pattern' | 'backups' | 'attachments'> &
+  Pick<ReferenceTopology, 'home' | 'app' | 'commit' | 'pattern' | 'backups' | 'attachments'> &
   Readonly<{
     /** The first one is at `home`. */
     dataSets: readonly DataSet[]

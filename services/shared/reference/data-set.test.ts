@@ -30,7 +30,7 @@ void test('each data set has unique ports, except for shared services', () => {
 })
 
 void test('orders comes first; additional data sets keep their order and have a topic prefix', () => {
-  const sets = dataSetsOf({ regions: [a, b, c], home: a, 'more-data-sets': { stock: b, users: c } })
+  const sets = dataSetsOf({ home: a, 'more-data-sets': { stock: b, users: c } })
   assert.deepEqual(
     sets.map(({ name, home }) => `${name} ${home}`),
     ['orders a', 'stock b', 'users c'],

@@ -3,14 +3,11 @@
 import { z } from 'zod'
 import { ports, type Region } from '#schema/topology/sites.ts'
 import { servicePorts } from '../ports.ts'
-import type { Placement } from './placement.ts'
 
 export type DataSet = Readonly<{
   name: string
   /** The primary region in normal operation. */
   home: Region
-  /** The regions that store it, including `home`, in topology order. */
-  replicas: readonly Region[]
   /** Zero-based index among the world's data sets. */
   place: number
 }>
@@ -30,33 +27,26 @@ export const maxAdditionalDataSets = 3
 
 /** The topology settings that define the data sets. */
 export interface DataSetSettings {
-  readonly regions: readonly Region[]
   readonly home: Region
   /** The home region of each additional data set, by name. */
   readonly 'more-data-sets': Readonly<Record<string, Region>>
-  /** The regions of each data set that is not replicated everywhere. */
-  readonly replicas?: Placement | undefined
 }
 
-/** The built-in data set, which is replicated to every region. */
-export function builtInDataSet({ home, regions }: Pick<DataSetSettings, 'home' | 'regions'>): DataSet {
-  return { name: firstDataSet, home, replicas: regions, place: 0 }
+export function builtInDataSet({ home }: Pick<DataSetSettings, 'home'>): DataSet {
+  return { name: firstDataSet, home, place: 0 }
 }
 
 export function dataSetsOf(settings: DataSetSettings): readonly DataSet[] {
-  const others = Object.entries(settings['more-data-sets']).map(([name, home], index) => {
-    const replicas = settings.regions.filter((region) => settings.replicas?.[name]?.includes(region) ?? true)
-    return { name, home, replicas, place: index + 1 }
-  })
+  const others = Object.entries(settings['more-data-sets']).map(([name, home], index) => ({
+    name,
+    home,
+    place: index + 1,
+  }))
   return [builtInDataSet(settings), ...others]
 }
 
 export function homesOf(settings: DataSetSettings): readonly Region[] {
   return dataSetsOf(settings).map(({ home }) => home)
-}
-
-export function dataSetsInRegion(dataSets: readonly DataSet[], region: Region): readonly DataSet[] {
-  return dataSets.filter(({ replicas }) => replicas.includes(region))
 }
 
 export type Ports = Readonly<Record<keyof typeof ports | keyof typeof servicePorts, number>>

@@ -1,14 +1,13 @@
 // The hosts of the reference stack in each site.
 import { isRemoteArea, type Layout } from '#schema/topology/layout.ts'
 import type { LinkClass, Region, Site } from '#schema/topology/sites.ts'
-import type { Placement } from './placement.ts'
 import { type StoreName, storeNames, stores } from './stores.ts'
 import { areaHosts, regionHosts, witnessHosts } from './host-numbers.ts'
 
 export type ReferenceLayout = Layout &
   Readonly<{
-    /** The regions of each store that is not in every region. In the view of one data set, only that data set's regions. */
-    stores?: Placement<StoreName> | undefined
+    /** The regions of each store that is dormant or lost in the others. A drill observes this; it is not a setting. */
+    stores?: Readonly<Partial<Record<StoreName, readonly Region[]>>> | undefined
     /** Each region has an object store, and the primary archives into it. */
     backups?: boolean | undefined
     /** Each region has an object store, and the app keeps attachments in it. */

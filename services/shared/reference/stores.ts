@@ -10,8 +10,6 @@ interface Store {
   readonly label: string
   /** A plural noun for the items that are compared between regions after a drill. */
   readonly compared: string
-  /** Why a write region needs this store, for error messages; null if the store is optional. */
-  readonly neededFor: string | null
   /** The containers that exist only in regions with this store. */
   readonly hosts: readonly RegionHost[]
 }
@@ -27,7 +25,6 @@ const derived = {
   kafka: {
     label: 'Kafka',
     compared: 'events since the drill began',
-    neededFor: 'the events of its writes',
     hosts: ['kafka', 'bridge'],
     holds: 'event',
     // ApiVersions (kafka.apache.org/protocol): size 10, API key 18, version 0, correlation id 1, no client id. Any answer will do.
@@ -40,7 +37,6 @@ const derived = {
   redis: {
     label: 'Redis',
     compared: 'projections',
-    neededFor: null,
     hosts: ['redis'],
     holds: 'projection',
     // Redis returns an error instead while it is loading its data.
@@ -49,7 +45,6 @@ const derived = {
   objects: {
     label: 'Objects',
     compared: 'attachments of the drill',
-    neededFor: 'its attachments',
     // The container is also needed for backups, so `hostsOf` handles it separately.
     hosts: [],
     holds: 'attachment',
@@ -61,7 +56,6 @@ const derived = {
 const postgres: Store = {
   label: 'Postgres',
   compared: 'rows',
-  neededFor: 'its writes',
   hosts: ['postgres', 'app', 'gate'],
 }
 

@@ -10,10 +10,8 @@ import { drillMs, durationWithin } from '#schema/values.ts'
 import { totalRate } from '#schema/runbook/runbook-load.ts'
 import { diskSettings } from '#schema/topology/disks.ts'
 import { type DataSet, dataSetName, maxAdditionalDataSets } from './data-set.ts'
-import { regionsWith, storesIn } from './hosts.ts'
+import type { ReferenceLayout } from './hosts.ts'
 import { patternNames, defaultPattern } from './patterns/patterns.ts'
-import { replicasSchema, storesSchema } from './placement.ts'
-import { mapStores, storeNames } from './stores.ts'
 
 /** Milliseconds of replication lag. 0: nothing may be lost. */
 const maxLossMs = drillMs.min(0)
@@ -74,13 +72,6 @@ export const referenceTopology = z.strictObject({
     description:
       'Data sets in addition to the built-in `orders`, each mapped to its home region. Each fails over independently.',
   }),
-  replicas: replicasSchema.optional().meta({
-    description:
-      'The regions that replicate each additional data set, such as `stock: [b, c, d]`. By default, all regions.',
-  }),
-  stores: storesSchema.optional().meta({
-    description: 'The regions in which each store runs, such as `redis: [a, b]`. By default, all regions.',
-  }),
   backups: z.boolean().default(false).meta({
     description: 'Archive backups and WAL to an object store that is replicated to every region.',
   }),
@@ -114,7 +105,7 @@ export const referenceTopology = z.strictObject({
   ...diskSettings.shape,
   ...hostSettings.shape,
 })
-export type ReferenceTopology = z.infer<typeof referenceTopology>
+export type ReferenceTopology = z.infer<typeof referenceTopology> & Pick<ReferenceLayout, 'stores'>
 
 export function isReference(topology: Topology): topology is ReferenceTopology {
   return topology.stack === 'reference'
@@ -125,15 +116,7 @@ export function hasClockLibrary({ clocks, backups }: ReferenceTopology): boolean
   return clocks || backups
 }
 
-/** Restricts a topology to one data set. All sites remain, but regions that do not replicate it have no stores. */
-export function topologyForDataSet(
-  { replicas: _stated, ...world }: ReferenceTopology,
-  { home, replicas }: DataSet,
-): ReferenceTopology {
-  const alone = { ...world, home, 'more-data-sets': {} }
-  if (replicas.length === world.regions.length) return alone
-  const stores = mapStores(storesIn(world, storeNames), (store) =>
-    regionsWith(world, store).filter((region) => replicas.includes(region)),
-  )
-  return { ...alone, stores: { ...world.stores, ...stores } }
+/** Restricts a topology to one data set. */
+export function topologyForDataSet(world: ReferenceTopology, { home }: DataSet): ReferenceTopology {
+  return { ...world, home, 'more-data-sets': {} }
 }

@@ -101,7 +101,7 @@ export async function findWrites(
   writes: readonly Operation[],
 ): Promise<readonly string[]> {
   const view = viewFor(world, dataSet)
-  const replicas = view.dataSet.replicas.filter((site) => regions.includes(site))
+  const replicas = view.topology.regions.filter((site) => regions.includes(site))
   const nodes = await readNodes(view, replicas, queryTimeoutMs)
   const primary = regions.find((region) => nodes[region]?.role === 'primary')
   if (primary === undefined) throw new Error('no surviving region is primary')
@@ -129,7 +129,7 @@ async function readNodes(view: DataSetView, regions: readonly Region[], timeoutM
 /** A primary of a superseded epoch cannot commit, so it is reported as down. */
 export async function readRoles(world: ReferenceWorld, dataSet: DataSet, sampleTimeoutMs?: number): Promise<Roles> {
   const view = viewFor(world, dataSet)
-  const members = view.dataSet.replicas.map((site) => ({ site, service: 'postgres' }))
+  const members = view.topology.regions.map((site) => ({ site, service: 'postgres' }))
   // A sample delays nothing, so it need not ask Docker.
   const stopped = sampleTimeoutMs === undefined ? await listStopped(world) : []
   const running = members.filter((member) => !includesTarget(stopped, member)).map(({ site }) => site)
@@ -147,19 +147,19 @@ export async function readRoles(world: ReferenceWorld, dataSet: DataSet, sampleT
 }
 
 /** Exports are the WAL tails that rewinds have discarded. Skips unresponsive agents. */
-function monitorExports({ control, dataSet }: DataSetView): () => Promise<readonly ExportedTail[]> {
+function monitorExports({ control, topology }: DataSetView): () => Promise<readonly ExportedTail[]> {
   const get = <Shape extends z.ZodType>(region: Region, path: string, reply: Shape): Promise<z.infer<Shape> | null> =>
     control(`postgres.${region}`, { method: 'GET', path, reply, timeoutMs: queryTimeoutMs }).catch(() => null)
   const list = async (region: Region): Promise<readonly string[]> =>
     (await get(region, '/exports', z.object({ exports: z.array(z.string()) })))?.exports ?? []
-  const earlier = dataSet.replicas.map(list)
+  const earlier = topology.regions.map(list)
   const readNew = async (region: Region, index: number): Promise<readonly (ExportedTail | null)[]> => {
     const old = new Set(await earlier[index])
     const names = (await list(region)).filter((name) => !old.has(name))
     return Array.fromAsync(names, (name) => get(region, `/exports/${encodeURIComponent(name)}`, exportedTail))
   }
   return async () => {
-    const tails = (await Promise.all(dataSet.replicas.map(readNew))).flat()
+    const tails = (await Promise.all(topology.regions.map(readNew))).flat()
     return tails.filter((tail) => tail !== null).toSorted((left, right) => (left.name < right.name ? -1 : 1))
   }
 }

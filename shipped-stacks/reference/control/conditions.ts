@@ -10,7 +10,7 @@ import { includesTarget, type Target } from '#schema/topology/service.ts'
 /** A snapshot of one data set. A status is null if its process did not respond. */
 export interface WorldView {
   readonly controllers: Readonly<Record<Region, ControllerStatus | null>>
-  /** This and the following fields cover only regions that have a replica of the data set. */
+  /** This and the following fields do not cover the witness. */
   readonly agents: Readonly<Record<Region, AgentStatus | null>>
   /** Results of the gates' readiness checks. */
   readonly readyForReads: Readonly<Record<Region, boolean>>

@@ -1,7 +1,6 @@
 // Access to one data set of a running reference world. Data sets share hosts and use different ports.
 import { builtInDataSet, type DataSet, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { isReference, type ReferenceTopology, topologyForDataSet } from '#services/shared/reference/topology.ts'
-import type { Site } from '#schema/topology/sites.ts'
 import { UserError } from '#util/errors.ts'
 import { labelledConditions } from '#util/wait.ts'
 import type { Gateway, ContainerWorld } from '#stacks/plugin.ts'
@@ -34,11 +33,6 @@ export function dataSetViews(world: ReferenceWorld): readonly [DataSetView, ...D
   return [ordersView(world), ...others.map((dataSet) => viewOf(world, dataSet))]
 }
 
-/** Returns the views of the data sets that have a replica in `site`. */
-export function dataSetViewsAt(world: ReferenceWorld, site: Site | null): readonly DataSetView[] {
-  return dataSetViews(world).filter(({ dataSet }) => dataSet.replicas.some((region) => region === site))
-}
-
 function viewOf(world: ReferenceWorld, dataSet: DataSet): DataSetView {
   const port = portsOf(dataSet).control
   const topology = dataSet.place === 0 ? world.topology : topologyForDataSet(world.topology, dataSet)
@@ -53,12 +47,11 @@ export function unmetConditionsAcrossDataSets(
   return labelledConditions(named, ({ view }) => missingIn(view))
 }
 
-/** Joins the proofs from all data sets in a site. Returns null if any of them has no proof yet. */
+/** Joins the proofs from all data sets. Returns null if any of them has no proof yet. */
 export async function proveInEachDataSet(
   world: ReferenceWorld,
-  site: Site | null,
   prove: (view: DataSetView) => Promise<string | null>,
 ): Promise<string | null> {
-  const shown = await Promise.all(dataSetViewsAt(world, site).map(prove))
+  const shown = await Promise.all(dataSetViews(world).map(prove))
   return shown.includes(null) ? null : [...new Set(shown)].join('; ')
 }

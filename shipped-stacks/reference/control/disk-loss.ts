@@ -13,7 +13,7 @@ import { describePoint, readRecoveryWindows, type StoreWindow } from './recovery
 
 export async function readDisks(view: DataSetView): Promise<DiskAssessment> {
   const replies = electorateOf(view.topology).map((region) => queryController(view, region, 2000).catch(() => []))
-  return assessDisks({ ...view.topology, regions: [...view.dataSet.replicas] }, (await Promise.all(replies)).flat())
+  return assessDisks(view.topology, (await Promise.all(replies)).flat())
 }
 
 /** The end of each store's recovery window, furthest first. */

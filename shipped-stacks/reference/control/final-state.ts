@@ -11,7 +11,7 @@ import { readWorldView } from './view-world.ts'
 
 /** @throws Error if a store does not respond */
 export async function prepareFinalReads(view: DataSetView): Promise<FinalStateReader> {
-  const { world, dataSet, topology } = view
+  const { world, topology } = view
   const awake = withoutDormant(topology, await readDormantTargets(world))
   const baseline = await readBaseline({ ...view, topology: awake }, topology.home)
   return async ({ drill, operations, lostRegions, events, progress, signal, failureOf }) => {
@@ -24,7 +24,7 @@ export async function prepareFinalReads(view: DataSetView): Promise<FinalStateRe
       view: { ...view, topology: withoutDormant(topology, dormant) },
       drill,
       primary: currentPrimary(snapshot),
-      live: dataSet.replicas.filter(
+      live: topology.regions.filter(
         (site) => running.includes(site) && !includesTarget(dormant, { site, service: 'postgres' }),
       ),
       baseline,

@@ -39,14 +39,14 @@ void test('a failover tries a controller outside the home region first, then all
 })
 
 /** Two data sets: `orders` (home a) and `stock` (home b). `primaries` is keyed by control port. */
-function worldWith(primaries: Readonly<Record<number, Region>>, replicas = {}): readonly DataSetView[] {
+function worldWith(primaries: Readonly<Record<number, Region>>): readonly DataSetView[] {
   const fake = createFakeWorld()
   const control: ContainerWorld['gateway']['control'] = async (host, { port = ports.control, reply }) => {
     const primary = primaries[port]
     if (primary === undefined || !host.startsWith('controller.')) throw new Error(`${host} does not answer`)
     return reply.parse(fakeControllerStatus(a, 3, primary))
   }
-  const topology = { ...fake.topology, 'more-data-sets': { stock: b }, replicas }
+  const topology = { ...fake.topology, 'more-data-sets': { stock: b } }
   return dataSetViews({ ...fake, topology, gateway: { ...fake.gateway, control } })
 }
 
@@ -65,16 +65,6 @@ void test('a command applies to the data sets that it would move, or to the firs
   assert.equal(await namesOf({ [orders]: a, [stock]: b }, { kind: 'switchover', to: c }), 'orders stock')
   // No region accepts writes in this fake world.
   assert.equal(await namesOf({ [orders]: a, [stock]: b }, { kind: 'failover' }), 'orders stock')
-})
-
-void test('skips a data set without a replica at the destination, and fails if it is the only one', async () => {
-  const views = worldWith({ [ports.control]: a, [portsOf({ place: 1 }).control]: b }, { stock: [a, b] })
-  const move = { kind: 'switchover', to: c, acceptDataLoss: false } as const
-  assert.deepEqual(await selectDataSetsToMove(views, move), views.slice(0, 1))
-  await assert.rejects(
-    selectDataSetsToMove(views.slice(1), move),
-    /region c has no replica of stock \(a, b\); choose a region that has one$/,
-  )
 })
 
 void test('a switchover is requested up to three times if it is refused, and once if it is aborted', async () => {

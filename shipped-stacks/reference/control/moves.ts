@@ -81,7 +81,7 @@ export async function failover(
     ...(options.to === null ? {} : { to: options.to }),
   }
   const { home } = view.topology
-  const first = options.to ?? view.dataSet.replicas.find((region) => region !== home) ?? home
+  const first = options.to ?? view.topology.regions.find((region) => region !== home) ?? home
   return sendCommand(view, '/failover', body, [first, ...otherElectors(view.topology, first)], onSend).catch(
     async (error: unknown) => {
       const advice = error instanceof MoveFailed ? await describeDiskLoss(view) : null
@@ -101,40 +101,27 @@ interface PrimaryState {
   readonly takesWrites: boolean
 }
 
-/** False if the destination has no replica of the data set. */
-function canGo(view: DataSetView, move: OperatorCommand): boolean {
-  const goal = moveDestination(move, view)
-  return goal === null || view.dataSet.replicas.includes(goal)
-}
-
 async function placesOf(views: readonly DataSetView[], move: OperatorCommand): Promise<readonly PrimaryState[]> {
   return Promise.all(
-    views
-      .filter((view) => canGo(view, move))
-      .map(async (view) => {
-        const [goal, snapshot] = [moveDestination(move, view), await readWorldView(view)]
-        return {
-          view,
-          isThere: goal !== null && currentPrimary(snapshot) === goal,
-          takesWrites: acceptsWrites(snapshot),
-        }
-      }),
+    views.map(async (view) => {
+      const [goal, snapshot] = [moveDestination(move, view), await readWorldView(view)]
+      return {
+        view,
+        isThere: goal !== null && currentPrimary(snapshot) === goal,
+        takesWrites: acceptsWrites(snapshot),
+      }
+    }),
   )
 }
 
 /**
  * Selects the data sets that a command would move. A failover, which causes an outage, skips those that accept writes.
  * If none remains, selects the first, so that the operator still gets a controller's response.
- * @throws EnvironmentError if the destination has no replica of any data set
  */
 export async function selectDataSetsToMove(
   views: readonly DataSetView[],
   move: OperatorCommand,
 ): Promise<readonly DataSetView[]> {
-  if (!views.some((view) => canGo(view, move))) {
-    const held = views.map(({ dataSet }) => `${dataSet.name} (${dataSet.replicas.join(', ')})`).join(' or ')
-    throw new EnvironmentError(`region ${move.to} has no replica of ${held}; choose a region that has one`)
-  }
   if (views.length === 1) return views
   const places = await placesOf(views, move)
   const concerned = places.filter((place) => !place.isThere && !(move.kind === 'failover' && place.takesWrites))

@@ -50,7 +50,7 @@ export async function pendingRestores(
 ): Promise<readonly (NonNullable<PendingRestore> & { readonly region: Region })[]> {
   if (!view.topology.backups) return []
   const call = { method: 'GET', path: '/point-in-time', reply: pendingRestore, timeoutMs: 1000 } as const
-  const replies = view.dataSet.replicas.map(async (region) => {
+  const replies = view.topology.regions.map(async (region) => {
     const pending = await view.control(`postgres.${region}`, call).catch(() => null)
     return pending === null ? [] : [{ region, ...pending }]
   })

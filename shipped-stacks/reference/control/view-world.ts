@@ -116,7 +116,7 @@ async function isGateReady({ world, dataSet }: DataSetView, region: Region, path
 /** Never rejects. @param stopped containers to skip */
 export async function readWritableRegions(view: DataSetView, stopped: readonly Target[]): Promise<readonly Region[]> {
   const { dormant } = await sizesOf(view)
-  const awake = view.dataSet.replicas.filter(
+  const awake = view.topology.regions.filter(
     (site) => !includesTarget([...dormant, ...stopped], { site, service: 'gate' }),
   )
   const ready = await Promise.all(awake.map((site) => isGateReady(view, site, '/readyz?for=writes').catch(() => false)))
@@ -129,7 +129,7 @@ export async function readWorldView(view: DataSetView): Promise<WorldView> {
     query: (region: Region) => Promise<Value>,
     otherwise: Value,
   ): Promise<Readonly<Record<Region, Value>>> => {
-    const entries = view.dataSet.replicas.map(
+    const entries = view.topology.regions.map(
       async (region) => [region, await query(region).catch(() => otherwise)] as const,
     )
     return Object.fromEntries(await Promise.all(entries))

@@ -1,6 +1,6 @@
 // The services, networks and volumes of the reference stack. docker-compose.yml is the result for the default topology.
 import { areasOf, mapSites } from '#schema/topology/layout.ts'
-import { dataSetsInRegion, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
+import { dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { hasClockLibrary, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { withClock } from '#schema/faults/clock-skew.ts'
 import { ports, type Region } from '#schema/topology/sites.ts'
@@ -44,7 +44,7 @@ function appSettings(topology: ReferenceTopology, region: Region): Settings {
   }
   const environment = { PORT: `${ports.app}`, ...database }
   if (topology.app !== null) return { environment }
-  const offsets = dataSetsInRegion(dataSetsOf(topology), region).map((dataSet) => portsOf(dataSet).app - ports.app)
+  const offsets = dataSetsOf(topology).map((dataSet) => portsOf(dataSet).app - ports.app)
   const objects = topology.attachments ? { OBJECTS: `objects.${region}` } : {}
   return {
     command: [...busyNode, 'services/shop/main.cjs'],
@@ -109,8 +109,8 @@ export function containersOf(topology: ReferenceTopology): readonly SiteContaine
 export function originsOf(topology: ReferenceTopology): Origins {
   return {
     hosts: mapSites(topology.regions, (region) => `gate.${region}`),
-    dataSets: dataSetsOf(topology).map(({ name, home, replicas, place }) => {
-      return { name, home, regions: [...replicas], port: portsOf({ place }).app }
+    dataSets: dataSetsOf(topology).map(({ name, home, place }) => {
+      return { name, home, regions: [...topology.regions], port: portsOf({ place }).app }
     }),
     healthUrl: steeringOf(topology)['health-check'].url ?? null,
     // Slightly above the gate's write timeout of 2.5 s.

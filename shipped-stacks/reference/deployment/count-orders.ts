@@ -1,5 +1,5 @@
 // Counts the orders that deleting a world would discard.
-import { type DataSet, dataSetsInRegion, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
+import { type DataSet, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { readinessCustomer } from '#services/shared/reference/own-customers.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import { dataSetViews, type ReferenceWorld } from '../control/data-set-view.ts'
@@ -14,8 +14,7 @@ const countsWithinMs = 60_000
 export async function countOrders(world: ReferenceWorld): Promise<number | null> {
   const { topology } = world
   const byRegion = topology.regions.map(async (region) => {
-    const dataSets = dataSetsInRegion(dataSetsOf(topology), region)
-    const counts = await Promise.all(dataSets.map((dataSet) => countIn(world, region, dataSet)))
+    const counts = await Promise.all(dataSetsOf(topology).map((dataSet) => countIn(world, region, dataSet)))
     return counts.includes(null) ? null : counts.reduce<number>((sum, count) => sum + (count ?? 0), 0)
   })
   const diskChecks = dataSetViews(world).map(async (view) => {

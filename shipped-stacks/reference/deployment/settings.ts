@@ -2,7 +2,6 @@
 import { stringify } from 'yaml'
 import { type Layout, regionAt } from '#schema/topology/layout.ts'
 import { encodeLinks } from '#schema/topology/links.ts'
-import { encodePlacement, type Placement } from '#services/shared/reference/placement.ts'
 import { referenceTopology, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { topologyDifferences } from '#schema/topology/topology-difference.ts'
 import { linksText } from '#services/shared/topology-settings.ts'
@@ -10,14 +9,6 @@ import { linksText } from '#services/shared/topology-settings.ts'
 /** Returns the `links` setting in topology syntax, or `{}` if all links have their defaults. */
 export function explicitLinks({ links }: Layout): { readonly links?: Readonly<Record<string, string>> } {
   return encodeLinks(links) === '' ? {} : { links: linksText(links) }
-}
-
-/** Returns the `replicas` or `stores` setting, or `{}` if it has its default. */
-export function explicitPlacement<Key extends 'replicas' | 'stores'>(
-  key: Key,
-  world: Partial<Record<Key, Placement | undefined>>,
-): Readonly<Record<string, Placement | undefined>> {
-  return encodePlacement(world[key]) === '' ? {} : { [key]: world[key] }
 }
 
 /** Quotes text that YAML would not parse as a string, such as a region named `null`. */
@@ -32,7 +23,7 @@ export function settingsOf(topology: ReferenceTopology): readonly string[] {
       return `{ ${Object.entries(name === 'links' ? linksText(topology.links) : topology[name])
         .map((pair) => pair.map(inYaml).join(': '))
         .join(', ')} }`
-    if (name === 'replicas' || name === 'stores' || name === 'steering' || name === 'hosts')
+    if (name === 'steering' || name === 'hosts')
       return stringify(topology[name], { collectionStyle: 'flow', lineWidth: 0 }).trimEnd()
     if (name === 'standby-capacity') return `${word}/s`
     if (name === 'disks') return `${Number(topology.disks) / 1024}KiB`

@@ -33,7 +33,7 @@ async function isBack(
     return readObjectStoreStatus(world, site).then(() => `the object store of region ${site} responds`)
   return service === 'etcd'
     ? checkMemberRecovered(world, site, running)
-    : proveInEachDataSet(world, site, (view) => nodeIsBack(view, site))
+    : proveInEachDataSet(world, (view) => nodeIsBack(view, site))
 }
 
 export const referenceDiskLoss: Fault<ReferenceTopology> = {

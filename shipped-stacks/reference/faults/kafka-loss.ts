@@ -27,7 +27,7 @@ async function listens(world: ReferenceWorld, target: Target): Promise<boolean> 
 async function caughtUp(view: DataSetView, region: Region, running: ReadonlySet<string>): Promise<string | null> {
   if (!running.has(`bridge.${region}`)) return `it will catch up when bridge.${region} restarts`
   const sources = (await reachableRegions(view.world, region, 'kafka')).filter(
-    (other) => view.dataSet.replicas.includes(other) && running.has(`kafka.${other}`),
+    (other) => view.topology.regions.includes(other) && running.has(`kafka.${other}`),
   )
   if (sources.length === 0) return 'it will catch up when another broker is reachable'
   const ends = await Promise.all(sources.map((source) => readOrdersEndOffsets(view, source)))
@@ -50,7 +50,7 @@ export function checkBrokerRecovered(
   running: ReadonlySet<string>,
 ): Promise<string | null> {
   const region = regionOf(world.topology, broker.site ?? '')
-  return proveInEachDataSet(world, region, async (view) => {
+  return proveInEachDataSet(world, async (view) => {
     if ((await readOrdersEndOffsets(view, region)) === null) return null
     const filled = await caughtUp(view, region, running)
     return filled === null ? null : `${targetName(broker)} responds and its topics exist; ${filled}`

@@ -7,7 +7,7 @@ import { type Fault, FaultUnproven, NothingToBreak, readClockOffset } from '#sta
 import { regionTarget } from '#schema/faults/faults.ts'
 import { regionOf } from '#schema/faults/fault-target.ts'
 import { queryAgent } from '../control/view-world.ts'
-import { dataSetViewsAt } from '../control/data-set-view.ts'
+import { dataSetViews } from '../control/data-set-view.ts'
 import { dormantTargets } from '../control/sizes.ts'
 import { checkPostgresRecovered } from './stores.ts'
 
@@ -90,7 +90,7 @@ export const postgresCrash: Fault<ReferenceTopology, typeof options> = {
   async prove(world, entry) {
     const { region } = crashDetail.parse(entry.detail)
     const proof = await pollFor(async () => {
-      const statuses = await Promise.all(dataSetViewsAt(world, region).map((view) => queryAgent(view, region, 3000)))
+      const statuses = await Promise.all(dataSetViews(world).map((view) => queryAgent(view, region, 3000)))
       const states = [...new Set(statuses.map(({ state }) => state))]
       return !states.includes('primary') && `the agent of region ${region} is running and reports ${states.join(', ')}`
     }, verifyTimeoutMs)

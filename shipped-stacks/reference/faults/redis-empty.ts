@@ -112,7 +112,7 @@ export const redisEmpty: Fault<ReferenceTopology> = {
     const running = await runningContainerNames(world)
     const evidence = await Promise.all(
       servicesOf(world.topology, entry.target).map((target) =>
-        proveInEachDataSet(world, target.site, (view) => rebuilt(view, target, running)).catch(() => null),
+        proveInEachDataSet(world, (view) => rebuilt(view, target, running)).catch(() => null),
       ),
     )
     return evidence.includes(null) ? null : evidence.join('; ')

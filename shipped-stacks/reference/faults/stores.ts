@@ -144,14 +144,14 @@ export async function nodeStatus(view: DataSetView, region: Region): Promise<Age
 
 /** Returns the status of the primary with the highest epoch, or null if no primary responds. */
 export async function findPrimary(view: DataSetView): Promise<AgentStatus | null> {
-  const all = await Promise.all(view.dataSet.replicas.map((region) => nodeStatus(view, region)))
+  const all = await Promise.all(view.topology.regions.map((region) => nodeStatus(view, region)))
   const primaries = all.filter((status) => status?.state === 'primary').filter((status) => status !== null)
   return primaries.toSorted((left, right) => right.promised - left.promised)[0] ?? null
 }
 
 /** Returns evidence that the region's Postgres has recovered for every data set; null until then. */
 export function checkPostgresRecovered(world: ReferenceWorld, region: Region): Promise<string | null> {
-  return proveInEachDataSet(world, region, (view) => isBackIn(view, region))
+  return proveInEachDataSet(world, (view) => isBackIn(view, region))
 }
 
 async function isBackIn(view: DataSetView, region: Region): Promise<string | null> {

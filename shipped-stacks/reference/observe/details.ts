@@ -60,7 +60,7 @@ async function readDataSet(view: DataSetView, prefix: string): Promise<StackDeta
   if (diskLoss !== null) warnings.unshift(diskLoss)
   const sites = mapSites(electorateOf(view.topology), (site) => {
     const rows: DetailRow[] = [['controller', prefix + describeController(controllers[site] ?? null)]]
-    if (view.dataSet.replicas.includes(site)) rows.push(['postgres', prefix + describePostgres(statuses, site)])
+    if (view.topology.regions.includes(site)) rows.push(['postgres', prefix + describePostgres(statuses, site)])
     if (topology.backups && site !== topology.witness) {
       const window = recovery?.windows.find(({ region }) => region === site)
       rows.push(['backups', prefix + (window ? describeWindow(window) : 'the object store is not responding')])

@@ -5,16 +5,21 @@ import { isRegion, isRemoteArea, regionAt, siteEntries, standardLayout } from '#
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
 import type { TopologySettings } from '#schema/topology/topology.ts'
-import { explicitLinks, explicitPlacement } from '../deployment/settings.ts'
+import { explicitLinks } from '../deployment/settings.ts'
 import { patternProblems, settingsImpliedByPattern } from './pattern-problems.ts'
-import { placementProblems, unknownRegion } from './placement-problems.ts'
 
 /** Checks the home regions of additional data sets, and rejects settings that work with only one data set. */
 function dataSetProblems(topology: ReferenceTopology): readonly Problem[] {
   const further = siteEntries(topology['more-data-sets'])
   if (further.length === 0) return []
   const path = ['more-data-sets']
-  const unknown = further.flatMap(([name, home]) => unknownRegion(topology, [...path, name], home))
+  const unknown = further
+    .filter(([, home]) => !topology.regions.includes(home))
+    .map(([name, home]) => ({
+      path: [...path, name],
+      expected: `expected one of ${topology.regions.join(', ')}`,
+      found: JSON.stringify(home),
+    }))
   const cause = patterns[topology.pattern].usersHaveHomes === true ? `pattern ${topology.pattern}` : 'more-data-sets'
   const refused = (key: string, remedy: string, why: string, value: string): Problem => ({
     path: [key],
@@ -44,8 +49,6 @@ const checkedKeys = {
   disks: true,
   app: true,
   'more-data-sets': true,
-  replicas: true,
-  stores: true,
   hosts: true,
   encrypted: true,
 } as const
@@ -127,11 +130,7 @@ export function draftTopology(stated: unknown): TopologyDraft | null {
   const topology = { ...referenceTopology.parse({}), ...(checkedSettings.safeParse(settings).data ?? data) }
   const siteProblems = topologyProblems(topology)
   if (siteProblems.length > 0) return { settings, topology, problems: siteProblems }
-  const problems = [
-    ...placementProblems(topology),
-    ...standbyCapacityProblems(topology),
-    ...healthCheckProblems(own['steering']),
-  ]
+  const problems = [...standbyCapacityProblems(topology), ...healthCheckProblems(own['steering'])]
   return { settings, topology, problems }
 }
 
@@ -151,8 +150,7 @@ export function inherit(own: TopologySettings, world: ReferenceTopology): Topolo
   const attachments = world.attachments && !defines('attachments') && !defines('app') ? { attachments: true } : {}
   const clocks = world.clocks && !defines('clocks') ? { clocks: true } : {}
   const links = defines('links') ? {} : explicitLinks(world)
-  const placed = (key: 'replicas' | 'stores') => (defines(key) ? {} : explicitPlacement(key, world))
-  const dataSets = isOther || 'more-data-sets' in implied ? {} : { 'more-data-sets': further, ...placed('replicas') }
+  const dataSets = isOther || 'more-data-sets' in implied ? {} : { 'more-data-sets': further }
   const sites = {
     regions,
     areas,
@@ -163,7 +161,6 @@ export function inherit(own: TopologySettings, world: ReferenceTopology): Topolo
     ...attachments,
     ...clocks,
     ...links,
-    ...placed('stores'),
     ...dataSets,
   }
   // Fewer than three voting sites support only async commit, so inherit the commit mode too.

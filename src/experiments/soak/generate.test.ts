@@ -20,7 +20,6 @@ const worlds: readonly TopologySettings[] = [
   { backups: true },
   plainTopology,
   { commit: 'async', steering: 'dns' },
-  { stores: { redis: [] } },
 ]
 
 void test('the runbook is determined by the seed', () => {

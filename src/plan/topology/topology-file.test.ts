@@ -263,36 +263,3 @@ test('--set changes a single link', async () => {
   const { topology } = (await loadRunbook('region-loss', options)).runbook
   assert.deepEqual([baseDelayMs(topology, a, b), baseDelayMs(topology, a, c)], [20, 75])
 })
-
-test('rejects invalid replicas and stores with one located message each', () => {
-  const errorsFor = (line: string): string =>
-    problems(`regions: [a, b, c, d]\nmore-data-sets: { stock: b }\n${line}`).join('\n')
-  assert.match(
-    errorsFor('replicas: { stock: [a, c, d] }'),
-    /^world.yaml:3:20: .*\[a, c, d\] do not include the home region\. Add b\.$/,
-  )
-  assert.match(errorsFor('replicas: { stock: [b, c] }'), /^world.yaml:3:20: .*or two and a witness.*$/)
-  assert.equal(errorsFor('replicas: { stock: [b, c] }\nwitness: w'), '')
-  assert.match(errorsFor('replicas: { stock: [b] }\nwitness: w'), /Use at least three replicas/)
-  assert.match(errorsFor('replicas: { stock: [b, c, w] }\nwitness: w'), /^world.yaml:3:27: .*one of a, b, c, d.*"w"$/)
-  assert.match(errorsFor('replicas: { stock: [b, c, c] }'), /each region once/)
-  assert.match(errorsFor('replicas: { orders: [a, b, c] }'), /^world.yaml:3:13: .*orders is always in every region.*$/)
-  assert.match(errorsFor('replicas: { toString: [a, b, c] }'), /a name from more-data-sets/)
-  assert.match(
-    errorsFor('stores: { kafka: [a, b] }'),
-    /^world.yaml:3:18: .*missing in c, d\. Add it, because any region may become primary.*$/,
-  )
-  assert.match(errorsFor('stores: { postgres: [] }'), /Postgres is missing in a, b, c, d\. Add it/)
-  assert.match(errorsFor('stores: { reddis: [a] }'), /^world.yaml:3:11: .*redis.*$/)
-  assert.equal(errorsFor('stores: { redis: [] }'), '')
-})
-
-test('data placement is stored in the world and included in the recreate command', async () => {
-  const { topology } = checkTopology({ ...(await loadTopology('placed-data')), stores: { redis: [] } })
-  assert.ok(topology !== null)
-  assert.deepEqual(readTopology([`FIREDRILL_TOPOLOGY=${JSON.stringify(topology)}`]), topology)
-  assert.match(
-    recreateCommand('x', topology),
-    /--set 'topology.replicas={ stock: \[ b, c, d \] }' --set 'topology.stores={ redis: \[\] }'$/,
-  )
-})

@@ -32,12 +32,15 @@ test('a witness has no steering container', () => {
 })
 
 test("an edge uses its client's network, and both receive each data set's port and regions", () => {
-  const settings = { steering: 'anycast', 'more-data-sets': { stock: 'b' }, replicas: { stock: ['a', 'b'] } }
+  const settings = { steering: 'anycast', 'more-data-sets': { stock: 'b' } }
   const { services } = referenceComposeFile(referenceTopology.parse(settings))
   const { network_mode: mode, networks, extra_hosts: hosts } = services['edge-na'] ?? {}
   assert.deepEqual([mode, networks, hosts], ['service:client-na', undefined, undefined])
   for (const key of ['edge-na', 'client-na']) {
     const { dataSets, healthUrl } = loadSteeringConfig(environmentOf(services[key]))?.origins ?? {}
-    assert.deepEqual([healthUrl, dataSets?.[1]], [null, { name: 'stock', port: 8180, home: 'b', regions: ['a', 'b'] }])
+    assert.deepEqual(
+      [healthUrl, dataSets?.[1]],
+      [null, { name: 'stock', port: 8180, home: 'b', regions: ['a', 'b', 'c'] }],
+    )
   }
 })

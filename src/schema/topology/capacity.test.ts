@@ -44,7 +44,6 @@ void test('with backups in every pattern, cost rises strictly from cold standby 
 for (const options of [
   { topology: 'standard', set: ['steering=dns', 'backups=true'] },
   { topology: 'two-regions-and-a-witness', set: [] },
-  { topology: 'placed-data', set: [] },
   { topology: 'multi-writer', set: ['bridge=mirrormaker'] },
 ])
   void test(`the memory of ${options.topology} equals the limits in its compose file`, async () => {
