@@ -1,5 +1,4 @@
 # Copy this file and run it with `firedrill compare FILE`. See docs/reference/experiments.md.
-# For slow replication, add: --runbook runbooks/compare/delayed-replication.yaml
 title: Stale reads and read latency of each cache mode
 runs: 3
 topology: multi-writer

@@ -1,5 +1,4 @@
 # Copy this file and run it with `firedrill compare FILE`. See docs/reference/experiments.md.
-# For a gray failure or a planned move, add: --runbook runbooks/compare/steering-gray.yaml, or steering-drain.yaml
 title: How long each steering mode leaves clients on a failed region
 runs: 3
 topology: multi-writer

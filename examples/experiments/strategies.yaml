@@ -1,5 +1,4 @@
 # Copy this file and run it with `firedrill compare FILE`. See docs/reference/experiments.md.
-# For the loss of a region, add: --runbook runbooks/compare/region-outage.yaml
 title: Latency, availability and anomalies of each write strategy
 runs: 3
 # Each key receives the same rate in every variant, so that conflicts are comparable.

@@ -256,7 +256,7 @@ test('link delays are stored in the world, compared between topologies and inher
 
 test('--set changes a single link', async () => {
   const options = {
-    topology: await loadTopology('three-continents'),
+    topology: { links: { 'a <-> b': '35ms', 'a <-> c': '75ms', 'b <-> c': '100ms' } },
     set: ['topology.links.a <-> b=20ms'],
     canApprove: true,
   }
