@@ -58,7 +58,6 @@ void test('reports show metadata, resolved roles, skipped steps, and the bound o
   const full: Journal = {
     ...journal,
     description: 'Quarterly exercise',
-    owner: 'sre',
     tags: ['one', 'two'],
     rpoIsLowerBound: true,
     faults: journal.faults.map((fault) => ({
@@ -70,7 +69,7 @@ void test('reports show metadata, resolved roles, skipped steps, and the bound o
   }
   const expected = [
     /Quarterly exercise/,
-    /owner sre\W+tags one, two/,
+    /tags one, two/,
     /us-east-1 \(region of primary\) with db1 \(primary\)/,
     /Go home.*no such command/,
     /unsynced data.*page cache/,

@@ -191,7 +191,7 @@ export function renderPlan(
 ): string {
   const redact = runbookRedactor(stated, secrets)
   const runbook = redactRunbook(stated, redact)
-  const metadata = { description: runbook.description?.trim(), owner: runbook.owner, tags: runbook.tags.join(', ') }
+  const metadata = { description: runbook.description?.trim(), tags: runbook.tags.join(', ') }
   const { load, 'steady-state-hypothesis': hypothesis, 'abort-when': conditions } = runbook
   const parameters = parameterValues(runbook)
   const sent = stated.topology.external ? describeConsent(stated.topology, secrets, stated) : []

@@ -265,9 +265,9 @@ void test('a dry run shows roles, expectations and skipped steps, but no passwor
     'curl db?token=s3cret5',
   ]
   const plan = renderPlan(
-    load({ owner: 'SRE', method: [cut, promote, failback, ...commands.map((command) => ({ exec: { command } }))] }),
+    load({ method: [cut, promote, failback, ...commands.map((command) => ({ exec: { command } }))] }),
   )
-  assert.match(plan, /owner +SRE.*for example region us-east-1.*output contains "promoted".*skipped: unsupported/s)
+  assert.match(plan, /for example region us-east-1.*output contains "promoted".*skipped: unsupported/s)
   assert.doesNotMatch(plan, /s3cret/)
 })
 

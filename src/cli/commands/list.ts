@@ -43,7 +43,7 @@ interface ListOptions {
   readonly json?: true
 }
 
-interface Entry extends Partial<Pick<Runbook, 'description' | 'owner' | 'tags'>> {
+interface Entry extends Partial<Pick<Runbook, 'description' | 'tags'>> {
   readonly name: string
   readonly title: string
   /** The runbook's file. Set only for a runbook of the project. */
@@ -120,8 +120,8 @@ async function runbookEntry({ name, projectFile: file, folder, runbook, misfit }
   if (isForProject && misfit !== undefined) return { name, file, title: `(cannot run: ${misfit})` }
   const loaded = runbook ?? (await loadRunbooks([name], { set: [], canApprove: true })).valid[0]?.runbook
   if (loaded === undefined) return { name, title: '(does not fit this topology)' }
-  const { title, description, owner, tags } = loaded
-  return { name, file, title, description, owner, tags }
+  const { title, description, tags } = loaded
+  return { name, file, title, description, tags }
 }
 
 function printEntries(entries: readonly Entry[], { json }: ListOptions): void {

@@ -188,7 +188,6 @@ export function reportDetails(metrics: Drill, reasons: Reasons) {
     drill: record.drill,
     title: record.runbook.title,
     description: record.runbook.description ?? null,
-    owner: record.runbook.owner ?? null,
     tags: [...(record.runbook.tags ?? [])],
     stack: { ...stack, details: analysis.details ?? {} },
     startedAt: record.startedAt,

@@ -2,7 +2,7 @@
 import type { Journal } from '#schema/journal/journal.ts'
 import { describeTopology } from '#plan/topology/describe-topology.ts'
 import { lostIds } from '../format/format-metrics.ts'
-import { describeOwnership } from '../format/format.ts'
+import { describeTags } from '../format/format.ts'
 import { caseJournals, casesTable } from './cases.ts'
 import { scopeSections } from './caveats.ts'
 import { resultSections } from './consistency.ts'
@@ -26,7 +26,7 @@ const maxLostWrites = 10
 function drillFacts(journal: Journal): readonly Fact[] {
   return [
     { label: 'description', text: journal.description ?? '' },
-    { label: 'stack', text: [journal.stack.label, ...describeOwnership(journal)].join('; ') },
+    { label: 'stack', text: [journal.stack.label, ...describeTags(journal)].join('; ') },
     { label: 'reproduce', text: journal.command ?? '', isCommand: true },
   ].filter(({ text }) => text !== '')
 }

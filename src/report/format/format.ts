@@ -63,6 +63,6 @@ export function faultLabel({ requestedTarget, members = [], ...fault }: Journal[
   return members.length === 0 ? label : `${label} with ${members.join(' and ')}`
 }
 
-export function describeOwnership({ owner, tags }: Journal): readonly string[] {
-  return [...(owner === null ? [] : [`owner ${owner}`]), ...(tags.length === 0 ? [] : [`tags ${tags.join(', ')}`])]
+export function describeTags({ tags }: Journal): readonly string[] {
+  return tags.length === 0 ? [] : [`tags ${tags.join(', ')}`]
 }

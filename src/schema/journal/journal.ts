@@ -517,7 +517,6 @@ const dataSetJournal = z.object({
   drill: z.string(),
   title: z.string(),
   description: z.string().nullable().default(null),
-  owner: z.string().nullable().default(null),
   tags: z.array(z.string()).default([]),
   /** The system under test. Its own analysis defines the keys of `details`. */
   stack: stackFacts.extend({ details: z.record(z.string(), z.unknown()) }),

@@ -409,7 +409,6 @@ const stackOverrides = z.strictObject({
 export const runbookFile = z.strictObject({
   title: lineOfText.meta({ description: 'A one-line description of the scenario.' }),
   description: nonEmptyText.optional().meta({ description: 'The purpose of the drill.' }),
-  owner: lineOfText.optional().meta({ description: 'The person or team responsible for the runbook.' }),
   tags: z.array(lineOfText).max(20).default([]).meta({ description: 'Labels, such as `network` or `quarterly`.' }),
   parameters: z
     .record(z.string().regex(parameterName, 'expected a name of lower-case letters, digits and dashes'), parameter)
