@@ -16,7 +16,7 @@ x-container: &container
 
 x-settings: &settings
   FIREDRILL_WORLD: default
-  FIREDRILL_TOPOLOGY: '{"stack":"reference","pattern":"active-passive","steering":"glb","commit":"quorum","regions":["a","b","c"],"areas":{"na":"a","eu":"b","ap":"c"},"witness":null,"home":"a","more-data-sets":{},"backups":false,"attachments":false,"clocks":false,"failover-region":"most-wal","app":null,"max-loss":5000,"accept-data-loss":false,"fence-path":"in-band","stream-ahead":true}'
+  FIREDRILL_TOPOLOGY: '{"stack":"reference","pattern":"active-passive","steering":"glb","commit":"quorum","regions":["a","b","c"],"areas":{"na":"a","eu":"b","ap":"c"},"witness":null,"home":"a","more-data-sets":{},"backups":false,"attachments":false,"clocks":false,"app":null,"max-loss":5000,"accept-data-loss":false,"stream-ahead":true}'
   FIREDRILL_LOG_LEVEL: '${FIREDRILL_LOG_LEVEL:-info}'
   NO_PROXY: '*'
   no_proxy: '*'
