@@ -63,11 +63,6 @@ export function withNameRemoval(fault: Fault): Fault {
       if (exitCode === notFound && stdout === '') return `${proof}; lookups of ${names.join(', ')} fail`
       throw new FaultUnproven(`could not remove the names of ${entry.target}: a lookup returned "${stdout.trim()}"`)
     },
-    async observe(world, entry, stage) {
-      const evidence = (await fault.observe?.(world, entry, stage)) ?? {}
-      const keptNames = !removesNames(entry) && killedInPods(fault, world.topology, entry.target).length > 0
-      return keptNames ? { ...evidence, keptNames } : evidence
-    },
     endedIn: (topology, entry, snapshot) =>
       combineStatuses([
         fault.endedIn!(topology, entry, snapshot),

@@ -65,10 +65,9 @@ export function withNewAddress(fault: Fault): Fault {
       return fault.prove(world, entry)
     },
     async observe(world, entry, stage) {
-      const evidence = await fault.observe!(world, entry, stage)
-      const names = movable(world.topology, entry.target).map(({ service }) => service)
+      const evidence = (await fault.observe?.(world, entry, stage)) ?? {}
+      const names = moved(world.topology, entry).map(({ service }) => service)
       if (names.length === 0) return evidence
-      if (!('moves' in entry.detail)) return { ...evidence, keptAddresses: true }
       const from = Object.keys(moveDetail.parse(entry.detail).moves)
       return { ...evidence, moved: { services: names, from } }
     },

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../runbook.schema.json
 title: Break each dependency in turn
-description: The app meets a failover of its database in several ways, and must recover from each without a restart.
+description: The app must recover from several emulated failovers of its database, without a restart.
 parameters:
   downtime: { default: 5s, description: How long the database is unavailable. }
   long-downtime: { default: 30s, description: The downtime of long-outage. A provider replaces this default. }

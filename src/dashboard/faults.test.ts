@@ -16,7 +16,7 @@ function faultsWith(state: LiveDrill['steps'][number]['state'], endedMs: number 
 }
 
 void test('a database failover is over when its own step has ended', () => {
-  assert.partialDeepStrictEqual(faultsWith('running', null), [{ title: 'db failed over', state: 'active' }])
+  assert.partialDeepStrictEqual(faultsWith('running', null), [{ title: 'db failed over (emulated)', state: 'active' }])
   assert.partialDeepStrictEqual(faultsWith('done', 1500), [{ state: 'active' }])
   assert.partialDeepStrictEqual(faultsWith('done', 9000), [{ state: 'healed', endedMs: 9000 }])
 })

@@ -80,7 +80,6 @@ const recordFile = z.object({
   schemaVersion: z.literal(3),
   drill: z.string(),
   runbookName: z.string(),
-  targetChoice: z.int().optional(),
   hadLeftoverState: z.boolean().optional(),
   command: z.string().nullable(),
   environment: environment.nullable(),

@@ -10,7 +10,7 @@ import type { DataSetBaseline } from './reset/preflight.ts'
 /** The fields of a record that are known before the load. */
 type RecordHeader = Pick<
   SharedRecord,
-  'drill' | 'runbookName' | 'command' | 'targetChoice' | 'world' | 'startedAt' | 'originNs' | 'hadLeftoverState'
+  'drill' | 'runbookName' | 'command' | 'world' | 'startedAt' | 'originNs' | 'hadLeftoverState'
 >
 
 export interface RecordedRun extends ExecutionContext {

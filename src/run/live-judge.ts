@@ -133,7 +133,7 @@ export class LiveJudge {
     const { atNs: fromNs } = await collector.clock.now()
     const needsSample =
       changedNs !== null && !expectsFinalOutage(runbook) && (await this.findDecisiveFailures()).length === 0
-    if (needsSample) this.evidence.finalWait = { changedNs: `${changedNs}`, fromNs: `${fromNs}` }
+    if (needsSample) this.evidence.finalWait = { changedNs: `${changedNs}` }
     const sampleMs = needsSample ? sampleDurationMs(runbook, steps.countedAreas(runbook.load.from).length) : 0
     const appLimitMs = timedFaultIds(runbook).length > 0 ? appRecoveryLimitMs(runbook.objectives) : 0
     const patienceMs = sampleMs + Math.max(appLimitMs, waitLimitMs(runbook.topology, 'steady', 0))

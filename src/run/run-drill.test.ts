@@ -12,7 +12,7 @@ import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { liveFolder } from '#world/host/checkout.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { maintenanceFlag } from '#test/fixtures/maintenance-flag.ts'
-import { checksOf, findingsOf, objectivesOf, problemsOf } from '#report/content/rules.ts'
+import { checksOf, objectivesOf, problemsOf } from '#report/content/rules.ts'
 import { resultOf } from '#schema/journal/rules.ts'
 import { statusOf } from '#test/fixtures/results.ts'
 import { load, simulate, topology } from '#test/fixtures/simulated-world.ts'
@@ -77,7 +77,6 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     ]
     const { journal } = await drill({ method }, undefined, undefined, undefined, { targetChoice: 1, leadInMs: 2000 })
     assert.partialDeepStrictEqual(journal.faults, [{ target: 'region ap-southeast-2', members: ['db3 (standby)'] }])
-    assert.doesNotMatch(JSON.stringify(findingsOf(journal)), /Only one standby/)
     assert.ok(BigInt(journal.steps[0]!.fromNs) - BigInt(journal.originNs!) >= 2_000_000_000n)
   })
 

@@ -205,7 +205,6 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
     drill,
     runbookName: loaded.name,
     command: describeCommand(),
-    targetChoice: options.targetChoice,
     world: world.name,
     startedAt: startedAt.toISOString(),
     originNs,

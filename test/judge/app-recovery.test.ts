@@ -11,8 +11,6 @@ import { loadTopology } from '#plan/topology/topology-file.ts'
 import { loadRunbook } from '#plan/runbook/validate.ts'
 import type { Journal, Verdict } from '#schema/journal/journal.ts'
 import { resultOf } from '#schema/journal/rules.ts'
-import { journalOfCases } from '#judge/journal/cases.ts'
-import { caveatsOf } from '#report/content/caveats.ts'
 import { objectivesOf } from '#report/content/rules.ts'
 import { toDrillFiles } from '../checker/as-files.ts'
 import { differences, journalFile } from '../checker/journal-metrics.ts'
@@ -282,21 +280,6 @@ for (const [behavior, model] of Object.entries({
   test(`late errors fail if they ${behavior}`, async () => {
     assert.match(statusAndReason(await modelledFailover(model)), /^fail/)
   })
-
-test('a pass says if too few requests failed to exhaust a leaking pool', async () => {
-  const many = measure(await modelledFailover({}))
-  const few = { ...many, requests: { ok: 100, failed: 5, unknown: 10 } }
-  assert.match(caveatsOf(few).join(), /At most 15 requests failed/)
-  const cases = [few, many].map((journal) => ({ name: 'reset', status: journal.verdict, journal }))
-  assert.doesNotMatch(caveatsOf(journalOfCases('drill', cases)).join(), /a pool with more connections/)
-})
-
-test('a pass of read-only lists a lower rate as untested, unless the app held no read-only connection', async () => {
-  const journal = measure(await modelledFailover({ respond: recoversAfter(0) }))
-  const faults = [{ ...journal.faults[0]!, demotedConnections: 1 }]
-  assert.match(caveatsOf({ ...journal, faults }).join(), /At a lower request rate/)
-  assert.doesNotMatch(caveatsOf(journal).join(), /At a lower/)
-})
 
 test('a demotion that differs from a real one is never a failure, and an exempt account is never a pass', async () => {
   const stuck = await modelledFailover({

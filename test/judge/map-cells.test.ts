@@ -322,11 +322,6 @@ void test("a map quotes the app's error, or else the new error in its log", () =
   assert.match(summaryOf(withEvidence(record, { services })), /without cache, but app logged "ERROR no cache"/)
 })
 
-void test('a hang that has not filled the pool is not reported as contained', () => {
-  assert.match(renderMarkdown(mapOf(modelledCase(hang))), /A longer hang may fill/)
-  assert.doesNotMatch(renderMarkdown(mapOf(modelledCase(hang, { workers: 4 }))), /A longer hang may fill/)
-})
-
 test('a third party has a saved case, and is a new dependency, only if a request uses it', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-map-'))
   for (const [callee, isUsed] of [

@@ -102,7 +102,7 @@ function judgeEverywhere(behavior: Behavior) {
       operations,
       load: { ...plan.load!, areas: loadOf(operations) },
       finalReads: { primary: { keys }, derived: {} },
-      evidence: { ...plan.evidence, finalWait: { changedNs: ns(backMs), fromNs: ns(backMs) } },
+      evidence: { ...plan.evidence, finalWait: { changedNs: ns(backMs) } },
     })
     const drill = measureHistory(buildHistory(record), () => ({}))
     const rules = applyRules(drill, [])

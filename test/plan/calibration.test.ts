@@ -104,7 +104,7 @@ test('an app that did not pass is restarted only if it may be damaged', async ()
     services: [],
     observed: { fromMs: 0, toMs: 30_000 },
   }
-  const finalWait = { changedNs: ns(9100), fromNs: ns(9100) }
+  const finalWait = { changedNs: ns(9100) }
   const unharmed = measure({ ...record, evidence: { ...record.evidence, services, finalWait } })
   assert.deepEqual([unharmed.verdict, mayBeDamaged(unharmed, false)], ['unknown', false])
   const down = measure(await modelledFailover({ respond: recoversAfter(Infinity) }))

@@ -19,7 +19,6 @@ import {
   lossy,
   planWith,
   registers,
-  restore,
   watch,
   withFault,
   withObjectives,
@@ -48,22 +47,15 @@ const conflicting = withoutPrimary(registers([['lost', 20, 21]]))
 
 const staleRead = drill([failover, ['stale', 20, 20.2]], { hasReads: true })
 const emulated = emulatedFailover([['down', 10, 16]])
-const onStandby = withFault(good, { requestedTarget: 'region of a standby' })
-const lossForbidden = withObjectives(good, { rpo: '0s' })
 const skipping = (step: object) => drill([], { plan: planWith({ ...step, skipped: 'unsupported' }) })
-const lenient = withRunbook(good, { 'steady-state-hypothesis': { 'success-rate': 0.9, p99: 500 } })
+const oneError = drill([failover, ['down', 45, 45.1]])
+const lenient = withRunbook(oneError, { 'steady-state-hypothesis': { 'success-rate': 0.9, p99: 500 } })
 
 registerStack({
   ...plainStack,
   name: 'bypassed',
   services: (topology) =>
     plainStack.services(topology).map((service) => ({ ...service, isBypassed: service.service === 'db3' })),
-})
-
-registerStack({
-  ...plainStack,
-  name: 'direct',
-  services: (topology) => plainStack.services(topology).map((service) => ({ ...service, sendsTo: 'database' })),
 })
 
 /** The connections and replies are those of each second, from the app to the database. */
@@ -196,23 +188,12 @@ export const findingExamples: Examples = {
     isSilent('the workload uses the pool', emulated),
     warns('it does not', withPool(emulated, { used: 0 }), 'no lasting connection'),
   ],
-  'retries-untested': [
-    isSilent('a commit was in doubt', withFault(emulated, { commitsInDoubt: 1 })),
-    warns('none was', withFault(emulated, { commitsInDoubt: 0 }), 'Retries were not tested'),
-    warns('a privilege is missing', withFault(emulated, { commitGateError: 'permission denied' }), 'permission denied'),
-    doesNotApply('the app gets only a check', withoutWrites(emulated), 'does not write'),
-  ],
   'partial-failed-writes': failedWriteExamples,
   'duplicates-unchecked': [
     isSilent('a table has one row for each key', withTables({ orders: () => 1 })),
     isSilent('a query lists the rows', withReads(emulated, { badRows: { duplicated: [], altered: [] } })),
     warns('there is no query', emulated, 'Duplicates were not checked'),
     doesNotApply('no failover is emulated', good, 'no failover was emulated'),
-  ],
-  emulated: [isSilent('the failover is real'), warns('it is emulated', emulated, 'was emulated')],
-  'own-client': [
-    isSilent('the load goes through an app'),
-    warns('it goes to a database', withTopology(good, { stack: 'direct' }), "firedrill's own, which reconnects"),
   ],
   'skipped-steps': [
     isSilent('a failback is skipped', skipping({ action: 'failback' })),
@@ -222,18 +203,6 @@ export const findingExamples: Examples = {
   'not-covered': [
     isSilent('the workload uses every service'),
     warns('it bypasses one', withTopology(good, { stack: 'bypassed' }), 'bypasses db3'),
-  ],
-  'one-standby': [
-    isSilent('a series tries each', { ...onStandby, targetChoice: 0 }),
-    warns('one of two is tried', onStandby, 'Only one standby was tried'),
-  ],
-  'kept-dns-names': [
-    isSilent('the names disappear'),
-    warns('they stay', withFault(good, { keptNames: true }), 'kept their DNS names'),
-  ],
-  'kept-addresses': [
-    isSilent('the addresses change'),
-    warns('they stay', withFault(good, { keptAddresses: true }), 'kept their addresses'),
   ],
   'manual-start': [
     isSilent('every service has a restart policy'),
@@ -245,16 +214,8 @@ export const findingExamples: Examples = {
   ],
   'small-sample': [
     isSilent('the interval is below the limit', lenient),
-    warns('it includes the limit', good, 'raise load.sample'),
+    isSilent('no request fails'),
+    warns('it includes the limit', oneError, 'raise load.sample'),
     warns('one area may exceed the limit', drill([['down', 35, 50, 50]], { areas: [europe, us] }), `In ${europe}`),
   ],
-  'no-probes': [
-    isSilent('probes are sent', lossForbidden),
-    warns(
-      'they are turned off',
-      withRunbook(lossForbidden, { load: { ...good.runbook.load, 'probe-writes': false } }),
-      'No probe writes',
-    ),
-  ],
-  'backup-age': [isSilent('nothing is restored'), warns('a backup is restored', restore([]), "the backup's age")],
 }

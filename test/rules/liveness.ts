@@ -95,7 +95,7 @@ const afterFailover = (evidence: Evidence) =>
   withEvidence(emulatedFailover([['down', 10, 16]]), { appExits: [], ...evidence })
 
 function waitedFrom(seconds: number): Evidence {
-  return { finalWait: { changedNs: ns(1000 * seconds), fromNs: ns(1000 * seconds) } }
+  return { finalWait: { changedNs: ns(1000 * seconds) } }
 }
 
 export const livenessExamples: Examples = {

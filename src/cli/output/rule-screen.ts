@@ -24,7 +24,7 @@ export const kindSummaries: Readonly<Record<RuleKind, string>> = {
   liveness: 'The service is available, whatever the objectives are.',
   validity: 'The drill happened as its runbook says, and its measurements can be trusted.',
   finding:
-    'Conditions under which a result needs no caveat. If one does not hold, the report has a warning, but the verdict does not change.',
+    'Conditions that deserve your attention. If one does not hold, the report has a warning, but the verdict does not change.',
 }
 
 /** Wraps the descriptions at words, as `--help` does. */

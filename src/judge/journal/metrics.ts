@@ -17,7 +17,7 @@ import { measureSteering } from '../measure/steering/steering.ts'
 import { machineLoadOf } from '../measure/uncertainty/machine.ts'
 import { adjustLoss, type MeasuredIncident } from '../measure/uncertainty/uncertainty.ts'
 import { policy } from '../policy.ts'
-import { errorRateOf, finalObservationOf } from '../measure/metrics/error-rate.ts'
+import { errorRateOf } from '../measure/metrics/error-rate.ts'
 import type { CutOff } from '../measure/uncertainty/cut-off.ts'
 import { clientMetrics, healthyTrafficOf } from '../measure/metrics/clients.ts'
 import type { InternalMetrics } from '../measure/analysis.ts'
@@ -270,7 +270,6 @@ export function journalMetrics(metrics: Drill, reasons: Reasons) {
     clients: clientMetrics(context),
     ...healthyTrafficOf(context),
     errorRate: errorRateOf(metrics.sample),
-    ...(context.record.evidence.finalWait && { finalObservation: finalObservationOf(context) }),
     requests: requestsOf(context, reasons),
     incidents: incidents.map((incident, index) => incidentOf(metrics, incident, `incidents[${index}]`, reasons)),
     collection: collectionOf(account, record.originNs),

@@ -46,8 +46,6 @@ export interface SharedRecord {
   readonly runbookName: string
   /** Whether the world was reused although an earlier drill had changed it. */
   readonly hadLeftoverState?: boolean | undefined
-  /** Set if the drill is repeated once for each service that matches a fault's target role. Selects the service. */
-  readonly targetChoice?: number | undefined
   /** Command line that reproduces the drill; null if it was not started from the CLI. */
   readonly command: string | null
   readonly environment: Environment | null
@@ -119,7 +117,6 @@ export function recordOfDataSet(shared: SharedRecord, own: DataSetRecord): Drill
     drill: shared.drill,
     runbookName: shared.runbookName,
     hadLeftoverState: shared.hadLeftoverState,
-    targetChoice: shared.targetChoice,
     command: shared.command,
     environment: shared.environment,
     world: shared.world,

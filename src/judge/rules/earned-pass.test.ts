@@ -90,10 +90,10 @@ void test('errors that last from the failover until the heal do not pass, whethe
     }
 })
 
-void test('a small sample without errors passes with a finding', () => {
+void test('a small sample without errors passes without a warning', () => {
   const { verdict, rules, errorRate } = modelledDrill(failover(), { rate: 6 })
   assert.deepEqual([verdict, errorRate?.operations, errorRate?.high.toFixed(4)], ['pass', 180, '0.0209'])
-  assert.ok(findingsOf({ rules }).some(({ id }) => id === 'small-sample'))
+  assert.ok(findingsOf({ rules }).every(({ id }) => id !== 'small-sample'))
 })
 
 void test('stale reads are served, and have their own objective', () => {

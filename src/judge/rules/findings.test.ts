@@ -26,17 +26,6 @@ void test('a skipped fault is a finding, and its heal is not', () => {
   assert.equal(messagesOf('skipped-steps', { ...clean, steps }), 'The step "fault" was skipped.')
 })
 
-void test('a fault on one of several standbys is a finding', () => {
-  const faults = clean.faults.map((fault) => ({ ...fault, requestedTarget: 'region of a standby' }))
-  assert.match(messagesOf('one-standby', { ...clean, faults }), /Only one standby.*--vary target=each/)
-  assert.equal(messagesOf('one-standby', { ...clean, faults, targetChoice: 0 }), '')
-})
-
-void test('names that outlived their services are a finding', () => {
-  const faults = clean.faults.map((fault) => ({ ...fault, keptNames: true }))
-  assert.match(messagesOf('kept-dns-names', { ...clean, faults }), /remove-names: true/)
-})
-
 void test('a fault that matched no traffic is more than a finding', () => {
   for (const [matchedPackets, status] of [
     [0, 'unknown'],

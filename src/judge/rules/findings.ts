@@ -1,15 +1,14 @@
-// Findings: facts that do not affect the verdict, but that a reader needs in order to interpret it. The most important
-// come first.
+// Findings: observations about the system that do not affect the verdict, but that the user can act on. The most
+// important come first. A limit that applies to every drill of a kind belongs in docs/explanation/limits.md instead.
 import { effectHint } from '#schema/load/effect.ts'
 import { findBusyWorkers, findUnexercised, findUnexercisedOriginals } from '#judge/measure/services/exercised.ts'
 import { isOfOptionalStores, nameOfStore } from '#schema/faults/database-failover.ts'
-import { regionInTarget } from '#schema/faults/fault-target.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { methodLeaves } from '#schema/runbook/runbook-steps.ts'
 import { connectionsOf } from '#judge/measure/services/pools.ts'
 import { heldIn } from '#schema/record/connections.ts'
 import { formatTiming } from '../measure/format.ts'
-import { countsTowardsRto, failoverOf, restoreSteps } from '../measure/incidents/causes.ts'
+import { countsTowardsRto, failoverOf } from '../measure/incidents/causes.ts'
 import { hasCachedReads } from '../measure/history/downtime.ts'
 import { lateHealMs } from '../measure/history/fault-spans.ts'
 import type { Drill } from '../measure/measure.ts'
@@ -18,7 +17,7 @@ import { hasAcceptedWrites } from '../measure/workloads/effect.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '../measure/metrics/error-rate.ts'
 import { compareSurvivorReads } from '../measure/metrics/loss.ts'
 import { describeRivalPrimaries } from '../measure/metrics/roles.ts'
-import { passesStage, sendsProbes } from '../measure/load-sample.ts'
+import { passesStage } from '../measure/load-sample.ts'
 import { applyRule } from './apply.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
 import { rpo } from './objectives/loss.ts'
@@ -48,14 +47,8 @@ function needsObservedOutage({ context }: Drill): string | null {
   return isObserved ? null : 'no outage of an external system was observed'
 }
 
-function needsSurvivingCaller({ context: { record } }: Drill): string | null {
-  const isSelfContained = record.runbook.topology.secondRegion?.firstRegionOnly.length === 0
-  const areWholeRegionsLost = record.faults.every(({ target }) => regionInTarget(target) !== null)
-  return isSelfContained && areWholeRegionsLost ? 'no surviving service calls the lost region' : null
-}
-
 /** The services that a heal started, although Docker would not have. */
-export function manuallyStarted(faults: readonly FaultRecord[]): readonly string[] {
+function manuallyStarted(faults: readonly FaultRecord[]): readonly string[] {
   const healed = faults.filter(({ permanent }) => !permanent)
   return [...new Set(healed.flatMap(({ withoutRestartPolicy = [] }) => withoutRestartPolicy))]
 }
@@ -260,18 +253,6 @@ const coverageFindings = [
           : []
       }),
   }),
-  finding({
-    id: 'retries-untested',
-    summary: 'An emulated failover drops the reply to a commit, so that the app may repeat the write.',
-    remedy: "Run the case `silent` with writes that reach the store, and name a superuser in the store's URL.",
-    notApplicable: needsEmulatedWrites,
-    find({ context: { record } }) {
-      if (record.faults.some(({ commitsInDoubt }) => commitsInDoubt)) return null
-      const error = record.faults.find(({ commitGateError }) => commitGateError)?.commitGateError
-      const cause = error === undefined ? '' : `, because the server could not hold one (${error})`
-      return `Retries were not tested: no commit was in doubt${cause}.`
-    },
-  }),
   unackedPartialWrites,
   finding({
     id: 'duplicates-unchecked',
@@ -281,24 +262,6 @@ const coverageFindings = [
     find: (drill) =>
       drill.context.record.finalReads.primary !== null && !wereRowsCounted(drill)
         ? 'Duplicates were not checked, because no table has a fixed number of rows for each write. A retry may have stored a write twice. Add a `verify.query` that returns a key once for each of its rows.'
-        : null,
-  }),
-  finding({
-    id: 'emulated',
-    summary: 'Every failover of a dependency is real, and not emulated.',
-    remedy: 'Drill the cluster itself, or measure a real failover with `watch`.',
-    find: (drill) =>
-      needsEmulation(drill) === null
-        ? "The dependency's own failover was emulated, so its real duration and data loss were not tested."
-        : null,
-  }),
-  finding({
-    id: 'own-client',
-    summary: 'The RTO includes the time that your client needs to reconnect.',
-    remedy: 'Send the workload through your app.',
-    find: ({ context }) =>
-      context.stack.hasOwnClient && context.causes.length > 0
-        ? "Your app's client was not tested: the RTO is that of firedrill's own, which reconnects automatically."
         : null,
   }),
   finding({
@@ -321,39 +284,6 @@ const coverageFindings = [
     summary: 'No service of the stack is beyond the reach of the faults.',
     remedy: 'Place the named services in regions.',
     find: ({ context }) => context.stack.notCovered,
-  }),
-  finding({
-    id: 'one-standby',
-    summary: 'A fault whose target is `a standby` is tried on every standby.',
-    remedy: 'Use `--vary target=each`.',
-    find({ context: { record, stack } }) {
-      const targets = new Set(
-        record.faults.flatMap((fault) => (fault.requestedTarget?.endsWith('a standby') ? fault.target : [])),
-      )
-      const hasSeveralStandbys = stack.hasPrimary && record.runbook.topology.regions.length >= 3
-      if (record.targetChoice !== undefined || targets.size !== 1 || !hasSeveralStandbys) return null
-      return `Only one standby was tried (${[...targets].join()}). Others may behave differently; use \`--vary target=each\`.`
-    },
-  }),
-  finding({
-    id: 'kept-dns-names',
-    summary: 'The DNS names of dead services disappear, as they do under Compose.',
-    remedy: 'Give the fault `remove-names: true`.',
-    notApplicable: needsSurvivingCaller,
-    find: ({ context }) =>
-      context.record.faults.some(({ keptNames }) => keptNames)
-        ? 'Dead services kept their DNS names, unlike under Compose. Give the fault remove-names: true to test that.'
-        : null,
-  }),
-  finding({
-    id: 'kept-addresses',
-    summary: 'Killed services return at other addresses, as they may under Compose.',
-    remedy: 'Run `container-replacement`, or give the fault `new-address: true`.',
-    notApplicable: needsSurvivingCaller,
-    find: ({ context }) =>
-      context.record.faults.some(({ keptAddresses, permanent }) => keptAddresses && !permanent)
-        ? 'Killed services kept their addresses. Give the fault new-address: true to test a change.'
-        : null,
   }),
   finding({
     id: 'manual-start',
@@ -410,46 +340,26 @@ const serviceFindings = [
   }),
 ]
 
-const sampleFindings = [
-  finding({
-    id: 'small-sample',
-    summary:
-      'The sample of requests is large enough to show whether the error rate meets its limit, overall and in each client area.',
-    remedy: 'Raise `load.sample`, or watch for longer after the recovery.',
-    find({ context: { record, thresholds }, sample }) {
-      const limit = 1 - thresholds.successRate
-      const messages = areasAbove(sample, limit)
-        .filter(({ rate }) => rate.low <= limit)
-        .map(({ area, rate }) => `In ${area}, ${formatErrorRate(rate)}, which may exceed the limit.`)
-      const overall = errorRateOf(sample)
-      const remedy = record.runbook.hasUnannouncedFaults ? 'watch for longer after the recovery' : 'raise load.sample'
-      // The drill takes no full sample of an app that has missed `app-recovery`.
-      if (overall === null || (lateHealMs(record) < Infinity && !record.evidence.finalWait)) return messages
-      if (!passesStage(overall.failed, overall.operations, limit) && overall.low < limit && limit < overall.high)
-        messages.unshift(`The error rate may be above or below its limit. To narrow its interval, ${remedy}.`)
-      return messages
-    },
-  }),
-  finding({
-    id: 'no-probes',
-    summary: 'If no loss is allowed, probe writes just before each fault reveal even a short replication lag.',
-    remedy: 'Use the `set` workload, with probes.',
-    notApplicable: needsWrites,
-    find: ({ context: { record, causes } }) =>
-      record.runbook.objectives.rpo === 0 && causes.length > 0 && !sendsProbes(record.runbook)
-        ? 'No probe writes were sent, so a short replication lag may have lost nothing by chance. Use the `set` workload, with probes.'
-        : null,
-  }),
-  finding({
-    id: 'backup-age',
-    summary: 'The RPO does not depend on the age that a backup happened to have.',
-    remedy: 'Compare the objective with the interval between backups.',
-    find: ({ context }) =>
-      restoreSteps(context.record).length > 0
-        ? "The RPO depends on the backup's age at this fault. At worst, that is a whole backup interval."
-        : null,
-  }),
-]
+const smallSample = finding({
+  id: 'small-sample',
+  summary:
+    'If requests fail after the recovery, the sample is large enough to show whether the error rate meets its limit, overall and in each client area.',
+  remedy: 'Raise `load.sample`, or watch for longer after the recovery.',
+  find({ context: { record, thresholds }, sample }) {
+    const overall = errorRateOf(sample)
+    if (overall === null || overall.failed === 0) return null
+    const limit = 1 - thresholds.successRate
+    const messages = areasAbove(sample, limit)
+      .filter(({ rate }) => rate.low <= limit)
+      .map(({ area, rate }) => `In ${area}, ${formatErrorRate(rate)}, which may exceed the limit.`)
+    const remedy = record.runbook.hasUnannouncedFaults ? 'watch for longer after the recovery' : 'raise load.sample'
+    // The drill takes no full sample of an app that has missed `app-recovery`.
+    if (lateHealMs(record) < Infinity && !record.evidence.finalWait) return messages
+    if (!passesStage(overall.failed, overall.operations, limit) && overall.low < limit && limit < overall.high)
+      messages.unshift(`The error rate may be above or below its limit. To narrow its interval, ${remedy}.`)
+    return messages
+  },
+})
 
 export const findingRules: readonly Rule[] = [
   ...crashFindings,
@@ -457,5 +367,5 @@ export const findingRules: readonly Rule[] = [
   ...availabilityFindings,
   ...coverageFindings,
   ...serviceFindings,
-  ...sampleFindings,
+  smallSample,
 ]

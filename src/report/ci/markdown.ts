@@ -14,7 +14,7 @@ import {
   textOf,
   type Value,
 } from '../content/content.ts'
-import { doubtsOf } from '../content/caveats.ts'
+import { doubtsOf } from '../content/scope.ts'
 import type { DiagnosisSummary } from '../content/diagnosis.ts'
 import { leadOf } from '../content/lead.ts'
 import { countWeaknesses } from '../content/map-text.ts'

@@ -28,7 +28,7 @@ const predicates: Readonly<Record<string, string>> = {
   'disk-full': 'ran out of disk space',
   'disk-loss': 'lost all disks',
   'rolling-restart': 'restarted',
-  'database-failover': 'failed over',
+  'database-failover': 'failed over (emulated)',
 }
 const failoverManners: Readonly<Record<FailoverMode, string>> = {
   reset: 'and reset its connections',

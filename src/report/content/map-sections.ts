@@ -16,7 +16,7 @@ import {
 import { resultOf, withholdsPass } from '#schema/journal/rules.ts'
 import { formatList } from '#schema/values.ts'
 import { caseJournals } from './cases.ts'
-import { scopeSections } from './caveats.ts'
+import { gapsSection } from './scope.ts'
 import { type Fact, type ReportTable, type Section, statusOf, toSentence } from './content.ts'
 import { distinctFixes, type Fix, fixesForClients, fixesForDamage } from './fixes.ts'
 import { withoutImplicitRegion } from './lead.ts'
@@ -230,7 +230,7 @@ export function mapSections(whole: Journal): readonly Section[] {
     { id: 'map-cells', title: 'Map', tables: [cellsTable(map)] },
     { id: 'map-errors', title: 'Errors', items: describeAppErrors(map) },
     { id: 'map-notes', title: 'Dependencies', facts: dependencyFacts(map) },
-    ...scopeSections(whole),
+    gapsSection(whole),
     { id: 'map-round-trips', title: 'Round trips for each request', tables: [roundTripsTable(map)] },
   ]
 }

@@ -7,7 +7,7 @@ import { formatCount } from '#schema/values.ts'
 import { wrapLine } from '#util/text-table.ts'
 import { paint, type Screen, type Style } from '#world/host/terminal.ts'
 import { caseJournals } from './cases.ts'
-import { gapsOf } from './caveats.ts'
+import { gapsOf } from './scope.ts'
 import { statusOf, toSentence } from './content.ts'
 import { diagnosesOf } from './diagnosis.ts'
 import {

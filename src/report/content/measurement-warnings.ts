@@ -7,7 +7,7 @@ import { sum } from '#util/distribution.ts'
 import { clockOf, type ReportClock } from '../format/clock.ts'
 import { busyMachineWarning } from '../format/format.ts'
 import { caseJournals } from './cases.ts'
-import { qualifiersOf } from './caveats.ts'
+import { qualifiersOf } from './scope.ts'
 import { type Fact, type ReportTable } from './content.ts'
 
 const maxSpans = 3

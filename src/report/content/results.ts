@@ -76,6 +76,7 @@ export function faultsTable(journal: Journal): ReportTable {
 
 export function describeFault(fault: Journal['faults'][number]): string {
   if (fault.background) return `${faultLabel(fault)} (background)`
+  if (fault.mode !== undefined) return `emulated ${faultLabel(fault)}`
   return fault.outside ? `${faultLabel(fault)} (external)` : faultLabel(fault)
 }
 

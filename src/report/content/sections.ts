@@ -4,7 +4,7 @@ import { describeTopology } from '#plan/topology/describe-topology.ts'
 import { lostIds } from '../format/format-metrics.ts'
 import { describeTags } from '../format/format.ts'
 import { caseJournals, casesTable } from './cases.ts'
-import { scopeSections } from './caveats.ts'
+import { gapsSection } from './scope.ts'
 import { resultSections } from './consistency.ts'
 import type { Fact, ReportTable, Section } from './content.ts'
 import { dataSetsTable } from './data-set-rows.ts'
@@ -72,7 +72,7 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     { ...tableSection('app-state', stateTable(journal)), isInSummary: true },
     ...regionSections(journal),
     tableSection('broken-pages', brokenPagesTable(journal)),
-    ...scopeSections(journal),
+    gapsSection(journal),
     tableSection('data-sets', dataSetsTable(journal)),
     { id: 'metrics', title: 'Metrics', facts: metricFacts(journal) },
     {

@@ -20,7 +20,7 @@ import { goldenJournal } from '#test/fixtures/recordings.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { screenOf } from '#world/host/terminal.ts'
 import { renderMarkdown } from '../ci/markdown.ts'
-import { caveatFindings, combinedFindings, gapFindings, gapsOf } from '../content/caveats.ts'
+import { combinedFindings, gapFindings, gapsOf } from '../content/scope.ts'
 import { formatRpo } from '../format/format-metrics.ts'
 import { renderTerminalReport } from './screen.ts'
 import { renderTerminalSummary } from './summary.ts'
@@ -133,11 +133,16 @@ void test('the gaps begin with a missing write and an unused service, in every f
     for (const gap of gapsOf(whole)) assert.ok(text.includes(`${gap}\n`), gap)
 })
 
-void test('constant caveats and the origin of limits are only in the full report', () => {
-  for (const pattern of [/failover was emulated/, /app-recovery from the built-in runbook/]) {
-    assert.doesNotMatch(summarize(examples['cases-pass']), pattern)
-    assert.match(inFull(examples['cases-pass']), pattern)
-  }
+void test('the origin of limits is only in the full report', () => {
+  const origin = /app-recovery from the built-in runbook/
+  assert.doesNotMatch(summarize(examples['cases-pass']), origin)
+  assert.match(inFull(examples['cases-pass']), origin)
+})
+
+void test('every format says that a failover was emulated', () => {
+  const journal = examples['cases-pass']
+  assert.match(summarize(journal), /db failed over \(emulated\)/)
+  for (const text of [inFull(journal), renderMarkdown(journal)]) assert.match(text, /emulated database-failover of db/)
 })
 
 void test('failed writes that are partial are reported for one case only', () => {
@@ -149,14 +154,6 @@ void test('failed writes that are partial are reported for one case only', () =>
     return { name: `case-${count}`, status: 'pass', journal: { ...journal, rules } }
   })
   assert.equal(summarize(journalOfCases('drill', cases)).match(/\d writes\./g)?.length, 1)
-})
-
-void test('the full report of a PASS states for how long it watched for a relapse', async () => {
-  const journal = {
-    ...(await goldenJournal('patroni-asynchronous')),
-    finalObservation: { watchedMs: 7600, waitedMs: 7500 },
-  }
-  assert.match(inFull({ ...journal, verdict: 'pass' }), /load ended 7 s after the last fault, heal or command/)
 })
 
 void test('a failback is called an outage only if a request failed', async () => {
@@ -211,7 +208,6 @@ void test('the promotion of a stale server explains the loss, and blames no elec
   const summary = summarize(await goldenJournal('stale-primary'))
   assert.match(summary, /190 acknowledged writes were lost, spanning a period of 10\.59-11\.07 s, and 33 of them were/)
   assert.match(summary, /Why +redis3 acknowledged 190 writes that redis1 lacked.*returned with stale data/)
-  assert.match(summary, /Not tested +Only one standby was tried/)
   assert.doesNotMatch(summary, /election/)
 })
 
@@ -236,16 +232,19 @@ void test('a modified file is shown first', () => {
 
 void test('the findings that count as untested exist', () => {
   const ids = new Set(coreRules.map(({ id }) => id))
-  for (const id of [...gapFindings, ...caveatFindings, ...combinedFindings]) assert.ok(ids.has(id), id)
+  for (const id of [...gapFindings, ...combinedFindings]) assert.ok(ids.has(id), id)
 })
 
-void test('retries are untested only if no case had a commit in doubt', async () => {
-  const withCommits = (commitsInDoubt: number) => withCases(withWrites, { reset: {}, silent: { commitsInDoubt } })
-  assert.match(inFull(await withCommits(0)), /retries were not tested/)
-  const tested = await withCommits(2)
+void test('only the full report counts the commits in doubt', async () => {
+  const tested = await withCases(withWrites, { reset: {}, silent: { commitsInDoubt: 2 } })
   assert.doesNotMatch(summarize(tested), /commit/)
-  assert.doesNotMatch(inFull(tested), /retries were not tested/)
   assert.match(inFull(tested), /dropped the reply to 2 commits/)
+})
+
+void test('a store that refuses to hold a commit is a gap', async () => {
+  const journal = measure(await modelledFailover({}, withWrites))
+  const faults = journal.faults.map((fault) => ({ ...fault, commitsInDoubt: 0, commitGateError: 'permission denied' }))
+  assert.match(gapsOf({ ...journal, faults }).join(), /Retries were not tested, .*\(permission denied\)/)
 })
 
 test('measuring the loss takes a write, and no read', async () => {

@@ -174,10 +174,6 @@ export const faultRecord = z.object({
   survivingConnections: z.number().optional(),
   /** For a `third-party-hang`, the host; `other-hosts` if it applied to all, or to all but a few. */
   thirdParty: z.string().optional(),
-  /** Set if the names of the killed services still resolved. */
-  keptNames: z.boolean().optional(),
-  /** Set if the killed services kept their IP addresses, although the option `new-address` could have changed them. */
-  keptAddresses: z.boolean().optional(),
   /** With `new-address`, the services that moved, and their former addresses. */
   moved: z.object({ services: z.array(z.string()), from: z.array(z.string()) }).optional(),
   /** For a `power-loss` with `reboot`, the services that Docker would not start, and that its heal leaves stopped. */
@@ -455,11 +451,6 @@ const dataSetJournal = z.object({
     .object({ failed: z.int(), operations: z.int(), low: z.number(), high: z.number() })
     .nullable()
     .default(null),
-  /**
-   * The load ran for `watchedMs` after the last fault, command or heal, of which `waitedMs` followed the last step. A
-   * later relapse was not tested. Absent if the drill did not wait for a sample.
-   */
-  finalObservation: z.object({ watchedMs: z.number(), waitedMs: z.number() }).optional(),
   /** Absent for the `set` workload. */
   consistency: consistency.optional(),
   /** Sorted by start time. */

@@ -67,10 +67,10 @@ export const evidence = z.object({
     .optional(),
   rollbackFailures: z.array(failure).readonly().optional(),
   /**
-   * The wait at the end of the load. `changedNs` is when the last fault, command or heal was complete, and `fromNs` is
-   * when the wait began. When it ended, the operations had been judged up to `toNs`.
+   * The wait at the end of the load. `changedNs` is when the last fault, command or heal was complete. When the wait
+   * ended, the operations had been judged up to `toNs`.
    */
-  finalWait: z.object({ changedNs: nanoseconds, fromNs: nanoseconds, toNs: nanoseconds.optional() }).optional(),
+  finalWait: z.object({ changedNs: nanoseconds, toNs: nanoseconds.optional() }).optional(),
   /** The evidence about the services, which is read under load, and before the drill restarts any of them. */
   services: serviceEvidence.optional(),
   traffic: z.array(callerTraffic).readonly().optional(),

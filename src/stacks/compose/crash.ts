@@ -311,12 +311,6 @@ export const containerCrash: Fault<ComposeTopology> = {
   async observe(world, entry, stage) {
     const store = killedStore(world.topology, entry.target)
     const own = { ...(await kill.observe!(world, entry, stage)), ...evidence.get(entry) }
-    // Omit these fields for stores and workers. Nothing connects to a worker, and the case `new-address` tests a change
-    // of a store's address.
-    if (store !== undefined || own.backlog !== undefined) {
-      delete own.keptNames
-      delete own.keptAddresses
-    }
     return store === undefined ? own : { ...own, store: factsOf(world.topology.dependencies!, store) }
   },
 

@@ -34,17 +34,6 @@ function lastChangeMs({ record, load, causes, endsMs, isolations }: MeasurementC
   return Math.max(load.fromMs, ...changes.filter((atMs) => atMs < load.toMs))
 }
 
-/** The period that was observed after the last change; undefined if the drill did not wait for a sample. */
-export function finalObservationOf(context: MeasurementContext): Journal['finalObservation'] {
-  const { record, load } = context
-  const { finalWait } = record.evidence
-  if (finalWait === undefined) return undefined
-  return {
-    watchedMs: Math.round(load.toMs - lastChangeMs(context)),
-    waitedMs: Math.round(load.toMs - sinceMs(record.originNs, finalWait.fromNs)),
-  }
-}
-
 /** The sample after the last change, from the areas that are not isolated at the end. */
 export function finalSample(context: MeasurementContext): readonly ClientOperation[] {
   const { record, load, isolations, availability, isCounted } = context

@@ -3,7 +3,7 @@ import type { ComponentChild } from 'preact'
 import type { Journal } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { caseCommand, caseJournals } from '../../content/cases.ts'
-import { doubtsOf, scopeSections } from '../../content/caveats.ts'
+import { doubtsOf, gapsSection } from '../../content/scope.ts'
 import { clockOf } from '../../format/clock.ts'
 import type { Fact, Section } from '../../content/content.ts'
 import { diagnosesOf, type DiagnosisSummary } from '../../content/diagnosis.ts'
@@ -38,7 +38,6 @@ const shownElsewhere = [
   'steering',
   'reveal',
   'not-tested',
-  'caveats',
 ]
 
 export function fixesView(fixes: readonly Fix[]): ComponentChild {
@@ -113,12 +112,6 @@ export function sectionCard(section: Section): ComponentChild {
   return content.length > 0 && cardView(section.id, section.title, content)
 }
 
-/** The gaps and the caveats of the whole drill. */
-export function scopeView(whole: Journal): ComponentChild {
-  const [gaps, caveats] = scopeSections(whole)
-  return [sectionCard(gaps), groupView(caveats.title, [caveats])]
-}
-
 function detailsView({ journal, losses }: CaseReport, sections: readonly Section[]): ComponentChild {
   const elsewhere = new Set([...shownElsewhere, ...setupSections, ...consistencySections, ...ruleSections])
   const measurements = sections.filter(({ id, isInSummary }) => !elsewhere.has(id) && !isInSummary)
@@ -165,7 +158,7 @@ export function drillPanelView(whole: Journal, report: CaseReport, logs: Compone
       </div>
       {!hasRoomBeside && resultsView(journal)}
       {notesView(journal, timeline)}
-      {scopeView(whole)}
+      {sectionCard(gapsSection(whole))}
       {remarksView(journal, objectiveSourceFacts(journal.objectiveSources))}
       {sections.filter(({ id, isInSummary }) => isInSummary && id !== 'reveal').map(sectionCard)}
       {logs}

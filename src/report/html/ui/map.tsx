@@ -17,7 +17,8 @@ import { countWeaknesses, describeAppErrors, describeRow, formatCase, formatReco
 import type { CaseReport } from '../../report-input.ts'
 import { resultFacts } from '../../content/rules.ts'
 import { factsView, statusView } from './blocks.tsx'
-import { fixesView, remarksView, scopeView, sectionCard } from './drill-panel.tsx'
+import { gapsSection } from '../../content/scope.ts'
+import { fixesView, remarksView, sectionCard } from './drill-panel.tsx'
 import { cardView, leadView, type Panel } from './layout.tsx'
 import { pictureView } from './map-picture.tsx'
 import { evidenceView, matrixView } from './map-table.tsx'
@@ -134,7 +135,7 @@ export function mapView(journal: Journal, map: ResilienceMap, cases: readonly Ca
       {matrixView(map, new Map(notPassed.map((caseJournal) => [caseJournal.case!, statusView(caseJournal.verdict)])))}
       <div id="remarks" class="stack">
         {sectionCard({ id: 'errors', title: 'Errors', items: describeAppErrors(map) })}
-        {scopeView(journal)}
+        {sectionCard(gapsSection(journal))}
         {sectionCard({ id: 'verdict', title: 'About the verdict', facts: remarkFacts(journal) })}
       </div>
       {mapSections(journal)

@@ -1,11 +1,10 @@
-// Describes the limits of a drill's result, which are of three kinds. A *doubt* is a reason to distrust this result. A
-// *gap* is an untested part of this stack, which the user can add to the drill. A *caveat* applies to every drill of
-// this kind, so only the full reports state it.
+// Describes the scope of a drill's result. A *doubt* is a reason to distrust this result. A *gap* is an untested part of
+// this stack, which the user can add to the drill.
 import { nameOfStore } from '#schema/faults/database-failover.ts'
 import type { CaseResult, Journal } from '#schema/journal/journal.ts'
-import { effectColumn, isOfWorker } from '#schema/journal/map.ts'
+import { isOfWorker } from '#schema/journal/map.ts'
 import { resultOf, type RuleResult, wasViolated } from '#schema/journal/rules.ts'
-import { formatCount, formatList } from '#schema/values.ts'
+import { formatList } from '#schema/values.ts'
 import { otherHosts } from '#schema/world/third-parties.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { caseJournals } from './cases.ts'
@@ -22,31 +21,19 @@ export const gapFindings = [
   'standby-untested',
   'duplicates-unchecked',
   'manual-start',
-  'one-standby',
-  'no-probes',
 ]
-export const caveatFindings = ['emulated', 'own-client', 'kept-dns-names', 'kept-addresses', 'backup-age']
 /**
- * The findings that are not reported for each case. This file reports them once for the whole drill, as a gap or a
- * caveat, because something that one case leaves untested may be tested by another.
+ * The findings that are not reported for each case. This file reports them once for the whole drill, as a gap,
+ * because something that one case leaves untested may be tested by another.
  */
-export const combinedFindings = [
-  'writes-untested',
-  'unexercised-services',
-  'not-covered',
-  'retries-untested',
-  'skipped-steps',
-]
+export const combinedFindings = ['writes-untested', 'unexercised-services', 'not-covered', 'skipped-steps']
 
 const hasFinding = (journal: Journal, id: string): boolean => findingsOf(journal).some((finding) => finding.id === id)
-const hasSmallSample = (journal: Journal): boolean =>
-  hasFinding(journal, 'small-sample') && journal.errorRate?.failed === 0
 const distinct = (texts: readonly string[]): readonly string[] => [...new Set(texts)]
 
-/** The findings that are neither gaps nor caveats. */
+/** The findings that are not gaps. */
 export function qualifiersOf(journal: Journal): readonly RuleResult[] {
-  const listed = [...gapFindings, ...caveatFindings, ...combinedFindings]
-  if (hasSmallSample(journal)) listed.push('small-sample')
+  const listed = [...gapFindings, ...combinedFindings]
   return findingsOf(journal).filter(({ id }) => !listed.includes(id))
 }
 
@@ -95,7 +82,7 @@ function missingWrite(journals: readonly Journal[]): readonly string[] {
 }
 
 function unusedServices(journal: Journal, names: readonly string[]): readonly string[] {
-  // A workload that goes straight to a database has no requests to add. The caveat `own-client` covers that.
+  // A workload that goes straight to a database has no requests to add.
   if (names.length === 0 || journal.stack.hasOwnClient) return []
   const unused = formatList(names, 'disjunction')
   return [`No request used ${unused}. Add one that does ${howToAdd(journal)}.`]
@@ -255,77 +242,6 @@ export function gapsOf(...drills: readonly Journal[]): readonly string[] {
   ])
 }
 
-/** The default `max_connections` of Postgres. Few pools are larger. */
-const largePool = 100
-
-function failoverCaveats(journal: Journal, journals: readonly Journal[]): readonly string[] {
-  const fault = journal.faults.find(({ mode }) => mode !== undefined)
-  if (fault === undefined) return []
-  const store = nameOfStore(fault)
-  const faults = faultsOn(fault.target, journals)
-  const caveats: string[] = []
-  const inDoubt = faults.filter(({ commitsInDoubt }) => commitsInDoubt)
-  if (inDoubt.length > 0 && inDoubt.every(({ mode }) => mode === 'reset'))
-    caveats.push(
-      `If a service has only one connection to ${store}, its retries were not tested. To test them, run the case "silent".`,
-    )
-  if (inDoubt.length === 0 && hasFinding(journal, 'retries-untested'))
-    caveats.push(`No commit to ${store} lost its reply, so retries were not tested.`)
-  if (fault.transactionsCut === 0 && !faults.some(({ transactionsCut }) => transactionsCut))
-    caveats.push(
-      `No transaction of ${store} was open during a fault, so a lost connection between two statements was not tested.`,
-    )
-  if (journal.verdict !== 'pass') return caveats
-  const cases = journals.filter((caseJournal) => caseJournal.faults.some(({ target }) => target === fault.target))
-  const errors = Math.max(...cases.map(({ requests }) => (requests.failed ?? 0) + (requests.unknown ?? 0)))
-  if (errors < largePool && !fault.store?.isOptional)
-    caveats.push(
-      `At most ${formatCount(errors, 'request')} failed in an outage of ${store}. If each error leaks a connection, a pool with more connections than that would still pass.`,
-    )
-  // Add this caveat even though the finding `rate-dependent` is absent. That finding misses a pool that was busy enough
-  // to replace nearly all of its read-only connections.
-  if (fault.demotedConnections && !hasFinding(journal, 'rate-dependent'))
-    caveats.push('At a lower request rate, a pool may keep its read-only connections for longer.')
-  return caveats
-}
-
-function mapCaveats({ map }: Journal): readonly string[] {
-  const mayStillSpread = map!.rows.some(({ cells }) => {
-    const behaviors = cells.filter(({ request }) => request !== effectColumn).map(({ behavior }) => behavior)
-    return behaviors.includes('hangs') && behaviors.includes('ok')
-  })
-  const caveats = [
-    'A cell of the map may be based on as few as 5 requests, so rare errors under a fault can go unnoticed.',
-  ]
-  if (mayStillSpread) caveats.push('A longer hang may fill a large pool, and then spread to other requests.')
-  return caveats
-}
-
-export function caveatsOf(whole: Journal): readonly string[] {
-  if (whole.map !== undefined) return mapCaveats(whole)
-  const journals = caseJournals(whole)
-  const caveats = [
-    ...reasonsOf(journals, caveatFindings),
-    ...journals.flatMap((caseJournal) => failoverCaveats(caseJournal, journals)),
-  ]
-  if (journals.some(hasSmallSample))
-    caveats.push('The sample after the recovery was too small to show rare errors. To enlarge it, raise `load.sample`.')
-  const watchedMs = journals.flatMap(({ verdict, finalObservation }) =>
-    verdict === 'pass' ? (finalObservation?.watchedMs ?? []) : [],
-  )
-  if (watchedMs.length > 0) {
-    const subject = journals.length > 1 ? 'In one case, the load' : 'The load'
-    const seconds = Math.floor(Math.min(...watchedMs) / 1000)
-    caveats.push(
-      `${subject} ended ${seconds} s after the last fault, heal or command was complete, so a later outage would go unnoticed.`,
-    )
-  }
-  return distinct(caveats)
-}
-
-export function scopeSections(whole: Journal): readonly [gaps: Section, caveats: Section] {
-  return [
-    { id: 'not-tested', title: 'Not tested', items: gapsOf(whole) },
-    { id: 'caveats', title: 'Caveats', items: caveatsOf(whole) },
-  ]
+export function gapsSection(whole: Journal): Section {
+  return { id: 'not-tested', title: 'Not tested', items: gapsOf(whole) }
 }
