@@ -107,10 +107,6 @@ export const findingExamples: Examples = {
     warns('the RPO allows the loss', withObjectives(lossy, { rpo: '9s' }), 'were lost (database 10)'),
     doesNotApply('nothing is written', withoutWrites(good), 'does not write'),
   ],
-  'rpo-lower-bound': [
-    isSilent('the loss has a start', lossy),
-    warns('the first write is lost', drill([['lost', 0, 10], failover]), 'only a lower bound'),
-  ],
   'conflict-loss': [
     isSilent('no updates conflict', registers([])),
     isSilent('the conflicts miss an objective', withObjectives(conflicting, { anomalies: { 'lost-updates': 0 } })),

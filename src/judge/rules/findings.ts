@@ -67,16 +67,6 @@ const lossFindings = [
     },
   }),
   finding({
-    id: 'rpo-lower-bound',
-    summary: 'Every window of lost writes has a known start and end.',
-    remedy: 'Hold for longer before the fault, and after the recovery.',
-    notApplicable: needsWrites,
-    find: ({ stores }) =>
-      Object.values(stores).some(({ windowRange }) => windowRange?.highMs === null)
-        ? 'The RPO is only a lower bound: the loss reaches back to the first write, or lasts until the last.'
-        : null,
-  }),
-  finding({
     id: 'conflict-loss',
     summary: 'No acknowledged update is lost in a conflict. This warns of a loss that no objective forbids.',
     remedy: 'To forbid that, set the objective `anomalies.lost-updates: 0`.',

@@ -43,7 +43,7 @@ function isRedundant({ id }: RuleResult, { dataSets, incidents, rto, rules }: Jo
   if (id === 'outage-on-heal')
     return incidents.every((incident) => incident.cause !== 'heal' || incident.id === rto.incident)
   if (id === 'rto-lower-bound') return rules.some((rule) => rule.id === 'rto' && rule.status === 'fail')
-  return id === 'tolerated-loss' || id === 'rpo-lower-bound'
+  return id === 'tolerated-loss'
 }
 
 export function doubtsOf(journal: Journal): readonly RuleResult[] {
