@@ -104,7 +104,8 @@ export const findingExamples: Examples = {
   'tolerated-loss': [
     isSilent('nothing is lost'),
     isSilent('the loss misses the RPO', withObjectives(lossy, { rpo: '0s' })),
-    warns('the RPO allows the loss', withObjectives(lossy, { rpo: '9s' }), 'were lost (database 10)'),
+    isSilent('the RPO allows the loss', withObjectives(lossy, { rpo: '9s' })),
+    warns('no RPO is stated', lossy, 'were lost (database 10)'),
     doesNotApply('nothing is written', withoutWrites(good), 'does not write'),
   ],
   'conflict-loss': [

@@ -13,13 +13,6 @@ function messagesOf(id: string, record: DrillRecord, runbook: Partial<DrillRecor
   return status === 'warning' ? reason : ''
 }
 
-void test('lost writes are a finding unless they miss the objective', () => {
-  assert.match(messagesOf('tolerated-loss', plainRecord(), { objectives: {} }), /database 320/)
-  assert.match(messagesOf('tolerated-loss', plainRecord(), { objectives: { rpo: 600_000 } }), /database 320/)
-  assert.equal(messagesOf('tolerated-loss', plainRecord(), { objectives: { rpo: 0 } }), '')
-  assert.equal(messagesOf('tolerated-loss', clean, { objectives: {} }), '')
-})
-
 void test('a skipped fault is a finding, and its heal is not', () => {
   const step = { at: 'method[9]', fromNs: ns(1), toNs: ns(1), failed: null, action: null, skipped: 'unsupported' }
   const steps = [...clean.steps, ...['fault', 'heal', 'wait-for'].map((kind) => ({ ...step, kind, title: kind }))]

@@ -20,7 +20,6 @@ import { describeRivalPrimaries } from '../measure/metrics/roles.ts'
 import { passesStage } from '../measure/load-sample.ts'
 import { applyRule } from './apply.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
-import { rpo } from './objectives/loss.ts'
 import { effect, findKilledWorkers, findUntestedWorkers } from './objectives/effect.ts'
 import { crashFindings } from './crash.ts'
 import { demotionFindings } from './demotion.ts'
@@ -56,13 +55,13 @@ function manuallyStarted(faults: readonly FaultRecord[]): readonly string[] {
 const lossFindings = [
   finding({
     id: 'tolerated-loss',
-    summary: 'No acknowledged write is lost. This warns of a loss that no objective forbids.',
-    remedy: 'To forbid a loss, set the objective `rpo: 0s`.',
+    summary: 'No acknowledged write is lost. This warns of a loss that no objective limits.',
+    remedy: 'Set the objective `rpo`. With `0s`, it forbids any loss.',
     notApplicable: needsWrites,
     find(drill) {
       const lost = Object.entries(drill.stores).flatMap(([name, { atLeast }]) => (atLeast ? `${name} ${atLeast}` : []))
-      const isForbidden = () => [rpo, appRecovery].some((rule) => applyRule(rule, drill, drill).status === 'fail')
-      if (lost.length === 0 || isForbidden()) return null
+      if (lost.length === 0 || drill.context.record.runbook.objectives.rpo !== undefined) return null
+      if (applyRule(appRecovery, drill, drill).status === 'fail') return null
       return `Acknowledged writes were lost (${lost.join(', ')}). To forbid that, set the objective rpo: 0s.`
     },
   }),
