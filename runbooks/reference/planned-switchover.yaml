@@ -2,7 +2,7 @@
 title: Switch over to another region and back
 description: An operator moves the primary to a standby and back under load.
 topology: { steering: glb }
-objectives: { rpo: 0s, longest-gap: 1s, failback-gap: 1s, failback-failed: 0 }
+objectives: { rpo: 0s, longest-gap: 1s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 method:
   - hold: 15s
@@ -14,8 +14,7 @@ method:
 advice:
   background: >-
     An operator moves the primary to region b under load, and later back to its home region. No fault is injected. The
-    drill measures the write pause of planned maintenance: `longest-gap` for the switchover and `failback-gap` for the
-    return.
+    drill measures the write pause of planned maintenance in both directions, and `longest-gap` limits it.
   expected: >-
     New writes are paused briefly while those in flight complete. Region b takes over with every acknowledged write
     and receives the paused writes. No request fails.

@@ -46,7 +46,6 @@ const switchover = drill([], { plan: planWith({ action: { kind: 'switchover', to
 const rto = (limit: string, record = good) => withObjectives(record, { rto: limit })
 const firstWrite = (limit: string, record = good) => withObjectives(record, { 'rto-first-write': limit })
 const gap = (limit: string, record = good) => withObjectives(record, { 'longest-gap': limit })
-const failbackGap = (limit: string, record = failback([failover])) => withObjectives(record, { 'failback-gap': limit })
 const failbackFailed = (max: number, record = failback([failover])) =>
   withObjectives(record, { 'failback-failed': max })
 
@@ -112,26 +111,21 @@ const recoveryExamples: Examples = {
     isUnknown('the load ends during the gap', gap('9s', drill([['down', 45, 50]])), 'writes had not resumed'),
     isUnknown('only the heal ends the gap', gap('60s', endsWithHeal), 'before the fault "kill" ended'),
   ],
-  'failback-gap': [
-    passes('the gap is short enough', failbackGap('3s'), '2.02-2.10 s'),
-    fails('the gap is too long', failbackGap('1s'), '2.02-2.10 s', 'outside-fault', 'cpu'),
-    isUnknown('the runbook has no failback', failbackGap('3s', good), 'there was no failback'),
-    doesNotApply(
-      'there is one region',
-      failbackGap('3s', withTopology(good, { regions: [plainTopology.home] })),
-      'only one region',
-    ),
-    doesNotApply(
-      'the primary was at home',
-      failbackGap('3s', withStep(failback([]), 1, { action: null })),
-      'already primary',
-    ),
-  ],
   'failback-failed': [
     passes('as many fail as allowed', failbackFailed(20), '20'),
     fails('one more fails', failbackFailed(19), '20', 'outside-fault', 'stall', 'cpu'),
     isUnknown('operations are missing', failbackFailed(0, failback([['uncollected', 10, 12]])), 'not collected'),
     isUnknown('the runbook has no failback', failbackFailed(0, good), 'there was no failback'),
+    doesNotApply(
+      'there is one region',
+      failbackFailed(0, withTopology(good, { regions: [plainTopology.home] })),
+      'only one region',
+    ),
+    doesNotApply(
+      'the primary was at home',
+      failbackFailed(0, withStep(failback([]), 1, { action: null })),
+      'already primary',
+    ),
   ],
 }
 

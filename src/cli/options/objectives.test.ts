@@ -147,11 +147,11 @@ const cases = [
   {
     title: 'a default is named as one, and a skipped failback makes its objective not applicable',
     name: 'region-loss',
-    topology: 'objectives: { failback-gap: 2s }',
+    topology: 'objectives: { failback-failed: 2 }',
     expected: { rto: 120_000 },
     output: [
       'rto from the defaults',
-      'The limit of 2.00 s for failback-gap from firedrill.yaml does not apply: the compose stack has no failback command.',
+      'The limit of 2 for failback-failed from firedrill.yaml does not apply: the compose stack has no failback command.',
     ],
   },
 ]

@@ -12,7 +12,7 @@ import { anomalies, convergence, deliveryDelay, drainTime, linearizable } from '
 import { effect } from './objectives/effect.ts'
 import { expectations } from './objectives/expectations.ts'
 import { lostWrites, rpo } from './objectives/loss.ts'
-import { failbackFailed, failbackGap, longestGap, rto, rtoFirstWrite } from './objectives/recovery.ts'
+import { failbackFailed, longestGap, rto, rtoFirstWrite } from './objectives/recovery.ts'
 import { regionReturn } from './objectives/region-return.ts'
 import { changedResponses, errorPages } from './responses.ts'
 import type { Period, Rule } from './rule.ts'
@@ -32,7 +32,6 @@ const objectiveRules: { readonly [Name in keyof Objectives]-?: Rule & { readonly
   'lost-writes': lostWrites,
   sessions,
   'longest-gap': longestGap,
-  'failback-gap': failbackGap,
   'failback-failed': failbackFailed,
   'region-return': regionReturn,
   anomalies,

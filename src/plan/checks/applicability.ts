@@ -31,7 +31,6 @@ const writeObjectives: readonly Name[] = [
   'rpo',
   'lost-writes',
   'longest-gap',
-  'failback-gap',
   'anomalies',
   'linearizable',
   'convergence',
@@ -102,7 +101,7 @@ function* unexercisedBySteps(runbook: Runbook): Generator<Inapplicable> {
   if (!leaves.some(({ step }) => step.fault?.background === false || step.exec?.['loses-host']))
     yield* missingFor(['convergence', 'drain-time'], runbook, 'a non-background fault that is healed')
   if (!leaves.some(({ step }) => step.action?.kind === 'failback'))
-    yield* missingFor(['failback-gap', 'failback-failed'], runbook, 'an action: failback')
+    yield* missingFor(['failback-failed'], runbook, 'an action: failback')
 }
 
 function* unexercisedByWorkload({ load: { workload, reads }, objectives, topology }: Runbook): Generator<Inapplicable> {

@@ -96,7 +96,7 @@ function unreachableLimitProblems(runbook: Runbook): readonly Problem[] {
   // A manual step makes the duration unbounded.
   if (allLeaves(runbook).some(({ step }) => step.manual !== undefined)) return []
   const times: readonly (readonly [Path, number | undefined])[] = [
-    ...(['longest-gap', 'failback-gap'] as const).map((name) => [at(name), objectives[name]] as const),
+    [at('longest-gap'), objectives['longest-gap']],
     [['abort-when', 'no-acks-for'], stop?.['no-acks-for']],
     [['abort-when', 'success-rate'], stop?.['success-rate']?.forMs],
     [['abort-when', 'p99'], stop?.p99?.forMs],
@@ -153,7 +153,7 @@ function gapProblems(runbook: Runbook, totalLoad: Runbook['load'], rateName: str
   const { load, objectives } = runbook
   const share = load.from.length / totalLoad.from.length
   const lengthMs = durationOf(runbook).minMs
-  const targets = (['rto', 'app-recovery', 'rto-first-write', 'longest-gap', 'failback-gap'] as const).map((name) => ({
+  const targets = (['rto', 'app-recovery', 'rto-first-write', 'longest-gap'] as const).map((name) => ({
     name,
     path: at(name),
     targetMs: objectives[name],

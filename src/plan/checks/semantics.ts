@@ -284,7 +284,7 @@ function* uncausedStepProblems(leaves: readonly LeafStep[], { topology, objectiv
     }
     if (action === undefined || action.outcomes?.includes('completed') === false) continue
     const path = [...leaf.path, 'action']
-    if (action.kind === 'failback' && (objectives['failback-gap'] ?? objectives['failback-failed']) !== undefined) {
+    if (action.kind === 'failback' && objectives['failback-failed'] !== undefined) {
       const message =
         'the home region is already the primary at this step. Add an earlier switchover or fault that moves the primary.'
       yield { path, message }

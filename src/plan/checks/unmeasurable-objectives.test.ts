@@ -16,7 +16,6 @@ for (const [objectives, load, expected] of [
   ],
   ['{ rto-first-write: 1s }', '{ rate: 10/s, reads: 0.9 }', /rto-first-write: .*\(or set load\.rate >= 30\/s\)/],
   ['{ longest-gap: 500ms }', '{ rate: 20/s }', /longest-gap: .*\(or set load\.rate >= 40\/s\)/],
-  ['{ failback-gap: 100ms }', '{ rate: 10/s }', /failback-gap: .*\(or set load\.rate >= 60\/s\)/],
   ['{ rto: 1ms }', '{ rate: 100/s, from: [na] }', /rto: .*\(or set load\.rate >= 3000\/s\)/],
   ['{ longest-gap: 1ms }', '{ rate: 100/s, from: [na] }', /longest-gap: .* on average\. Use at least 215 ms\.$/],
 ] as const)
@@ -56,12 +55,6 @@ for (const [objectives, load, method, expected] of [
     /lost-writes: .* a load that writes/,
   ],
   [
-    '{ failback-gap: 5s }',
-    '{ rate: 100/s, reads: 1 }',
-    [partitionStep(), 'heal: cut', 'action: failback'],
-    /failback-gap: .* a load that writes/,
-  ],
-  [
     '{}',
     '{ rate: 100/s, reads: 1 }',
     ['hold: 9s\n    expect: { acked: 0 }'],
@@ -86,13 +79,7 @@ for (const [objectives, load, method, expected] of [
     /failback-failed: .* without an action: failback/,
   ],
   [
-    '{ failback-gap: 5s }',
-    '{ rate: 100/s }',
-    [partitionStep(), 'hold: 9s'],
-    /failback-gap: .* without an action: failback/,
-  ],
-  [
-    '{ failback-gap: 5s }',
+    '{ failback-failed: 0 }',
     '{ rate: 100/s }',
     ['hold: 9s', 'action: failback', 'hold: 9s'],
     /method\[1\]\.action: the home region is already the primary at this step\. Add an earlier switchover or fault/,

@@ -24,11 +24,10 @@ void test('a fault in a parallel branch can satisfy a wait', () => {
 
 void test('rejects limits above the maximum duration or operation count of the drill', () => {
   const method = [powerLossStepYaml('a'), 'hold: 10s', 'heal: a', 'action: failback']
-  for (const name of ['longest-gap', 'failback-gap'])
-    assertRunbookRejected(
-      { objectives: `{ ${name}: 24h }`, method },
-      /is longer than this drill can last\. Use at most /,
-    )
+  assertRunbookRejected(
+    { objectives: '{ longest-gap: 24h }', method },
+    /is longer than this drill can last\. Use at most /,
+  )
   for (const name of ['failback-failed', 'unexplained-incidents'])
     assertRunbookRejected(
       { objectives: `{ ${name}: 1000000000000 }`, method },

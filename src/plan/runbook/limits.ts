@@ -34,7 +34,6 @@ const durations: ReadonlySet<unknown> = new Set([
   'region-return',
   'rpo',
   'longest-gap',
-  'failback-gap',
   'convergence',
   'delivery-delay',
   'drain-time',

@@ -49,7 +49,6 @@ const measures: Readonly<Record<string, string>> = {
   rto: 'the recovery time',
   'rto-first-write': 'the time until the first write succeeded',
   'longest-gap': 'the longest time without a successful write',
-  'failback-gap': 'the longest time without a successful write during the failback',
   'failback-failed': 'the number of failed requests during the failback',
   'lost-writes': 'the number of lost writes',
   convergence: 'the time until all regions agreed',

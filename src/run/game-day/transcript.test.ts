@@ -16,14 +16,14 @@ async function begin(...set: string[]) {
 }
 
 test('an objective applies once a step exercises it, and not after that step was refused', async () => {
-  const { runbook, transcript } = await begin('objectives.failback-gap=5s')
+  const { runbook, transcript } = await begin('objectives.failback-failed=5')
   transcript.add(transcript.parse(cut))
-  assert.equal(runbook.objectives['failback-gap'], undefined)
+  assert.equal(runbook.objectives['failback-failed'], undefined)
   const failback = transcript.add(transcript.parse({ action: 'failback' }))
-  assert.equal(runbook.objectives['failback-gap'], 5000)
+  assert.equal(runbook.objectives['failback-failed'], 5)
   const note = transcript.add(transcript.parse({ note: 'meanwhile' }))
   transcript.remove(failback)
-  assert.equal(runbook.objectives['failback-gap'], undefined)
+  assert.equal(runbook.objectives['failback-failed'], undefined)
   assert.equal(runbook.method[Number(note.path[1])], note.step)
   assert.doesNotMatch(transcript.render(), /failback/)
 })

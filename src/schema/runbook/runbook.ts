@@ -323,9 +323,6 @@ export const objectives = z.strictObject({
       'With `kept`, the drill fails if users must log in again after a failover. By default, that is a warning.',
   }),
   'longest-gap': someTime.optional().meta({ description: 'Maximum time without an acknowledged write.' }),
-  'failback-gap': someTime
-    .optional()
-    .meta({ description: 'Maximum time without an acknowledged write during failback.' }),
   'failback-failed': z.int().nonnegative().optional().describe('Maximum number of failed operations during failback.'),
   'unexplained-incidents': z.number().int().nonnegative().optional().meta({
     description: 'Maximum number of outages that no fault, action or heal explains. By default none is allowed.',

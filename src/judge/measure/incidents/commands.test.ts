@@ -35,18 +35,18 @@ void test('a rejected command meets no objective, even with wait: false', () => 
   assert.ok(objectivesOf(refused(null)).every(({ status }) => status === 'pass'))
 })
 
-void test('a failback skipped because home is primary meets its objectives, but an absent failback is unknown', () => {
+void test('a failback skipped because home is primary meets its objective, but an absent failback is unknown', () => {
   const operations = regularOperations({ everyMs: 100, endMs: 20_000 })
   const resultsOf = ({ runbook, ...rest }: DrillRecord) =>
     objectivesOf(
       measure({
         ...rest,
-        runbook: { ...runbook, objectives: { 'failback-gap': 1000, 'failback-failed': 0 } },
+        runbook: { ...runbook, objectives: { 'failback-failed': 0 } },
       }),
     ).map(({ status, reason }) => `${status}: ${reason}`)
   const ordered = recordOf([[0, { action: 'failback' }]], operations)
   const leftOut = { ...ordered, steps: ordered.steps.map((step) => ({ ...step, action: null })) }
-  assert.deepEqual(resultsOf(leftOut), Array(2).fill('not-applicable: the home region was already primary'))
+  assert.deepEqual(resultsOf(leftOut), ['not-applicable: the home region was already primary'])
   const missing = resultsOf(recordOf([[0, { hold: '20s' }]], operations))
   assert.ok(missing.every((reason) => reason.startsWith('unknown: ')))
 })

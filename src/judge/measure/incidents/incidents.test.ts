@@ -335,7 +335,7 @@ void test('the worse of two failbacks is reported', () => {
       [31_000, { hold: '9s' }],
     ],
     regularOperations({ everyMs: 100, endMs: 40_000, out: [[30_000, 32_000]], epochs: [5000, 10_000, 20_000, 32_000] }),
-    { objectives: { 'failback-gap': '1s', 'failback-failed': 0 } },
+    { objectives: { 'failback-failed': 0 } },
   )
   const journal = measure(record)
   assert.deepEqual(
@@ -344,12 +344,12 @@ void test('the worse of two failbacks is reported', () => {
   )
   assert.equal(journal.failback.failed, 60)
   assert.ok((journal.failback.outageMs ?? 0) >= 2000)
-  assert.equal(statusOf(journal, 'failback-gap'), 'fail')
+  assert.equal(statusOf(journal, 'failback-failed'), 'fail')
 })
 
 void test('an objective without a measurement is unknown, and the drill does not pass', () => {
   const record = recordOf([[0, { hold: '20s' }]], regularOperations({ everyMs: 100, endMs: 20_000 }), {
-    objectives: { rto: '8s', 'failback-gap': '1s' },
+    objectives: { rto: '8s', 'failback-failed': 0 },
   })
   const journal = measure(record)
   assert.deepEqual(

@@ -28,7 +28,7 @@ const switchover = outageAfter(
   { kind: 'switchover', to: 'b' },
   { rto: '2s', 'rto-first-write': '2s', 'longest-gap': '2s' },
 )
-const failback = outageAfter({ kind: 'failback' }, { 'failback-gap': '2s', 'failback-failed': 0 })
+const failback = outageAfter({ kind: 'failback' }, { 'longest-gap': '2s', 'failback-failed': 0 })
 const statuses = (record: DrillRecord): string[] => [
   ...new Set(objectivesOf(measure(record)).map(({ status }) => status)),
 ]

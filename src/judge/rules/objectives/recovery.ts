@@ -65,21 +65,6 @@ export const longestGap = objective({
   },
 })
 
-export const failbackGap = objective({
-  id: 'failback-gap',
-  summary: 'During a failback, no period without an acknowledged write exceeds the limit.',
-  remedy: 'Let the home region catch up before the failback, for example with `wait-for: { event: resynced }`.',
-  excusedBy: ['outside-fault', 'cpu'],
-  target: atMostMs,
-  notApplicable: whyNoFailback,
-  judge: (drill, limitMs) =>
-    judgeTimes(drill, failbacks(drill), limitMs, noFailback, ({ gap, gapSpan }) => ({
-      timings: [gap],
-      cutOff: null,
-      misses: longWaits(gapSpan, limitMs),
-    })),
-})
-
 export const failbackFailed = objective({
   id: 'failback-failed',
   summary: 'No more operations than the limit fail during a failback.',
