@@ -101,7 +101,6 @@ function waitedFrom(seconds: number): Evidence {
 export const livenessExamples: Examples = {
   'unexplained-incidents': [
     passes('the outage follows a fault', good, 'every outage began with a fault'),
-    passes('the runbook allows one', withObjectives(breakdown, { 'unexplained-incidents': 1 }), 'at most 1'),
     fails('service goes down without a fault', breakdown, 'without a fault', 'cpu', 'rate-limit'),
     fails('connecting times out', unconnected, 'without a fault', 'cpu', 'rate-limit'),
     isUnknown(

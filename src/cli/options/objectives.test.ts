@@ -184,7 +184,6 @@ test('each objective of a topology applies or has a reason', async (context) => 
   const values = {
     'lost-writes': '>= 1',
     'failback-failed': 0,
-    'unexplained-incidents': 0,
     linearizable: true,
     sessions: 'kept',
   }

@@ -38,17 +38,14 @@ function needsBearableLoad({ context: { record } }: Drill): string | null {
   return wasOverloaded(record) ? 'the app could not carry the load' : null
 }
 
-/** This rule applies to every drill, although an objective can raise its limit. */
-export const unexplainedIncidents = {
+const unexplainedIncidents: Rule = {
   id: 'unexplained-incidents',
   kind: 'liveness',
-  summary:
-    'Every outage begins with a fault, an operator command or a heal. An objective with the same name can allow a number of other outages.',
+  summary: 'Every outage begins with a fault, an operator command or a heal.',
   remedy: 'Read the diagnosis of the outage, and the logs of that time.',
   excusedBy: ['cpu', 'rate-limit'],
   notApplicable: needsBearableLoad,
   judge({ context: { record }, incidents }) {
-    const allowed = record.runbook.objectives['unexplained-incidents'] ?? 0
     const found = incidents.filter(({ cause }) => cause.kind === 'unexplained')
     if (found.length === 0) return pass('every outage began with a fault, an operator command or a heal')
     const details = found.map(
@@ -56,18 +53,17 @@ export const unexplainedIncidents = {
         `${cause.title} ${formatMoment(record, cause.t0Ns)}, ${restored.ongoingOutageMs === null ? 'and the recovery time was ' : 'and had '}${formatTiming(restored)}`,
     )
     const reason = details.join('; ')
-    if (found.length <= allowed) return pass(`${reason}; at most ${allowed} are allowed`)
     const certain = found.filter(({ restored, mayBeOurs }) => restored.unknown === null && !mayBeOurs)
-    if (certain.length <= allowed) return unknown(reason)
+    if (certain.length === 0) return unknown(reason)
     // Stop at the next fault or command: later conditions cannot explain why the outage started.
     const misses = certain.map(({ cause, restored, untilMs }): Miss => ({
       kind: 'outage',
       fromMs: cause.t0Ms,
       toMs: Math.min(cause.t0Ms + restored.highMs, untilMs),
     }))
-    return { ...fail(reason, misses), toleratedMisses: allowed }
+    return fail(reason, misses)
   },
-} as const satisfies Rule
+}
 
 const steadyState: Rule = {
   id: 'steady-state',
@@ -362,6 +358,7 @@ function isDamageFromOutside({ faults }: DrillRecord, { dead, state, left, hasSe
 }
 
 export const livenessRules: readonly Rule[] = [
+  unexplainedIncidents,
   steadyState,
   outageEnded,
   errorRate,

@@ -5,7 +5,7 @@ import type { AnalysisInput } from '../measure/analysis.ts'
 import type { Drill } from '../measure/measure.ts'
 import { applyRule, interimOutcomes } from './apply.ts'
 import { findingRules } from './findings.ts'
-import { livenessRules, unexplainedIncidents } from './liveness.ts'
+import { livenessRules } from './liveness.ts'
 import { mapRules } from './map.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
 import { anomalies, convergence, deliveryDelay, drainTime, linearizable } from './objectives/consistency.ts'
@@ -40,7 +40,6 @@ const objectiveRules: { readonly [Name in keyof Objectives]-?: Rule & { readonly
   'delivery-delay': deliveryDelay,
   'drain-time': drainTime,
   'service-recovery': serviceRecovery,
-  'unexplained-incidents': unexplainedIncidents,
 }
 
 export const coreRules: readonly Rule[] = [

@@ -103,7 +103,6 @@ function unreachableLimitProblems(runbook: Runbook): readonly Problem[] {
   ]
   const counts: readonly (readonly [Path, number | undefined])[] = [
     [at('failback-failed'), objectives['failback-failed']],
-    [at('unexplained-incidents'), objectives['unexplained-incidents']],
     ...allLeaves(runbook).flatMap((leaf) =>
       (['failed', 'acked'] as const).map((name) => [[...leaf.path, 'expect', name], leaf.step.expect?.[name]] as const),
     ),

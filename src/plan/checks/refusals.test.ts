@@ -42,12 +42,6 @@ void test('rejects a trivial or impossible hypothesis, and an invalid title', ()
     )
 })
 
-void test('accepts a limit on unexplained incidents', () => {
-  const text = buildRunbookYaml({ objectives: '{ unexplained-incidents: 2 }', method: ['hold: 1s'] })
-  const { objectives } = parseRunbook('book.yaml', text, { set: [], canApprove: true })
-  assert.equal(objectives['unexplained-incidents'], 2)
-})
-
 for (const [stop, expected] of [
   ['p99: "> 3s for 9s"', /abort-when\.p99: a limit of 3\.00 s is not below .* less than 3\.00 s .*\.$/],
   ['success-rate: "< 50% for 7s"', /abort-when\.success-rate: the window .* to cover 5 .* at least 7\.50 s/],

@@ -28,11 +28,10 @@ void test('rejects limits above the maximum duration or operation count of the d
     { objectives: '{ longest-gap: 24h }', method },
     /is longer than this drill can last\. Use at most /,
   )
-  for (const name of ['failback-failed', 'unexplained-incidents'])
-    assertRunbookRejected(
-      { objectives: `{ ${name}: 1000000000000 }`, method },
-      /this drill has fewer than \d+ operations\. Use at most \d+/,
-    )
+  assertRunbookRejected(
+    { objectives: '{ failback-failed: 1000000000000 }', method },
+    /this drill has fewer than \d+ operations\. Use at most \d+/,
+  )
   assertRunbookRejected(
     { method: ['hold: 10s\n    expect: { failed: 1000000000 }'] },
     /this drill has fewer than 1000000000 operations/,

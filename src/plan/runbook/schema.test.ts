@@ -42,7 +42,7 @@ parameters:
   long: 60s
   yes: true
 topology: { home: '\${target}', max-loss: '\${time}' }
-objectives: { rto: '\${time}', failback-failed: '\${count}', unexplained-incidents: '\${count}' }
+objectives: { rto: '\${time}', failback-failed: '\${count}' }
 load: { rate: '\${rate}', reads: '\${share}', from: [na, eu] }
 steady-state-hypothesis: { success-rate: '\${least}', p99: '<= 500ms' }
 abort-when: { success-rate: '< 50% for 20s', p99: '> 2s for \${time}', no-acks-for: '\${time}' }

@@ -324,9 +324,6 @@ export const objectives = z.strictObject({
   }),
   'longest-gap': someTime.optional().meta({ description: 'Maximum time without an acknowledged write.' }),
   'failback-failed': z.int().nonnegative().optional().describe('Maximum number of failed operations during failback.'),
-  'unexplained-incidents': z.number().int().nonnegative().optional().meta({
-    description: 'Maximum number of outages that no fault, action or heal explains. By default none is allowed.',
-  }),
   anomalies: z
     .partialRecord(z.enum(['lost-updates', ...anomalyKinds, ...messageAnomalyKinds]), anomalyLimit)
     .optional()
