@@ -1,5 +1,5 @@
 // The metrics that only the reference stack has.
-import { describeRecoveryLevel, patterns } from '#services/shared/reference/patterns/patterns.ts'
+import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { eventFedStores, storeLabels } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { Analysis, AnalysisInput } from '#stacks/plugin.ts'
@@ -7,7 +7,7 @@ import { countOrLowerBound, type MeasuredCount } from '#schema/journal/counts.ts
 import { countDuplicateEvents, discardedTable, divergentTable, duplicatedTable } from './order-tables.ts'
 import { countFalseFailovers, epochsOf } from './epochs.ts'
 import { discardedByRewinds, divergentWrites, duplicatedEvents } from './items.ts'
-import { phaseErrorMs, phasesByIncident } from './phases.ts'
+import { phasesByIncident } from './phases.ts'
 import { capacityTable } from './capacity-table.ts'
 import { backupTable } from './backup-table.ts'
 
@@ -41,7 +41,7 @@ export function analyzeReference(input: AnalysisInput<ReferenceTopology>): Analy
   return {
     phases: phasesByIncident(input),
     tables: tables.filter((table) => table !== null).filter(({ rows }) => rows.length > 0),
-    metrics: { epochs, falseFailovers, deliveredTwice, appliedTwice, phaseErrorMs: phaseErrorMs(record) },
-    details: { recoveryLevel: describeRecoveryLevel(topology), duplicated, divergent, exports },
+    metrics: { epochs, falseFailovers, deliveredTwice, appliedTwice },
+    details: { duplicated, divergent, exports },
   }
 }

@@ -24,7 +24,6 @@ void test('events that precede their cause within the clock error change only th
   assert.deepEqual(journal.rto, exact.rto)
   assert.deepEqual([journal.rpo, journal.falseFailovers], [exact.rpo, 0])
   assert.deepEqual(computeCheckerMetrics(toDrillFiles(remote)), computeCheckerMetrics(toDrillFiles(record)))
-  assert.deepEqual([journal.phaseErrorMs, exact.phaseErrorMs], [0.21, null])
   assert.match(
     JSON.stringify(environmentFacts(journal)),
     /host lab.*runs b; round trip to the hub 0\.4 ms; .* -2\.0000 s ± 0\.3 ms/s,

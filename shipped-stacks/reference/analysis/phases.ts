@@ -33,9 +33,3 @@ export function phasesByIncident({ record, incidents }: AnalysisInput): Readonly
     if (incident.firstAck !== null) phases.set(incident.id, controllerPhaseEnds(record, incident, incident.firstAck))
   return phases
 }
-
-/** Null unless a controller ran on a remote host. */
-export function phaseErrorMs({ events }: DrillRecord): number | null {
-  const errorsMs = events.filter(({ source }) => source === 'controller').flatMap((event) => event.clockErrorMs ?? [])
-  return errorsMs.length === 0 ? null : Math.max(...new Set(errorsMs))
-}

@@ -3,7 +3,6 @@ import { findUnexercisedOriginals } from '#judge/measure/services/exercised.ts'
 import type { Incident, Journal, Range, StoreLoss } from '#schema/journal/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { countAmongAcks, countOrLowerBound } from '#schema/journal/counts.ts'
-import { parameterValues } from '#schema/runbook/runbook.ts'
 import { countsTowardsRto } from '../measure/incidents/causes.ts'
 import type { Drill } from '../measure/measure.ts'
 import { resolutionOf, type Timing, unknownTiming, worstOf } from '../measure/timing.ts'
@@ -194,7 +193,6 @@ export function reportDetails(metrics: Drill, reasons: Reasons) {
     originNs: record.originNs.toString(),
     durationMs: sinceMs(record.originNs, record.endNs),
     topology: { ...record.runbook.topology },
-    parameters: parameterValues(record.runbook),
     objectiveSources: record.runbook.objectiveSources ?? [],
     thresholds: { ...thresholds, windowMs: policy.windowMs },
     loadNs: record.load === null ? null : { from: record.load.fromNs.toString(), to: record.load.toNs.toString() },
@@ -235,7 +233,7 @@ function containerExitsOf({ record }: MeasurementContext): Pick<Journal, 'contai
 
 export function internalMetrics(metrics: InternalMetrics | undefined, reasons: Reasons) {
   if (metrics === undefined)
-    return { epochs: [], falseFailovers: null, duplicates: { delivered: null, appliedTwice: null }, phaseErrorMs: null }
+    return { epochs: [], falseFailovers: null, duplicates: { delivered: null, appliedTwice: null } }
   return {
     epochs: [...metrics.epochs],
     falseFailovers: reasons.count('falseFailovers', metrics.falseFailovers),
@@ -243,7 +241,6 @@ export function internalMetrics(metrics: InternalMetrics | undefined, reasons: R
       delivered: reasons.count('duplicates.delivered', metrics.deliveredTwice),
       appliedTwice: reasons.count('duplicates.appliedTwice', metrics.appliedTwice),
     },
-    phaseErrorMs: metrics.phaseErrorMs,
   }
 }
 

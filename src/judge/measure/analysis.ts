@@ -45,8 +45,6 @@ export interface InternalMetrics {
   readonly falseFailovers: MeasuredCount
   readonly deliveredTwice: MeasuredCount
   readonly appliedTwice: MeasuredCount
-  /** The error bound (±) of the boundaries between phases, if they were timed on a remote host. */
-  readonly phaseErrorMs: number | null
 }
 
 export interface Analysis {

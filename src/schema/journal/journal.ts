@@ -514,13 +514,9 @@ const dataSetJournal = z.object({
   startedAt: z.string(),
   /** The world's monotonic clock at `startedAt`, for converting timestamps to wall-clock time. */
   originNs: z.string().optional(),
-  /** The error bound (±) of each boundary between phases. Null unless they were timed on a remote host. */
-  phaseErrorMs: ms,
   durationMs: z.number(),
   /** The durations in the topology are in ms. */
   topology: anyTopology,
-  /** The values of the runbook's parameters. */
-  parameters: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
   thresholds: z.object({ successRate: z.number(), p99Ms: z.number(), windowMs: z.number() }),
   loadNs: z.object({ from: z.string(), to: z.string() }).nullable(),
   /** Set if the rate of the load was derived from the app's speed. */

@@ -33,7 +33,6 @@ const recovery = z.object({
   requests: z.enum(['all', 'reads', 'writes']),
   affected: z.int(),
   unaffected: z.int(),
-  notRecovered: z.int(),
   /** Empty if no client was affected or operations are missing. */
   curve: z.array(curvePoint),
   /** The time until 50 %, 90 % and all of the affected clients had recovered; null if none was affected. */

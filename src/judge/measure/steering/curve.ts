@@ -30,7 +30,6 @@ export function summarize(clients: readonly Client[], observedMs: number, doubt:
   return {
     affected: affected.length,
     unaffected: clients.length - affected.length,
-    notRecovered: affected.filter(({ lowMs }) => lowMs === Infinity).length,
     curve,
     p50: timeUntil(50),
     p90: timeUntil(90),

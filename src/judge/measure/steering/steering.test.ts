@@ -67,12 +67,12 @@ void test('populations are weighted by the mix, and the heal recovers nobody', (
   assert.deepEqual([all?.curve.at(-1), all?.all?.status], [{ ms: 45_000, low: 95, high: 95 }, 'not recovered'])
   assertBounds(all?.p90, 25_250, 6000)
   assert.deepEqual([slow?.prediction?.uniform?.toMs, slow?.prediction?.matches], [32_000, true])
-  assert.deepEqual([once?.notRecovered, once?.p50?.status, once?.prediction?.matches], [20, 'not recovered', true])
+  assert.deepEqual([once?.affected, once?.p50?.status, once?.prediction?.matches], [20, 'not recovered', true])
 })
 
 void test('a request that hangs until the heal is no recovery', () => {
   const override: Scenario['override'] = (_, ms) => ms > 44_600 && ms < 45_000 && { outcome: 'ok', doneMs: 55_010 }
-  assert.equal(obedient({ movesMs: () => Infinity, override }).notRecovered, 20)
+  assert.equal(obedient({ movesMs: () => Infinity, override }).curve.at(-1)?.high, 0)
 })
 
 void test('a success during a gray failure is no recovery', () => {

@@ -34,7 +34,6 @@ test('a failover to a host whose clock is 1,000 s ahead has all its phases', asy
       phases.some((phase) => phase.name === name),
       name,
     )
-  assert.ok(journal.phaseErrorMs! > 0)
 })
 
 /** Counts the bytes of one connection. Connections without data only measure the handshake. */
