@@ -15,7 +15,7 @@ import { exerciseOf } from './exercise.ts'
 import { internalMetrics, journalMetrics, reportDetails } from './metrics.ts'
 import { Reasons } from './reasons.ts'
 import { stateReportOf } from './state.ts'
-import { effectTables, queueTables, trafficTables } from './tables.ts'
+import { effectTables, queueTables } from './tables.ts'
 
 /** The members of `Stack` that contribute to a journal. */
 interface StackJudgment {
@@ -66,13 +66,7 @@ function journalOf(drill: Drill, stack: StackJudgment): Journal {
     dataSet: record.dataSet,
     rules,
     ...journalMetrics(drill, reasons),
-    tables: [
-      ...queueTables(context),
-      ...effectTables(context),
-      ...(record.tables ?? []),
-      ...(analysis.tables ?? []),
-      ...trafficTables(context),
-    ],
+    tables: [...queueTables(context), ...effectTables(context), ...(record.tables ?? []), ...(analysis.tables ?? [])],
     ...internalMetrics(analysis.metrics, reasons),
     unknown: reasons.unknown,
     unverified: reasons.unverified,

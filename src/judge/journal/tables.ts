@@ -1,12 +1,7 @@
 // The tables that the core adds to a journal.
-import { edgesOf, totalOf } from '#judge/measure/services/dependencies.ts'
 import type { ResultTable } from '#schema/journal/consistency.ts'
-import { failoverPorts } from '#schema/faults/database-failover.ts'
-import { loadClients } from '#schema/record/traffic.ts'
 import { formatConvergence, formatTally } from '../measure/format.ts'
 import type { History } from '../measure/history/history.ts'
-
-const controlPorts: ReadonlySet<number> = new Set(Object.values(failoverPorts))
 
 export function queueTables({ queue }: History): readonly ResultTable[] {
   if (queue === undefined) return []
@@ -19,25 +14,6 @@ export function queueTables({ queue }: History): readonly ResultTable[] {
   ]
   const note = 'final-reads.json lists every delivery. A repeated message is also reordered if it follows a later one.'
   return [{ title: 'Queue', note, isInSummary: true, columns: ['metric', 'measured'], rows }]
-}
-
-export function trafficTables({ record }: History): readonly ResultTable[] {
-  const { services, traffic = [] } = record.evidence
-  if (services === undefined || traffic.length === 0) return []
-  const counters = ['connections', 'messages', 'replies'] as const
-  const pairs = Map.groupBy(
-    edgesOf(traffic).filter(
-      ({ caller, callee, port }) => callee !== loadClients && !(caller === loadClients && controlPorts.has(port)),
-    ),
-    ({ caller, callee, port, protocol }) => `${caller} -> ${callee}:${port}/${protocol}`,
-  )
-  const rows = [...pairs.keys()].toSorted().flatMap((pair) => {
-    const totals = counters.map((counter) => totalOf(pairs.get(pair)!, counter, services.observed))
-    return totals.some(Boolean) ? [[pair, ...totals]] : []
-  })
-  const note =
-    'This traffic was counted while the load ran, so connections that were opened earlier are left out. The load clients also probe the stores.'
-  return [{ title: 'Traffic between services', note, columns: ['caller and callee', ...counters], rows }]
 }
 
 export function effectTables({ effects }: History): readonly ResultTable[] {
