@@ -8,7 +8,7 @@ import { clockOf, type ReportClock } from '../format/clock.ts'
 import { busyMachineWarning } from '../format/format.ts'
 import { caseJournals } from './cases.ts'
 import { qualifiersOf } from './scope.ts'
-import { type Fact, type ReportTable } from './content.ts'
+import type { Fact } from './content.ts'
 
 const maxSpans = 3
 const maxStalls = 5
@@ -64,26 +64,6 @@ function describeLoadDeviations(journal: Journal): readonly string[] {
   const planned = totalOf((counts) => counts.planned)
   const totals = formatList([`${totalOf((counts) => counts.collected)} have a result`, ...kinds])
   return [`Of ${planned} planned operations, ${totals}. Times are from ${clockOf(journal).zero}.`, ...problems]
-}
-
-/** Has no rows if the load ran as planned. */
-export function collectionTable(journal: Journal): ReportTable {
-  const clock = clockOf(journal)
-  const areas = areaProblems(journal).length === 0 ? [] : Object.entries(journal.collection)
-  return {
-    title: 'Operations',
-    note: `Late and shed (dropped) operations are caused by the load client, not by the stack. Times are from ${clock.zero}.`,
-    columns: ['area', 'planned', 'sent', 'collected', ...loadDeviationKinds, 'duplicates', 'reason'],
-    rows: areas.map(([area, counts]) => [
-      area,
-      counts.planned,
-      counts.sent ?? { text: 'unknown', why: counts.reason ?? 'not reported by the client' },
-      counts.collected,
-      ...loadDeviationKinds.map((kind) => ({ text: formatCountWithSpans(counts, kind, clock), why: null })),
-      counts.repeated,
-      counts.reason ?? '',
-    ]),
-  }
 }
 
 /** Time at which a fault ended or its heal began; null if it was still active at the end of the drill. */

@@ -73,20 +73,3 @@ export function rulesTable({ rules }: Results): ReportTable {
 export function separatePartsOf({ parts = [] }: RuleResult): NonNullable<RuleResult['parts']> {
   return parts.length < 2 || parts.some(({ target }) => target !== undefined) ? [] : parts
 }
-
-export function partsTable({ rules }: Results): ReportTable {
-  return {
-    title: 'Results by incident',
-    note: 'The result of a rule is its worst result in any incident.',
-    columns: ['incident', 'rule', 'target', 'measured', 'result'],
-    rows: rules.flatMap((result) =>
-      separatePartsOf(result).map(({ subject, reason, status }) => [
-        subject,
-        result.id,
-        result.target ?? '',
-        reason,
-        { status },
-      ]),
-    ),
-  }
-}

@@ -15,10 +15,10 @@ import { fixFacts } from './fixes.ts'
 import { objectiveSourceFacts } from './objective-sources.ts'
 import { areasTable, incidentsTable } from './incidents.ts'
 import { mapSections } from './map-sections.ts'
-import { collectionTable, warningsOf } from './measurement-warnings.ts'
+import { warningsOf } from './measurement-warnings.ts'
 import { regionSections } from './regions.ts'
 import { faultsTable, metricFacts } from './results.ts'
-import { partsTable, passedChecksFacts, resultFacts, rulesTable } from './rules.ts'
+import { passedChecksFacts, resultFacts, rulesTable } from './rules.ts'
 import { brokenPagesTable, stateTable } from './state.ts'
 
 const maxLostWrites = 10
@@ -48,10 +48,8 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
   const areas = areasTable(journal, journal.incidents.slice(0, maxIncidents))
   const world = describeTopology(journal.topology, journal.stack.summary)
   const appendices: Section[] = [
-    tableSection('incident-results', partsTable(journal)),
     tableSection('rules', rulesTable(journal)),
     tableSection('faults', faultsTable(journal)),
-    tableSection('operations', collectionTable(journal)),
     { id: 'environment', title: 'Environment', facts: environmentFacts(journal) },
   ]
   const sections: readonly Section[] = [

@@ -27,7 +27,6 @@ const maxIncidents = 200
 /** The sections that describe all cases at once. */
 export const setupSections = ['topology', 'environment', 'drill']
 const consistencySections = ['consistency', 'anomalies']
-const ruleSections = ['incident-results', 'rules']
 const shownElsewhere = [
   'results',
   'cases',
@@ -113,9 +112,9 @@ export function sectionCard(section: Section): ComponentChild {
 }
 
 function detailsView({ journal, losses }: CaseReport, sections: readonly Section[]): ComponentChild {
-  const elsewhere = new Set([...shownElsewhere, ...setupSections, ...consistencySections, ...ruleSections])
+  const elsewhere = new Set([...shownElsewhere, ...setupSections, ...consistencySections, 'rules'])
   const measurements = sections.filter(({ id, isInSummary }) => !elsewhere.has(id) && !isInSummary)
-  const rules = sections.filter(({ id }) => ruleSections.includes(id))
+  const rules = sections.filter(({ id }) => id === 'rules')
   const steering = sections.filter(({ id }) => id === 'steering').flatMap(sectionContent)
   return [
     groupView(
