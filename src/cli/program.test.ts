@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -37,8 +36,6 @@ for (const [line, expected] of [
   ['list faults', /^power-loss +\w/m],
   ['list faults partition', /^partition: .*\n {2}target /],
   ['run region-loss --topology standard --dry-run --rate 123', /\b123\b/],
-  ['completion zsh', /bashcompinit[^]*-F _firedrill/],
-  ['completion fish', /"firedrill run"' -l topology -r -a '.*five-regions/],
 ] as const)
   void test(`runs "${line}"`, async () => {
     const { exitCode, stdout, stderr } = await firedrillInProcess(...line.split(' '))
@@ -113,19 +110,4 @@ void test('validate checks every runbook in a folder, and can report as JSON', a
   assert.deepEqual(result, { valid: false, validFiles: [starter] })
   assert.match(problems.join('\n'), /bad\.yml:1:8: /)
   assert.match((await firedrillInProcess('validate', '--topology', 'missing', '--json')).stdout, /"valid": false/)
-})
-
-void test('bash completes commands, options and values', async () => {
-  const { stdout: script } = await firedrillInProcess('completion', 'bash')
-  for (const [line, expected] of Object.entries({
-    swi: 'switchover',
-    'run --dry': '--dry-run',
-    'list topo': 'topologies',
-    'run --yes kafka': 'kafka-loss',
-    'up --topology f': 'five-regions',
-    'fault inject pow': 'power-loss',
-  })) {
-    const input = `${script}COMP_WORDS=(firedrill ${line}); COMP_CWORD=${line.split(' ').length}; _firedrill; echo "\${COMPREPLY[*]}"`
-    assert.equal(execFileSync('bash', { input, encoding: 'utf8' }).trim(), expected)
-  }
 })

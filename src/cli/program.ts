@@ -36,7 +36,6 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promi
   },
   'Setup:': {
     doctor: async () => (await import('./commands/doctor.ts')).registerDoctor,
-    completion: async () => (await import('./commands/completion.ts')).registerCompletion,
     help: async () => (await import('./commands/help.ts')).registerHelp,
     test: async () => (await import('./commands/test.ts')).registerTest,
   },
@@ -48,7 +47,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promi
  */
 export async function createProgram(requested = ''): Promise<Command> {
   const isBuiltIn = Object.values(commandGroups).some((group) => Object.hasOwn(group, requested))
-  const loadsAll = !isBuiltIn || requested === 'help' || requested === 'completion'
+  const loadsAll = !isBuiltIn || requested === 'help'
   const program: Command = new Command('firedrill')
     .description(manifest.description)
     .version(manifest.version)
