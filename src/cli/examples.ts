@@ -24,12 +24,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
   list: ['list --topology examples/etcd/topology.yaml', 'list topologies', 'list faults partition'],
   init: ['init', 'init --url http://app:8080/items', 'init --from deploy/compose.yaml'],
   validate: ['validate gamedays', 'validate region-loss --topology topology.yaml --json'],
-  report: [
-    'report --verbose',
-    'report latest --recompute',
-    'report --compare',
-    'report --compare region-loss region-partition',
-  ],
+  report: ['report --open', 'report --verbose', 'report latest --recompute'],
   compare: ['compare timeouts.yaml --runs 5', 'compare stacks --only etcd,sentinel'],
   up: ['up --topology examples/etcd/topology.yaml', 'up --set topology.links=80ms --recreate'],
   logs: ['logs wan --follow'],

@@ -5,7 +5,6 @@ import { load } from '#schema/runbook/runbook-load.ts'
 import { maxSeed, parseDuration } from '#schema/values.ts'
 import { type HostConfig, loadHostConfig } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { hypothesis } from '#schema/runbook/runbook-conditions.ts'
 import { eraseLiveLine, printNotice } from '#world/host/progress.ts'
 import { screenOf } from '#world/host/terminal.ts'
 import { wrapLine } from '#util/text-table.ts'
@@ -108,13 +107,4 @@ export const parseSeed = integerParser('--seed', 0, maxSeed)
 /** Returns an option parser that converts a duration such as `1m30s` to milliseconds, or throws EnvironmentError. */
 export function durationParser(name: string): (text: string) => number {
   return (text) => readInput(`${name}: `, () => parseDuration(text))
-}
-
-/** Parses a percentage into a ratio. Rejects 100%, which leaves no error budget. @throws EnvironmentError */
-export function parseSlo(text: string): number {
-  const { data: ratio = 1 } = hypothesis.shape['success-rate'].safeParse(`>=${text}`)
-  if (ratio < 1) return ratio
-  throw new EnvironmentError(
-    `--slo must be a percentage above 0% and below 100%, such as 99.9%, not ${JSON.stringify(text)}`,
-  )
 }

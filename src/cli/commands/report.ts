@@ -1,21 +1,17 @@
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { renderMarkdown } from '#report/ci/markdown.ts'
-import { findDrill, reportDrill } from '#report/stored/past-drill.ts'
+import { reportDrill } from '#report/stored/past-drill.ts'
 import { exitCodes } from '#schema/journal/journal.ts'
 import { EnvironmentError, messageOf, UserError } from '#util/errors.ts'
 import { mergeResults } from '#experiments/merge.ts'
 import { renderJunit } from '#experiments/render.ts'
 import { isStoredResult, readResult, type Result } from '#experiments/result.ts'
-import { allDrills, findDuplicateGroups, findGroup } from '#report/stored/find-drills.ts'
-import { recomputeSoak, soakText } from '#experiments/soak/soak-folder.ts'
-import { renderSoak } from '#experiments/soak/format.ts'
 import { recomputeDrill } from '#run/recompute.ts'
 import { displayPath } from '#util/files.ts'
-import { resultOfDrills } from '#experiments/stored-drills.ts'
 import type { SummaryOptions } from '#report/terminal/summary-options.ts'
 import { outOption, type OutOptions } from '../options/out-option.ts'
-import { parseSlo, print, printNotice, printWrapped, quoteLogsOption } from '../shared.ts'
+import { print, printNotice, quoteLogsOption } from '../shared.ts'
 import { openInBrowser } from '../output/open-file.ts'
 import { printDrill } from '../output/print-drill.ts'
 import { printExperiment } from '../output/print-experiment.ts'
@@ -27,11 +23,6 @@ interface ReportOptions extends OutOptions, SummaryOptions {
   readonly json?: true
   readonly markdown?: true
   readonly recompute?: true
-
-  readonly compare?: true
-  readonly soak?: true
-  /** The target availability, from 0 to 1. */
-  readonly slo?: number
   readonly junit?: string
 }
 
@@ -44,78 +35,45 @@ export function registerReport(program: Command): void {
       'a drill, whose HTML report is also regenerated, or a stored experiment or its parts (default: the latest drill)',
     )
     .option('-v, --verbose', 'print all results instead of the summary')
-    .addOption(
-      new Option('--open', "open the drill's HTML report in a browser").conflicts(['compare', 'soak', 'recompute']),
-    )
+    .addOption(new Option('--open', "open the drill's HTML report in a browser").conflicts('recompute'))
     .addOption(outOption())
     .option('--json', 'print the results as JSON; with --recompute, the recomputed journal')
-    .addOption(new Option('--markdown', 'print the results as Markdown').conflicts(['json', 'soak']))
-    .option('--recompute', 'recompute the results from the raw files and compare them with journal.json')
+    .addOption(new Option('--markdown', 'print the results as Markdown').conflicts('json'))
     .addOption(
-      modeOption('compare', 'summarize and compare drills, runbooks, globs or NAME=drill,drill (default: all)'),
+      new Option(
+        '--recompute',
+        'recompute the results from the raw files and compare them with journal.json',
+      ).conflicts('verbose'),
     )
-    .addOption(modeOption('soak', "recompute a soak test's availability from its files"))
-    .option('--slo <percent>', 'with --soak: use another availability objective', parseSlo)
-    .option('--junit <file>', 'with an experiment or --compare: write a JUnit file')
+    .option('--junit <file>', 'with an experiment: write a JUnit file')
     .addOption(quoteLogsOption())
     .addHelpText(
       'after',
-      '\nExit codes: 0 success, 1 a file was modified or a recomputed result differs, 3 usage or environment error.\nFor an experiment, --compare and --soak, the verdict determines the exit code: 0 pass, 1 fail, 2 unknown.',
+      '\nExit codes: 0 success, 1 a file was modified or a recomputed result differs, 3 usage or environment error.\nFor an experiment, the verdict determines the exit code: 0 pass, 1 fail, 2 unknown.',
     )
     .action(report)
 }
 
-/** Creates an option that selects another kind of report than that of one drill. */
-function modeOption(name: string, description: string): Option {
-  const exclusive = ['compare', 'soak', 'recompute', 'verbose']
-  return new Option(`--${name}`, description).conflicts(exclusive.filter((other) => other !== name))
-}
-
 async function report(names: readonly string[], options: ReportOptions): Promise<void> {
-  if (options.slo !== undefined && options.soak !== true)
-    throw new EnvironmentError('--slo applies only to a soak test; specify --soak too')
-  if (options.compare === true) return showExperiment(await groupDrills(names, options.out), options)
   if (names.length > 0 && names.every(isStoredResult)) {
     if (options.open)
       throw new EnvironmentError("--open applies only to a drill; open the report.html in the experiment's folder")
     return showExperiment(mergeResults(await Promise.all(names.map(readResult))), options)
   }
-  if (names.length > 1) throw new EnvironmentError('specify one result, or compare several drills with --compare')
+  if (names.length > 1) throw new EnvironmentError('specify one drill, or the parts of one experiment')
   const [name] = names
   if (options.junit !== undefined)
-    throw new EnvironmentError('--junit applies only to an experiment or --compare; for a drill, specify it with run')
+    throw new EnvironmentError('--junit applies only to an experiment; for a drill, specify it with run')
 
-  if (options.soak === true) return showSoak(name, options)
   return showDrill(name, options).catch(explainDamagedFiles)
 }
 
 async function showExperiment(result: Result, options: ReportOptions): Promise<void> {
-  if (options.soak ?? options.recompute)
-    throw new EnvironmentError('--soak and --recompute do not apply to an experiment; specify one of its drills')
+  if (options.recompute)
+    throw new EnvironmentError('--recompute does not apply to an experiment; specify one of its drills')
   if (options.json === true) printExperiment(result, 'json')
   else printExperiment(result, options.markdown === true ? 'markdown' : 'text', options)
   if (options.junit !== undefined) await writeOutput('--junit', options.junit, renderJunit(result, options))
-}
-
-async function groupDrills(names: readonly string[], drillsFolder: string): Promise<Result> {
-  const selectors = names.length > 0 ? names : ['all=*']
-  const all = await allDrills(drillsFolder, printNotice)
-  const groups = await Promise.all(selectors.map((selector) => findGroup(selector, drillsFolder, all, printNotice)))
-  const same = findDuplicateGroups(groups)
-  if (same !== null) throw new EnvironmentError(`${same.join(' and ')} select the same drills; specify different ones`)
-  return resultOfDrills(groups)
-}
-
-async function showSoak(drill: string | undefined, options: ReportOptions): Promise<void> {
-  const { soak, changed } = await recomputeSoak(await findDrill(options.out, drill), options.slo)
-  const past = await reportDrill(options.out, drill, options)
-  if (options.json === true) print(soakText(soak))
-  else {
-    printWrapped(`${renderSoak(soak)}\n`)
-    printDrill(past, options)
-  }
-  process.exitCode = past.journal.exitCode
-  reportProblems(changed)
 }
 
 async function showDrill(drill: string | undefined, options: ReportOptions): Promise<void> {

@@ -117,7 +117,6 @@ const harmless = fc.oneof(
   anyText.map((name) => ['run', '--dry-run', '--', name]),
   anyText.map((name) => ['validate', '--', name]),
   anyText.map((name) => ['report', '--', name]),
-  anyText.map((name) => ['report', '--compare', '--', name]),
   anyText.map((name) => ['compare', '--', name]),
 )
 

@@ -1,9 +1,9 @@
 // The options of `fuzz --soak`.
 import { type Command, Option } from 'commander'
+import { hypothesis } from '#schema/runbook/runbook-conditions.ts'
 import { positiveDurationText } from '#schema/values.ts'
 import { defaultSlo } from '#experiments/soak/soak-folder.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { parseSlo } from '../shared.ts'
 
 export interface SoakOptions {
   /** Milliseconds, as are `mtbf` and `mttr`. */
@@ -38,4 +38,13 @@ function timeOption(name: string, description: string): Option {
     if (ms >= 1000) return ms
     throw new EnvironmentError(`${name} must be a duration from 1s to 24h, such as 30m, not ${JSON.stringify(text)}`)
   })
+}
+
+/** Parses a percentage into a ratio. Rejects 100%, which leaves no error budget. @throws EnvironmentError */
+function parseSlo(text: string): number {
+  const { data: ratio = 1 } = hypothesis.shape['success-rate'].safeParse(`>=${text}`)
+  if (ratio < 1) return ratio
+  throw new EnvironmentError(
+    `--slo must be a percentage above 0% and below 100%, such as 99.9%, not ${JSON.stringify(text)}`,
+  )
 }
