@@ -61,14 +61,14 @@ test('a fully stopped world has unknown orders and faults', async () => {
 })
 
 test('reports missing containers and differing settings', async () => {
-  const less = await inspectExistingWorld(dockerWith(targets.length - 1, variables), 'x', topology, null)
+  const less = await inspectExistingWorld(dockerWith(targets.length - 1, variables), 'x', topology, images('image'))
   assert.deepEqual(less.absent.length, 1)
   const completeDocker = dockerWith(targets.length, variables)
   const other = await inspectExistingWorld(
     completeDocker,
     'x',
     referenceTopology.parse({ commit: 'async', home: 'b' }),
-    null,
+    images('image'),
   )
   assert.match(other.difference ?? '', /commit quorum -> async/)
   assert.match(other.difference ?? '', /home a -> b/)
@@ -89,7 +89,7 @@ test('a world with a user-supplied app matches until the app image is rebuilt', 
 
 test('reports invalid settings as a difference', async () => {
   const strange = dockerWith(targets.length, ['FIREDRILL_TOPOLOGY={}'])
-  const result = await inspectExistingWorld(strange, 'x', topology, null)
+  const result = await inspectExistingWorld(strange, 'x', topology, images('image'))
   assert.equal(result.difference, 'its settings are not valid in this version of firedrill')
 })
 
@@ -104,7 +104,7 @@ test('the order count is zero only if every Postgres reports zero', () => {
 })
 
 test('a world of another stack differs only in its stack', async () => {
-  const found = await inspectExistingWorld(dockerWith(targets.length, variables), 'x', plainTopology, null)
+  const found = await inspectExistingWorld(dockerWith(targets.length, variables), 'x', plainTopology, images('image'))
   assert.equal(found.difference, 'stack reference -> plain')
   assert.equal(found.recreate, './firedrill up --recreate --world x --topology plain.yaml')
 })

@@ -15,12 +15,12 @@ import type { WorldInputs } from './prepare.ts'
 
 const answersWithinMs = 5000
 
-/** @param inputs the images and files with which to compare the world; null skips that comparison */
+/** @param inputs the images and files with which to compare the world */
 export async function inspectExistingWorld(
   docker: Dockerode,
   name: string,
   topology: Topology,
-  inputs: WorldInputs | null,
+  inputs: WorldInputs,
 ): Promise<ExistingWorld> {
   const { containers, topology: existingTopology } = await readInventory(docker, name)
   const { Volumes: volumes } = await docker.listVolumes({ filters: { label: [`${worldLabel}=${name}`] } })
@@ -57,17 +57,17 @@ async function differenceOf(
   docker: Dockerode,
   containers: readonly ContainerFacts[],
   topology: Topology,
-  inputs: WorldInputs | null,
+  inputs: WorldInputs,
 ): Promise<string | null> {
   const wan = containers.find(({ service }) => service === 'wan')
   if (wan === undefined) return null
   const container = docker.getContainer(wan.id)
-  const [facts, state] = await Promise.all([container.inspect(), inputs?.stack.reset && readDataState(container)])
+  const [facts, state] = await Promise.all([container.inspect(), inputs.stack.reset && readDataState(container)])
   const difference = findTestbedDifference(facts, topology, inputs)
   if (difference !== null) return difference
   if (state?.isIncomplete) return 'a reset of its data was interrupted'
   const fingerprint = state?.fingerprint ?? facts.Config.Labels[fingerprintLabel]
-  if (inputs === null || fingerprint === undefined || fingerprint === inputs.stack.fingerprint) return null
+  if (fingerprint === undefined || fingerprint === inputs.stack.fingerprint) return null
   const images = userImagesOf(topology).join(' or ')
   return images === '' ? 'a file, variable or image of the stack has changed' : `the image ${images} has changed`
 }
@@ -76,10 +76,10 @@ async function differenceOf(
 export function findTestbedDifference(
   wan: Dockerode.ContainerInspectInfo,
   topology: Topology,
-  inputs: WorldInputs | null,
+  inputs: WorldInputs,
 ): string | null {
   // Comparing the WAN's image suffices, because it contains the sources of all of firedrill's other images.
-  if (inputs?.images.images.every(({ id }) => id !== wan.Image)) return 'its images are older than this checkout'
+  if (inputs.images.images.every(({ id }) => id !== wan.Image)) return 'its images are older than this checkout'
   const actual = readTopology(wan.Config.Env)
   if (actual === null) return 'its settings are not valid in this version of firedrill'
   return topologyDifferences(topology, actual).map(describeDifference).join(', ') || null

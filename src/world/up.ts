@@ -182,27 +182,6 @@ async function requirePrerequisites(engine: Engine, topology: Topology): Promise
   await precheck(topology, engine.docker)
 }
 
-/** Describes what `bringUp` would do, without comparing images. @throws UserError if a precheck fails */
-export async function planUp(
-  docker: Dockerode,
-  world: string,
-  topology: Topology,
-  mayDelete: boolean,
-): Promise<string> {
-  const existing = await inspectExistingWorld(docker, world, topology, null)
-  const plan = planStartup(existing, mayDelete)
-  if (plan.does === 'create') await precheck(topology, docker)
-  return `world ${world} ${describePlan(plan, existing)}`
-}
-
-function describePlan(plan: StartupPlan, { containers, volumes }: ExistingWorld): string {
-  if (plan.does === 'use') return 'is running and would be reused, with a failback if needed'
-  if (plan.does === 'refuse') return `would be left unchanged: ${plan.why}`
-  if (plan.does === 'repair') return `would be repaired: ${describeRepairs(plan).join(', ')}`
-  if (plan.instead === null) return 'does not exist and would be created'
-  return `would be recreated: ${plan.instead}; removed: ${containers} containers, ${volumes} volumes`
-}
-
 function describeRepairs({ thaw, start }: Extract<StartupPlan, { does: 'repair' }>): readonly string[] {
   return [...thaw.map((name) => `${name} unpaused`), ...start.map((name) => `${name} started`)]
 }

@@ -35,10 +35,7 @@ const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
   [['up', '--print-compose', '--set', 'app=x@'], /app: expected the name of an image/],
   [['up', '--print-compose', '--set', 'regions[1]=d'], /--set must be key=value with a topology key/],
   [['validate', '--topology', 'standard', '--set', 'commit=maybe'], /commit: expected .*quorum/],
-  [
-    ['up', '--world', 'nobody-has-this-one', '--dry-run', '--set', 'app=never-built'],
-    /the app image never-built does not exist/,
-  ],
+  [['up', '--world', 'nobody-has-this-one', '--set', 'app=never-built'], /the app image never-built does not exist/],
   [['logs', 'postgres.d'], /unknown target "postgres\.d"; use one of wan, .*app\.a/],
   [['logs', 'postgres'], /ambiguous target "postgres"; use one of postgres\.a, postgres\.b/],
   [['connect', 'app.a:http'], /the port must be an integer/],
@@ -90,18 +87,6 @@ for (const [argv, expected] of badInputs) {
     assert.equal(stderr.trim().split('\n').length, 1, stderr)
   })
 }
-
-test('up --dry-run prints the requested topology', async () => {
-  const { stdout } = await firedrill(
-    'up',
-    '--world',
-    'nobody-has-this-one',
-    '--dry-run',
-    '--set',
-    'topology.pattern=cold-standby',
-  )
-  assert.match(stdout, /does not exist and would be created\nrequested: .*pattern cold-standby.*commit async/)
-})
 
 test('lint-roles rejects a missing file or world', async () => {
   for (const [argv, expected] of [

@@ -1,15 +1,13 @@
 import { type Command, Option } from 'commander'
 import { keepWorld } from '#world/reset/data-state.ts'
-import { reloadTopology, topologyNotes } from '#plan/topology/topology-file.ts'
-import { describeTopology } from '#plan/topology/describe-topology.ts'
-import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
+import { topologyNotes } from '#plan/topology/topology-file.ts'
+import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { planUp } from '#world/up.ts'
 import { runbookDefaultsShape } from '#schema/runbook/runbook.ts'
 import type { Topology } from '#schema/topology/topology.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import { removeOldImages } from '#world/images/old-images.ts'
-import { describeStack, stackOf } from '#plugins/registry.ts'
+import { stackOf } from '#plugins/registry.ts'
 import { imagesOf } from '#world/registry.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { createInterruptSignal, formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
@@ -27,19 +25,17 @@ import { plugins } from '../plugins.ts'
 interface UpOptions extends TopologyOptions, RecreateOptions {
   readonly world: string
   readonly dashboard: boolean
-  readonly dryRun?: true
   readonly buildOnly?: true
   readonly printCompose?: true
 }
 
 export function registerUp(program: Command): void {
-  const worldOptions = ['world', 'dryRun', 'recreate', 'restore']
+  const worldOptions = ['world', 'recreate', 'restore']
   const command = program
     .command('up')
     .description('create or repair a world and wait until it is ready')
     .addOption(worldOption())
     .option('--no-dashboard', 'do not start the dashboard')
-    .option('--dry-run', 'print the planned changes; needs Docker')
     .addOption(
       new Option('--build-only', "only build the topology's missing images, and remove outdated ones").conflicts(
         worldOptions,
@@ -66,13 +62,6 @@ async function up(options: UpOptions): Promise<void> {
   const unstored = Object.keys(stated).filter((key) => key in runbookDefaultsShape)
   if (unstored.length > 0)
     printNotice(`note: a world does not store ${unstored.join(', ')}; state them for each run, with --topology FILE`)
-  if (options.dryRun === true) {
-    const engine = await requireEngine(hostConfig())
-    print(await planUp(engine.docker, options.world, topology, (options.recreate ?? options.restore) === true))
-    print(`requested: ${describeTopology(topology, describeStack(topology).summary)}`)
-    for (const line of (await reloadTopology(topology))?.describeAccess() ?? []) print(`  ${line}`)
-    return
-  }
   const interrupted = createInterruptSignal('stopping, and removing the world if this command created it')
   await using manager = await WorldManager.open({ ...options, interrupted, doing: 'up', purpose: 'lifecycle' })
   const world = await manager.ready(topology)

@@ -97,7 +97,6 @@ describe('a world', () => {
       world.gateway.close()
       world = await openWorldOn(docker, name)
       assert.deepEqual(await idsOf(), before)
-      assert.match((await firedrill('up', '--world', name, '--dry-run')).stdout, /would be reused, with a failback/)
     })
 
     test('does not change topology without --recreate', async () => {
@@ -106,8 +105,7 @@ describe('a world', () => {
         /left unchanged: it was created with different settings \(commit quorum -> async\); recreate it, which deletes 1 record: \.\/firedrill up --recreate/,
       )
       await untouched(['run', 'region-loss', '--set', 'topology.commit=async'], /commit quorum -> async/)
-      const dryRun = await firedrill('up', '--world', name, '--recreate', '--dry-run')
-      assert.match(dryRun.stdout, /would be recreated: this deletes 1 record; removed: 31 containers, 14 volumes/)
+      await untouched(['up', '--recreate'], /was not recreated, because this deletes 1 record/)
     })
 
     test('is not removed if its replacement cannot be created, or if up is interrupted early', async () => {
@@ -178,8 +176,7 @@ describe('a world', () => {
       })
       const [first] = (await Promise.all(started)).toSorted((left, right) => left.atMs - right.atMs)
       assert.equal(first?.service, 'wan', 'the WAN must start first, or it can take over 20 s on a busy machine')
-      const dryRun = await firedrill('up', '--world', name, '--recreate', '--dry-run')
-      assert.match(dryRun.stdout, /deletes 1 record/)
+      assert.match((await firedrill('up', '--world', name, '--recreate')).stderr, /deletes 1 record/)
     })
   })
 
