@@ -8,7 +8,6 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
     'run region-loss',
     'run region-loss --vary topology.links=10ms,80ms --runs 5',
     'run region-loss --topology new.yaml --baseline old.yaml --margin 20%',
-    'run gamedays/lose-a-region.yaml --dry-run',
     'run --all --junit junit.xml',
   ],
   record: ['record', 'record --service api:8080 -- ./smoke-test.sh', 'record --har visit.har --marker drill7marker'],

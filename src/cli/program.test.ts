@@ -90,20 +90,20 @@ void test('commands that use drill results accept --out, which defaults to ./dri
 void test('validate checks every runbook in a folder, and can report as JSON', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-validate-'))
   assert.match((await firedrillInProcess('validate', folder.path)).stderr, /contains no \.yaml or \.yml files/)
-  await firedrillInProcess('init', folder.path)
-  const starter = join(folder.path, 'lose-a-region.yaml')
+  const runbook = join(folder.path, 'hold.yaml')
+  await writeFile(runbook, 'title: Hold\nmethod: [{ hold: 10s }]\n')
   assert.deepEqual(await firedrillInProcess('validate', folder.path), {
     exitCode: 0,
-    stdout: `${starter} is valid\n`,
+    stdout: `${runbook} is valid\n`,
     stderr: '',
   })
-  const own = await firedrillInProcess('validate', starter, '--topology', 'examples/etcd/topology.yaml')
+  const own = await firedrillInProcess('validate', runbook, '--topology', 'examples/etcd/topology.yaml')
   assert.equal(own.exitCode, 0, own.stderr)
   await writeFile(join(folder.path, 'bad.yml'), 'title: 5\n')
   const { exitCode, stdout } = await firedrillInProcess('validate', folder.path, '--json')
   const { problems, ...result } = JSON.parse(stdout) as { problems: string[] }
   assert.equal(exitCode, 3)
-  assert.deepEqual(result, { valid: false, validFiles: [starter] })
+  assert.deepEqual(result, { valid: false, validFiles: [runbook] })
   assert.match(problems.join('\n'), /bad\.yml:1:8: /)
   assert.match((await firedrillInProcess('validate', '--topology', 'missing', '--json')).stdout, /"valid": false/)
 })

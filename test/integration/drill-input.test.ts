@@ -121,45 +121,6 @@ describe('invalid drill input', () => {
   })
 })
 
-describe('a game-day folder', () => {
-  let folder: string
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'firedrill-init-'))
-  })
-  after(() => rm(folder, { recursive: true }))
-
-  test('is created by init with a schema and a valid runbook, whose dry run needs no Docker', async () => {
-    const own = join(folder, 'days')
-    const initResult = await firedrillInProcess('init', own)
-    assert.equal(initResult.exitCode, 0, initResult.stderr)
-    assert.deepEqual((await readdir(own)).sort(), [
-      'README.md',
-      'lose-a-region.md',
-      'lose-a-region.yaml',
-      'runbook.schema.json',
-    ])
-    const runbook = join(own, 'lose-a-region.yaml')
-    assert.equal((await firedrillInProcess('validate', runbook, 'region-loss')).stdout.split('\n').length, 3)
-    const environment = { DOCKER_HOST: `unix://${folder}/none.sock` }
-    const { exitCode, stdout } = await firedrill(['run', runbook, '--dry-run', '--set', 'target=region b'], {
-      environment,
-    })
-    assert.equal(exitCode, 0)
-    assert.match(stdout, /^Lose region b \(lose-a-region\): dry run/)
-    assert.match(stdout, /affects: etcd\.b, postgres\.b, .*app\.b/)
-    assert.match(stdout, /duration +at least .*, plus the time to answer a question/)
-  })
-
-  test('is never overwritten', async () => {
-    const own = join(folder, 'mine')
-    await mkdir(own)
-    await writeFile(join(own, 'README.md'), 'mine')
-    assertRefused(await firedrillInProcess('init', own), /refusing to overwrite .*README\.md; choose another folder/)
-    assert.deepEqual(await readdir(own), ['README.md'])
-    assertRefused(await firedrillInProcess('init', '/dev/null/days'), /cannot write to \/dev\/null\/days \(/)
-  })
-})
-
 /** Fakes the API of an outdated Docker Engine. */
 async function oldDocker(socket: string): Promise<Server> {
   const server = createServer((request, response) => {

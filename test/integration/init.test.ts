@@ -65,3 +65,11 @@ test('an unset variable is an open question, and remains an error if the questio
   writeFileSync('firedrill.yaml', readFileSync('firedrill.yaml', 'utf8').replace('environment: TODO', ''))
   assert.match((await firedrillInProcess('validate')).stderr, /compose.yml:1:\d+: .*SHOP_USER is not set/)
 })
+
+test('init needs a compose file and a writable folder', async (context) => {
+  enterFolder(context, { 'app/compose.yml': 'services: { app: { image: x }, db: { image: redis } }' })
+  assert.match((await firedrillInProcess('init')).stderr, /found no compose file.*--from/)
+  const { exitCode, stderr } = await firedrillInProcess('init', '/dev/null/days', '--from', 'app/compose.yml')
+  assert.match(stderr, /cannot write to \/dev\/null\/days \(/)
+  assert.equal(exitCode, 3)
+})

@@ -3,7 +3,6 @@ import { open, rm } from 'node:fs/promises'
 import { dirname, join, normalize, relative, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { RunbookInvalid } from '#plan/files/problems.ts'
-import { runbookSchema } from '#plan/runbook/schema.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { makeFolder, tryReadFile } from '#util/files.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
@@ -11,10 +10,9 @@ import { describeThirdParties } from '#stacks/compose/external-hosts.ts'
 import { type Outline, readOutline } from '#stacks/compose/outline.ts'
 import { checkout, firedrill } from '#world/host/checkout.ts'
 import { shellQuote } from '#util/shell-quote.ts'
-import { findUpwards, runbookFolder, topologyName } from '#plan/runbook/project.ts'
+import { findUpwards, topologyName } from '#plan/runbook/project.ts'
 import { findComposeFiles } from '../target/compose-files.ts'
 import { draftTopology } from '../init/draft.ts'
-import { type StarterFile, starterFiles } from '../init/starter-files.ts'
 import { hostConfig, print, printNotice } from '../shared.ts'
 import { topologyFileSchema } from '../topology-file-schema.ts'
 import { collectRepeatedOption } from '../options/topology-options.ts'
@@ -42,20 +40,17 @@ export function registerInit(program: Command): void {
       [],
     )
     .option('--url <url>', 'a URL of your app that queries the database (default: the first run searches for one)')
-    .addHelpText(
-      'after',
-      '\nWithout a compose file, it creates a starter runbook for the reference stack in gamedays/.',
-    )
     .action(init)
 }
 
 async function init(folder: string | undefined, { from, url }: InitOptions): Promise<void> {
-  if (folder?.trim() === '') throw new EnvironmentError('the folder name is empty; specify one such as gamedays')
+  if (folder?.trim() === '') throw new EnvironmentError('the folder name is empty; specify a folder, or omit it')
   const paths = from.length > 0 ? from.map((path) => resolve(path)) : findComposeFiles(folder ?? '.')
-  if (paths.length > 0) return initProject(folder ?? relative('.', dirname(paths[0]!)), paths, url)
-  if (url !== undefined)
-    throw new EnvironmentError('found no compose file in this folder or above; name it with --from')
-  return initRunbook(normalize(folder ?? runbookFolder).replace(/\/$/, ''))
+  if (paths.length === 0)
+    throw new EnvironmentError(
+      `found no compose file in this folder or above; name it with --from. To drill the built-in stack instead, run ${firedrill} run region-loss`,
+    )
+  await initProject(folder ?? relative('.', dirname(paths[0]!)), paths, url)
 }
 
 async function initProject(folder: string, paths: readonly string[], url: string | undefined): Promise<void> {
@@ -109,24 +104,15 @@ function findBuildWarnings({ services }: Outline, folder: string): readonly stri
   return []
 }
 
-async function initRunbook(folder: string): Promise<void> {
-  const files = starterFiles(folder, runbookSchema())
-  await writeNewFiles(folder, files)
-  const runbookFile = join(folder, 'lose-a-region.yaml')
-  print(
-    [
-      'found no compose file of yours, so this runbook is for the reference stack; --from names one',
-      `created ${files.map(({ name }) => name).join(', ')} in ${folder}/; next:`,
-      `${firedrill} run ${shellQuote(runbookFile)} --dry-run`,
-      `${firedrill} run ${shellQuote(runbookFile)}`,
-    ].join('\n'),
-  )
+interface NewFile {
+  readonly name: string
+  readonly text: string
 }
 
 /**
  * Writes the files, but never overwrites one. @throws EnvironmentError if a file already exists or cannot be written
  */
-async function writeNewFiles(folder: string, files: readonly StarterFile[]): Promise<void> {
+async function writeNewFiles(folder: string, files: readonly NewFile[]): Promise<void> {
   const existing = files.map(({ name }) => join(folder, name)).filter((file) => existsSync(file))
   if (existing.length > 0)
     throw new EnvironmentError(
@@ -144,7 +130,7 @@ async function writeNewFiles(folder: string, files: readonly StarterFile[]): Pro
     // Leftover files would make the next attempt fail.
     for (const file of written) await rm(file, { force: true })
     throw new EnvironmentError(
-      `cannot write to ${normalize(folder)} (${messageOf(error)}); choose another folder, for example: ${firedrill} init ~/gamedays`,
+      `cannot write to ${normalize(folder)} (${messageOf(error)}); choose another folder, for example: ${firedrill} init ~/drills`,
       { cause: error },
     )
   }

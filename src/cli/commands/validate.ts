@@ -6,7 +6,7 @@ import { fileOfTopology, loadTopology, topologyNotes } from '#plan/topology/topo
 import { loadRunbooks, namedRunbooks } from '#plan/runbook/validate.ts'
 import { EnvironmentError, environmentExitCode } from '#util/errors.ts'
 import { RunbookInvalid } from '#plan/files/problems.ts'
-import { firedrill, orShipped } from '#world/host/checkout.ts'
+import { orShipped } from '#world/host/checkout.ts'
 import { defaultRunbooks, yamlFilesIn } from '#plan/runbook/project.ts'
 import { isMapping } from '#plan/files/read-yaml.ts'
 import { readTopologyFile } from '#plan/runbook/chosen-drills.ts'
@@ -112,7 +112,7 @@ async function expandFolder(name: string): Promise<readonly string[]> {
   const files = yamlFilesIn(name)
   if (files.length === 0)
     throw new EnvironmentError(
-      `folder ${name} contains no .yaml or .yml files; create a runbook with ${firedrill} init`,
+      `folder ${name} contains no .yaml or .yml files; specify a runbook, or a folder with runbooks`,
     )
   return files
 }
