@@ -60,7 +60,7 @@ test('init merges an override and an extended service, and other commands find t
 
 test('an unset variable is an open question, and remains an error if the question is deleted', async (context) => {
   enterFolder(context, { 'compose.yml': 'services: { app: { image: x, user: $SHOP_USER }, db: { image: redis } }' })
-  await firedrillInProcess('init', '--url', 'http://app/')
+  await firedrillInProcess('init')
   assert.match((await firedrillInProcess('validate')).stderr, /firedrill.yaml:\d+:\d+: environment: .*SHOP_USER.*\?/)
   writeFileSync('firedrill.yaml', readFileSync('firedrill.yaml', 'utf8').replace('environment: TODO', ''))
   assert.match((await firedrillInProcess('validate')).stderr, /compose.yml:1:\d+: .*SHOP_USER is not set/)

@@ -19,7 +19,6 @@ import { collectRepeatedOption } from '../options/topology-options.ts'
 
 interface InitOptions {
   readonly from: readonly string[]
-  readonly url?: string
 }
 
 /**
@@ -39,25 +38,24 @@ export function registerInit(program: Command): void {
       collectRepeatedOption,
       [],
     )
-    .option('--url <url>', 'a URL of your app that queries the database (default: the first run searches for one)')
     .action(init)
 }
 
-async function init(folder: string | undefined, { from, url }: InitOptions): Promise<void> {
+async function init(folder: string | undefined, { from }: InitOptions): Promise<void> {
   if (folder?.trim() === '') throw new EnvironmentError('the folder name is empty; specify a folder, or omit it')
   const paths = from.length > 0 ? from.map((path) => resolve(path)) : findComposeFiles(folder ?? '.')
   if (paths.length === 0)
     throw new EnvironmentError(
       `found no compose file in this folder or above; name it with --from. To drill the built-in stack instead, run ${firedrill} run region-loss`,
     )
-  await initProject(folder ?? relative('.', dirname(paths[0]!)), paths, url)
+  await initProject(folder ?? relative('.', dirname(paths[0]!)), paths)
 }
 
-async function initProject(folder: string, paths: readonly string[], url: string | undefined): Promise<void> {
+async function initProject(folder: string, paths: readonly string[]): Promise<void> {
   const { environment } = hostConfig()
   const compose = paths.map((path) => relative(folder, path))
   const outline = await readOutline(paths, environment)
-  const draft = draftTopology(outline, { compose, environment, url })
+  const draft = draftTopology(outline, { compose, environment })
   const template = (name: string): string => readFileSync(join(checkout, 'src/cli/init/templates', name), 'utf8')
   const next = draft.drill === undefined ? 'map' : 'run'
   const actionInputs = next === 'map' ? '        with: { command: map }\n' : ''

@@ -28,10 +28,10 @@ const app = (check: string, database = 'db'): string =>
   `web: { image: 'shop:postgres', depends_on: [${database}], environment: [PORT=81], healthcheck: { test: '${check}' } }`
 const web = app('curl -f http://localhost:$$PORT/up || exit 1')
 
-async function init(context: TestContext, services: string, ...options: string[]) {
+async function init(context: TestContext, services: string) {
   const compose = `services: { ${services} }\nsecrets: { pw: { file: password.txt }, env: { environment: PW } }`
   const folder = writeProject(context, { ...files, 'docker-compose.yml': compose })
-  return { topology: join(folder, 'firedrill.yaml'), ...(await firedrillInProcess('init', folder, ...options)) }
+  return { topology: join(folder, 'firedrill.yaml'), ...(await firedrillInProcess('init', folder)) }
 }
 
 /** Each pattern is matched against the topology's text, followed by the clients' settings. */
@@ -360,13 +360,12 @@ for (const [name, services, expected] of [
     assert.equal(described.join(', '), expected)
   })
 
-for (const [services, options, expected] of [
-  ['web: { image: postgrest/postgrest }', [], /found no database.*COMPOSE_PROFILES/],
-  ['db: { image: mongo }', [], /neither an app nor a replica of db/],
-  ['redis: {}', ['--url', 'http://app/?token=hunter2'], /contains a secret/],
+for (const [services, expected] of [
+  ['web: { image: postgrest/postgrest }', /found no database.*COMPOSE_PROFILES/],
+  ['db: { image: mongo }', /neither an app nor a replica of db/],
 ] as const)
   test(`init writes nothing and reports ${expected.source}`, async (context) => {
-    const { topology, exitCode, stderr } = await init(context, services, ...options)
+    const { topology, exitCode, stderr } = await init(context, services)
     assert.match(stderr, expected)
     assert.deepEqual([exitCode, existsSync(topology)], [3, false])
   })

@@ -47,8 +47,6 @@ interface DraftOptions {
   /** The value of the `compose` key. */
   readonly compose: readonly string[]
   readonly environment: Variables
-  /** From `--url`. */
-  readonly url?: string | undefined
 }
 
 type Kinds = readonly Candidate['kind'][]
@@ -98,16 +96,12 @@ function listEntry(key: string, group: Group, comment: string): string {
   return group.length === 0 ? '' : entry(key, { value: flow(namesOf(group)) }, comment)
 }
 
-function checkWorkload(url: Answer): string {
-  const comment = "From --url. It must query the database through the app's connection pool."
-  return [checkComment, 'workload:\n  check:', entry('    get', { ...url, value: flow(url.value) }, comment)].join('\n')
-}
-
 /** Asks the user for the app's URL. firedrill can search for requests only if the database is under `dependencies`. */
-function askForUrl(apps: Group): Answer {
+function askForCheck(apps: Group): string {
   const copies = apps.filter((app) => stemOf(app) === stemOf(apps[0]!))
   const question = "Which URL of your app queries the database? Use the service's name and its container port."
-  return { value: `http://${nearest(copies)}:PORT/PATH`, question }
+  const url = entry('    get', { value: flow(`http://${nearest(copies)}:PORT/PATH`), question })
+  return [checkComment, 'workload:\n  check:', url].join('\n')
 }
 
 const setupExample = `# A world starts with empty volumes. If the app needs migrations or a user, name the commands:
@@ -125,7 +119,7 @@ function providerExample({ candidate: { kind, service }, key }: DraftedDependenc
   return `# To drill only the failovers that its provider documents, give ${service} a "provider": ${names.join(', ')}.`
 }
 
-function planApp(dependencies: readonly DraftedDependency[], url: string | undefined): Plan {
+function planApp(dependencies: readonly DraftedDependency[]): Plan {
   const setsPassword = dependencies.some(({ value }) => value.includes(adminPasswordVariable))
   const lines = [
     '# The services that the app uses, which are drilled in turn. Set "optional: true" if it must keep serving without one.',
@@ -134,11 +128,7 @@ function planApp(dependencies: readonly DraftedDependency[], url: string | undef
     'dependencies:',
     ...dependencies.map(dependencyEntry),
   ]
-  const sections = [
-    lines.filter(Boolean).join('\n'),
-    setupExample,
-    url === undefined ? '' : checkWorkload({ value: url }),
-  ]
+  const sections = [lines.filter(Boolean).join('\n'), setupExample]
   return { drill: 'database-failover', sections, warnings: [] }
 }
 
@@ -171,11 +161,7 @@ function whyWithoutRoles(members: Group): string | null {
   return areShards(members) ? 'Each shard has its own primary, so the cluster is measured without roles.' : null
 }
 
-function clusterWorkload(
-  context: Context,
-  members: Group,
-  url: string | undefined,
-): Pick<Plan, 'sections' | 'needsDriver'> {
+function clusterWorkload(context: Context, members: Group): Pick<Plan, 'sections' | 'needsDriver'> {
   const { kind } = members[0]!
   const others = context.all.filter((other) => !members.includes(other))
   const unknown = ofKind(others, undefined)
@@ -188,8 +174,7 @@ function clusterWorkload(
   })
   const reason = whyWithoutRoles(members)
   const primary = reason === null ? probe : entry('primary', { value: 'none' }, reason)
-  if (url !== undefined || apps.length > 0)
-    return { sections: [checkWorkload(url === undefined ? askForUrl(apps) : { value: url }), primary] }
+  if (apps.length > 0) return { sections: [askForCheck(apps), primary] }
   const description = `${members[0]!.settings.image} ${textOf(members)}`
   const { unsupported } = draftHints(kind)
   const isUnsupported = unsupported?.test(description) && ofKind(others, 'sentinel').length === 0
@@ -262,7 +247,7 @@ function firstCluster(servers: Group): Group {
   return clusters.has('') ? servers : (clusters.values().find(({ length }) => length > 1) ?? servers)
 }
 
-function planCluster(context: Context, servers: Group, url: string | undefined): Plan {
+function planCluster(context: Context, servers: Group): Plan {
   const members = firstCluster(servers)
   const running = context.all.filter(({ kind }) => kind !== 'job')
   const owners = running.filter(({ service, networkOwner }) => service === networkOwner)
@@ -280,7 +265,7 @@ function planCluster(context: Context, servers: Group, url: string | undefined):
   const question = areCertainMembers(members)
     ? undefined
     : 'Which services store the same data? Omit other shards, clients, coordinators, arbiters and routers.'
-  const workload = clusterWorkload(context, members, url)
+  const workload = clusterWorkload(context, members)
   const warnings = groups.flatMap((group) => findWeaknesses(group, regionCount))
   const untested = namesOf(servers.filter((server) => !members.includes(server)))
   if (untested.length > 0)
@@ -353,7 +338,7 @@ function canPromote({ all }: Context, servers: Group): boolean {
   )
 }
 
-function choosePlan(context: Context, file: string, url: string | undefined): Plan {
+function choosePlan(context: Context, file: string): Plan {
   const { all } = context
   const byKind = listStoreKinds().map((kind) => ofKind(all, kind))
   const stores = byKind.flat()
@@ -369,18 +354,18 @@ function choosePlan(context: Context, file: string, url: string | undefined): Pl
     .find((group) => !isProxied || group[0]!.source !== group[1]!.source)
   // If the only known stores are coordinators such as etcd, drill the unrecognized cluster that they probably serve.
   if (unknownCluster !== undefined && stores.every(({ kind }) => isCoordinator(kind)))
-    return planCluster(context, unknownCluster, url)
+    return planCluster(context, unknownCluster)
   const cluster = replicated.find((group) => canPromote(context, group))
-  if (cluster !== undefined) return planCluster(context, cluster, url)
+  if (cluster !== undefined) return planCluster(context, cluster)
   const dependencies = findDependencies(context)
   const hasApp = unknown.some((app) => standardPortOf(app) === undefined)
   // Without an app, replicas can only be drilled as a cluster. Their image may contain a program that promotes one.
   if (!hasApp && replicated[0] !== undefined) {
-    const plan = planCluster(context, replicated[0], url)
+    const plan = planCluster(context, replicated[0])
     const warning = `found nothing that promotes one of ${namesOf(replicated[0]).join(', ')}. Unless their image does, region-loss fails.`
     return { ...plan, warnings: [...plan.warnings, warning] }
   }
-  if (dependencies.length > 0 && all.length > 1) return planApp(dependencies, url)
+  if (dependencies.length > 0 && all.length > 1) return planApp(dependencies)
   if (!hasApp && stores.length > 0)
     throw new EnvironmentError(
       `${file} has neither an app nor a replica of ${stores[0]!.service}. Add one, or name another file with --from.`,
@@ -388,7 +373,7 @@ function choosePlan(context: Context, file: string, url: string | undefined): Pl
   const reason = `found no database or other dependency among the services of ${file} (${namesOf(all).join(', ')}). ${adviseOnMissingDatabase(file)}`
   if (all.length === 1) throw new EnvironmentError(reason)
   return {
-    sections: [setupExample, url === undefined ? '' : checkWorkload({ value: url })],
+    sections: [setupExample],
     warnings: [`the stack can be mapped, but has no failover drill: ${reason}`],
   }
 }
@@ -403,23 +388,19 @@ function drillsEntry({ drill }: Plan): string {
   ].join('\n')
 }
 
-/** @throws EnvironmentError if the stack has nothing to fail over or to map, or `url` contains a secret */
+/** @throws EnvironmentError if the stack has nothing to fail over or to map */
 export function draftTopology(
   outline: Outline,
-  { compose, environment, url }: DraftOptions,
+  { compose, environment }: DraftOptions,
 ): Plan & { readonly text: string } {
   const { path } = outline.files[0]!
   const inherited = readVariables(path, environment)
   const redact = redactor([...findSourceSecrets(outline, inherited), ...findSecrets(outline.project)])
-  if (url !== undefined && findSecrets(url).length > 0)
-    throw new EnvironmentError(
-      "--url contains a secret. Put it in .env and refer to it, as in --url 'http://app/?token=${TOKEN}'.",
-    )
   const omitted = findOmissions(listCandidates(outline))
   const kept = withoutOmitted(outline, omitted)
   const all = listCandidates(kept)
   const variables = { ...inherited, ...serviceVariables(kept), ...environment }
-  const plan = choosePlan({ all, variables, redact }, displayPath(path), url)
+  const plan = choosePlan({ all, variables, redact }, displayPath(path))
   const warnings = [...plan.warnings, ...warnAboutDockerHost(all)]
   const unset = entry('environment', {
     value: flow(Object.fromEntries(outline.unset.map((name) => [name, '']))),
