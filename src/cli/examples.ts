@@ -28,12 +28,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
   up: ['up --topology examples/etcd/topology.yaml', 'up --set topology.links=80ms --recreate'],
   logs: ['logs wan --follow'],
   connect: ['connect db1', 'connect db1:5432', 'connect db1 -- df -h'],
-  fault: [
-    'fault inject partition region of primary --for 1m30s',
-    'fault shift-traffic us-east-1 10%',
-    'fault drain us-east-1',
-    'fault heal',
-  ],
+  fault: ['fault inject partition region of primary --for 1m30s', 'fault heal'],
   fuzz: ['fuzz --runs 5 --seed 42', 'fuzz --soak 1h --mtbf 5m --slo 99.9%'],
   test: ['test unit'],
 }

@@ -22,13 +22,9 @@ import { ensureWatchdog } from '../watchdog/watchdog.ts'
 import { formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
 import { collectRepeatedOption } from '../options/topology-options.ts'
 import { registerHeal } from './fault-heal.ts'
-import { registerDrain, registerShiftTraffic } from './fault-traffic.ts'
 
 export function registerFault(program: Command): void {
-  const fault = program
-    .command('fault')
-    .description('inject or heal a fault, or move traffic away from a region')
-    .helpCommand(false)
+  const fault = program.command('fault').description('inject or heal a fault').helpCommand(false)
   fault
     .command('inject')
     .description('inject a fault, even during a drill; it expires after --for')
@@ -45,8 +41,6 @@ export function registerFault(program: Command): void {
     .addOption(stepJsonOption())
     .action(inject)
   registerHeal(fault)
-  registerDrain(fault)
-  registerShiftTraffic(fault)
 }
 
 interface InjectOptions extends StepOptions {

@@ -1,4 +1,4 @@
-// Executes `shift-traffic`, `drain` and `undrain`, for runbook steps and for the command line.
+// Executes `shift-traffic`, `drain` and `undrain`.
 import { describeStack } from '#plugins/registry.ts'
 import { commandProblem } from '#plan/checks/capabilities.ts'
 import { EnvironmentError } from '#util/errors.ts'

@@ -42,11 +42,6 @@ for (const steering of [{ mode: 'glb' }, { mode: 'dns', ttl: '1s' }])
     )
     await run('up', '--topology', topologyFile, '--no-dashboard')
 
-    // The drill must not inherit these overrides.
-    await run('fault', 'drain', 'a')
-    await run('fault', 'shift-traffic', 'b', '50%')
-    assert.match(await run('status'), /OVERRIDES +a is drained; 50% of b is shifted away/)
-
     const { drill, steps } = journalShape.parse(
       JSON.parse(await run('run', runbookFile, '--json', '--out', folder.path)),
     )
