@@ -66,7 +66,7 @@ const invalidRunbooks: readonly (readonly [string, string, RegExp])[] = [
   [
     'nobody-to-ask',
     `${head}  - manual: Really?\n`,
-    /nobody-to-ask\.yaml:5:13: .*nobody can confirm this step\. Use an interactive terminal, --approve-in-dashboard or --skip-manual/,
+    /nobody-to-ask\.yaml:5:13: .*nobody can confirm this step\. Use an interactive terminal or --skip-manual/,
   ],
 ]
 

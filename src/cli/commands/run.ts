@@ -63,7 +63,6 @@ import { matchRunbooks, type TopologySelection } from '../target/match-runbooks.
 
 interface RunOptions extends ExperimentOptions, RecreateOptions, CaseOptions {
   readonly all?: true
-  readonly approveInDashboard?: true
   readonly operator?: string
   readonly job?: string
   readonly verbose?: true
@@ -86,8 +85,7 @@ export function registerRun(program: Command): void {
     .option('--dry-run', 'print the steps, the duration and the advice; needs no Docker daemon')
     .option('--yes', 'confirm requests to an external system, --recreate, or an experiment of more than an hour')
     .option('--allow-exec', 'allow commands on this machine, and HTTP requests that can change an external system')
-    .addOption(new Option('--skip-manual', 'skip manual steps').conflicts('approveInDashboard'))
-    .option('--approve-in-dashboard', 'confirm manual steps in the dashboard, even without a terminal')
+    .option('--skip-manual', 'skip manual steps')
     .option('--operator <name>', 'name in the test record (default: your login name)')
     .option('--job <name>', 'mark the command faults, so that "fault heal --job" heals only these')
   addOutputOptions(command).addHelpText(
@@ -117,8 +115,8 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
   const names = stated.length > 0 || options.all === true ? stated : await defaultRunbooks(options.topology)
   const present = await findInheritedTopology(options)
   if (isExperiment(options)) {
-    if ((options.all ?? options.failed ?? options.approveInDashboard) !== undefined)
-      throw new EnvironmentError('an experiment does not support --all, --failed or --approve-in-dashboard; remove it')
+    if ((options.all ?? options.failed) !== undefined)
+      throw new EnvironmentError('an experiment does not support --all or --failed; remove it')
     const withCase = stated.length === 0 && isNarrowed(options) ? await loadAll(names, options, present) : null
     const plan = await planFromRunOptions(withCase?.map(({ name }) => name) ?? names, options, present)
     checkIntendedStack(
@@ -223,8 +221,7 @@ async function loadAll(
   if (options.all === true && names.length > 0)
     throw new EnvironmentError(`specify either runbooks (${names.join(', ')}) or --all, not both`)
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
-  const canApprove =
-    options.dryRun === true || options.skipManual === true || options.approveInDashboard === true || canPrompt()
+  const canApprove = options.dryRun === true || options.skipManual === true || canPrompt()
   const loadOptions = {
     topology,
     world,
@@ -348,12 +345,5 @@ function oldPrimaryHints({ rpo, world }: Journal): readonly string[] {
 
 function approver(options: RunOptions): ConfirmPrompt | null {
   if (options.skipManual === true) return null
-  if (canPrompt()) return (instruction, signal) => promptYesNo(`${instruction} Confirm?`, signal)
-  return (question, signal) =>
-    new Promise((_resolve, reject) => {
-      printNotice(`waiting for approval in the dashboard: ${question}`)
-      const cancel = (): void => reject(new Error('the approval request was cancelled'))
-      if (signal.aborted) cancel()
-      else signal.addEventListener('abort', cancel, { once: true })
-    })
+  return (instruction, signal) => promptYesNo(`${instruction} Confirm?`, signal)
 }

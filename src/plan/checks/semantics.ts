@@ -143,7 +143,7 @@ function stepProblems({ path, step }: LeafStep, topology: Topology, permissions:
   if (step.manual !== undefined && !permissions.canApprove)
     problems.push({
       path: [...path, 'manual'],
-      message: 'nobody can confirm this step. Use an interactive terminal, --approve-in-dashboard or --skip-manual.',
+      message: 'nobody can confirm this step. Use an interactive terminal or --skip-manual.',
     })
   return problems
 }

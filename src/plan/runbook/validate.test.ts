@@ -328,7 +328,7 @@ void test('a manual step needs a terminal or --skip-manual', () => {
   assert.deepEqual(problems(text, [], true), [])
   assert.match(
     problems(text, [], false)[0] ?? '',
-    /8:13: method\[2\]\.manual: nobody can confirm this step\. Use an interactive terminal, --approve-in-dashboard or --skip-manual/,
+    /8:13: method\[2\]\.manual: nobody can confirm this step\. Use an interactive terminal or --skip-manual/,
   )
 })
 

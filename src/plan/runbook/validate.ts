@@ -76,7 +76,7 @@ export interface ValidateOptions {
   readonly set: readonly string[]
   /** The value of `--rate`. It is also in `set`, and is repeated so that errors name `--rate`, not `load.rate`. */
   readonly rate?: number | undefined
-  /** False: a `manual` step is refused (no terminal, and neither `--skip-manual` nor `--approve-in-dashboard`). */
+  /** False: a `manual` step is refused (no terminal, and no `--skip-manual`). */
   readonly canApprove: boolean
   /** `--allow-exec`: permit commands on the host, and requests that can change an external system. */
   readonly allowExec?: boolean | undefined

@@ -1,6 +1,6 @@
 // The dashboard of the reference stack, in Chromium.
 import assert from 'node:assert/strict'
-import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
@@ -8,8 +8,9 @@ import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { assertReplays, assertRtoMatchesLog, cutPrimaryRegion, playGameDay } from '#test/rigs/browser-game-day.ts'
 import { auditDashboard, button, enter, measuredOutage, newPage, offer } from '#test/rigs/dashboard-page.ts'
 import { dashboardUrl } from '#test/rigs/dashboard-url.ts'
-import { firedrill } from '#test/rigs/firedrill.ts'
+import { cliEntryPoint, firedrill } from '#test/rigs/firedrill.ts'
 import { acquireSharedWorld, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
+import { startWatch } from '#test/rigs/watch-process.ts'
 
 before(async () => {
   await acquireSharedWorld()
@@ -48,9 +49,11 @@ void test("a runbook's step is approved in the browser", async (context) => {
   const page = await newPage(context)
   page.setDefaultTimeout(120_000)
   await page.goto(dashboardUrl(world))
-  const [{ stdout, stderr }] = await Promise.all([
-    firedrill('run', runbook, '--world', world, '--approve-in-dashboard', '--json'),
-    enter(button(page, 'Confirm')),
-  ])
-  assert.partialDeepStrictEqual(JSON.parse(stdout), { interruption: null }, stderr)
+  // A manual step needs a terminal, which `script` provides.
+  const command = `${process.execPath} ${cliEntryPoint} run ${runbook} --world ${world}`
+  using drill = startWatch(['script', '-qec', command, '/dev/null'], { cwd: folder.path })
+  await enter(button(page, 'Confirm'))
+  await drill.exitCode
+  const timeline = await readFile(join(drill.folder, 'timeline.ndjson'), 'utf8')
+  assert.match(timeline, /Is everybody here \(confirmed by .+ in the dashboard\)/, drill.output())
 })

@@ -5,8 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { type Journal, journal as journalShape } from '#schema/journal/journal.ts'
-import { liveDrill } from '#schema/world/live-drill.ts'
-import { checkout, liveFolder } from '#world/host/checkout.ts'
+import { checkout } from '#world/host/checkout.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { findWorldLeftovers } from '#test/rigs/left-in-world.ts'
@@ -54,9 +53,6 @@ rollback:
   - heal: dark
   - wait-for: { event: steady, within: 60s }
 `
-const approvalRunbook = `${head}  - manual: Really?
-  - hold: 1s
-`
 
 async function left(): Promise<readonly string[]> {
   await using world = await openWorldOn(docker, sharedWorldName)
@@ -65,22 +61,6 @@ async function left(): Promise<readonly string[]> {
 
 async function latestJournal(): Promise<Journal> {
   return journalShape.parse(JSON.parse(await readFile(join(checkout, 'drills', 'latest', 'journal.json'), 'utf8')))
-}
-
-/** Answers the next question of the world's drill, as the dashboard does. */
-async function answerFromFile(approved: boolean): Promise<void> {
-  const folder = liveFolder(sharedWorldName)
-  for (const deadline = Date.now() + 120_000; Date.now() < deadline;) {
-    const text = await readFile(join(folder, 'drill.json'), 'utf8').catch(() => '{}')
-    const live = liveDrill.safeParse(JSON.parse(text))
-    const id = live.success ? live.data.approval?.id : undefined
-    if (id !== undefined) {
-      await writeFile(join(folder, 'approval.json'), JSON.stringify({ id, approved, from: 'dashboard' }))
-      return
-    }
-    await new Promise((resolve) => setTimeout(resolve, 100))
-  }
-  throw new Error('the drill did not request approval within two minutes')
 }
 
 describe('a drill that ends early', () => {
@@ -99,7 +79,6 @@ describe('a drill that ends early', () => {
     await writeFile(join(folder, 'scratch.yaml'), scratch)
     await writeFile(join(folder, 'branches.yaml'), branches)
     await writeFile(join(folder, 'silenced.yaml'), silenced)
-    await writeFile(join(folder, 'asked.yaml'), approvalRunbook)
     await acquireSharedWorld()
   })
 
@@ -183,16 +162,5 @@ describe('a drill that ends early', () => {
     const timeline = await readFile(join(checkout, 'drills', 'latest', 'timeline.ndjson'), 'utf8')
     assert.match(timeline, /"kind":"aborted","reason":"no-acks-for: no write was acked for/)
     assert.deepEqual(await left(), [])
-  })
-
-  test('continues after an approval from a file when there is no terminal', async () => {
-    const answering = answerFromFile(true)
-    const { exitCode, stderr } = await firedrill(...run('asked.yaml'), '--approve-in-dashboard')
-    await answering
-    assert.equal(exitCode, 0, stderr)
-    const timeline = await readFile(join(checkout, 'drills', 'latest', 'timeline.ndjson'), 'utf8')
-    assert.match(timeline, /"kind":"manual","reason":"Really\? \(confirmed by .+ in the dashboard\)"/)
-    const live = liveDrill.parse(JSON.parse(await readFile(join(liveFolder(sharedWorldName), 'drill.json'), 'utf8')))
-    assert.deepEqual([live.state, live.verdict, live.approval], ['ended', 'pass', null])
   })
 })
