@@ -49,7 +49,6 @@ const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
   [['fuzz', '--seed', 'luck'], /--seed must be an integer from 0 to 2147483647, not "luck"/],
   [['fuzz', '--seed', ''], /--seed must be an integer from 0 to 2147483647, not ""/],
   [['\u001b]0;title\u0007'], /unknown command '\\u001b\]0;title\\u0007'/],
-  [['fuzz', '--only', '1.5'], /--only must be an integer from 1 to 1000, not "1\.5"/],
   [['fuzz', '--set', 'topology.commit=maybe'], /commit: expected .*quorum/],
   [['fuzz', '--world', '...'], /--world: invalid world name "\.\.\."/],
   [['status', '--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up.*\.\/firedrill up/],

@@ -38,7 +38,6 @@ import { printResult } from './run.ts'
 interface FuzzOptions extends SoakOptions, CaseOptions, OutputOptions, RecreateOptions, TopologyOptions {
   readonly world: string
   readonly runs: number
-  readonly only?: number
   readonly seed?: number
   readonly rate: number
   readonly dryRun?: true
@@ -54,7 +53,6 @@ export function registerFuzz(program: Command): void {
     .addOption(worldOption())
     .option('--runs <number>', 'number of runs', integerParser('--runs', 1, maxRuns), 10)
     .option('--seed <number>', 'random seed (default: generated and printed)', parseSeed)
-    .option('--only <number>', 'replay only this run of the seed, counted from 1', integerParser('--only', 1, maxRuns))
     .option('--rate <number>', 'operations per second', rateParser(1), 60)
     .addOption(new Option('--dry-run', 'print the runbook that would be run').conflicts(['json', 'junit']))
   addSoakOptions(addRecreateOption(addTopologyOptions(addOutputOptions(addCaseOptions(command))))).action(generate)
@@ -81,13 +79,15 @@ async function generate(options: FuzzOptions, command: Command): Promise<void> {
 }
 
 async function fuzz(settings: GeneratorSettings, options: FuzzOptions): Promise<void> {
-  const { only, runs } = options
+  const { runs } = options
   if (settings.topology.regions.length < 2)
     throw new EnvironmentError('fuzz needs at least two regions; choose another --topology, or use --soak')
-  const plan = planFuzz(only === undefined ? Array.from({ length: runs }, (_, index) => index + 1) : [only], settings)
+  const plan = planFuzz(
+    Array.from({ length: runs }, (_, index) => index + 1),
+    settings,
+  )
   const [selected] = await applyCaseOptions([plan], options)
-  const extent = only === undefined ? ['--runs', `${runs}`] : ['--only', `${only}`]
-  const result = await execute({ ...plan, ...selected }, extent, settings, options)
+  const result = await execute({ ...plan, ...selected }, ['--runs', `${runs}`], settings, options)
   if (result === undefined) return
   const finished = plan.schedules.filter((_, index) => result.journal.cases![index]!.journal !== undefined)
   const kinds = fuzzProfileOf(settings.topology).generators.map(({ kind }) => kind)

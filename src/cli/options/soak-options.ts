@@ -21,7 +21,7 @@ export function addSoakOptions(command: Command): Command {
   const description = 'measure availability in one run of this duration, plus the time to inject and heal faults'
   return command
     .optionsGroup('Soak tests:')
-    .addOption(timeOption('--soak', description).conflicts(['runs', 'only', 'case', 'failed']))
+    .addOption(timeOption('--soak', description).conflicts(['runs', 'case', 'failed']))
     .addOption(timeOption('--mtbf', 'mean time from a heal to the next fault').default(120_000, '2m'))
     .addOption(timeOption('--mttr', 'mean time from a fault to its heal').default(10_000, '10s'))
     .option(

@@ -25,10 +25,10 @@ for (const run of [1, 2, 3, 4])
   void test(`a random point restores correctly after run ${run}`, async (context) => {
     const stop = new AbortController()
     const samples = sampleWal(view, stop.signal)
-    const options = ['--world', sharedWorldName, '--seed', `${seed}`, '--only', `${run}`, '--rate', '20', '--json']
+    const options = ['--world', sharedWorldName, '--seed', `${seed}`, '--case', `run-${run}`, '--rate', '20', '--json']
     const { stdout } = await firedrill('fuzz', ...options, ...topology, '--no-dashboard').finally(() => stop.abort())
     const whole = JSON.parse(stdout) as Journal
-    const journal = whole.cases![0]!.journal!
+    const journal = whole.cases![run - 1]!.journal!
     assertPassed(journal)
     const operations = await Array.fromAsync(
       operationsOf(caseFolder(await findDrill('drills', whole.drill), journal.case!)),
