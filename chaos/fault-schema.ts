@@ -54,8 +54,7 @@ export interface FaultParameter {
   /** The key in a runbook or `--set`. Nested keys are dotted, as in `flap.down`. */
   readonly name: string
   readonly description: string
-  readonly type: 'text' | 'number' | 'choice' | 'yes-no'
-  /** The allowed values if `type` is `choice`. */
+  /** Empty unless only these values are allowed. */
   readonly choices: readonly string[]
   /** Null if there is none. */
   readonly default: string | null
@@ -75,19 +74,12 @@ type JsonSchema = z.core.JSONSchema.JSONSchema
 
 const withoutMarkdown = (description = ''): string => description.replaceAll('`', '"').replace(/\.$/, '')
 
-function typeOf(option: JsonSchema): FaultParameter['type'] {
-  if (option.enum !== undefined) return 'choice'
-  if (option.type === 'boolean') return 'yes-no'
-  return option.type === 'number' || option.type === 'integer' ? 'number' : 'text'
-}
-
 function parametersOf({ properties = {}, required = [] }: JsonSchema, prefix = ''): readonly FaultParameter[] {
   return Object.entries(properties as Record<string, JsonSchema>).flatMap(([key, option]) => {
     if (option.properties !== undefined) return parametersOf(option, `${prefix}${key}.`)
     return {
       name: `${prefix}${key}`,
       description: withoutMarkdown(option.description),
-      type: typeOf(option),
       choices: (option.enum ?? []).map(String),
       default: (option.default as string | number | boolean | undefined)?.toString() ?? null,
       required: prefix === '' && required.includes(key),

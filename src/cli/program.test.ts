@@ -30,7 +30,6 @@ for (const [line, expected] of [
   ['list --topology examples/etcd/topology.yaml', /^(?![^]*kafka-loss)For a database or a cluster\n +region-loss /],
   ['list --topology examples/etcd/topology.yaml --all', / region-loss [^]*\nFor another topology\n[^]* kafka-loss +\w/],
   ['list topologies', /^([a-z-]+ +[A-Z].+\n)+$/],
-  ['list topologies --json', /"name": "one-region",\s+"title": "One region/],
   ['list rules', /^objective\n {2}app-recovery +Once[^]*^ {2}stores-agree +After/m],
   ['list rules rto', /^rto\n[^]*remedy[^]*unknown if/],
   ['list faults', /^power-loss +\w/m],
@@ -87,7 +86,7 @@ void test('commands that use drill results accept --out, which defaults to ./dri
   }
 })
 
-void test('validate checks every runbook in a folder, and can report as JSON', async () => {
+void test('validate checks every runbook in a folder', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-validate-'))
   assert.match((await firedrillInProcess('validate', folder.path)).stderr, /contains no \.yaml or \.yml files/)
   const runbook = join(folder.path, 'hold.yaml')
@@ -100,10 +99,8 @@ void test('validate checks every runbook in a folder, and can report as JSON', a
   const own = await firedrillInProcess('validate', runbook, '--topology', 'examples/etcd/topology.yaml')
   assert.equal(own.exitCode, 0, own.stderr)
   await writeFile(join(folder.path, 'bad.yml'), 'title: 5\n')
-  const { exitCode, stdout } = await firedrillInProcess('validate', folder.path, '--json')
-  const { problems, ...result } = JSON.parse(stdout) as { problems: string[] }
+  const { exitCode, stdout, stderr } = await firedrillInProcess('validate', folder.path)
   assert.equal(exitCode, 3)
-  assert.deepEqual(result, { valid: false, validFiles: [runbook] })
-  assert.match(problems.join('\n'), /bad\.yml:1:8: /)
-  assert.match((await firedrillInProcess('validate', '--topology', 'missing', '--json')).stdout, /"valid": false/)
+  assert.equal(stdout, `${runbook} is valid\n`)
+  assert.match(stderr, /bad\.yml:1:8: /)
 })

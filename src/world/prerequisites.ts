@@ -19,7 +19,6 @@ import { imagesOf, listServices } from './registry.ts'
 import { listLoopDevices } from './disks/loop-devices.ts'
 import { firedrill } from './host/checkout.ts'
 
-/** The keys are part of the output of `doctor --json`. */
 export interface Finding {
   readonly verdict: 'ok' | 'warning' | 'problem'
   readonly what: string

@@ -14,8 +14,7 @@ export function registerDoctor(program: Command): void {
   addTopologyOptions(program.command('doctor'))
     .description("check this machine's prerequisites and suggest fixes")
     .option('--smoke', 'also try each mechanism that drills need, and print a report for a bug report')
-    .option('--json', 'print the result as JSON')
-    .action(async (options: TopologyOptions & { readonly json?: true; readonly smoke?: true }) => {
+    .action(async (options: TopologyOptions & { readonly smoke?: true }) => {
       const topology = await topologyFromOptions(options)
       let findings = [...(await checkPrerequisites(hostConfig(), topology))]
       if (topology.hosts !== undefined)
@@ -24,12 +23,10 @@ export function registerDoctor(program: Command): void {
       if (options.smoke === true) findings.push(...(await smokeFindings()))
       findings.push(...(await kernelFindings(hostConfig())))
       if (options.smoke === true) findings = anonymize([finding('ok', `firedrill ${program.version()}`), ...findings])
-      if (options.json === true) print(JSON.stringify(findings, null, 2))
-      else
-        for (const { verdict, what, fix } of findings)
-          print(
-            `${{ ok: 'ok     ', warning: 'warning', problem: 'PROBLEM' }[verdict]} ${what}${fix === null ? '' : `\n        fix: ${fix}`}`,
-          )
+      for (const { verdict, what, fix } of findings)
+        print(
+          `${{ ok: 'ok     ', warning: 'warning', problem: 'PROBLEM' }[verdict]} ${what}${fix === null ? '' : `\n        fix: ${fix}`}`,
+        )
       if (findings.some(({ verdict }) => verdict === 'problem')) process.exitCode = environmentExitCode
     })
 }

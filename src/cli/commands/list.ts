@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Argument, type Command } from 'commander'
-import type { Runbook } from '#schema/runbook/runbook.ts'
-import { describeFaults, unsupportedFaults } from '#chaos/fault-schema.ts'
+import { describeFaults } from '#chaos/fault-schema.ts'
 import { loadTopology, shippedTopologies } from '#plan/topology/topology-file.ts'
 import { checkout, firedrill } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#util/errors.ts'
@@ -40,12 +39,12 @@ interface ListOptions {
   readonly world: string
   readonly topology?: string
   readonly all?: true
-  readonly json?: true
 }
 
-interface Entry extends Partial<Pick<Runbook, 'description' | 'tags'>> {
+interface Entry {
   readonly name: string
   readonly title: string
+  readonly tags?: readonly string[]
   /** The runbook's file. Set only for a runbook of the project. */
   readonly file?: string | undefined
 }
@@ -56,7 +55,6 @@ export function registerList(program: Command): void {
     .addArgument(new Argument('[category]', 'category to list').choices(categories).default('runbooks'))
     .argument('[name]', 'with faults or rules: show the details of this one')
     .option('--all', 'also list the runbooks that do not fit the topology')
-    .option('--json', 'print the result as JSON')
     .addOption(worldOption())
     .addHelpText(
       'after',
@@ -73,11 +71,11 @@ async function list(
   if (options.all === true && category !== 'runbooks')
     throw new EnvironmentError(`--all applies only to runbooks; omit it for ${category}`)
   if (category === 'faults') return printFaultKinds(kind, options)
-  if (category === 'rules') return printRules(kind, options)
+  if (category === 'rules') return printRules(kind)
   if (kind !== undefined)
     throw new EnvironmentError(`list ${category} takes no argument; remove ${JSON.stringify(kind)}`)
   if (category === 'runbooks') return printRunbooks(options)
-  printEntries(await Promise.all((await shippedTopologies()).map(topologyEntry)), options)
+  print(formatEntries(await Promise.all((await shippedTopologies()).map(topologyEntry))))
 }
 
 async function printRunbooks(options: ListOptions): Promise<void> {
@@ -96,13 +94,10 @@ async function printRunbooks(options: ListOptions): Promise<void> {
     sections.push({ heading: runbookHeadings[group], entries: await Promise.all(members.map(runbookEntry)) })
   }
   const allEntries = sections.flatMap(({ entries }) => entries)
-  if (options.json === true) printEntries(allEntries, options)
-  else {
-    const width = Math.max(...allEntries.map(({ name }) => name.length))
-    const linesOf = (entry: Entry) => wrapWords(`  ${entry.name.padEnd(width)}  `, describeEntry(entry))
-    print(sections.map(({ heading, entries }) => [heading, ...entries.flatMap(linesOf)].join('\n')).join('\n\n'))
-    printNotice(`for the steps and the advice of a runbook, run ${firedrill} run NAME --dry-run`)
-  }
+  const width = Math.max(...allEntries.map(({ name }) => name.length))
+  const linesOf = (entry: Entry) => wrapWords(`  ${entry.name.padEnd(width)}  `, describeEntry(entry))
+  print(sections.map(({ heading, entries }) => [heading, ...entries.flatMap(linesOf)].join('\n')).join('\n\n'))
+  printNotice(`for the steps and the advice of a runbook, run ${firedrill} run NAME --dry-run`)
   // Explain why the second-region runbooks cannot run. The fix is not another topology but a change to this one, such
   // as adding a write to the workload.
   const obstacle = hidden.find(({ folder }) => folder === 'second-region')?.misfit
@@ -120,12 +115,8 @@ async function runbookEntry({ name, projectFile: file, folder, runbook, misfit }
   if (isForProject && misfit !== undefined) return { name, file, title: `(cannot run: ${misfit})` }
   const loaded = runbook ?? (await loadRunbooks([name], { set: [], canApprove: true })).valid[0]?.runbook
   if (loaded === undefined) return { name, title: '(does not fit this topology)' }
-  const { title, description, tags } = loaded
-  return { name, file, title, description, tags }
-}
-
-function printEntries(entries: readonly Entry[], { json }: ListOptions): void {
-  print(json === true ? JSON.stringify(entries, null, 2) : formatEntries(entries))
+  const { title, tags } = loaded
+  return { name, file, title, tags }
 }
 
 /** The title of a built-in topology is the comment on its first line. */
@@ -141,19 +132,16 @@ async function printFaultKinds(kind: string | undefined, options: ListOptions): 
   const kinds = describeFaults(topology).filter((fault) => kind === undefined || fault.kind === kind)
   if (kinds.length === 0)
     throw new EnvironmentError(`the ${topology.stack} stack does not support ${kind}; run ${firedrill} list faults`)
-  if (options.json === true)
-    return print(JSON.stringify({ kinds, for: faultDurationParameter, notOffered: unsupportedFaults }, null, 2))
   if (kind !== undefined) return print(formatFaultDetails(kinds, faultDurationParameter))
   print(formatEntries(kinds.map((fault) => ({ name: fault.kind, title: fault.summary }))))
   printNotice(`for targets and parameters, run ${firedrill} list faults KIND`)
 }
 
-function printRules(id: string | undefined, { json }: ListOptions): void {
+function printRules(id: string | undefined): void {
   const all = listRules()
   const rules = all.filter((rule) => id === undefined || rule.id === id)
   if (rules[0] === undefined)
     throw new EnvironmentError(`there is no rule ${JSON.stringify(id)}; run ${firedrill} list rules`)
-  if (json === true) return print(JSON.stringify(rules, null, 2))
   if (id !== undefined) return print(formatRuleDetails(rules[0]))
   print(formatRules(rules))
   printNotice(`for the remedy and the excuses of a rule, run ${firedrill} list rules ID`)

@@ -4,7 +4,7 @@ import { describeUnapplied } from '#report/content/objective-sources.ts'
 import { runbookSchema } from '#plan/runbook/schema.ts'
 import { fileOfTopology, loadTopology, topologyNotes } from '#plan/topology/topology-file.ts'
 import { loadRunbooks, namedRunbooks } from '#plan/runbook/validate.ts'
-import { EnvironmentError, environmentExitCode } from '#util/errors.ts'
+import { EnvironmentError } from '#util/errors.ts'
 import { RunbookInvalid } from '#plan/files/problems.ts'
 import { orShipped } from '#world/host/checkout.ts'
 import { defaultRunbooks, yamlFilesIn } from '#plan/runbook/project.ts'
@@ -12,7 +12,6 @@ import { isMapping } from '#plan/files/read-yaml.ts'
 import { readTopologyFile } from '#plan/runbook/chosen-drills.ts'
 import { activateSecondRegion } from '#plan/runbook/implied-settings.ts'
 import { setsTopology } from '#plan/topology/topology-overrides.ts'
-import { redactError } from '../output/redact-error.ts'
 import { print, printNotice } from '../shared.ts'
 import { topologyFileSchema } from '../topology-file-schema.ts'
 import {
@@ -30,7 +29,6 @@ export function registerValidate(program: Command): void {
       '[runbooks...]',
       "runbook names such as region-loss, files or folders (default: the topology's drills, and gamedays/)",
     )
-    .option('--json', 'print { valid, validFiles, problems } as JSON')
     .option('--allow-exec', 'accept commands on this machine, and HTTP requests that can change an external system')
     .addOption(
       new Option('--schema [kind]', 'print a JSON Schema for editors')
@@ -46,7 +44,6 @@ interface ValidateOptions {
   readonly set: readonly string[]
   readonly schema?: 'runbook' | 'topology'
   readonly allowExec?: true
-  readonly json?: true
 }
 
 interface ValidationResult {
@@ -59,13 +56,7 @@ async function validate(stated: readonly string[], options: ValidateOptions): Pr
     return print(options.schema === 'runbook' ? runbookSchema() : await topologyFileSchema())
   if (stated.length === 0 && options.topology === undefined)
     throw new EnvironmentError('specify a runbook, a folder, --topology or --schema')
-  const { validFiles, problems } = await validateFiles(stated, options).catch(toFailedResult)
-  if (options.json === true) {
-    const shown = problems.map((problem) => redactError(problem, [...stated, options.topology ?? '', ...options.set]))
-    print(JSON.stringify({ valid: problems.length === 0, validFiles, problems: shown }, null, 2))
-    if (problems.length > 0) process.exitCode = environmentExitCode
-    return
-  }
+  const { validFiles, problems } = await validateFiles(stated, options)
   for (const file of validFiles) print(`${file} is valid`)
   if (problems.length > 0) throw new RunbookInvalid(problems)
 }
@@ -97,12 +88,6 @@ async function checkSecondRegion(options: ValidateOptions): Promise<void> {
   const isInFile = isMapping(file?.data) && 'second-region' in file.data
   if (isInFile || settings.some((setting) => setting.startsWith('topology.second-region')))
     await mergeTopologyOptions({ ...options, set: [...settings, activateSecondRegion] })
-}
-
-function toFailedResult(error: unknown): ValidationResult {
-  if (error instanceof RunbookInvalid) return { validFiles: [], problems: error.problems }
-  if (error instanceof EnvironmentError) return { validFiles: [], problems: [error.message] }
-  throw error
 }
 
 /** Expands a folder to the YAML files directly in it. */

@@ -29,7 +29,7 @@ test('a URL in the wrong place of a command line', async () => {
     await assertRefused('watch', 'redis://db', '--finish', url)
     await assertRefused('watch', 'redis://db', `--url=${url}`)
     await assertRefused('watch', 'redis://db', '--for', url)
-    await assertRefused('validate', url, '--json')
+    await assertRefused('validate', url)
     await assertRefused('validate', 'region-loss', '--set', url)
     await assertRefused('validate', '--topology', url)
     await assertRefused('report', url)

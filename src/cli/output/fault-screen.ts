@@ -54,7 +54,7 @@ export function formatFaultDetails(faults: readonly FaultDescription[], lasting:
 
 function describeParameter(parameter: FaultParameter): string {
   const notes: string[] = []
-  if (parameter.type === 'choice') notes.push(`one of ${parameter.choices.join(', ')}`)
+  if (parameter.choices.length > 0) notes.push(`one of ${parameter.choices.join(', ')}`)
   if (parameter.default !== null) notes.push(`default ${parameter.default}`)
   if (parameter.required) notes.push('required')
   return notes.length === 0 ? parameter.description : `${parameter.description} (${notes.join('; ')})`

@@ -41,7 +41,6 @@ export interface FaultProblem {
 export const faultDurationParameter: FaultParameter = {
   name: 'for',
   description: 'A duration such as 30s or 2m, at most 1h',
-  type: 'text',
   choices: [],
   default: '10m',
   required: false,
