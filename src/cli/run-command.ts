@@ -23,15 +23,14 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
     process.exitCode = environmentExitCode
     const message = formatError(error, argv)
     printProgress(formatMessage(messageScreen(), 'red', message))
-    if (!['run', 'map', 'fuzz', 'gameday', 'watch', 'compare', 'report'].includes(argv[0] ?? '')) return
+    if (!['run', 'map', 'fuzz', 'gameday', 'watch', 'compare'].includes(argv[0] ?? '')) return
     const { writeJunitError, writeOutput } = await import('./output/output-file.ts')
     // Commander stops at the first invalid option, which may precede these.
     const options = { junit: { type: 'string' }, markdown: { type: 'string' } } as const
     const { junit, markdown } = parseArgs({ args: argv, strict: false, options }).values
     const quoteLogs = argv.includes('--quote-logs') || undefined
     if (typeof junit === 'string') await writeJunitError(junit, message, { quoteLogs }).catch(() => {})
-    // The --markdown of `report` names no file.
-    if (typeof markdown === 'string' && argv[0] !== 'report')
+    if (typeof markdown === 'string')
       await writeOutput('--markdown', markdown, '### ERROR firedrill did not finish\n').catch(() => {})
   }
 }

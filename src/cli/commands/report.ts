@@ -1,11 +1,9 @@
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
-import { renderMarkdown } from '#report/ci/markdown.ts'
 import { reportDrill } from '#report/stored/past-drill.ts'
 import { exitCodes } from '#schema/journal/journal.ts'
 import { EnvironmentError, messageOf, UserError } from '#util/errors.ts'
 import { mergeResults } from '#experiments/merge.ts'
-import { renderJunit } from '#experiments/render.ts'
 import { isStoredResult, readResult, type Result } from '#experiments/result.ts'
 import { recomputeDrill } from '#run/recompute.ts'
 import { displayPath } from '#util/files.ts'
@@ -15,15 +13,12 @@ import { print, printNotice, quoteLogsOption } from '../shared.ts'
 import { openInBrowser } from '../output/open-file.ts'
 import { printDrill } from '../output/print-drill.ts'
 import { printExperiment } from '../output/print-experiment.ts'
-import { writeOutput } from '../output/output-file.ts'
 
 interface ReportOptions extends OutOptions, SummaryOptions {
   readonly verbose?: true
   readonly open?: true
   readonly json?: true
-  readonly markdown?: true
   readonly recompute?: true
-  readonly junit?: string
 }
 
 export function registerReport(program: Command): void {
@@ -38,14 +33,12 @@ export function registerReport(program: Command): void {
     .addOption(new Option('--open', "open the drill's HTML report in a browser").conflicts('recompute'))
     .addOption(outOption())
     .option('--json', 'print the results as JSON; with --recompute, the recomputed journal')
-    .addOption(new Option('--markdown', 'print the results as Markdown').conflicts('json'))
     .addOption(
       new Option(
         '--recompute',
         'recompute the results from the raw files and compare them with journal.json',
       ).conflicts('verbose'),
     )
-    .option('--junit <file>', 'with an experiment: write a JUnit file')
     .addOption(quoteLogsOption())
     .addHelpText(
       'after',
@@ -61,19 +54,13 @@ async function report(names: readonly string[], options: ReportOptions): Promise
     return showExperiment(mergeResults(await Promise.all(names.map(readResult))), options)
   }
   if (names.length > 1) throw new EnvironmentError('specify one drill, or the parts of one experiment')
-  const [name] = names
-  if (options.junit !== undefined)
-    throw new EnvironmentError('--junit applies only to an experiment; for a drill, specify it with run')
-
-  return showDrill(name, options).catch(explainDamagedFiles)
+  return showDrill(names[0], options).catch(explainDamagedFiles)
 }
 
-async function showExperiment(result: Result, options: ReportOptions): Promise<void> {
+function showExperiment(result: Result, options: ReportOptions): void {
   if (options.recompute)
     throw new EnvironmentError('--recompute does not apply to an experiment; specify one of its drills')
-  if (options.json === true) printExperiment(result, 'json')
-  else printExperiment(result, options.markdown === true ? 'markdown' : 'text', options)
-  if (options.junit !== undefined) await writeOutput('--junit', options.junit, renderJunit(result, options))
+  printExperiment(result, options.json === true ? 'json' : 'text')
 }
 
 async function showDrill(drill: string | undefined, options: ReportOptions): Promise<void> {
@@ -86,17 +73,15 @@ async function showDrill(drill: string | undefined, options: ReportOptions): Pro
     : (journal.command ?? undefined)
   const page = join(folder, 'report.html')
   if (options.json === true) print(JSON.stringify(journal, null, 2))
-  else if (options.markdown === true) print(renderMarkdown(journal, integrity, options))
   else if (options.verbose ?? !options.open) printDrill(past, options, rerun)
   if (options.open) await openInBrowser(page)
-  else if (options.json ?? options.markdown) printNotice(`report: ${displayPath(page)}`)
+  else if (options.json) printNotice(`report: ${displayPath(page)}`)
   reportProblems(integrity.changed)
 }
 
 async function recompute(drill: string | undefined, options: ReportOptions): Promise<void> {
   const { folder, journal, integrity, different, seedMismatches } = await recomputeDrill(options.out, drill)
   if (options.json === true) print(JSON.stringify(journal, null, 2))
-  else if (options.markdown === true) print(renderMarkdown(journal, integrity, options))
   reportProblems([...integrity.changed, ...seedMismatches, ...different])
   if (different.length === 0)
     printNotice(
