@@ -36,12 +36,11 @@ export function registerControls(parent: Command): void {
     .action((words: readonly string[]) => sendStep(options(), { suspect: words.join(' ') }))
   add('wait', 'wait until the game day has begun, and then for an event')
     .addArgument(new Argument('[event]', 'as in a wait-for step').choices(awaitedEvents).default('steady'))
-    .option('--within <time>', "time limit for the event (default: the topology's)")
-    .action(async (event: string, { within }: { readonly within?: string }) => {
+    .action(async (event: string) => {
       const { world } = options()
       if ((await findGameDay(world)) === null) printNotice(`waiting for a game day to start in world ${world}`)
       await pollFor(() => findGameDay(world), startsWithinMs)
-      await sendStep(options(), { 'wait-for': { event, within } })
+      await sendStep(options(), { 'wait-for': { event } })
     })
   add('finish', 'heal all faults, and exit with the verdict').action(() => finish(options()))
 }

@@ -50,7 +50,6 @@ interface Options extends OutOptions {
   readonly environment?: string
   readonly operator?: string
   readonly finish?: string
-  readonly dashboard?: true
   readonly junit?: string
   readonly quoteLogs?: true
 }
@@ -90,7 +89,6 @@ export function registerWatch(program: Command): void {
     .option('--environment <name>', 'label in the test record, such as production')
     .option('--operator <name>', 'name in the test record (default: your login name)')
     .addOption(new Option('--finish <folder>', 'verify, report and clean up an unfinished watch').conflicts(settings))
-    .option('--dashboard', 'serve the dashboard, which needs more memory')
     .option('--junit <file>', 'write a JUnit file')
     .addOption(quoteLogsOption())
     .addOption(outOption())
