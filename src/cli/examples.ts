@@ -22,7 +22,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
   cleanup: ['cleanup "$DATABASE_URL"', 'cleanup "$DATABASE_URL" --run external-1a2b3c4d --drop-tables'],
   list: ['list --topology examples/etcd/topology.yaml', 'list topologies', 'list faults partition'],
   init: ['init', 'init --from deploy/compose.yaml'],
-  validate: ['validate gamedays', 'validate region-loss --topology topology.yaml'],
+  validate: ['validate gamedays', 'validate --workload', 'validate region-loss --topology topology.yaml'],
   report: ['report --open', 'report --verbose', 'report latest --recompute'],
   compare: ['compare timeouts.yaml --runs 5', 'compare stacks --only etcd,sentinel'],
   up: ['up --topology examples/etcd/topology.yaml', 'up --set topology.links=80ms --recreate'],

@@ -54,6 +54,7 @@ for (const [line, expected] of [
   ['up --build-only --recreate', /cannot be used with/],
   ['up --print-compose --set disks=1GiB', /cannot create real disks/],
   ['status --dashboard --json', /cannot be used with/],
+  ['validate region-loss --workload', /--workload takes no runbook/],
   ['switchover', /required option '--to <region>'/],
   ['run region-loss --dry-run --rate 1', /too short to measure at --rate 1\/s.*or set --rate >= 2\/s/],
   ['run region-loss --dry-run --rate 60 --set load.rate=70/s', /--rate conflicts with --set load\.rate=70\/s/],

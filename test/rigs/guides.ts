@@ -35,7 +35,7 @@ function start(command: string, cwd: string, variables: Reader['variables'] = {}
   }
   // The test has its own world, and no terminal to confirm a watch in.
   const line = command
-    .replace(/^firedrill (run|map|record|up|down|try-workload)\b/, `$& --world ${world}`)
+    .replace(/^firedrill (run|map|record|up|down|validate)\b/, `$& --world ${world}`)
     .replace(/^firedrill watch/, '$& --yes')
   return startWatch(['env', ...asNobody, 'bash', '-c', line], { cwd, env })
 }

@@ -12,7 +12,7 @@ import { isMapping } from '#plan/files/read-yaml.ts'
 import { readTopologyFile } from '#plan/runbook/chosen-drills.ts'
 import { activateSecondRegion } from '#plan/runbook/implied-settings.ts'
 import { setsTopology } from '#plan/topology/topology-overrides.ts'
-import { print, printNotice } from '../shared.ts'
+import { print, printNotice, worldOption } from '../shared.ts'
 import { topologyFileSchema } from '../topology-file-schema.ts'
 import {
   addTopologyFile,
@@ -24,11 +24,18 @@ import {
 export function registerValidate(program: Command): void {
   const command = program
     .command('validate')
-    .description('check runbooks or a topology for errors')
+    .description('check runbooks, a topology or its workload for errors')
     .argument(
       '[runbooks...]',
       "runbook names such as region-loss, files or folders (default: the topology's drills, and gamedays/)",
     )
+    .addOption(
+      new Option('--workload', "send the workload's requests to the running world, and show each response").conflicts([
+        'schema',
+        'set',
+      ]),
+    )
+    .addOption(worldOption())
     .option('--allow-exec', 'accept commands on this machine, and HTTP requests that can change an external system')
     .addOption(
       new Option('--schema [kind]', 'print a JSON Schema for editors')
@@ -43,6 +50,8 @@ interface ValidateOptions {
   readonly topology?: string
   readonly set: readonly string[]
   readonly schema?: 'runbook' | 'topology'
+  readonly workload?: true
+  readonly world: string
   readonly allowExec?: true
 }
 
@@ -52,10 +61,15 @@ interface ValidationResult {
 }
 
 async function validate(stated: readonly string[], options: ValidateOptions): Promise<void> {
+  if (options.workload) {
+    if (stated.length > 0) throw new EnvironmentError('--workload takes no runbook; name a topology with --topology')
+    const { validateWorkload } = await import('../validate-workload.ts')
+    return validateWorkload(options.world, options.topology)
+  }
   if (options.schema !== undefined)
     return print(options.schema === 'runbook' ? runbookSchema() : await topologyFileSchema())
   if (stated.length === 0 && options.topology === undefined)
-    throw new EnvironmentError('specify a runbook, a folder, --topology or --schema')
+    throw new EnvironmentError('specify a runbook, a folder, --topology, --workload or --schema')
   const { validFiles, problems } = await validateFiles(stated, options)
   for (const file of validFiles) print(`${file} is valid`)
   if (problems.length > 0) throw new RunbookInvalid(problems)
@@ -75,7 +89,8 @@ async function validateFiles(stated: readonly string[], options: ValidateOptions
   const files = (
     await Promise.all(names.map(async (name) => (named.has(name) ? [name] : expandFolder(orShipped(name)))))
   ).flat()
-  const { valid, problems } = await loadRunbooks(files, { ...options, topology, canApprove: true })
+  const { set, allowExec } = options
+  const { valid, problems } = await loadRunbooks(files, { set, allowExec, topology, canApprove: true })
   for (const { file, runbook } of valid)
     for (const note of describeUnapplied(runbook.objectiveSources)) printNotice(`${file}: ${note}`)
   return { validFiles: valid.map(({ file }) => file), problems }

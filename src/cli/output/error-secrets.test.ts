@@ -33,7 +33,6 @@ test('a URL in the wrong place of a command line', async () => {
     await assertRefused('validate', 'region-loss', '--set', url)
     await assertRefused('validate', '--topology', url)
     await assertRefused('report', url)
-    await assertRefused('report', url, '--out', folder.path)
     await assertRefused('run', '--rate', url, '--junit', junit)
     assert.doesNotMatch(readFileSync(junit, 'utf8'), /Zq/)
   }

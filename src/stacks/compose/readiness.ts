@@ -213,7 +213,7 @@ async function refusalOf(world: ComposeWorld, definition: Definition, problem: W
   if (hint !== undefined) lines.push(hint)
   else if (isServerError)
     lines.push(`See ${firedrill} logs SERVICE. If the app was still starting, give it a health check.`)
-  else if (!problem.isOfContainer) lines.push(`Edit the workload, and test it with ${firedrill} try-workload.`)
+  else if (!problem.isOfContainer) lines.push(`Edit the workload, and test it with ${firedrill} validate --workload.`)
   if (hint === undefined && (problem.isOfContainer || isServerError)) lines.push(...(await suspectThirdParties(world)))
   return new EditNeeded(lines.join('\n'))
 }

@@ -25,7 +25,6 @@ import { isStarting } from './startup.ts'
 import { stateObserver } from './state/observer.ts'
 import { dataSetName, servingRegions } from './steering.ts'
 import { composeServices, type ComposeTopology, hasHttpWorkload, membersOf } from './topology.ts'
-import { addCommands } from './try-workload.ts'
 import { surveyWorkers } from './workers.ts'
 
 /**
@@ -136,7 +135,6 @@ export const composeStack: Stack<ComposeTopology> = {
   },
   servingRegions: readServingRegions,
   stoppedServices: async (world) => world.topology.secondRegion && (await readRegionState(world)).stopped,
-  commands: addCommands,
   surveyWorkers,
   learnFromResponses,
   problems: findProblems,

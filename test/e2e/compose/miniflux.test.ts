@@ -29,12 +29,12 @@ void test('Miniflux needs only its setup, and every edit continues in the same w
   // A second API key of the same name would be refused.
   app.set('setup', setup.toSpliced(1, 0, { in: 'db', command: ['psql', '-U', 'miniflux', '-c', loseWrite] }))
   app.set('workload', workload)
-  const trial = await app.firedrill(0, 'try-workload', '--topology', 'firedrill.yaml')
+  const trial = await app.firedrill(0, 'validate', '--workload', '--topology', 'firedrill.yaml')
   const [token] = await app.select('SELECT token FROM api_keys')
   assert.match(trial, /^write: POST \S+ -> 201 \(.+\)$/m)
   assert.ok(!trial.includes(token!))
   app.set('workload', { ...workload, write: { put: 'http://miniflux:8080/v1/categories/1', json: { title: '{key}' } } })
-  assert.match(await app.firedrill(3, 'try-workload'), /replaced the key of the first/)
+  assert.match(await app.firedrill(3, 'validate', '--workload'), /replaced the key of the first/)
   assert.equal(await app.runningSinceMs(), sinceMs)
 
   const recorded = await app.record(async (page, marker) => {

@@ -20,7 +20,7 @@ import { looksRandom } from './values.ts'
 
 const maxFlowLength = 80
 const recordedComment =
-  '# "firedrill record" wrote this workload. After an edit, test it with "firedrill try-workload".'
+  '# "firedrill record" wrote this workload. After an edit, test it with "firedrill validate --workload".'
 /** The comments that firedrill writes above a workload, and inside it. */
 const ownHeadings = new Set([recordedComment, foundComment, ...checkComment.split('\n')])
 const ownRemark = /^ (This request )?reaches /

@@ -47,7 +47,7 @@ export class RequestSender {
       if (reply.latenciesMs.length > reply.failed) return reply.latenciesMs
     }
     throw new EnvironmentError(
-      `the request "${request}" fails when it is repeated, without any fault. Check it with ${firedrill} try-workload, and turn off the app's rate limit if it has one.`,
+      `the request "${request}" fails when it is repeated, without any fault. Check it with ${firedrill} validate --workload, and turn off the app's rate limit if it has one.`,
     )
   }
 }

@@ -77,9 +77,9 @@ test('a workload with expiring tokens finds exactly the lost writes, and reveals
   const options = ['--topology', topology, '--no-dashboard']
   await assertPrints(0, /ready/, 'up', ...options)
   writeFileSync(topology, withLogin('/wrong'))
-  await assertPrints(3, /login: POST .*has no grant/s, 'try-workload')
+  await assertPrints(3, /login: POST .*has no grant/s, 'validate', '--workload')
   writeFileSync(topology, withLogin('/grant'))
-  await assertPrints(0, /write\[1\]: POST \S+ -> 20.*works/s, 'try-workload')
+  await assertPrints(0, /write\[1\]: POST \S+ -> 20.*works/s, 'validate', '--workload')
 
   await assertPrints(1, /FAIL/, 'run', join(folder, 'hold.yaml'), ...options, '--out', drills)
   await assertPrints(0, /admin used \*{3}.*granted \*{3}/s, 'logs', 'app')

@@ -58,8 +58,11 @@ test('a slow start is waited for, and a faulty write stops each command before a
   }
 
   assert.match(await runWith('add', 0, 'up', '--no-dashboard'), /tried again.*ran setup\[0\]/s)
-  assert.match(await runWith('form', 3, 'try-workload'), /add this line to write:.*redirect: '\/notes\/\\d\+'/s)
-  assert.match(await runWith('update', 3, 'try-workload'), /replaced the key of the first/)
+  assert.match(
+    await runWith('form', 3, 'validate', '--workload'),
+    /add this line to write:.*redirect: '\/notes\/\\d\+'/s,
+  )
+  assert.match(await runWith('update', 3, 'validate', '--workload'), /replaced the key of the first/)
   const options = ['--no-dashboard', '--out', drills]
   assert.match(await runWith('typo', 3, 'run', ...options), /Status: 404.*Edit the workload/s)
   for (const command of ['run', 'gameday']) {

@@ -1,20 +1,32 @@
-// The command that tests an edited workload in a running world.
+// `validate --workload`: tests an edited workload in a running world.
 import { resolve } from 'node:path'
-import type { Command } from 'commander'
-import type { CommandContext } from '#stacks/plugin.ts'
 import { areasOf, hasImplicitRegion } from '#schema/topology/layout.ts'
 import { toLogEntry } from '#schema/names.ts'
 import { topologyDifferences } from '#schema/topology/topology-difference.ts'
-import { EditNeeded, UserError } from '#util/errors.ts'
-import { loadDefinition } from './definition.ts'
-import type { ComposeWorld } from './health.ts'
-import { displayPath, reject } from './source-file.ts'
-import { completeWorkload, workloadOf } from './readiness.ts'
-import { finishSetup } from './startup.ts'
-import { hasHttpWorkload } from './topology.ts'
-import { explainProblem, formatTrial, runTrial } from './trial.ts'
+import { EditNeeded, EnvironmentError } from '#util/errors.ts'
+import { loadDefinition } from '#stacks/compose/definition.ts'
+import type { ComposeWorld } from '#stacks/compose/health.ts'
+import { displayPath, reject } from '#stacks/compose/source-file.ts'
+import { completeWorkload, workloadOf } from '#stacks/compose/readiness.ts'
+import { finishSetup } from '#stacks/compose/startup.ts'
+import { hasHttpWorkload } from '#stacks/compose/topology.ts'
+import { explainProblem, formatTrial, runTrial } from '#stacks/compose/trial.ts'
+import { commandContext } from './command-context.ts'
+import { print, printNotice } from './shared.ts'
 
-async function tryWorkload(world: ComposeWorld, path: string, { print, printNotice }: CommandContext): Promise<void> {
+/**
+ * @param path the topology with the workload; by default, the file from which the world was created
+ * @throws EditNeeded if a request fails
+ */
+export function validateWorkload(name: string, path: string | undefined): Promise<void> {
+  return commandContext.inWorld(name, 'validate --workload', async (world) => {
+    if (world.topology.stack !== 'compose')
+      throw new EnvironmentError(`world ${name} does not run a compose stack; choose another with --world`)
+    await sendRequests(world as ComposeWorld, path ?? world.topology.file!)
+  })
+}
+
+async function sendRequests(world: ComposeWorld, path: string): Promise<void> {
   const { topology } = world
   const stated = await loadDefinition(path, undefined, resolve(path) === topology.file ? topology.overrides : [])
   const { file } = stated
@@ -40,19 +52,4 @@ async function tryWorkload(world: ComposeWorld, path: string, { print, printNoti
     throw new EditNeeded([located, ...explainProblem(trial)].join('\n'))
   }
   print(`The workload of ${displayPath(file.path)} works${hasImplicitRegion(topology) ? '' : ` from ${area}`}.`)
-}
-
-export async function addCommands(program: Command, context: CommandContext): Promise<void> {
-  program
-    .command('try-workload')
-    .description('test an edited workload, and show each request')
-    .addOption(context.worldOption())
-    .option('--topology <file>', "the file with the workload (default: the world's own)")
-    .action(({ world: name, topology }: Readonly<{ world: string; topology?: string }>) =>
-      context.inWorld(name, 'try-workload', async (world) => {
-        if (world.topology.stack !== 'compose')
-          throw new UserError(`world ${name} does not run a compose stack; choose another with --world`)
-        await tryWorkload(world as ComposeWorld, topology ?? world.topology.file!, context)
-      }),
-    )
 }
