@@ -1,11 +1,10 @@
-/** Example arguments for the help of each command. The key `firedrill` is the top-level help. */
+/** Example arguments for the help of each command. */
 export const helpExamples: Readonly<Record<string, readonly string[]>> = {
-  firedrill: ['init', 'record', 'run', 'map', 'run region-loss', 'help run', 'down'],
   run: [
+    'run region-loss',
     'run',
     'run --case silent',
     'run database-failover --set objectives.app-recovery=3s',
-    'run region-loss',
     'run region-loss --vary topology.links=10ms,80ms --runs 5',
     'run region-loss --topology new.yaml --baseline old.yaml --margin 20%',
     'run --all --junit junit.xml',

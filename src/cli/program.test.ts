@@ -22,7 +22,7 @@ async function parseOptions(line: string): Promise<Record<string, unknown>> {
 for (const [line, expected] of [
   [
     '--help',
-    /^Drills:\n {2}init [^]*^Commands of the reference stack:\n( {2}\w.*\n)+\n.*compose stack:\n {2}try-workload .*\n\nExamples:/m,
+    /^Start here.*\n {2}init .*\n {2}record .*\n {2}run .*region-loss[^]*^ {2}Move the primary.* switchover, /m,
   ],
   ['help run', /^Usage: firedrill run [^]*Examples:/],
   ['help fault inject', /^Usage: firedrill fault inject /],
@@ -71,9 +71,11 @@ for (const [line, expected] of [
     assert.match(stderr, expected)
   })
 
-void test('each command takes one line of the help at 80 columns', async () => {
+void test('the help fits on one screen', async () => {
   const { stdout } = await firedrillInProcess('--help')
-  assert.doesNotMatch(stdout.slice(0, stdout.indexOf('Documentation')), /^ {3}|.{81}/m)
+  assert.ok(stdout.trimEnd().split('\n').length <= 30, stdout)
+  // The length of the documentation's path depends on the installation.
+  assert.doesNotMatch(stdout.slice(0, stdout.indexOf('Documentation')), /.{81}/)
 })
 
 void test('every example in the help parses', async () => {
@@ -91,7 +93,7 @@ void test('validate checks every runbook in a folder', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-validate-'))
   assert.match((await firedrillInProcess('validate', folder.path)).stderr, /contains no \.yaml or \.yml files/)
   const runbook = join(folder.path, 'hold.yaml')
-  await writeFile(runbook, 'title: Hold\nmethod: [{ hold: 10s }]\n')
+  await writeFile(runbook, 'title: Hold\nload: { rate: 20/s }\nmethod: [{ hold: 10s }]\n')
   assert.deepEqual(await firedrillInProcess('validate', folder.path), {
     exitCode: 0,
     stdout: `${runbook} is valid\n`,

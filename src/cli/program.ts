@@ -1,40 +1,50 @@
-import { join } from 'node:path'
 import { Command, Help } from 'commander'
 import { EnvironmentError } from '#util/errors.ts'
 import { registeredStacks } from '#plugins/registry.ts'
-import { checkout, firedrill } from '#world/host/checkout.ts'
+import { firedrill } from '#world/host/checkout.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import { helpExamples } from './examples.ts'
+import { firstSteps, formatOverview } from './output/overview.ts'
 
 type Register = (program: Command) => void
 
-/** Commands by help heading, in display order. */
+/** Commands by task, in the order of the help. */
 const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promise<Register>>>>> = {
-  'Drills:': {
+  [firstSteps]: {
     init: async () => (await import('./commands/init.ts')).registerInit,
     record: async () => (await import('./commands/record.ts')).registerRecord,
     run: async () => (await import('./commands/run.ts')).registerRun,
+    report: async () => (await import('./commands/report.ts')).registerReport,
+    down: async () => (await import('./commands/down.ts')).registerDown,
+  },
+  'Break each dependency, or inject random faults': {
     map: async () => (await import('./commands/map.ts')).registerMap,
-    'second-region': async () => (await import('./commands/second-region.ts')).registerSecondRegion,
+    fuzz: async () => (await import('./commands/fuzz.ts')).registerFuzz,
+  },
+  'Inject faults yourself': {
     gameday: async () => (await import('./commands/gameday.ts')).registerGameDay,
+    fault: async () => (await import('./commands/fault.ts')).registerFault,
+  },
+  'Measure a real failover, without Docker': {
     watch: async () => (await import('./commands/watch.ts')).registerWatch,
     cleanup: async () => (await import('./commands/cleanup.ts')).registerCleanup,
+  },
+  'Compare designs or settings': {
+    compare: async () => (await import('./commands/compare.ts')).registerCompare,
+  },
+  'Find runbooks, and check your files': {
     list: async () => (await import('./commands/list.ts')).registerList,
     validate: async () => (await import('./commands/validate.ts')).registerValidate,
-    compare: async () => (await import('./commands/compare.ts')).registerCompare,
-    fuzz: async () => (await import('./commands/fuzz.ts')).registerFuzz,
-    report: async () => (await import('./commands/report.ts')).registerReport,
+    'second-region': async () => (await import('./commands/second-region.ts')).registerSecondRegion,
   },
-  'Worlds:': {
+  'Start and inspect a copy of your stack': {
     up: async () => (await import('./commands/up.ts')).registerUp,
-    down: async () => (await import('./commands/down.ts')).registerDown,
     status: async () => (await import('./commands/status.ts')).registerStatus,
     logs: async () => (await import('./commands/logs.ts')).registerLogs,
     connect: async () => (await import('./commands/connect.ts')).registerConnect,
-    fault: async () => (await import('./commands/fault.ts')).registerFault,
     'dashboard-server': async () => (await import('./commands/dashboard-server.ts')).registerDashboardServer,
   },
-  'Setup:': {
+  'Check this machine': {
     doctor: async () => (await import('./commands/doctor.ts')).registerDoctor,
     help: async () => (await import('./commands/help.ts')).registerHelp,
     test: async () => (await import('./commands/test.ts')).registerTest,
@@ -76,18 +86,18 @@ export async function createProgram(requested = ''): Promise<Command> {
     for (const [name, load] of Object.entries(group)) if (loadsAll || name === requested) (await load())(program)
   }
   if (loadsAll) await addStackCommands(program)
-  for (const command of [program, ...program.commands]) {
+  for (const command of program.commands) {
     const lines = helpExamples[command.name()]?.map((example) => `  ${firedrill} ${example}`)
     if (lines !== undefined) command.addHelpText('after', `\nExamples:\n${lines.join('\n')}`)
   }
-  program.addHelpText('after', `\nDocumentation (see README.md and how-to/common-tasks.md):\n${join(checkout, 'docs')}`)
+  program.helpInformation = () => formatOverview(program)
   return program
 }
 
 async function addStackCommands(program: Command): Promise<void> {
   const { commandContext } = await import('./command-context.ts')
   for (const stack of registeredStacks()) {
-    program.commandsGroup(`Commands of the ${stack.name} stack:`)
+    program.commandsGroup(`Use the ${stack.name} stack`)
     await stack.commands?.(program, commandContext)
   }
 }

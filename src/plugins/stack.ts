@@ -264,7 +264,7 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
 
   // The CLI and the dashboard.
 
-  /** Adds the stack's own commands, which `--help` lists under its name. */
+  /** Adds the stack's own commands, which `--help` lists under their `helpGroup`, or else under its name. */
   commands?(program: Command, context: CommandContext): Promise<void>
   /** The state that the dashboard and `status` show. Default: the containers, the members' roles and the health. */
   status?(world: RunningWorld<T> & Needs, context: StatusContext): Promise<StackState>

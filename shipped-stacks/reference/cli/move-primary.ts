@@ -14,6 +14,8 @@ interface MovePrimaryOptions {
   readonly json?: true
 }
 
+const helpGroup = 'Move the primary to another region'
+
 const plannedMoveHelp = `
 The move is refused unless the target's app works, its database has caught up and no write transaction stays open.
 If writes cannot be drained, the move is aborted and the old primary resumes.
@@ -31,6 +33,7 @@ function dataSetOption(): Option {
 export function registerMoves(program: Command, context: CommandContext): void {
   program
     .command('switchover')
+    .helpGroup(helpGroup)
     .description('move the primary to another region without data loss')
     .addOption(context.worldOption())
     .requiredOption('--to <region>', 'region to promote; it must have caught up with the primary')
@@ -41,6 +44,7 @@ export function registerMoves(program: Command, context: CommandContext): void {
     .action((options: MovePrimaryOptions) => movePrimary(context, 'switchover', options))
   program
     .command('failover')
+    .helpGroup(helpGroup)
     .description('promote a standby without waiting for the old primary')
     .addOption(context.worldOption())
     .option('--to <region>', 'region to promote (default: the best standby)')
@@ -57,6 +61,7 @@ export function registerMoves(program: Command, context: CommandContext): void {
     .action((options: MovePrimaryOptions) => movePrimary(context, 'failover', options))
   program
     .command('failback')
+    .helpGroup(helpGroup)
     .description('move the primary back to its home region')
     .addOption(context.worldOption())
     .addHelpText('after', plannedMoveHelp)

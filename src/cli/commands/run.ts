@@ -72,7 +72,7 @@ interface RunOptions extends ExperimentOptions, RecreateOptions, CaseOptions {
 export function registerRun(program: Command): void {
   const command = program
     .command('run')
-    .description('run drills and measure their RTO and RPO')
+    .description('run a drill, such as region-loss, and measure its RTO and RPO')
     .argument(
       '[runbooks...]',
       "runbook names such as region-loss, or files (default: the topology's drills, and gamedays/)",
