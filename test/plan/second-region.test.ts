@@ -100,3 +100,8 @@ for (const [line, settings, message] of mistakes)
     assert.match(stderr, message)
     assert.equal(exitCode, 3)
   })
+
+void test('"list" does not take the services of an app without dependencies for a cluster', async () => {
+  const { stdout } = await besideApp('list', { dependencies: undefined, workload: undefined })
+  assert.match(stdout, /\nFor a database or a cluster\n +primary-restart .*\n?$/)
+})

@@ -2,7 +2,7 @@
 import { basename, dirname } from 'node:path'
 import { fileOfTopology, selectedStack } from '#plan/topology/topology-file.ts'
 import { isShippedRunbook, loadRunbooks, namedRunbooks } from '#plan/runbook/validate.ts'
-import { nominalRoles } from '#plan/runbook/role-targets.ts'
+import { monitoredServicesOf } from '#plugins/registry.ts'
 import { methodLeaves } from '#schema/runbook/runbook-steps.ts'
 import { standardLayout } from '#schema/topology/layout.ts'
 import type { Runbook } from '#schema/runbook/runbook.ts'
@@ -75,7 +75,8 @@ function whyNothingTakesOver(runbook: Runbook): string | undefined {
   if (needFailover.length === 0) return undefined
   if (topology.secondRegion !== undefined) return 'it needs an automatic failover, which a generated region lacks'
   if (topology.regions.length > 1) return undefined
-  const isCluster = (topology.dependencies ?? []).length === 0 && nominalRoles(topology).members.length > 1
-  if (!isCluster) return 'it needs a standby that can take over'
+  // Only the members of a cluster promote each other. An app's services and its managed stores do not.
+  const members = monitoredServicesOf(topology).filter(({ role }) => role === 'replica')
+  if (members.length < 2) return 'it needs a standby that can take over'
   return needFailover.some(({ target }) => target.startsWith('region ')) ? 'it needs a second region' : undefined
 }
