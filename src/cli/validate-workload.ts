@@ -12,6 +12,7 @@ import { finishSetup } from '#stacks/compose/startup.ts'
 import { hasHttpWorkload } from '#stacks/compose/topology.ts'
 import { explainProblem, formatTrial, runTrial } from '#stacks/compose/trial.ts'
 import { commandContext } from './command-context.ts'
+import { nextStepHint } from './next-step.ts'
 import { print, printNotice } from './shared.ts'
 
 /**
@@ -52,4 +53,5 @@ async function sendRequests(world: ComposeWorld, path: string): Promise<void> {
     throw new EditNeeded([located, ...explainProblem(trial)].join('\n'))
   }
   print(`The workload of ${displayPath(file.path)} works${hasImplicitRegion(topology) ? '' : ` from ${area}`}.`)
+  print(await nextStepHint(definition.topology, world.name))
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chmod, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
+import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -95,7 +95,7 @@ describe('invalid drill input', () => {
     [['run', 'region-loss', '--seed', 'x'], /--seed must be an integer/],
     [['validate', 'region-loss', '--set', 'x'], /--set: expected path=value/],
     [['validate', 'region-loss', '--set', 'x=1'], /--set x=1: the runbook has no key or parameter "x"/],
-    [['validate'], /specify a runbook, a folder, --topology, --workload or --schema/],
+    [['validate'], /specify a runbook, a folder, --topology or --schema/],
     [['run'], /specify a runbook, such as region-loss, or --all; \.\/firedrill list/],
     [['run', 'region-loss', '--all'], /specify either runbooks \(region-loss\) or --all, not both/],
     [['run', 'region-loss', 'region-los'], /unknown runbook "region-los"/],

@@ -38,7 +38,7 @@ test('init merges an override and an extended service, and other commands find t
   const created = await firedrillInProcess('init')
   assert.match(
     created.stdout,
-    /workflows\/firedrill.yml\nnext: \S*firedrill run\nthen: \S*firedrill record, .*\nthen: \S*firedrill map, .*\n$/,
+    /workflows\/firedrill.yml\nnext: \S*firedrill record\nthen: \S*firedrill run region-loss\n$/,
     created.stderr + created.stdout,
   )
   assert.match(

@@ -6,16 +6,18 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parse, stringify } from 'yaml'
+import { nextStepHint } from '#cli/next-step.ts'
 import { loadGameDay, parseGameDay, renderGameDay } from '#plan/game-day/game-day-runbook.ts'
 import { offersFor } from '#plan/game-day/offers.ts'
 import { activateSecondRegion } from '#plan/runbook/implied-settings.ts'
 import { loadTopology } from '#plan/topology/topology-file.ts'
+import { loadDefinition } from '#stacks/compose/definition.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
-import { checkout } from '#world/host/checkout.ts'
+import { checkout, firedrill } from '#world/host/checkout.ts'
 
 const example = join(checkout, 'examples/apps/node-postgres')
 
-async function besideApp(line: string, settings = {}) {
+async function inApp<Result>(settings: object, work: () => Promise<Result>): Promise<Result> {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-second-region-'))
   const topology = {
     compose: join(example, 'compose.yaml'),
@@ -25,8 +27,10 @@ async function besideApp(line: string, settings = {}) {
   await writeFile(join(folder.path, 'firedrill.yaml'), stringify({ ...topology, ...settings }))
   const previous = process.cwd()
   process.chdir(folder.path)
-  return await firedrillInProcess(...line.split(' ')).finally(() => process.chdir(previous))
+  return await work().finally(() => process.chdir(previous))
 }
+
+const besideApp = (line: string, settings = {}) => inApp(settings, () => firedrillInProcess(...line.split(' ')))
 
 void test('"compare patterns" drills the app under its four patterns', async () => {
   const { stdout, stderr } = await besideApp('compare patterns --dry-run')
@@ -42,7 +46,7 @@ void test('"list" shows its runbooks, and "run --all" skips those that the topol
 
 void test('"list" and "run --all" omit the runbooks that need a standby', async () => {
   const { stdout } = await besideApp('list')
-  assert.match(stdout, /^For an app.*\n +database-failover [^]*\nWith a generated.*\n +region-loss /)
+  assert.match(stdout, /^With a generated.*\n +region-loss [^]*\nFor an app.*\n +database-failover /)
   assert.match(stdout, /\nFor a database or a cluster\n +blackout .*\n +primary-restart .*\n?$/)
   const { stderr } = await besideApp('run --all --dry-run')
   assert.match(stderr, /skipping region-loss-permanent: it needs a standby/)
@@ -105,3 +109,14 @@ void test('"list" does not take the services of an app without dependencies for 
   const { stdout } = await besideApp('list', { dependencies: undefined, workload: undefined })
   assert.match(stdout, /\nFor a database or a cluster\n +primary-restart .*\n?$/)
 })
+
+for (const [app, settings, expected] of [
+  ['with a write', {}, 'run region-loss'],
+  ['without a write', { workload: undefined }, 'record'],
+  ['without a database', { workload: undefined, dependencies: undefined }, 'map'],
+  ['that cannot have a second region', { disks: '1GiB' }, 'list'],
+] as const)
+  void test(`the next step for an app ${app} is "${expected}"`, async () => {
+    const hint = await inApp(settings, async () => nextStepHint((await loadDefinition('firedrill.yaml')).topology, 'w'))
+    assert.equal(hint, `next: ${firedrill} ${expected} --world w`)
+  })

@@ -44,7 +44,7 @@ async function firedrill(exitCode: number, line: string, cwd = home): Promise<st
 void test('the package works in any folder, with the paths that the documentation gives', async () => {
   const help = await firedrill(0, '--help')
   assert.doesNotMatch(help, /\.\/firedrill/)
-  assert.match(read(help.trim().split('\n').at(-1)!, 'how-to/common-tasks.md'), /^# Common tasks/)
+  assert.match(read(help.trim().split(' ').at(-1)!, 'how-to/common-tasks.md'), /^# Common tasks/)
   await firedrill(0, 'init')
   await firedrill(
     0,

@@ -9,10 +9,10 @@ import { loadDefinition } from '#stacks/compose/definition.ts'
 import { describeThirdParties } from '#stacks/compose/external-hosts.ts'
 import { type Outline, readOutline } from '#stacks/compose/outline.ts'
 import { checkout, firedrill } from '#world/host/checkout.ts'
-import { shellQuote } from '#util/shell-quote.ts'
-import { findUpwards, topologyName } from '#plan/runbook/project.ts'
+import { topologyName } from '#plan/runbook/project.ts'
 import { findComposeFiles } from '../target/compose-files.ts'
 import { draftTopology } from '../init/draft.ts'
+import { formatTopologyFlag } from '../next-step.ts'
 import { hostConfig, print, printNotice } from '../shared.ts'
 import { topologyFileSchema } from '../topology-file-schema.ts'
 import { collectRepeatedOption } from '../options/topology-options.ts'
@@ -57,8 +57,7 @@ async function initProject(folder: string, paths: readonly string[]): Promise<vo
   const outline = await readOutline(paths, environment)
   const draft = draftTopology(outline, { compose, environment })
   const template = (name: string): string => readFileSync(join(checkout, 'src/cli/init/templates', name), 'utf8')
-  const next = draft.drill === undefined ? 'map' : 'run'
-  const actionInputs = next === 'map' ? '        with: { command: map }\n' : ''
+  const actionInputs = draft.drill === undefined ? '        with: { command: map }\n' : ''
   const files = [
     { name: topologyName, text: `# yaml-language-server: $schema=./${schemaName}\n${draft.text}` },
     { name: schemaName, text: await topologyFileSchema() },
@@ -72,17 +71,21 @@ async function initProject(folder: string, paths: readonly string[]): Promise<vo
   const thirdParties = describeThirdParties(outline)
   if (thirdParties !== null) printNotice(thirdParties)
   const topology = join(folder, topologyName)
-  const option = findUpwards('.', [topologyName]) === resolve(topology) ? '' : ` --topology ${shellQuote(topology)}`
+  const steps = nextSteps(draft.drill).map((step) => `${firedrill} ${step}${formatTopologyFlag(topology)}`)
   try {
     await loadDefinition(topology)
-    print(`next: ${firedrill} ${next}${option}`)
   } catch (error) {
     if (!(error instanceof RunbookInvalid)) throw error
-    print(`\n${error.message}\n\nnext: edit ${topology}, then ${firedrill} ${next}${option}`)
+    print(`\n${error.message}\n`)
+    steps.unshift(`edit ${topology}`)
   }
-  if (draft.drill === 'database-failover')
-    print(`then: ${firedrill} record${option}, to add a login and a write request from a visit in your browser
-then: ${firedrill} map${option}, to see which requests break when each dependency does`)
+  print(`next: ${steps.join('\nthen: ')}`)
+}
+
+/** An app needs a recorded write before it can lose its region, whereas a cluster's workload is complete. */
+function nextSteps(drill: string | undefined): readonly string[] {
+  if (drill === undefined) return ['map']
+  return drill === 'region-loss' ? ['run region-loss'] : ['record', 'run region-loss']
 }
 
 /**

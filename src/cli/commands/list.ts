@@ -10,6 +10,7 @@ import { faultDurationParameter } from '#plan/runbook/manual-fault.ts'
 import { loadRunbooks } from '#plan/runbook/validate.ts'
 import { checkFaultKind } from '../fault-kind.ts'
 import { formatFaultDetails } from '../output/fault-screen.ts'
+import { findComposeFile } from '../target/compose-files.ts'
 import { readExistingTopology } from '../target/existing-topology.ts'
 import { formatRuleDetails, formatRules, listRules } from '../output/rule-screen.ts'
 import { print, printNotice, worldOption } from '../shared.ts'
@@ -29,7 +30,7 @@ const runbookHeadings = {
 }
 type Group = keyof typeof runbookHeadings
 
-const groupsOfApp: readonly Group[] = ['project', 'app', 'second-region', 'cluster', 'reference', 'misfit']
+const groupsOfApp: readonly Group[] = ['project', 'second-region', 'app', 'cluster', 'reference', 'misfit']
 const groupsOfCluster: readonly Group[] = ['project', 'cluster', 'app', 'reference', 'misfit']
 
 /** The runbooks that a new user should try first. They are listed at the top of their groups. */
@@ -98,11 +99,13 @@ async function printRunbooks(options: ListOptions): Promise<void> {
   const linesOf = (entry: Entry) => wrapWords(`  ${entry.name.padEnd(width)}  `, describeEntry(entry))
   print(sections.map(({ heading, entries }) => [heading, ...entries.flatMap(linesOf)].join('\n')).join('\n\n'))
   printNotice(`for the steps and the advice of a runbook, run ${firedrill} run NAME --dry-run`)
+  if (hidden.length > 0) printNotice(`${hidden.length} more runbooks do not fit this topology; --all lists them`)
   // Explain why the second-region runbooks cannot run. The fix is not another topology but a change to this one, such
   // as adding a write to the workload.
   const obstacle = hidden.find(({ folder }) => folder === 'second-region')?.misfit
-  if (obstacle !== undefined) printNotice(`the runbooks for the loss of your region cannot run yet: ${obstacle}`)
-  if (hidden.length > 0) printNotice(`${hidden.length} more runbooks do not fit this topology; --all lists them`)
+  if (obstacle !== undefined) printNotice(`region-loss cannot run yet: ${obstacle}`)
+  if (topology === undefined && world === null && findComposeFile('.') !== undefined)
+    printNotice(`these runbooks drill firedrill's own stack. To drill yours, run ${firedrill} init first`)
 }
 
 function groupOf({ folder, misfit }: RunbookMatch): string {

@@ -22,11 +22,11 @@ import { showStep } from '#world/host/progress.ts'
 import { markChanged } from '#world/reset/data-state.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { firedrill } from '#world/host/checkout.ts'
+import { nextStepHint } from '../next-step.ts'
 import { addTopologyFile } from '../options/topology-options.ts'
 import { canPrompt, promptYesNo } from '../output/prompt.ts'
 import {
   createInterruptSignal,
-  formatWorldFlag,
   hostConfig,
   integerParser,
   print,
@@ -134,7 +134,8 @@ async function record(command: readonly string[], options: RecordOptions): Promi
         recordWorkload(world, recording, { ...ready, note, whileFrozen }),
       ),
     )
-    print(`\nNext, run the drill: ${firedrill} run${formatWorldFlag(options.world)}`)
+    const recorded = await loadRecordable(options.topology)
+    print(`\n${await nextStepHint(recorded.topology, options.world)}`)
   } finally {
     printNotice(stillRunningHint(options.world))
   }

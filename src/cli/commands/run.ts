@@ -233,11 +233,11 @@ async function loadAll(
   const wanted = options.all === true ? await listCompatibleRunbooks(loadOptions) : names
   if (wanted.length === 0 && fileOfTopology(topology) !== undefined && topology?.['external'] === undefined)
     throw new EnvironmentError(
-      `specify a runbook or --all, or choose one in ${options.topology}, as in "drills: { database-failover: {} }"; ${firedrill} list shows those that fit`,
+      `specify a runbook or --all, or choose one in ${options.topology}, as in "drills: { region-loss: {} }"; ${firedrill} list shows those that fit`,
     )
   if (wanted.length === 0)
     throw new EnvironmentError(
-      `specify a runbook or --all; ${firedrill} list runbooks shows the available ones, and ${firedrill} init chooses one for your compose file`,
+      `specify a runbook, such as region-loss, or --all; ${firedrill} list shows them. To drill your own compose file, run ${firedrill} init first`,
     )
   const { valid, problems } = await loadRunbooks(wanted, loadOptions)
   if (problems.length > 0) throw new RunbookInvalid(problems)

@@ -9,8 +9,7 @@ import { buildImages } from '#world/images/build-images.ts'
 import { removeOldImages } from '#world/images/old-images.ts'
 import { stackOf } from '#plugins/registry.ts'
 import { imagesOf } from '#world/registry.ts'
-import { firedrill } from '#world/host/checkout.ts'
-import { createInterruptSignal, formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
+import { createInterruptSignal, hostConfig, print, printNotice, worldOption } from '../shared.ts'
 import { readExistingTopology } from '../target/existing-topology.ts'
 import {
   addTopologyOptions,
@@ -20,6 +19,7 @@ import {
 } from '../options/topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../target/world-manager.ts'
 import { composeText } from '../target/compose-text.ts'
+import { nextStepHint } from '../next-step.ts'
 import { plugins } from '../plugins.ts'
 
 interface UpOptions extends TopologyOptions, RecreateOptions {
@@ -67,12 +67,7 @@ async function up(options: UpOptions): Promise<void> {
   const world = await manager.ready(topology)
   await keepWorld(world)
   if (interrupted.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is still running`)
-  const where = formatWorldFlag(world.name)
-  let first = topology.regions.length === 1 && topology.file === undefined ? 'region-restart' : 'region-loss'
-  if (topology.dependencies !== undefined) first = 'database-failover'
-  const isAppOnly = world.topology.requests !== undefined && first === 'region-loss' && topology.regions.length === 1
-  const next = isAppOnly ? 'map' : `run ${first}`
-  print(`world ${world.name} is ready; next: ${firedrill} status${where}, ${firedrill} ${next}${where}`)
+  print(`world ${world.name} is ready; ${await nextStepHint(world.topology, world.name)}`)
 }
 
 async function build(topology: Topology): Promise<void> {

@@ -26,7 +26,7 @@ export function formatOverview(program: Command): string {
     formatSection('More', [
       ['Options and examples', `${firedrill} help COMMAND`],
       ['Version', `${firedrill} --version`],
-      ['Documentation', join(checkout, 'docs/README.md')],
+      ['Documentation', join(checkout, 'docs')],
     ]),
   ]
   return `${sections.join('\n\n')}\n`

@@ -136,5 +136,6 @@ test('beside a compose file and before init, a built-in runbook says which stack
   const run = 'run region-loss --dry-run --world never-started'
   for (const line of [run, `${run} --runs 2`])
     assert.match(await output(line, 3), /own reference stack, not docker-compose.yml.*firedrill init/)
+  assert.match(await output('list --world never-started'), /To drill yours, run \S+ init first/)
   for (const choice of ['--set topology.stack=reference', '--topology standard']) await output(`${run} ${choice}`)
 })

@@ -29,7 +29,8 @@ export interface RunbookMatch {
   readonly misfit?: string | undefined
 }
 
-export async function matchRunbooks(selection: TopologySelection): Promise<readonly RunbookMatch[]> {
+/** @param only the name of the one runbook to match; by default, all */
+export async function matchRunbooks(selection: TopologySelection, only?: string): Promise<readonly RunbookMatch[]> {
   const { topology, world } = selection
   // Apply only the topology's settings. An invalid runbook setting must cause an error later, not a skip here.
   const set = selection.set.filter(setsTopology)
@@ -52,8 +53,9 @@ export async function matchRunbooks(selection: TopologySelection): Promise<reado
     return { name, runbook }
   }
   const named = await namedRunbooks(fileOfTopology(topology ?? world))
+  const candidates = [...named].filter(([name]) => only === undefined || name === only)
   return Promise.all(
-    [...named].map(async ([name, { file, drill }]) => {
+    candidates.map(async ([name, { file, drill }]) => {
       const found = await match(name)
       if (drill !== undefined) return { ...found, projectFile: drill.label }
       if (!isShippedRunbook(file)) return { ...found, projectFile: file }
