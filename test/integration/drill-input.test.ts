@@ -95,7 +95,7 @@ describe('invalid drill input', () => {
     [['run', 'region-loss', '--seed', 'x'], /--seed must be an integer/],
     [['validate', 'region-loss', '--set', 'x'], /--set: expected path=value/],
     [['validate', 'region-loss', '--set', 'x=1'], /--set x=1: the runbook has no key or parameter "x"/],
-    [['validate'], /specify a runbook, a folder, --topology or --schema/],
+    [['validate'], /specify a runbook, a folder, --topology, --workload or --schema/],
     [['run'], /specify a runbook, such as region-loss, or --all; \.\/firedrill list/],
     [['run', 'region-loss', '--all'], /specify either runbooks \(region-loss\) or --all, not both/],
     [['run', 'region-loss', 'region-los'], /unknown runbook "region-los"/],

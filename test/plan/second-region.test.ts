@@ -44,12 +44,12 @@ void test('"list" shows its runbooks, and "run --all" skips those that the topol
   assert.doesNotMatch(stderr, /skipping region-loss:/)
 })
 
-void test('"list" and "run --all" omit the runbooks that need a standby', async () => {
+void test('"list" and "run --all" offer an app no runbook for a cluster', async () => {
   const { stdout } = await besideApp('list')
   assert.match(stdout, /^With a generated.*\n +region-loss [^]*\nFor an app.*\n +database-failover /)
-  assert.match(stdout, /\nFor a database or a cluster\n +blackout .*\n +primary-restart .*\n?$/)
+  assert.doesNotMatch(stdout, /For a database or a cluster/)
   const { stderr } = await besideApp('run --all --dry-run')
-  assert.match(stderr, /skipping region-loss-permanent: it needs a standby/)
+  assert.match(stderr, /skipping blackout: it drills a database or a cluster, not an app/)
 })
 
 void test('"list" says why an app cannot have a second region yet', async () => {
@@ -107,7 +107,14 @@ for (const [line, settings, message] of mistakes)
 
 void test('"list" does not take the services of an app without dependencies for a cluster', async () => {
   const { stdout } = await besideApp('list', { dependencies: undefined, workload: undefined })
-  assert.match(stdout, /\nFor a database or a cluster\n +primary-restart .*\n?$/)
+  assert.match(stdout, /host-reboot/)
+  assert.doesNotMatch(stdout, /For a database or a cluster/)
+})
+
+void test('"list" offers a single database the runbooks that need no standby', async () => {
+  const workload = 'postgres://notes:${DB_PASSWORD}@db/notes'
+  const { stdout, stderr } = await besideApp('list', { dependencies: undefined, members: ['db'], workload })
+  assert.match(stdout, /\nFor a database or a cluster\n +blackout .*\n +primary-restart .*\n?$/, stderr)
 })
 
 for (const [app, settings, expected] of [

@@ -61,24 +61,26 @@ export async function matchRunbooks(selection: TopologySelection, only?: string)
       if (!isShippedRunbook(file)) return { ...found, projectFile: file }
       const folder = basename(dirname(file))
       if (folder !== 'cluster' || found.runbook === undefined) return { ...found, folder }
-      return { ...found, folder, misfit: found.misfit ?? whyNothingTakesOver(found.runbook) }
+      return { ...found, folder, misfit: found.misfit ?? whyUnfitForClusterDrill(found.runbook) }
     }),
   )
 }
 
 /**
- * For a runbook in runbooks/cluster/, explains why this stack has nothing to fail over to; undefined if it has. The
- * runbook is still valid, and can be run by name.
+ * Explains why a runbook in runbooks/cluster/ does not fit the stack; undefined if it does. The runbook is still valid,
+ * and can be run by name.
  */
-function whyNothingTakesOver(runbook: Runbook): string | undefined {
+function whyUnfitForClusterDrill(runbook: Runbook): string | undefined {
   const { topology } = runbook
+  if (topology.secondRegion !== undefined) return 'it drills a cluster, which a generated region is not'
+  if (topology.regions.length > 1) return undefined
+  const members = monitoredServicesOf(topology).filter(({ role }) => role === 'replica')
+  // Under `dependencies`, a database stands for a managed one. The runbooks in runbooks/app/ drill and restart it.
+  const isApp = topology.stack === 'compose' && (members.length === 0 || (topology.dependencies ?? []).length > 0)
+  if (isApp) return 'it drills a database or a cluster, not an app'
   const faults = methodLeaves(runbook).flatMap(({ step }) => step.fault ?? [])
   const needFailover = faults.filter((fault) => fault['wait-out'] !== true)
   if (needFailover.length === 0) return undefined
-  if (topology.secondRegion !== undefined) return 'it needs an automatic failover, which a generated region lacks'
-  if (topology.regions.length > 1) return undefined
-  // Only the members of a cluster promote each other. An app's services and its managed stores do not.
-  const members = monitoredServicesOf(topology).filter(({ role }) => role === 'replica')
   if (members.length < 2) return 'it needs a standby that can take over'
   return needFailover.some(({ target }) => target.startsWith('region ')) ? 'it needs a second region' : undefined
 }
