@@ -19,7 +19,6 @@ const claimPhrases: Readonly<Record<ClaimType, string>> = {
   memory: 'sets the memory of',
   clock: 'sets the clock of',
   disk: 'damages the disk of',
-  backups: 'corrupts the backups in',
   dns: 'breaks the responses of',
   blind: 'breaks the health checks of',
   broken: 'breaks the',

@@ -103,7 +103,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     log,
     events,
     link,
-    restoreBackup: (signal, target) => backups.restoreCluster(signal, target),
+    restoreBackup: (signal) => backups.restoreCluster(signal),
     changed: () => heartbeats?.now(),
     // Timeline notices are only useful with `streamAhead`.
     announceTimeline: (notice) => (config.streamAhead ? peers.announceTimeline(notice) : undefined),
@@ -154,7 +154,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       probe.close()
       heartbeats = null
       peers.stop()
-      await backups.stop()
+      backups.stop()
       await node.shutDown()
       link.close()
     },

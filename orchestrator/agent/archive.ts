@@ -1,17 +1,15 @@
 // Archives a primary's WAL and backups to its region's object store, as core/archiving.ts decides.
 import { readdir, rename } from 'node:fs/promises'
-import { type BackupReply, describeFullStore, type StoreStatus } from '#services/shared/reference/backups.ts'
+import { describeFullStore, type StoreStatus } from '#services/shared/reference/backups.ts'
 import type { History } from '#services/shared/reference/epoch.ts'
 import type { EpochManifest } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#schema/topology/sites.ts'
-import { ConditionVariable } from '#util/condition-variable.ts'
 import type { EventLog } from '#util/event-log.ts'
 import { messageOf } from '#util/errors.ts'
 import { preparedStatement, Session } from '#services/shared/clients/postgres.ts'
 import { repeat, type Repetition } from '#util/repeat.ts'
 import type { BackupStore } from './backup-store.ts'
 import { ArchivePolicy, type BackupType } from './core/archiving.ts'
-import { Refused } from './core/refused.ts'
 import { EpochRepository } from './epoch-repository.ts'
 import type { Cluster } from './paths.ts'
 import { localTarget } from './postgres-server.ts'
@@ -20,8 +18,6 @@ import { readTimeline } from './timelines.ts'
 const pollIntervalMs = 500
 const queryTimeoutMs = 5000
 const recreateIntervalMs = 3000
-/** Maximum wait of a requested backup for the repository, and then for its WAL to be archived. */
-const requestWaitMs = { repository: 10_000, wal: 60_000 }
 
 const sampleQuery = preparedStatement(
   `SELECT pg_current_wal_flush_lsn()::text AS lsn, left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline`,
@@ -62,7 +58,6 @@ interface Archiving {
 export class Archive {
   readonly #options: ArchiveOptions
   readonly #store: BackupStore
-  readonly #rounds = new ConditionVariable()
   #session: Session | null = null
   #archiving: Archiving | null = null
   #storeStatus: StoreStatus | null = null
@@ -78,7 +73,6 @@ export class Archive {
   start(): void {
     this.#polling = repeat({ everyMs: pollIntervalMs, immediate: true, fixedDelay: true }, async () => {
       this.#roundError = await this.#round().then(() => null, messageOf)
-      this.#rounds.wake()
     })
   }
 
@@ -96,28 +90,6 @@ export class Archive {
     if (this.#storeStatus === null) return [...alarms, `${this.#store.host} is not responding`]
     const full = this.#storeStatus.isFull ? [describeFullStore(this.#store.host)] : []
     return [...alarms, ...pending, ...full, ...archiving.errors.values()]
-  }
-
-  /**
-   * Takes a backup, which is a full one if the previous one is unusable, and waits until the local store can restore it.
-   * @throws Refused if the node is not a primary; Error with the cause
-   */
-  async take(type: BackupType): Promise<BackupReply> {
-    const isPrimary = (): boolean => this.#options.primaryTerm() !== null
-    await this.#rounds.until(
-      () => !isPrimary() || typeof this.#current()?.createdMs === 'number',
-      requestWaitMs.repository,
-    )
-    const archiving = this.#current()
-    if (archiving === null) throw new Refused(0, 'cannot take a backup: this region is not the primary')
-    const { epoch, policy, stop } = archiving
-    return this.#enqueue(archiving, async () => {
-      await this.#rounds.until(() => policy.hasNewestBackup(), recreateIntervalMs, stop.signal)
-      const label = await this.#backUp(archiving, policy.hasNewestBackup() ? type : 'full')
-      await this.#rounds.until(() => policy.hasNewestBackup(), requestWaitMs.wal, stop.signal)
-      if (policy.hasNewestBackup()) return { epoch, label }
-      throw new Error(`backup ${label} cannot be restored yet: ${this.missing().join('; ')}`)
-    })
   }
 
   #current(): Archiving | null {
@@ -241,7 +213,7 @@ export class Archive {
   }
 
   /** Runs `work` after the queued work. The caller need not handle a rejection. */
-  #enqueue<Result>(archiving: Archiving, work: () => Promise<Result>): Promise<Result> {
+  #enqueue(archiving: Archiving, work: () => Promise<void>): Promise<void> {
     const result = Promise.resolve(archiving.queue).then(work)
     const dequeue = (): void => {
       if (archiving.queue === queue) archiving.queue = null
@@ -265,13 +237,13 @@ export class Archive {
     }
   }
 
-  async #backUp(archiving: Archiving, type: BackupType): Promise<string> {
+  async #backUp(archiving: Archiving, type: BackupType): Promise<void> {
     const { epoch, policy, repository } = archiving
     const backup = repository.backUp(type)
     await this.#track(archiving, 'backup', backup)
-    policy.recordBackup(await backup.catch(() => null), performance.now())
-    const label = await backup
-    this.#options.events.add('agent-backup', epoch, `backup ${label} stored in ${this.#store.host}`, { label })
-    return label
+    const label = await backup.catch(() => null)
+    policy.recordBackup(label, performance.now())
+    if (label !== null)
+      this.#options.events.add('agent-backup', epoch, `backup ${label} stored in ${this.#store.host}`, { label })
   }
 }

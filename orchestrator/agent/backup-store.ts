@@ -1,18 +1,11 @@
 // Client for one region's object store. Runs pgBackRest against it for one data set.
 import { renameSync, writeFileSync } from 'node:fs'
 import { z } from 'zod'
-import {
-  backupsReply,
-  type BackupsReply,
-  backupBucket,
-  storeStatus,
-  type StoreStatus,
-} from '#services/shared/reference/backups.ts'
+import { backupBucket, storeStatus, type StoreStatus } from '#services/shared/reference/backups.ts'
 import {
   type EpochManifest,
   recoveryPlan,
   type RecoveryPlan,
-  type RecoveryTarget,
   recoveryWindows,
   type RecoveryWindows,
 } from '#services/shared/reference/recovery.ts'
@@ -74,17 +67,10 @@ export class BackupStore {
     return status
   }
 
-  /** @throws Error if the store does not respond */
-  async backups(): Promise<BackupsReply> {
+  /** @param exclude backup labels @throws CallRefused if nothing can be restored; Error if the store does not respond */
+  async plan(exclude: readonly string[]): Promise<RecoveryPlan> {
     await this.status()
-    const path = `/backups?dataSet=${this.#options.dataSet}`
-    return call({ ...this.#requestDefaults(), path, reply: backupsReply, timeoutMs: 60_000 })
-  }
-
-  /** @param exclude backup labels @throws CallRefused if the target is out of reach; Error if the store does not respond */
-  async plan(target: RecoveryTarget, exclude: readonly string[]): Promise<RecoveryPlan> {
-    await this.status()
-    const body = { dataSet: this.#options.dataSet, target, exclude }
+    const body = { dataSet: this.#options.dataSet, exclude }
     return call({
       ...this.#requestDefaults(),
       method: 'POST',

@@ -1,7 +1,6 @@
 // Configuration and callbacks of a `Node`.
 import type { TimelineNotice } from '#services/shared/reference/agent.ts'
 import type { History } from '#services/shared/reference/epoch.ts'
-import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { EventLog } from '#util/event-log.ts'
@@ -24,7 +23,7 @@ export type NodeOptions = {
   /** Proxy between the walreceiver and its source. */
   link: ReplicationLink
   /** See `NodeCommands.restoreBackup`. */
-  restoreBackup: (signal: AbortSignal, target: RecoveryTarget) => Promise<History>
+  restoreBackup: (signal: AbortSignal) => Promise<History>
   /** Called after each status change that controllers need to know about. */
   changed: () => void
   /** Maximum wait for Postgres to notice an installed timeline file before attaching without a predicted start. */

@@ -1,14 +1,13 @@
 // Chooses the object store and backup for a restore, and falls back to others.
 import { comparePositions } from '#services/shared/reference/epoch.ts'
-import type { RecoveryPlan, RecoveryTarget } from '#services/shared/reference/recovery.ts'
+import type { RecoveryPlan } from '#services/shared/reference/recovery.ts'
 import { messageOf } from '#util/errors.ts'
-import { isAmbiguousTime, refusalReason } from '#services/shared/reference/refusal.ts'
+import { refusalReason } from '#services/shared/reference/refusal.ts'
 import { BackupUnusable, type PlannedRestore, type RestoreStore } from './restore.ts'
 
 export interface RestoreSources {
   /** The first one is preferred. */
   readonly stores: readonly RestoreStore[]
-  readonly target: RecoveryTarget
   /** Returns why a plan must not be used, or null. */
   readonly validate: (plan: RecoveryPlan) => string | null
   readonly execute: (attempt: PlannedRestore) => Promise<void>
@@ -22,26 +21,23 @@ const compareReach = (left: PlannedRestore, right: PlannedRestore): number =>
 /**
  * Starts with the preferred store, so that an unreachable region delays no failover, and starts again if another store
  * has meanwhile offered a later point. No fallback ends earlier than the first attempt would have.
- * A time target first waits for every store to respond or time out.
  * @throws Error with the reason of each store; the reason of `signal`
  */
 export async function restoreFromBestSource(sources: RestoreSources): Promise<PlannedRestore> {
-  const { stores, target, signal } = sources
+  const { stores, signal } = sources
   const failures = new Map<RestoreStore, string>()
   const offers = new Map<RestoreStore, PlannedRestore & { readonly exclude: readonly string[] }>()
-  let isAmbiguous = false
   const fail = (store: RestoreStore, reason: string): void => {
     offers.delete(store)
     if (!failures.has(store)) failures.set(store, reason)
   }
   const requestPlan = async (store: RestoreStore, exclude: readonly string[]): Promise<void> => {
     try {
-      const plan = await store.plan(target, exclude)
+      const plan = await store.plan(exclude)
       const problem = sources.validate(plan)
       if (problem === null) offers.set(store, { store, plan, exclude })
       else fail(store, problem)
     } catch (error) {
-      isAmbiguous ||= isAmbiguousTime(error)
       fail(store, refusalReason(error))
     }
   }
@@ -49,9 +45,7 @@ export async function restoreFromBestSource(sources: RestoreSources): Promise<Pl
   const requests = stores.map((store) => requestPlan(store, []))
   await requests[0]
   let first = ranked().find(({ store }) => store === stores[0])
-  // A store that lags may lack the commits that make a time ambiguous.
-  if (first === undefined || target.kind === 'time') await Promise.all(requests)
-  if (isAmbiguous) offers.clear()
+  if (first === undefined) await Promise.all(requests)
   for (let attempt = ranked()[0]; attempt !== undefined; attempt = ranked()[0]) {
     const { store, plan, exclude } = attempt
     first ??= attempt
@@ -73,6 +67,5 @@ export async function restoreFromBestSource(sources: RestoreSources): Promise<Pl
     (store) => failures.get(store),
   )
   const reasons = [...byReason].map(([reason, group]) => `${group.map(({ host }) => host).join(', ')}: ${reason}`)
-  const nearest = ranked().map(({ plan }) => `the nearest target that works is --before ${plan.point.lsn}`)
-  throw new Error([...reasons, ...nearest.slice(0, 1)].join('; '))
+  throw new Error(reasons.join('; '))
 }

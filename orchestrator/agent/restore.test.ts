@@ -7,7 +7,6 @@ import { setImmediate } from 'node:timers/promises'
 import type { RecoveryPlan } from '#services/shared/reference/recovery.ts'
 import { segmentBytes, segmentName } from '#services/shared/reference/wal.ts'
 import { a } from '#test/fixtures/layouts.ts'
-import { CallRefused } from '#util/errors.ts'
 import { executePlan, type RestoreStore } from './restore.ts'
 import { restoreFromBestSource } from './restore-sources.ts'
 
@@ -21,8 +20,7 @@ function createStore(host: string, backups: Record<string, string>, wal: Buffer 
   return {
     host,
     region: a,
-    backups: () => assert.fail(),
-    async plan(_target, exclude) {
+    async plan(exclude) {
       await setImmediate()
       const [label, lsn] =
         Object.entries(backups).find(([candidate]) => !exclude.includes(candidate)) ?? assert.fail('no backup')
@@ -49,7 +47,6 @@ async function restore(...stores: RestoreStore[]): Promise<{ source: string; nam
   const { signal } = new AbortController()
   const { store, plan } = await restoreFromBestSource({
     stores,
-    target: { kind: 'latest' },
     validate: ({ backup }) => (backup.label === 'foreign' ? 'foreign' : null),
     execute: (attempt) => executePlan(attempt, into, signal),
     onFailure: () => {},
@@ -62,7 +59,7 @@ async function restore(...stores: RestoreStore[]): Promise<{ source: string; nam
 const local = createStore('local', { full: '0/20' })
 const remote = createStore('remote', { full: '0/20' })
 
-void test('the restored WAL ends at the target, and a skipped timeline gets a history file', async () => {
+void test('the restored WAL ends where the plan does, and a skipped timeline gets a history file', async () => {
   const { names, wal } = await restore(local)
   assert.deepEqual([wal.length, wal[40], wal[72]], [segmentBytes, 32, 0])
   assert.deepEqual(names, ['00000002.history', name, 'archive_status'])
@@ -78,7 +75,7 @@ void test('the local store is used without waiting for others, unless a valid pl
 
 void test('an older backup replaces a corrupt one only if it reaches the same point', async () => {
   assert.equal((await restore(createStore('local', { bad: '0/20', old: '0/20' }), remote)).source, 'local old')
-  await assert.rejects(restore(createStore('local', { bad: '0/20', old: '0/10' })), /bad: corrupt.*--before 0\/10$/)
+  await assert.rejects(restore(createStore('local', { bad: '0/20', old: '0/10' })), /bad: corrupt/)
 })
 
 void test('a missing or corrupt WAL file never shortens the restore', async () => {
@@ -87,26 +84,4 @@ void test('a missing or corrupt WAL file never shortens the restore', async () =
     assert.equal((await restore(damaged, remote)).source, 'remote full')
     await assert.rejects(restore(damaged, createStore('remote', { full: '0/10' })), /cannot fetch WAL file 00000003/)
   }
-})
-
-const ambiguity = new CallRefused('POST /plan', 409, { reason: 'it is ambiguous', isAmbiguous: true })
-
-void test('no store resolves a time that another one finds ambiguous', async () => {
-  await assert.rejects(restore({ ...local, plan: () => Promise.reject(ambiguity) }, remote), /ambiguous/)
-})
-
-void test('a time target waits for the refusal of a slower store', async () => {
-  const plan = async (): Promise<never> => {
-    await setImmediate()
-    throw ambiguity
-  }
-  const restoring = restoreFromBestSource({
-    stores: [local, { ...remote, plan }],
-    target: { kind: 'time', us: 0 },
-    validate: () => null,
-    execute: () => Promise.resolve(),
-    onFailure: () => {},
-    signal: new AbortController().signal,
-  })
-  await assert.rejects(restoring, /ambiguous/)
 })

@@ -1,5 +1,5 @@
-// Builds a data directory from an object store's recovery plan. Its WAL ends at the target, so Postgres needs no recovery
-// target and cannot replay too far, even after a restart.
+// Builds a data directory from an object store's recovery plan. Its WAL ends where the plan does, so
+// Postgres needs no recovery target and cannot replay too far, even after a restart.
 import { createHash } from 'node:crypto'
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
@@ -15,7 +15,7 @@ const filesAtOnce = 4
 /** Left free for the live databases on the same disk; equal to `max_wal_size`. */
 const reservedBytes = 64 * 2 ** 20
 
-export type RestoreStore = Pick<BackupStore, 'region' | 'host' | 'backups' | 'plan' | 'run'>
+export type RestoreStore = Pick<BackupStore, 'region' | 'host' | 'plan' | 'run'>
 
 export interface PlannedRestore {
   readonly store: RestoreStore

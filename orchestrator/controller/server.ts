@@ -44,7 +44,7 @@ export function createServer(options: ServerOptions): FastifyInstance {
       reply,
       await controller.runCommand(
         { kind: 'failover', to: to ?? null, acceptDataLoss, restore },
-        restore === undefined ? moveTimeoutMs : restoreTimeoutMs,
+        restore ? restoreTimeoutMs : moveTimeoutMs,
       ),
     )
   })

@@ -33,6 +33,6 @@ advice:
     - Record who accepts the loss, and which data it covers.
     - Start every Postgres node, because one of them may still have newer data.
     - >-
-      Run `firedrill backup restore`. It restores the latest archived point and promotes that node, so all later
-      writes are lost. If it fails or is interrupted, run it again.
-    - Only if there is no backup, run `firedrill failover --accept-data-loss`, which starts an empty database.
+      Run `firedrill failover --accept-data-loss`. It restores the latest archived point and promotes that node, so
+      all later writes are lost. Without a backup, it starts an empty database. If it fails or is interrupted, run it
+      again.

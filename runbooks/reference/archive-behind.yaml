@@ -29,7 +29,7 @@ advice:
   if-it-fails: >-
     Check that the warning preceded the outage, and that the lost writes were detected.
   manual-response:
-    - Treat a lagging archive as an outage. `firedrill backup list` shows how far each store can restore.
+    - Treat a lagging archive as an outage. `firedrill status` shows how far each store can restore.
     - >-
       If the region fails in the meantime, let the data owner choose between waiting for it and losing every write
       since the archive stopped.

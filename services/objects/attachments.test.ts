@@ -11,7 +11,6 @@ import { type Attachment, objectPath } from '#services/shared/reference/attachme
 import { Attachments, createAppListener } from './attachments.ts'
 import { BucketFiles } from './bucket-files.ts'
 import { ChangeLog } from './changes.ts'
-import { DamageLog } from './damage-log.ts'
 import { ObjectStore } from './store.ts'
 
 const app = '10.0.0.5'
@@ -33,12 +32,10 @@ function started({ log, objects } = newDisk(), dataSet = 'orders', stalled: Prom
     if (!objects.has(Key)) throw new NoSuchKey({ message: Key, $metadata: {} })
     return { Body: Readable.from([objects.get(Key)]) }
   }
-  const damageLog = new DamageLog('here', { add() {} }, () => 0)
   const store = new ObjectStore(
     { send } as unknown as S3Client,
     new BucketFiles(folder, 'bucket'),
     new ChangeLog(log, () => 0),
-    damageLog,
   )
   const attachments = new Attachments(store, dataSet)
   const listener = createAppListener(attachments, app)
@@ -69,8 +66,7 @@ void test('a replicated epoch fences local writes, but objects from lower epochs
   const [here, remote] = [started(), started()]
   const [old, later] = [under(1), under(2)]
   assert.deepEqual([await here.put(under(1)), await remote.put(old), await remote.put(later)], [200, 200, 200])
-  for (const change of remote.store.changes.from(0, 2).toReversed())
-    await here.store.copy(change, 'there', async () => content)
+  for (const change of remote.store.changes.from(0, 2).toReversed()) await here.store.copy(change, async () => content)
   assert.equal(await here.put(under(1)), 409)
   assert.deepEqual((await here.get(old)).rawPayload, content)
 })
@@ -88,20 +84,15 @@ void test('each data set has its own epoch', async () => {
   assert.deepEqual([await put(under(2)), await put(under(1))], [200, 409])
 })
 
-void test('corrupt and missing objects are reported as not found, and the corrupt one awaits repair', async () => {
+void test('corrupt and missing objects are reported as not found', async () => {
   const disk = newDisk()
-  const { attachments, get, put, store } = started(disk)
+  const { attachments, get, put } = started(disk)
   const [damaged, intact, never] = [under(1), under(1), under(1)]
   await put(damaged)
   for (const key of disk.objects.keys()) disk.objects.set(key, Buffer.from('an attachmenT'))
   await put(intact)
   assert.deepEqual(await attachments.find([damaged, intact, never]), [{ orderId: intact.orderId, sinceMs: 0 }])
   assert.deepEqual([(await get(damaged)).statusCode, (await get(never)).statusCode], [404, 404])
-  await store.waiting.until(() => store.damaged('').length > 0, 30_000)
-  assert.deepEqual(
-    store.damaged('').map(({ key }) => key.includes(damaged.orderId)),
-    [true],
-  )
 })
 
 void test('only the app may write or read', async () => {
@@ -130,7 +121,7 @@ void test('a retry stores no second version unless the first is damaged', async 
   const { put, store } = started()
   const upload = under(1)
   await put(upload)
-  const { key, path } = store.intact('')[0]!
+  const { key, path } = store.list('')[0]!
   mkdirSync(dirname(path), { recursive: true })
   for (const [onDisk, versions] of [
     [content, 1],

@@ -73,13 +73,10 @@ export class Attachments {
     }
   }
 
-  /** Returns null if the object is missing or corrupt, and schedules its repair. */
+  /** Returns null if the object is missing or corrupt. */
   async get(wanted: Attachment): Promise<Buffer | null> {
     const content = await this.#store.current(this.#keyOf(wanted))
-    if (content !== null && hash('sha256', content) === wanted.sha256) return content
-    // The background scrub repeats a check that fails.
-    this.#store.verify(this.#keyOf(wanted)).catch(() => {})
-    return null
+    return content !== null && hash('sha256', content) === wanted.sha256 ? content : null
   }
 
   async find(wanted: readonly Attachment[]): Promise<FindAttachmentsReply> {

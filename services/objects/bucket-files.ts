@@ -1,8 +1,8 @@
 // Direct access to the files of a bucket. The S3 gateway keeps the current version of each key at buckets/BUCKET/KEY.
 import { createHash } from 'node:crypto'
-import { createReadStream, mkdirSync, renameSync, statSync } from 'node:fs'
+import { createReadStream, existsSync } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { dirname } from 'node:path'
 
 /** Error codes that indicate a damaged file, unlike EMFILE or ENOMEM. */
 const unreadable: ReadonlySet<unknown> = new Set(['ENOENT', 'ENOTDIR', 'EISDIR', 'EACCES', 'EIO'])
@@ -25,14 +25,8 @@ export class BucketFiles {
     return `${this.#volume}/buckets/${this.bucket}/${key}`
   }
 
-  /** A value that changes whenever the file is written or replaced; null if it is missing. */
-  fingerprint(key: string): string | null {
-    try {
-      const { ino, size, ctimeMs } = statSync(this.path(key))
-      return `${ino}:${size}:${ctimeMs}`
-    } catch (error) {
-      return nullIfUnreadable(error)
-    }
+  has(key: string): boolean {
+    return existsSync(this.path(key))
   }
 
   /** Returns null if the file is missing or unreadable. */
@@ -52,12 +46,5 @@ export class BucketFiles {
       await using file = await open(path).catch(nullIfUnreadable)
       await file?.sync()
     }
-  }
-
-  /** Moves a corrupt file out of the bucket. Otherwise S3 would serve it, and pgBackRest would not upload it again. */
-  quarantine(key: string): void {
-    const target = join(this.#volume, 'quarantine', this.bucket, key)
-    mkdirSync(dirname(target), { recursive: true })
-    renameSync(this.path(key), target)
   }
 }

@@ -1,7 +1,6 @@
 // Reports what this store can restore, based on the files on its disk (contributing/protocol.md#backups).
 import { isDeepStrictEqual } from 'node:util'
 import type { FastifyInstance } from 'fastify'
-import { backupsQuery, type BackupsReply } from '#services/shared/reference/backups.ts'
 import {
   epochManifest,
   type EpochManifest,
@@ -9,13 +8,13 @@ import {
   type RecoveryWindow,
 } from '#services/shared/reference/recovery.ts'
 import { expectShape, MalformedRequest } from '#util/malformed.ts'
-import { findLineages, type Repository } from './core/lineage.ts'
+import type { Repository } from './core/lineage.ts'
 import { planRecovery } from './core/plan.ts'
-import { computeWindow, describeGaps } from './core/window.ts'
+import { computeWindow } from './core/window.ts'
 import { manifestKey, RepositoryReader } from './repository-reader.ts'
 import type { ObjectStore } from './store.ts'
 
-export type CatalogStore = Pick<ObjectStore, 'intact' | 'damaged' | 'revision' | 'check' | 'scrub' | 'write'>
+export type CatalogStore = Pick<ObjectStore, 'list' | 'revision' | 'write'>
 
 interface Snapshot {
   readonly revision: number | null
@@ -43,28 +42,13 @@ export class Catalog {
   }
 
   addRoutes(server: FastifyInstance): void {
-    server.get('/window', ({ query }) => this.window(expectShape(backupsQuery, query).dataSet))
-    server.get('/backups', ({ query }) => this.#list(query, false))
-    server.post('/verify', ({ query }) => this.#list(query, true))
     server.put('/epoch', ({ body }) => this.#putManifest(expectShape(epochManifest, body)).then(() => ({})))
     server.post('/plan', async ({ body }, reply) => {
-      const { dataSet, target, exclude } = expectShape(recoveryPlanRequest, body)
-      // A failed restore suggests damage that file metadata does not show.
-      await (exclude.length > 0 ? this.#store.scrub(`${dataSet}/`) : this.#store.check())
-      const plan = planRecovery((await this.#snapshot(dataSet)).repositories, target, exclude)
+      const { dataSet, exclude } = expectShape(recoveryPlanRequest, body)
+      const plan = planRecovery((await this.#snapshot(dataSet)).repositories, exclude)
       if (!('refusal' in plan)) return plan
-      return reply.code(409).send({ error: 'refused', reason: plan.refusal, isAmbiguous: plan.isAmbiguous })
+      return reply.code(409).send({ error: 'refused', reason: plan.refusal })
     })
-  }
-
-  async #list(query: unknown, verify: boolean): Promise<BackupsReply> {
-    const { dataSet, epoch } = expectShape(backupsQuery, query)
-    if (verify) await this.#store.scrub(`${dataSet}/`)
-    const { current, all } = findLineages((await this.#snapshot(dataSet)).repositories)
-    const backups = all
-      .flatMap((repository) => repository.backups)
-      .filter((backup) => backup.epoch === (epoch ?? backup.epoch))
-    return { backups: backups.toReversed(), errors: [...current.errors, ...(verify ? all.flatMap(describeGaps) : [])] }
   }
 
   async #putManifest(manifest: EpochManifest): Promise<void> {
@@ -89,10 +73,7 @@ export class Catalog {
   async #refresh(dataSet: string, previous: Snapshot): Promise<Snapshot> {
     const { revision } = this.#store
     if (revision === previous.revision) return previous
-    const objects = [
-      ...this.#store.intact(`${dataSet}/`),
-      ...this.#store.damaged(`${dataSet}/`).map(({ key }) => ({ key })),
-    ]
+    const objects = this.#store.list(`${dataSet}/`)
     const readers = new Map<number, RepositoryReader>()
     const repositories: Repository[] = []
     for (const [epoch, ofEpoch] of Map.groupBy(objects, ({ key }) => Number(/\/epoch-(\d+)\//.exec(key)?.[1]))) {

@@ -11,7 +11,6 @@ const version = (key: string, stamp: string): Change => ({
   versionId: `here-${stamp}`,
   stamp,
   md5: 'x',
-  fingerprint: null,
   bytes: 10,
 })
 
@@ -42,7 +41,7 @@ void test('a corrupt line does not hide the others', (context) => {
   const file = fileOf(context)
   appendFileSync(file, 'corrupt\n')
   new ChangeLog(file, () => 0).add(version('one', '1'))
-  assert.deepEqual(new ChangeLog(file, () => 0).keys(), ['one'])
+  assert.deepEqual(new ChangeLog(file, () => 0).liveKeys(''), ['one'])
 })
 
 void test('the log survives a crash in the middle of a line', (context) => {
@@ -52,7 +51,7 @@ void test('the log survives a crash in the middle of a line', (context) => {
   new ChangeLog(file, () => 0).add(version('two', '2'))
   const changes = new ChangeLog(file, () => 0)
   assert.deepEqual(changes.from(0, 10), [version('one', '1'), version('two', '2')])
-  assert.deepEqual(changes.totals, { versions: 2, bytes: 20, newest: '2' })
+  assert.deepEqual(changes.totals, { versions: 2, bytes: 20 })
 })
 
 void test('the log survives a full disk in the middle of a line', (context) => {

@@ -5,15 +5,13 @@ import { hybridClock } from '#util/hybrid-clock.ts'
 
 export const change = z.object({
   key: z.string().refine((key) => !key.split('/').includes('..'), 'expected a key without ".."'),
-  /** Version ID in this store. Empty if the content could not be obtained. */
+  /** Version ID in this store. */
   versionId: z.string(),
-  /** Assigned by the store of origin. The greatest stamp of a key is its current version. A repair keeps the stamp. */
+  /** Assigned by the store of origin. The greatest stamp of a key is its current version. */
   stamp: z.string(),
   /** Checksum of the whole content, in hex. Null for a delete marker. */
   md5: z.string().nullable(),
   bytes: z.number(),
-  /** The fingerprint of the file in this store when it was written. */
-  fingerprint: z.string().nullable(),
 })
 export type Change = z.infer<typeof change>
 
@@ -69,8 +67,8 @@ export class ChangeLog {
     if (added.stamp > this.#newest) this.#newest = added.stamp
   }
 
-  get totals(): { readonly versions: number; readonly bytes: number; readonly newest: string } {
-    return { versions: this.#all.length, bytes: this.#bytes, newest: this.#newest }
+  get totals(): { readonly versions: number; readonly bytes: number } {
+    return { versions: this.#all.length, bytes: this.#bytes }
   }
 
   /**
@@ -89,12 +87,8 @@ export class ChangeLog {
     return last?.md5 === null ? undefined : last
   }
 
-  liveKeys(prefix = ''): readonly string[] {
-    return this.keys().filter((key) => key.startsWith(prefix) && this.live(key) !== undefined)
-  }
-
-  keys(): readonly string[] {
-    return [...this.#byKey.keys()]
+  liveKeys(prefix: string): readonly string[] {
+    return [...this.#byKey.keys()].filter((key) => key.startsWith(prefix) && this.live(key) !== undefined)
   }
 
   /** Oldest first. */

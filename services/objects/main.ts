@@ -14,7 +14,6 @@ import { addressOf } from '#services/shared/site-addresses.ts'
 import { ports } from '#schema/topology/sites.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { loadSecrets } from '#util/config.ts'
-import { addEventsRoute, EventLog } from '#util/event-log.ts'
 import { createLog } from '#util/log.ts'
 import { messageOf } from '#util/errors.ts'
 import { storeCredentials, storeRegion } from '#services/shared/clients/pgbackrest.ts'
@@ -26,12 +25,10 @@ import { Attachments, createAppListener } from './attachments.ts'
 import { BucketFiles } from './bucket-files.ts'
 import { Catalog } from './catalog.ts'
 import { ChangeLog } from './changes.ts'
-import { DamageLog } from './damage-log.ts'
 import { signWithGatewayClock } from './gateway-clock.ts'
 import { addMonitoringRoutes } from './monitoring-routes.ts'
 import { replicate } from './replicate.ts'
 import { type Bucket, createRoutes } from './routes.ts'
-import { startScrubbing } from './scrub.ts'
 import { ObjectStore } from './store.ts'
 
 const volume = '/var/lib/firedrill/objects'
@@ -50,8 +47,6 @@ const host = `objects.${region}`
 const log = createLog('objects', config.logLevel, { site: region })
 const secrets = await loadSecrets(config)
 const credentials = storeCredentials(secrets)
-const timeline = new EventLog('objects', region, undefined, log)
-const damageLog = new DamageLog(host, timeline, monotonicMs)
 const logScanError = (error: unknown): void => log.warn({ reason: messageOf(error) }, 'failed to scan the store')
 
 function createCertificate(): void {
@@ -128,7 +123,7 @@ const gatewayMs = signWithGatewayClock(s3)
 const buckets = new Map<string, Bucket>()
 function addStore(name: string): ObjectStore {
   const changes = new ChangeLog(`${volume}/${name}.ndjson`, monotonicMs)
-  const added = new ObjectStore(s3, new BucketFiles(volume, name), changes, damageLog)
+  const added = new ObjectStore(s3, new BucketFiles(volume, name), changes)
   buckets.set(name, { store: added, caughtUpWith: new Set() })
   return added
 }
@@ -141,8 +136,6 @@ for (const { store: objectStore } of buckets.values()) {
   await retryUntilSuccess(() => objectStore.createBucket(), startsWithinMs)
   // Scan before replicating. Otherwise versions missing from the log would be fetched again.
   await objectStore.scan()
-  await objectStore.check().catch(logScanError)
-  startScrubbing(objectStore, logScanError)
 }
 repeat({ everyMs: scanEveryMs, immediate: true, fixedDelay: true }, () => store.scan().catch(logScanError))
 
@@ -164,18 +157,15 @@ const server = createRoutes({
   isFull,
   gatewayMs,
   buckets,
-  store,
   attachments,
   log,
 })
 catalog.addRoutes(server)
-addEventsRoute(server, timeline)
 addMonitoringRoutes(server, {
   region,
   others,
   token: secrets.control,
   dataSets,
-  damageLog,
   windowOf: (dataSet) => catalog.window(dataSet),
 })
 await server.listen({ host: '0.0.0.0', port: ports.control })

@@ -1,13 +1,11 @@
-// The routes that report the health of a store: recovery windows and damaged objects.
+// The routes that report the recovery windows of this store and of the others.
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { acknowledgeRequest } from '#services/shared/reference/object-damage.ts'
 import { recoveryWindow, type RecoveryWindow, type RecoveryWindows } from '#services/shared/reference/recovery.ts'
 import { ports, type Region } from '#schema/topology/sites.ts'
 import { monotonicMs } from '#util/clock.ts'
 import { call } from '#util/http.ts'
 import { expectShape } from '#util/malformed.ts'
-import type { DamageLog } from './damage-log.ts'
 import { RemoteWindow } from './windows.ts'
 
 interface MonitoringOptions {
@@ -15,12 +13,11 @@ interface MonitoringOptions {
   readonly others: readonly Region[]
   readonly token: string
   readonly dataSets: readonly string[]
-  readonly damageLog: DamageLog
   readonly windowOf: (dataSet: string) => Promise<RecoveryWindow>
 }
 
 export function addMonitoringRoutes(server: FastifyInstance, options: MonitoringOptions): void {
-  const { region, others, token, dataSets, damageLog, windowOf } = options
+  const { region, others, token, dataSets, windowOf } = options
   const dataSetQuery = z.object({ dataSet: z.enum(dataSets) })
   const request = { method: 'GET', token, reply: recoveryWindow, timeoutMs: 3000 } as const
   const remoteWindow = (dataSet: string, other: Region): RemoteWindow => {
@@ -29,14 +26,10 @@ export function addMonitoringRoutes(server: FastifyInstance, options: Monitoring
   }
   const remotes = new Map(dataSets.map((name) => [name, others.map((other) => remoteWindow(name, other))]))
 
+  server.get('/window', ({ query }) => windowOf(expectShape(dataSetQuery, query).dataSet))
   server.get('/windows', async ({ query }): Promise<RecoveryWindows> => {
     const { dataSet } = expectShape(dataSetQuery, query)
     const own = { ...(await windowOf(dataSet)), region, ageMs: 0 }
     return [own, ...(remotes.get(dataSet) ?? []).flatMap((remote) => remote.read())]
-  })
-  server.get('/damage', ({ query }) => damageLog.list(expectShape(dataSetQuery, query).dataSet))
-  server.post('/damage/acknowledge', ({ body }) => {
-    damageLog.acknowledge(expectShape(acknowledgeRequest, body).keys)
-    return {}
   })
 }

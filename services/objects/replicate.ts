@@ -1,4 +1,4 @@
-// Replicates another region's store. Also repairs damaged objects from it. Backups are copied in log order.
+// Replicates another region's store. Backups are copied in log order.
 import { buffer } from 'node:stream/consumers'
 import { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -6,12 +6,11 @@ import { request } from 'undici'
 import { attachmentBucket } from '#services/shared/reference/attachments.ts'
 import { ports, type Region } from '#schema/topology/sites.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
-import { monotonicMs } from '#util/clock.ts'
 import { call, createKeepAlivePool } from '#util/http.ts'
 import type { Log } from '#util/log.ts'
 import { messageOf } from '#util/errors.ts'
 import { type Change, changesReply, maxChanges } from './changes.ts'
-import type { Content, DamagedObject, ObjectStore } from './store.ts'
+import type { Content, ObjectStore } from './store.ts'
 
 /** Time after which the source returns an empty page. */
 export const longPollMs = 1000
@@ -19,8 +18,6 @@ export const longPollMs = 1000
 const idleTimeoutMs = 15_000
 const pollWithinMs = longPollMs + 4000
 const retryDelayMs = 500
-/** The process that damaged a file may still be writing to it or deleting its folder. */
-const repairAfterMs = 500
 /** Small objects are prefetched concurrently to avoid one round trip each. */
 const prefetch = { count: 16, bytes: 256 * 1024 }
 
@@ -33,12 +30,9 @@ export interface ReplicationSource {
   readonly region: Region
 }
 
-/** Status codes of GET /<bucket>/version for content that the store cannot supply. */
-export const unavailableStatus = { lost: 410, obsolete: 404 } as const
-
 const dispatcher = createKeepAlivePool(prefetch.count)
 
-async function fetchVersion({ host, bucket, token }: ReplicationSource, { key, md5 }: Change): Promise<Content> {
+async function fetchVersion({ host, bucket, token }: ReplicationSource, { key, md5 }: Change): Promise<Content | null> {
   const headers = { authorization: `Bearer ${token}` }
   const { statusCode, body } = await request(`http://${host}:${ports.control}/${bucket}/version`, {
     dispatcher,
@@ -49,16 +43,15 @@ async function fetchVersion({ host, bucket, token }: ReplicationSource, { key, m
   })
   if (statusCode === 200) return body
   const text = await body.text()
-  if (statusCode === unavailableStatus.lost) return 'lost'
-  if (statusCode === unavailableStatus.obsolete) return 'obsolete'
+  if (statusCode === 404) return null
   throw new Error(`failed to fetch ${key} from ${host}: status ${statusCode}: ${text}`)
 }
 
 async function copyAll(source: ReplicationSource, store: ObjectStore, changes: readonly Change[]): Promise<void> {
   const copy = (change: Change, fetched: Promise<Content | null> | null): Promise<void> =>
-    store.copy(change, source.host, async () => (await fetched) ?? fetchVersion(source, change))
+    store.copy(change, async () => (await fetched) ?? fetchVersion(source, change))
   for (let first = 0; first < changes.length; first += prefetch.count) {
-    const some = changes.slice(first, first + prefetch.count).filter((change) => store.wants(change))
+    const some = changes.slice(first, first + prefetch.count).filter((change) => store.changes.isNewer(change))
     if (source.bucket === attachmentBucket) {
       // Attachments are independent, so order does not matter. No prefetch: another region may be supplying the same one.
       await settleAllOrThrow(some.map((change) => copy(change, null)))
@@ -69,7 +62,7 @@ async function copyAll(source: ReplicationSource, store: ObjectStore, changes: r
       change.md5 === null || change.bytes > prefetch.bytes
         ? null
         : fetchVersion(source, change)
-            .then<Content>((content) => (content instanceof Readable ? buffer(content) : content))
+            .then<Content | null>((content) => (content instanceof Readable ? buffer(content) : content))
             .catch(() => null),
     )
     for (const [index, change] of some.entries()) await copy(change, small[index] ?? null)
@@ -86,8 +79,6 @@ export async function replicate(
   let cursor = { run: '', from: 0 }
   let lastError = ''
   const authority = `${source.host}:${ports.control}`
-  /** One request is enough: if the source obtains the object later, it appears in its log. */
-  const requested = new WeakSet<DamagedObject>()
   for (;;) {
     try {
       const path = `/${source.bucket}/changes?region=${source.region}&run=${cursor.run}&from=${cursor.from}`
@@ -96,12 +87,6 @@ export async function replicate(
       await copyAll(source, store, changes)
       cursor = { run, from: from + changes.length }
       if (changes.length < maxChanges) caughtUp()
-      const due = store
-        .damaged('')
-        .filter((damaged) => !requested.has(damaged) && monotonicMs() - damaged.foundMs >= repairAfterMs)
-      const repairs = due.slice(0, maxChanges)
-      await copyAll(source, store, repairs)
-      for (const damaged of repairs) requested.add(damaged)
       lastError = ''
     } catch (error) {
       if (messageOf(error) !== lastError) log.warn({ reason: messageOf(error) }, 'replication failed; retrying')

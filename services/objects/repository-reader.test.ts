@@ -11,10 +11,7 @@ const full = '20260101-000000F'
 const incremental = `${full}_20260101-000100I`
 const bundle = `${full}/bundle/1`
 const listing = JSON.stringify({
-  'backup-type': 'full',
-  'backup-timestamp-stop': 1,
   'backup-info-size': 2,
-  'backup-info-repo-size-delta': 2,
   'backup-archive-start': segmentName(1, 1),
   'backup-archive-stop': segmentName(1, 1),
   'backup-lsn-stop': '0/1',

@@ -10,11 +10,11 @@ import type { Repository } from './core/lineage.ts'
 import { type Checksum, parseBackupInfo, parseBackupManifest, parseSystem } from './core/repository-files.ts'
 import { readSegment, type Segment } from './core/wal-segment.ts'
 
-/** A current object. It has no `path` if it is missing or corrupt. */
+/** The current version of an object. */
 export interface RepositoryObject {
   readonly key: string
-  readonly versionId?: string
-  readonly path?: string
+  readonly versionId: string
+  readonly path: string
 }
 
 export const manifestKey = (dataSet: string, epoch: number): string => `${repositoryOf(dataSet, epoch)}/epoch.json`
@@ -49,7 +49,7 @@ export class RepositoryReader {
   readonly #dataSet: string
   readonly #epoch: number
   #objects = new Map<string, RepositoryObject>()
-  /** Parsed contents and hashes by key. Errors are not cached, but mismatches are: a repair creates a new version. */
+  /** Parsed contents and hashes by key. Errors are not cached, but mismatches are: a version never changes. */
   readonly #cache = new Map<string, { readonly versionId: string | undefined; readonly values: Map<string, unknown> }>()
 
   constructor(dataSet: string, epoch: number) {

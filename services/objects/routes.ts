@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { findAttachmentsRequest } from '#services/shared/reference/attachments.ts'
-import { type StoreStatus, undeleteRequest } from '#services/shared/reference/backups.ts'
+import type { StoreStatus } from '#services/shared/reference/backups.ts'
 import { mapSites } from '#schema/topology/layout.ts'
 import { type Region, regionName } from '#schema/topology/sites.ts'
 import { createControlListener } from '#util/control-listener.ts'
@@ -11,7 +11,7 @@ import type { Log } from '#util/log.ts'
 import { expectShape, expectSite, MalformedRequest } from '#util/malformed.ts'
 import type { Attachments } from './attachments.ts'
 import { change, type Change, maxChanges } from './changes.ts'
-import { longPollMs, unavailableStatus } from './replicate.ts'
+import { longPollMs } from './replicate.ts'
 import type { ObjectStore } from './store.ts'
 
 const versionQuery = change.pick({ key: true, md5: true })
@@ -30,8 +30,6 @@ export interface RouteOptions {
   readonly isFull: () => boolean
   readonly gatewayMs: () => number
   readonly buckets: ReadonlyMap<string, Bucket>
-  /** The backup bucket. */
-  readonly store: ObjectStore
   /** The attachments, by data set. */
   readonly attachments: ReadonlyMap<string, Attachments>
   readonly log: Log
@@ -62,7 +60,7 @@ function addBucket(
   })
   server.get(`/${name}/version`, async ({ query }, reply) => {
     const content = await store.read(expectShape(versionQuery, query))
-    return typeof content === 'string' ? reply.code(unavailableStatus[content]).send() : content
+    return content ?? reply.code(404).send()
   })
   server.get(`/${name}/store`, (): StoreStatus => {
     const behindMs = mapSites(others, (region) => changes.ageMs(copied.get(region) ?? 0))
@@ -78,7 +76,7 @@ function addBucket(
 }
 
 export function createRoutes(options: RouteOptions): FastifyInstance {
-  const { token, buckets, store, attachments, log } = options
+  const { token, buckets, attachments, log } = options
   const server = createControlListener(token, { onError: (error) => log.error({ err: error }, 'a call failed') })
   for (const [name, bucket] of buckets) addBucket(server, name, bucket, options)
 
@@ -89,8 +87,5 @@ export function createRoutes(options: RouteOptions): FastifyInstance {
       throw new MalformedRequest(`field dataSet: expected a data set with attachments, found ${dataSet}`)
     return own.find(wanted)
   })
-  server.post('/delete-all', () => store.deleteAll().then(() => ({})))
-  server.get('/deleted', ({ query }) => store.countDeleted(expectShape(undeleteRequest, query).since))
-  server.post('/undelete', ({ body }) => store.undelete(expectShape(undeleteRequest, body).since).then(() => ({})))
   return server
 }

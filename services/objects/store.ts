@@ -1,6 +1,5 @@
-// Accesses one local S3 bucket and keeps its change log consistent with the files on disk.
+// Accesses one local S3 bucket, and records its versions in the change log.
 import { hash } from 'node:crypto'
-import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { finished } from 'node:stream/promises'
@@ -10,23 +9,18 @@ import {
   GetObjectCommand,
   HeadObjectCommand,
   ListObjectVersionsCommand,
+  PutBucketVersioningCommand,
   PutObjectCommand,
   type PutObjectCommandInput,
   type PutObjectCommandOutput,
-  PutObjectLockConfigurationCommand,
   type S3Client,
   S3ServiceException,
 } from '@aws-sdk/client-s3'
-import type { z } from 'zod'
-import type { deletedReply } from '#services/shared/reference/backups.ts'
-import { originalFile } from '#services/shared/reference/object-damage.ts'
-import { monotonicMs } from '#util/clock.ts'
 import { ConditionVariable } from '#util/condition-variable.ts'
 import type { BucketFiles } from './bucket-files.ts'
 import type { Change, ChangeLog } from './changes.ts'
-import type { Damage, DamageLog } from './damage-log.ts'
+import type { RepositoryObject } from './repository-reader.ts'
 
-const lockDays = 1
 /** Number of recent writes cached in memory. Other regions fetch them immediately, and S3 is several times slower. */
 const maxCachedWrites = 64
 
@@ -36,18 +30,7 @@ interface ListedVersion extends Pick<Change, 'key' | 'versionId' | 'bytes'> {
   readonly isLatest: boolean
 }
 
-export interface StoredObject extends Pick<Change, 'key' | 'versionId' | 'bytes'> {
-  readonly path: string
-}
-
-export interface DamagedObject extends Change {
-  readonly damage: Damage
-  /** Monotonic time of detection. */
-  readonly foundMs: number
-}
-
-/** Content that a store cannot supply is `lost` if it is the key's current version, and `obsolete` otherwise. */
-export type Content = Readable | Buffer | 'lost' | 'obsolete'
+export type Content = Readable | Buffer
 
 /** The ETag of a multipart upload is not an MD5 of the content. */
 const md5OfEtag = (etag: string): string | undefined => /^"?([\da-f]{32})"?$/.exec(etag)?.[1]
@@ -70,100 +53,39 @@ export class ObjectStore {
   /** Last queued operation of each key. Operations on one key run sequentially. */
   readonly #turns = new Map<string, Promise<unknown>>()
   readonly #files: BucketFiles
-  readonly #damageLog: DamageLog
-  readonly #damaged = new Map<string, DamagedObject>()
-  /** Fingerprints that were verified after the key was last logged. */
-  readonly #verified = new Map<string, string | null>()
-  #revision = 0
 
-  constructor(s3: S3Client, files: BucketFiles, changes: ChangeLog, damageLog: DamageLog) {
+  constructor(s3: S3Client, files: BucketFiles, changes: ChangeLog) {
     this.#bucket = files.bucket
     this.#files = files
-    this.#damageLog = damageLog
     this.#s3 = s3
     this.changes = changes
   }
 
   /** Idempotent. @throws Error if the store does not respond */
   async createBucket(): Promise<void> {
-    await this.#s3
-      .send(new CreateBucketCommand({ Bucket: this.#bucket, ObjectLockEnabledForBucket: true }))
-      .catch((error: Error) => {
-        if (error.name !== 'BucketAlreadyOwnedByYou') throw error
-      })
-    const Rule = { DefaultRetention: { Mode: 'COMPLIANCE', Days: lockDays } } as const
-    const ObjectLockConfiguration = { ObjectLockEnabled: 'Enabled', Rule } as const
-    await this.#s3.send(new PutObjectLockConfigurationCommand({ Bucket: this.#bucket, ObjectLockConfiguration }))
+    await this.#s3.send(new CreateBucketCommand({ Bucket: this.#bucket })).catch((error: Error) => {
+      if (error.name !== 'BucketAlreadyOwnedByYou') throw error
+    })
+    const VersioningConfiguration = { Status: 'Enabled' } as const
+    await this.#s3.send(new PutBucketVersioningCommand({ Bucket: this.#bucket, VersioningConfiguration }))
   }
 
-  /** Changes whenever the result of `intact` or `damaged` does. */
+  /** Changes whenever the result of `list` does. */
   get revision(): number {
-    return this.#revision
+    return this.changes.totals.versions
   }
 
-  /** The current objects under `prefix` that passed their last check. */
-  intact(prefix: string): readonly StoredObject[] {
+  /** The current objects under `prefix`. */
+  list(prefix: string): readonly RepositoryObject[] {
     return this.changes
       .liveKeys(prefix)
-      .flatMap((key) => (this.#damaged.has(key) ? [] : (this.changes.live(key) ?? [])))
-      .map(({ key, versionId, bytes }) => ({ key, versionId, bytes, path: this.#files.path(key) }))
-  }
-
-  /** The objects under `prefix` that should exist, but are missing or corrupt. */
-  damaged(prefix: string): readonly DamagedObject[] {
-    return [...this.#damaged.values()].filter(({ key }) => key.startsWith(prefix))
-  }
-
-  /** Verifies the files whose metadata has changed. Skips keys that are being written. @throws Error if S3 fails */
-  async check(keys = this.changes.liveKeys()): Promise<void> {
-    for (const key of keys)
-      if (!this.#turns.has(key) && this.#hasChanged(key)) await this.#inTurn(key, () => this.#inspect(key))
-    if (this.#files.fingerprint('') === null) await this.createBucket()
-  }
-
-  /** Verifies the checksum of every object under `prefix`. @throws Error if S3 fails */
-  async scrub(prefix: string): Promise<void> {
-    for (const key of this.changes.liveKeys(prefix)) await this.verify(key)
-  }
-
-  /** Verifies the checksum of one object, if it should exist. @throws Error if S3 fails */
-  async verify(key: string): Promise<void> {
-    if (this.#damaged.has(key)) return this.check([key])
-    await this.#inTurn(key, () => this.#inspect(key))
-  }
-
-  #hasChanged(key: string): boolean {
-    const expected = this.#verified.has(key) ? this.#verified.get(key) : (this.changes.live(key)?.fingerprint ?? '')
-    return this.#files.fingerprint(key) !== expected
-  }
-
-  async #inspect(key: string): Promise<void> {
-    const expected = this.changes.live(key)
-    if (expected === undefined) return
-    const fingerprint = this.#files.fingerprint(key)
-    const isIntact = (await this.#files.md5(key)) === expected.md5
-    // A change is legitimate if it came through S3, whose notification may not have arrived yet.
-    if (fingerprint !== null && (!isIntact || this.#hasChanged(key))) await this.#logLatest(key)
-    if (this.changes.live(key) !== expected || this.#files.fingerprint(key) !== fingerprint) return
-    if (!isIntact) {
-      this.#markDamaged(expected, fingerprint === null ? 'missing' : 'corrupt')
-      if (fingerprint !== null) this.#files.quarantine(key)
-      this.#verified.set(key, null)
-    } else if (this.#damaged.has(key) || expected.versionId === '') {
-      // A file that was copied into place lacks the gateway's extended attributes.
-      await this.#store(expected, createReadStream(this.#files.path(key)), originalFile)
-    } else this.#verified.set(key, fingerprint)
-  }
-
-  #markDamaged(version: Change, damage: Damage): void {
-    if (!this.#damaged.has(version.key)) this.#damageLog.found(version.key, damage)
-    this.#damaged.set(version.key, { ...version, damage, foundMs: monotonicMs() })
-    this.#notify()
+      .flatMap((key) => this.changes.live(key) ?? [])
+      .map(({ key, versionId }) => ({ key, versionId, path: this.#files.path(key) }))
   }
 
   /** Logs the writes and deletions for which no S3 notification arrived. */
   async scan(): Promise<void> {
-    for (const { key, versionId, isLatest } of await this.#list(''))
+    for (const { key, versionId, isLatest } of await this.#listVersions(''))
       if (isLatest && !this.changes.has(key, versionId)) await this.notice(key)
   }
 
@@ -175,8 +97,7 @@ export class ObjectStore {
 
   /** Ignores noncurrent versions, because only the gateway's wall clock could order them. */
   async #logLatest(key: string): Promise<void> {
-    const fingerprint = this.#files.fingerprint(key)
-    const latest = (await this.#list(key)).find((version) => version.key === key && version.isLatest)
+    const latest = (await this.#listVersions(key)).find((version) => version.key === key && version.isLatest)
     // A file that did not come through S3 has the version ID "null".
     if (latest === undefined || latest.versionId === 'null' || this.changes.has(key, latest.versionId)) return
     const { versionId, etag, bytes } = latest
@@ -185,10 +106,10 @@ export class ObjectStore {
     const head = new HeadObjectCommand({ Bucket: this.#bucket, Key: key, VersionId: versionId })
     const original = etag === null ? undefined : (await this.#s3.send(head)).Metadata?.['stamp']
     if (etag !== null) await this.#files.sync(key)
-    this.#add({ key, versionId, stamp: original ?? this.changes.nextStamp(versionId), md5, bytes, fingerprint })
+    this.#add({ key, versionId, stamp: original ?? this.changes.nextStamp(versionId), md5, bytes })
   }
 
-  async #list(Prefix: string): Promise<readonly ListedVersion[]> {
+  async #listVersions(Prefix: string): Promise<readonly ListedVersion[]> {
     const found: ListedVersion[] = []
     for (let from = {}; ;) {
       const page = await this.#s3.send(new ListObjectVersionsCommand({ Bucket: this.#bucket, Prefix, ...from }))
@@ -200,9 +121,9 @@ export class ObjectStore {
     }
   }
 
-  /** Reads any version of the key that was stored with this checksum. The caller must verify the content. */
-  async read({ key: Key, md5 }: Pick<Change, 'key' | 'md5'>): Promise<Content> {
-    const candidates = this.changes.versionsOf(Key).filter((version) => version.md5 === md5 && version.versionId !== '')
+  /** Reads any version of the key that was stored with this checksum, or returns null. The caller must verify it. */
+  async read({ key: Key, md5 }: Pick<Change, 'key' | 'md5'>): Promise<Content | null> {
+    const candidates = this.changes.versionsOf(Key).filter((version) => version.md5 === md5)
     for (const { versionId: VersionId, bytes } of candidates.toReversed()) {
       const written = this.#written.get(VersionId)
       if (written !== undefined) return written
@@ -212,7 +133,7 @@ export class ObjectStore {
       if (found.ContentLength === bytes) return found.Body
       found.Body.destroy()
     }
-    return this.changes.live(Key)?.md5 === md5 ? 'lost' : 'obsolete'
+    return null
   }
 
   /** Returns null if the key does not exist or was deleted. */
@@ -229,55 +150,44 @@ export class ObjectStore {
   async write(Key: string, Body: Buffer): Promise<void> {
     await this.#inTurn(Key, async () => {
       const md5 = hash('md5', Body)
-      if (this.changes.live(Key)?.md5 === md5 && !this.#damaged.has(Key) && (await this.#files.md5(Key)) === md5) return
+      if (this.changes.live(Key)?.md5 === md5 && (await this.#files.md5(Key)) === md5) return
       const { VersionId: versionId = '' } = await this.#put({ Bucket: this.#bucket, Key, Body })
       this.#written.set(versionId, Body)
       if (this.#written.size > maxCachedWrites) this.#written.delete(this.#written.keys().next().value ?? '')
       const version = { key: Key, versionId, md5, bytes: Body.length }
-      this.#add({ ...version, stamp: this.changes.nextStamp(versionId), fingerprint: this.#files.fingerprint(Key) })
+      this.#add({ ...version, stamp: this.changes.nextStamp(versionId) })
     })
   }
 
-  /** Whether the version is newer than the local one, or can repair it. */
-  wants(version: Change): boolean {
-    return this.changes.isNewer(version) || this.#damaged.get(version.key)?.stamp === version.stamp
-  }
-
   /**
-   * Stores a version if it is wanted. If its content is lost or corrupt, and the key has no intact version here, the
-   * object is recorded as missing, so that it is requested from the other stores.
-   * @param source the origin of the content, such as `objects.b`
+   * Stores a version if it is newer than the local one. Skips it if its content is missing or corrupt, because another
+   * store may still supply it.
    * @throws Error if the download or the upload is interrupted
    */
-  async copy(version: Change, source: string, fetch: () => Promise<Content>): Promise<void> {
+  async copy(version: Change, fetch: () => Promise<Content | null>): Promise<void> {
     const { key } = version
     await this.#inTurn(key, async () => {
-      // Do not overwrite unnoticed damage or an unlogged local write.
-      if (this.#hasChanged(key)) await this.#inspect(key)
-      if (!this.wants(version)) return
+      // Do not overwrite an unlogged local write.
+      if (this.changes.isNewer(version) && this.#files.has(key)) await this.#logLatest(key)
+      if (!this.changes.isNewer(version)) return
       if (version.md5 === null) {
         const { VersionId = '' } = await this.#s3.send(new DeleteObjectCommand({ Bucket: this.#bucket, Key: key }))
         return this.#add({ ...version, versionId: VersionId })
       }
       const content = await fetch()
-      if (content === 'obsolete' || (content !== 'lost' && (await this.#store(version, content, source)))) return
-      if (this.changes.live(key) !== undefined) return
-      this.#add({ ...version, versionId: '', fingerprint: null })
-      this.#markDamaged(version, 'missing')
+      if (content !== null) await this.#storeIfIntact(version, content)
     })
   }
 
-  /** @returns false if the content does not match the version's checksum */
-  async #store({ key, stamp, md5, bytes }: Change, Body: Readable | Buffer, source: string): Promise<boolean> {
+  async #storeIfIntact({ key, stamp, md5, bytes }: Change, Body: Content): Promise<void> {
     const ContentMD5 = Buffer.from(md5 ?? '', 'hex').toString('base64')
     try {
       const input = { Bucket: this.#bucket, Key: key, Body, ContentLength: bytes, ContentMD5, Metadata: { stamp } }
       const { VersionId: versionId = '' } = await this.#put(input)
-      this.#add({ key, versionId, stamp, md5, bytes, fingerprint: this.#files.fingerprint(key) }, source)
-      return true
+      this.#add({ key, versionId, stamp, md5, bytes })
     } catch (error) {
-      if (error instanceof Error && error.name === 'BadDigest') return false
-      throw error
+      const isCorrupt = error instanceof Error && error.name === 'BadDigest'
+      if (!isCorrupt) throw error
     }
   }
 
@@ -290,63 +200,8 @@ export class ObjectStore {
     return output
   }
 
-  /** Simulates ransomware: tries to delete every version permanently, then deletes every key. */
-  async deleteAll(): Promise<void> {
-    const versions = (await this.#list('')).filter(({ etag }) => etag !== null)
-    // Object Lock is expected to refuse these requests.
-    for (const { key: Key, versionId: VersionId } of versions)
-      await this.#s3.send(new DeleteObjectCommand({ Bucket: this.#bucket, Key, VersionId })).catch(nullIfRefused)
-    await this.scan()
-    for (const Key of this.changes.liveKeys())
-      await this.#s3.send(new DeleteObjectCommand({ Bucket: this.#bucket, Key }))
-    await this.scan()
-  }
-
-  /** Counts deleted keys and how many are recoverable. Queries S3, because the log does not record permanent deletions. */
-  async countDeleted(since: string): Promise<z.infer<typeof deletedReply>> {
-    const deleted = this.#deletedSince(since)
-    const existingVersions = new Set(
-      deleted.length === 0 ? [] : (await this.#list('')).map(({ versionId }) => versionId),
-    )
-    return { keys: deleted.length, kept: deleted.filter(({ versionId }) => existingVersions.has(versionId)).length }
-  }
-
-  /** The version that each key had at its first deletion after the stamp `since`, unless it has been stored again. */
-  #deletedSince(since: string): readonly Change[] {
-    return this.changes.keys().flatMap((key) => {
-      const versions = this.changes.versionsOf(key)
-      const marker = versions.findIndex(({ md5, stamp }) => md5 === null && stamp > since)
-      const deleted = versions[marker - 1]
-      return deleted === undefined || versions.slice(marker).some(({ md5 }) => md5 === deleted.md5) ? [] : [deleted]
-    })
-  }
-
-  /**
-   * Restores the keys deleted after `since` as new versions, which replicate normally. This also replaces a backup
-   * index that was created after the deletion, because it does not list the restored backups.
-   */
-  async undelete(since: string): Promise<void> {
-    await this.scan()
-    for (const deleted of this.#deletedSince(since))
-      await this.copy(
-        { ...deleted, stamp: this.changes.nextStamp(deleted.versionId) },
-        'a locked version',
-        async () => {
-          const content = await this.read(deleted)
-          return content === 'obsolete' ? 'lost' : content
-        },
-      )
-  }
-
-  #add(added: Change, source = 'a new upload'): void {
+  #add(added: Change): void {
     this.changes.add(added)
-    this.#verified.delete(added.key)
-    if (this.#damaged.delete(added.key) && added.md5 !== null) this.#damageLog.repaired(added.key, source)
-    this.#notify()
-  }
-
-  #notify(): void {
-    this.#revision += 1
     this.waiting.wake()
   }
 

@@ -94,8 +94,7 @@ CREATE TABLE orders (
 -- Supports the query for a customer's total.
 CREATE INDEX ON orders (customer);
 
--- The content is in the object stores, under a key built from these columns (contributing/protocol.md#attachments). There is no foreign key
--- to orders, so that orders restored after an accidental delete still have their attachments.
+-- The content is in the object stores, under a key built from these columns (contributing/protocol.md#attachments).
 CREATE TABLE attachments (
   order_id uuid PRIMARY KEY,
   sha256 text NOT NULL,

@@ -48,9 +48,7 @@ export const referenceStack: Stack<ReferenceTopology> = {
   ...referenceFaultHooks,
   async commands(program, context) {
     const { registerMoves } = await import('./cli/move-primary.ts')
-    const { registerBackup } = await import('./cli/backup.ts')
     registerMoves(program, context)
-    registerBackup(program, context)
   },
   status: async (world, context) => (await import('./observe/monitor.ts')).readReferenceState(world, context),
   rules: referenceRules,

@@ -89,9 +89,9 @@ export interface EventSource {
 
 export function eventSourcesOf(topology: Topology): readonly EventSource[] {
   const sources: EventSource[] = []
-  for (const [index, dataSet] of dataSetsOf(topology).entries())
+  for (const dataSet of dataSetsOf(topology))
     for (const service of listServices(dataSet.topology)) {
-      if (service.events === undefined || (index > 0 && service.hasSingleListener)) continue
+      if (service.events === undefined) continue
       const isRequired = service.events === 'required'
       sources.push({ host: targetName(service), port: dataSet.controlPort, isRequired, dataSet: dataSet.name })
     }

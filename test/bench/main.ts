@@ -2,7 +2,7 @@
 import '#cli/stacks.ts'
 import { Argument, Command, Option } from 'commander'
 import { outOption } from '#cli/options/out-option.ts'
-import { integerParser, rateParser, worldOption } from '#cli/shared.ts'
+import { rateParser, worldOption } from '#cli/shared.ts'
 import { addTopologyFile, collectRepeatedOption, topologyFromOptions } from '#cli/options/topology-options.ts'
 import { addRecreateOption } from '#cli/target/world-manager.ts'
 import { isReference } from '#services/shared/reference/topology.ts'
@@ -11,52 +11,37 @@ import { asReference } from '#shipped-stacks/reference/control/data-set-view.ts'
 import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { runScript } from '#test/rigs/run-script.ts'
 import { benchFootprint } from './footprint.ts'
-import { benchRestore, restoreTopology } from './restore.ts'
 import { benchWan } from './wan.ts'
 import { type BenchCommandOptions, benchScale, runBenchmark } from './worlds.ts'
 
-/** The benchmarks that run in one world of the reference stack. */
-const benches = {
-  wan: { run: benchWan, settings: {}, summary: 'WAN latency and throughput' },
-  restore: { run: benchRestore, settings: restoreTopology, summary: 'cold-standby RTO by data size' },
-}
-
 const listed = {
-  ...benches,
+  wan: { summary: 'WAN latency and throughput' },
   footprint: { summary: 'CPU and memory of any stack and of the testbed, idle and under load' },
   scale: { summary: 'resource use by region count, and WAN capacity' },
 }
 
 interface Options extends BenchCommandOptions {
   readonly rate: number
-  readonly megabytes: readonly number[]
   readonly regions?: string
   readonly set: readonly string[]
 }
 
 async function bench(name: keyof typeof listed, options: Options): Promise<void> {
-  if (name !== 'wan' && name !== 'footprint' && (options.topology ?? options.pattern) !== undefined)
+  if (name === 'scale' && (options.topology ?? options.pattern) !== undefined)
     throw new UserError(`--topology and --pattern apply only to wan and footprint; omit them for ${name}`)
   if (name !== 'scale' && options.set.length > 0)
     throw new UserError(`--set applies only to scale; omit it for ${name}`)
   if (name === 'scale') return benchScale(options)
   const set = options.pattern === undefined ? [] : [`pattern=${options.pattern}`]
+  const topology = await topologyFromOptions({ ...options, set })
   if (name === 'footprint')
-    return runBenchmark(name, await topologyFromOptions({ ...options, set }), options, (common) =>
-      benchFootprint({ ...common, rate: options.rate }),
-    )
+    return runBenchmark(name, topology, options, (common) => benchFootprint({ ...common, rate: options.rate }))
 
-  const { run, settings } = benches[name]
-  const sizes = options.megabytes.map((megabytes) => megabytes * 1e6)
-  const topology = await topologyFromOptions({
-    ...options,
-    set: [...set, ...Object.entries(settings).map((setting) => setting.join('='))],
-  })
   if (!isReference(topology) || topology.regions.length < 2)
     throw new UserError(`${name} needs the reference stack with at least two regions; choose another --topology`)
   await runBenchmark(name, topology, options, (common) => {
     const recreate = (why: string) => common.recreate(why).then(asReference)
-    return run({ ...common, world: asReference(common.world), recreate, sizes })
+    return benchWan({ ...common, world: asReference(common.world), recreate })
   })
 }
 
@@ -66,12 +51,6 @@ const command = new Command('npm run bench --')
   .addOption(worldOption())
   .addOption(new Option('--pattern <name>', 'disaster recovery pattern').choices(patternNames))
   .option('--rate <number>', 'footprint, scale: operations per second', rateParser(10), 50)
-  .option(
-    '--megabytes <numbers>',
-    'restore: comma-separated data sizes',
-    (text) => text.split(',').map(integerParser('--megabytes', 50, 1_000_000)),
-    [100, 1000, 4000],
-  )
   .option('--regions <numbers>', 'scale: comma-separated region counts (default: 1 to 7)')
   .option('--set <key=value>', 'scale: set a topology value (repeatable)', collectRepeatedOption, [])
   .addOption(outOption())

@@ -64,7 +64,6 @@ const faultFields = z.object({
   firstNs: monotonic,
   healBeganNs: monotonic.nullable(),
   endedNs: monotonic.nullable(),
-  deletesData: z.boolean().optional(),
   availableNs: monotonic.nullable().optional(),
   lastNs: monotonic.optional(),
   healedNs: monotonic.nullish(),

@@ -130,9 +130,6 @@ export function generatePlainHistory(seed: number): PlainHistory {
       ...record,
       runbook: { ...record.runbook, topology: plainTopology },
       epochBefore: null,
-      faults: record.faults.map((fault) =>
-        staleReads > 0 && seed % 2 === 1 ? { ...fault, kind: 'bad-delete', deletesData: true } : fault,
-      ),
       events: random.chance(0.8) ? promotionsOf(plan, origin) : [],
       stackEvidence: undefined,
       markers: random.chance(0.05)

@@ -1,6 +1,6 @@
 // Selects the operations by which an area's availability is judged, and marks the sporadic errors among them.
 import { healOf } from './causes.ts'
-import { overlaps, windowOperations, type Span } from './collected.ts'
+import { windowOperations, type Span } from './collected.ts'
 import { nanoseconds, specOf, type Op, type RecordFile } from './files.ts'
 import { isFailedOrSlow, outcomeTime, type Thresholds } from './restored.ts'
 import { withStuckPeriods, type Setting } from './stuck.ts'
@@ -18,19 +18,10 @@ function isInBlindPeriod(read: Op, operations: readonly Op[], causes: Setting['c
   })
 }
 
-function withUnavailableRows({ files, causes }: Setting, operations: readonly Op[]): readonly Op[] {
-  const { faults, originNs } = files.record
-  const origin = BigInt(originNs)
-  const deletions = faults
-    .filter(({ deletesData }) => deletesData)
-    .map(({ firstNs, healedNs }) => ({
-      from: nanoseconds(firstNs, origin),
-      to: healedNs ? nanoseconds(healedNs, origin) : Infinity,
-    }))
+function withUnavailableRows({ causes }: Setting, operations: readonly Op[]): readonly Op[] {
   return operations.map((op) => {
     if (!op.isStale) return op
-    const isDeleted = deletions.some((span) => overlaps(span, { from: op.intended, to: op.done }))
-    return { ...op, outcome: isDeleted || isInBlindPeriod(op, operations, causes) ? 'failed' : 'ok' }
+    return { ...op, outcome: isInBlindPeriod(op, operations, causes) ? 'failed' : 'ok' }
   })
 }
 

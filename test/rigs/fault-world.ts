@@ -1,8 +1,11 @@
 // The world of the `faults` folders. It meets the requirements of every fault kind.
 import assert from 'node:assert/strict'
-import { primaryOf, runSql } from '#shipped-stacks/reference/control/backups.ts'
+import { currentPrimary } from '#shipped-stacks/reference/control/conditions.ts'
+import { readControllersView } from '#shipped-stacks/reference/control/view-world.ts'
 import { asReference, ordersView } from '#shipped-stacks/reference/control/data-set-view.ts'
+import type { Region } from '#schema/topology/sites.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { eventually } from './rig.ts'
 import { acquireSharedWorld } from './take-world.ts'
 
 export function acquireFaultWorld(): Promise<DockerWorld> {
@@ -10,9 +13,20 @@ export function acquireFaultWorld(): Promise<DockerWorld> {
   return acquireSharedWorld(...settings.flatMap((setting) => ['--set', setting]))
 }
 
+/** Waits, because a move completes when the new primary accepts writes, which can be before etcd has recorded it. */
+export function primaryOf(world: DockerWorld): Promise<Region> {
+  return eventually('a primary', async () => currentPrimary(await readControllersView(ordersView(asReference(world)))))
+}
+
+/** Runs SQL as the superuser in one transaction, and returns its output. */
 export async function runOnPrimary(world: DockerWorld, sql: string): Promise<string> {
-  const view = ordersView(asReference(world))
-  return runSql(view, await primaryOf(view), sql)
+  const psql = 'psql -X -q -A -t -h /var/run/postgresql -U agent -d firedrill -c'.split(' ')
+  const { exitCode, stdout, stderr } = await world.exec({ site: await primaryOf(world), service: 'postgres' }, [
+    ...psql,
+    sql,
+  ])
+  assert.equal(exitCode, 0, stderr)
+  return stdout.trim()
 }
 
 /** Inserts 50 orders with their events. */

@@ -15,7 +15,7 @@ const end = '0/2000000'
 const hourMs = 3_600_000
 
 function rangesTo(lsn: string, epoch = 7): Window['ranges'] {
-  return [{ from: { epoch: 1, lsn: '0/B00000', commitMs: null }, to: { epoch, lsn, commitMs: null } }]
+  return [{ from: { epoch: 1, lsn: '0/B00000' }, to: { epoch, lsn, commitMs: null } }]
 }
 
 function windows(local: Partial<Window> = {}, remote = local): RecoveryWindows {

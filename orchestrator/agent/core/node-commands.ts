@@ -1,6 +1,5 @@
 // The I/O that `NodeSteps` requires. The agent implements it on a real Postgres, the simulator on a model.
 import type { History } from '#services/shared/reference/epoch.ts'
-import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { Procedure } from '#services/shared/procedure.ts'
@@ -60,10 +59,10 @@ export interface NodeCommands<Signal extends StopSignal> {
   rewind(primary: Region, signal: Signal): string | null
   baseBackup(primary: Region, signal: Signal): void
   /**
-   * Replaces the data with a backup and the archived WAL up to `target`, without replaying it.
-   * @returns the history up to `target`
+   * Replaces the data with a backup and the archived WAL after it, without replaying it.
+   * @returns the history of the restored data
    */
-  restoreBackup(signal: Signal, target: RecoveryTarget): History
+  restoreBackup(signal: Signal): History
   /** Waits until the condition is true or `withinMs` has passed. The condition is re-evaluated on each `wake`. */
   until(condition: () => boolean, withinMs: number, signal: Signal | null): void
   pause(ms: number): void

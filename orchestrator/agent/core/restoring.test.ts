@@ -10,7 +10,7 @@ import type { NodeCommands, NodePorts, ServerState, Steps } from './node-command
 import { NodeSteps } from './node-steps.ts'
 import { decideRestore } from './restoring.ts'
 
-const command = { epoch: 4, disk: 'disk' }
+const command = { epoch: 4, disk: 'disk', isRequested: false }
 const history: History = [{ epoch: 3, startLsn: '0/1000' }]
 const nothing = (): void => {}
 

@@ -18,7 +18,7 @@ export function decideRestore(
   commit: CommitMode,
 ): RestoreDecision {
   const refuse = (reason: string): RefuseDecision => ({ kind: 'refuse', reason })
-  if (commit === 'quorum' && command.target === undefined)
+  if (commit === 'quorum' && !command.isRequested)
     return refuse('an automatic restore requires commit: async, because a backup may lack quorum-confirmed writes')
   if (command.epoch < persisted.promised)
     return refuse(`epoch ${command.epoch} is below the promised epoch ${persisted.promised}`)
@@ -73,16 +73,16 @@ export class NodeRestore<Signal extends StopSignal> {
     return false
   }
 
-  *#fromBackup({ epoch, target }: RestoreRequest, commit: CommitMode, signal: Signal): Steps<Signal, void> {
+  *#fromBackup({ epoch, isRequested }: RestoreRequest, commit: CommitMode, signal: Signal): Steps<Signal, void> {
     try {
       yield* this.#io('stop', 'immediate')
-      const history = yield* this.#io('restoreBackup', signal, target ?? { kind: 'latest' })
+      const history = yield* this.#io('restoreBackup', signal)
       const standbys = commit === 'quorum' ? quorumStandbys(this.#ports.regions, this.#ports.region, 0) : ''
       yield* this.#io('configure', commit, standbys, null, null)
       yield* this.#io('start')
       yield* this.#io('ready', () => false, signal)
       // The backup may lack commits that the lost disk confirmed, so the node must not count towards a majority.
-      const empty = target !== undefined
+      const empty = isRequested
       // Reset `begun`: the backup may lack writes that this node made as primary.
       yield* this.#node.persist({ incomplete: null, empty, history, begun: 0, ahead: null, restoredIn: epoch })
       this.#ports.note('agent-restored', epoch, 'restored from a backup; replaying the remaining archived WAL')

@@ -1,5 +1,4 @@
 // Promotion after the loss of too many disks, which requires an operator's consent (contributing/safety.md#lost-disks).
-import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { replyToOperator } from './attempt.ts'
 import { type Fence, fenceByAcceptedLoss } from './evidence.ts'
 import { timings } from './settings.ts'
@@ -7,8 +6,7 @@ import { announce, type Move, type State, type Transition } from './state.ts'
 
 type Fencing = Extract<Move, { phase: 'fencing' }>
 
-export const restoreTarget = ({ goal }: Fencing): RecoveryTarget | undefined =>
-  goal.kind === 'failover' ? goal.restore : undefined
+export const isRestoreRequested = ({ goal }: Fencing): boolean => goal.kind === 'failover' && goal.restore === true
 
 /** The consent covers only the lost disks, so every node must have promised and every intact one reported its position. */
 export function isLossAccepted({ settings }: State, move: Fencing, now: number): boolean {
@@ -21,8 +19,8 @@ export function isLossAccepted({ settings }: State, move: Fencing, now: number):
 export function acceptedFence(state: State, move: Fencing, now: number): Fence | null {
   if (!isLossAccepted(state, move, now)) return null
   const { claim, promised, promises, empties } = move
-  const needsRestore = restoreTarget(move) !== undefined
-  // A restore in an earlier epoch may have had another target.
+  const needsRestore = isRestoreRequested(move)
+  // A restore in an earlier epoch may lack WAL that has been archived since.
   const usable = needsRestore ? empties.filter((emptyDisk) => emptyDisk.restoredIn === claim.epoch) : empties
   if (needsRestore && usable.length === 0) return null
   return fenceByAcceptedLoss(claim, state.settings.regions, promised, [...promises, ...usable])
@@ -36,7 +34,7 @@ export function reportStuck(transition: Transition, move: Fencing): void {
   const isEarly = transition.now - sinceMs < timings.lastPrimaryMs
   const isStarting = awaitingPosition.some((waiter) => transition.now - waiter.sinceMs < timings.recoveryMs)
   if (refused || lost.length === 0 || !isAnswered || isEarly || isStarting) return
-  if (isLossAccepted(transition.state, move, transition.now) && restoreTarget(move) !== undefined) return
+  if (isLossAccepted(transition.state, move, transition.now) && isRestoreRequested(move)) return
   const left =
     awaitingPosition.length > 0
       ? `${awaitingPosition.map(({ region }) => region).join(', ')} has its disk, but its Postgres has not started, so its position is unknown`

@@ -2,7 +2,6 @@
 import type { EpochRecord, History } from '#services/shared/reference/epoch.ts'
 import type { MoveReply } from '#services/shared/reference/controller.ts'
 import type { PermitRequest } from '#services/shared/reference/permit.ts'
-import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import type { CommitAloneGrant, Claim, Fence, Promotion } from './evidence.ts'
 
@@ -85,7 +84,7 @@ export type Effect =
       readonly claim: Claim
       readonly region: Region
       readonly disk: string
-      readonly target: RecoveryTarget | undefined
+      readonly isRequested: boolean
     }
   | { readonly kind: 'write-region'; readonly promotion: Promotion }
   | {

@@ -210,7 +210,7 @@ function* move(effect: MoveEffect): Procedure<ControllerCommands, Input> {
         kind: 'restore-reply',
         epoch,
         region,
-        outcome: yield* io('restore', region, { epoch, disk: effect.disk, target: effect.target }),
+        outcome: yield* io('restore', region, { epoch, disk: effect.disk, isRequested: effect.isRequested }),
       }
     case 'promote':
       break

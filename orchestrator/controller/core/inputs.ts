@@ -3,7 +3,6 @@ import type { AgentStatus, FollowReply, PromiseReply, RestoreReply } from '#serv
 import type { ControllerHeartbeat } from '#services/shared/reference/heartbeat.ts'
 import type { EpochRecord, History } from '#services/shared/reference/epoch.ts'
 import type { PermitRequest } from '#services/shared/reference/permit.ts'
-import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import type { Check } from './effects.ts'
 
@@ -106,7 +105,7 @@ export type Input =
       readonly request: string
       readonly to: Region | null
       readonly acceptDataLoss: boolean
-      readonly restore?: RecoveryTarget | undefined
+      readonly restore?: boolean | undefined
     }
 
 /** `refused` includes the case that the provisioner did not respond. */

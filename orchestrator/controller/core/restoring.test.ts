@@ -156,7 +156,7 @@ suite('an operator restores lost disks', () => {
     request: 'x',
     to: null,
     acceptDataLoss: true,
-    restore: { kind: 'latest' },
+    restore: true,
   } as const
 
   function requested(...nodes: readonly Region[]): FailoverFixture {

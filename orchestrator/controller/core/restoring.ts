@@ -4,7 +4,7 @@
 import type { RestoreReply } from '#services/shared/reference/agent.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import type { Region } from '#schema/topology/sites.ts'
-import { isLossAccepted, refusePromotion, restoreTarget } from './accepted-loss.ts'
+import { isLossAccepted, isRestoreRequested, refusePromotion } from './accepted-loss.ts'
 import { yieldToHigherEpoch } from './attempt.ts'
 import { diskForCommand, hasIntactData } from './disks.ts'
 import { convertToFailover } from './fencing.ts'
@@ -72,7 +72,7 @@ export function restoreRegion(transition: Transition): void {
 function restoreLostDisk(transition: Transition, move: Fencing): void {
   const { state, now } = transition
   const { claim, goal, restoring, lost } = move
-  if (goal.kind !== 'failover' || goal.restore === undefined || !goal.acceptDataLoss) return
+  if (goal.kind !== 'failover' || goal.restore !== true || !goal.acceptDataLoss) return
   const absent = state.settings.regions.find(
     (candidate) =>
       !move.promised.includes(candidate) &&
@@ -98,9 +98,9 @@ function restoreLostDisk(transition: Transition, move: Fencing): void {
 function sendRestore(transition: Transition, move: Fencing, region: Region): void {
   const { state, now } = transition
   const { claim } = move
-  const target = isCold(state.settings.pattern) ? undefined : restoreTarget(move)
+  const isRequested = !isCold(state.settings.pattern) && isRestoreRequested(move)
   const disk = isReachable(state, region, now) ? diskForCommand(state, region, claim.epoch) : null
-  if (disk !== null) transition.effects.push({ kind: 'restore', claim, region, disk, target })
+  if (disk !== null) transition.effects.push({ kind: 'restore', claim, region, disk, isRequested })
   // The node's disk appeared after the last read of the record.
   else if (isReachable(state, region, now)) transition.effects.push({ kind: 'read-record' })
 }
@@ -123,7 +123,7 @@ function failRestore(transition: Transition, move: Fencing, region: Region, why:
   const reason = `${region} can't be restored: ${why}`
   announce(transition, 'restore-failed', reason, move.claim.epoch, { region })
   const restoring = { ...move.restoring, region: null, failed: [...move.restoring.failed, region] }
-  if (restoreTarget(move) !== undefined && move.lost.every((candidate) => restoring.failed.includes(candidate)))
+  if (isRestoreRequested(move) && move.lost.every((candidate) => restoring.failed.includes(candidate)))
     refusePromotion(transition, { ...move, restoring }, reason)
   else updateRestore(transition, move, restoring)
 }

@@ -3,7 +3,6 @@ import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import type { ControllerHeartbeat } from '#services/shared/reference/heartbeat.ts'
 import type { EpochRecord, History, Position } from '#services/shared/reference/epoch.ts'
 import type { PermitRequest } from '#services/shared/reference/permit.ts'
-import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { mapSites } from '#schema/topology/layout.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import { mapStores, storeNames } from '#services/shared/reference/stores.ts'
@@ -84,7 +83,7 @@ export type MoveGoal =
       readonly suspectedMs: number
       readonly acceptDataLoss: boolean
       /** With `acceptDataLoss`: restore a lost disk from backups before choosing the new primary. */
-      readonly restore?: RecoveryTarget | undefined
+      readonly restore?: boolean | undefined
       /** Only the app of `old` has failed. Its node is stopped first, so that no write is lost. */
       readonly isHandover?: true
       readonly request: string | null

@@ -7,7 +7,7 @@ import { isPair } from '#services/shared/reference/topology.ts'
 import { isPrimaryWithoutLeader, mayAct, mayStartFirst, standbyReadyCount } from './candidate.ts'
 import type { Effect } from './effects.ts'
 import { answerRequest, replyToOperator, beginAttempt, endAttempt, lastPrimary } from './attempt.ts'
-import { restoreTarget } from './accepted-loss.ts'
+import { isRestoreRequested } from './accepted-loss.ts'
 import { recordAppProbe } from './app-health.ts'
 import { superviseApp } from './handover.ts'
 import { onClaimReply } from './claiming.ts'
@@ -279,7 +279,7 @@ function onFailover(transition: Transition, input: Extract<Input, { kind: 'failo
       'there is nothing to accept: commit: quorum loses no acked write unless a disk is lost; restore the unreachable regions',
     )
   if (state.move?.phase === 'fencing' && input.acceptDataLoss) {
-    if (restoreTarget(state.move) === undefined) return acceptLoss(transition, state.move, input)
+    if (!isRestoreRequested(state.move)) return acceptLoss(transition, state.move, input)
     // A node is restored at most once per epoch.
     endAttempt(transition, 'the operator repeated the command')
   } else if (state.move !== null) return refuse(`a ${state.move.goal.kind} is in progress; retry when it has finished`)

@@ -48,9 +48,9 @@ export interface Chain {
 }
 
 /** All lists are oldest first. */
-export interface Lineage {
+interface Lineage {
   readonly chains: readonly Chain[]
-  readonly gaps: readonly (ArchiveGap & { readonly startLsn: number })[]
+  readonly gaps: readonly ArchiveGap[]
   readonly backups: readonly ListedBackup[]
   readonly errors: readonly string[]
 }
@@ -127,8 +127,8 @@ function chainsOf(history: History, timelines: readonly Timeline[], numbers: rea
   return chains
 }
 
-function gapsOf(timelines: readonly Timeline[], first: number, numbers: readonly number[]): Lineage['gaps'] {
-  const gaps: Lineage['gaps'][number][] = []
+function gapsOf(timelines: readonly Timeline[], first: number, numbers: readonly number[]): ArchiveGap[] {
+  const gaps: ArchiveGap[] = []
   let lastMissing = -Infinity
   let number = first
   for (const stored of numbers)
@@ -138,7 +138,7 @@ function gapsOf(timelines: readonly Timeline[], first: number, numbers: readonly
       const isStored = findSegment(timeline, number) !== undefined
       if (isStored && hasHistory(timeline)) continue
       if (lastMissing !== number - 1 || gaps.at(-1)?.epoch !== epoch)
-        gaps.push({ epoch, files: hasHistory(timeline) ? [] : [historyFileName(id)], startLsn: number * segmentBytes })
+        gaps.push({ epoch, files: hasHistory(timeline) ? [] : [historyFileName(id)] })
       if (!isStored) gaps.at(-1)?.files.push(segmentName(id, number))
       lastMissing = number
     }
@@ -181,18 +181,14 @@ function lineageOf(manifest: EpochManifest, all: readonly Repository[]): Lineage
   }
 }
 
-/** `all` also has the lineages that ended when the data set was restarted from an empty database, oldest first. */
-export function findLineages(repositories: readonly Repository[]): { current: Lineage; all: Lineage[] } {
-  const manifests = repositories
+/** The lineage of the newest manifest. */
+export function findLineage(repositories: readonly Repository[]): Lineage {
+  const [newest] = repositories
     .flatMap((repository) => repository.manifest ?? [])
-    .sort((left, right) => left.epoch - right.epoch)
-  const newestByRoot = new Map(manifests.map((manifest) => [manifest.history[0]?.epoch, manifest]))
-  const all = manifests
-    .filter((manifest) => newestByRoot.get(manifest.history[0]?.epoch) === manifest)
-    .map((manifest) => lineageOf(manifest, repositories))
-  const current = all.at(-1) ?? { chains: [], gaps: [], backups: [], errors: [] }
+    .sort((left, right) => right.epoch - left.epoch)
+  const lineage = newest ? lineageOf(newest, repositories) : { chains: [], gaps: [], backups: [], errors: [] }
   const unplaced = repositories
-    .filter(({ epoch }) => epoch > (manifests.at(-1)?.epoch ?? 0))
+    .filter(({ epoch }) => epoch > (newest?.epoch ?? 0))
     .map(({ epoch }) => `the repository of epoch ${epoch} cannot be used: its epoch manifest is missing or corrupt`)
-  return { current: { ...current, errors: [...current.errors, ...unplaced] }, all }
+  return { ...lineage, errors: [...lineage.errors, ...unplaced] }
 }

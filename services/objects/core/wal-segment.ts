@@ -1,27 +1,16 @@
-// Reads the record boundaries, commits and aborts of a WAL segment. LSNs are byte offsets. The format is defined in
+// Reads the record boundaries and the last commit of a WAL segment. LSNs are byte offsets. The format is defined in
 // PostgreSQL 17's xlog_internal.h, xlogrecord.h and xact.h.
 import { segmentBytes } from '#services/shared/reference/wal.ts'
-
-/** A commit or abort record. */
-export interface Transaction {
-  readonly lsn: number
-  readonly xid: number
-  /** Unix time on the primary, in microseconds. */
-  readonly us: number
-  readonly isCommit: boolean
-}
 
 export interface Segment {
   /** End of the last record that ends in this segment; null if one record covers all of it. */
   readonly endLsn: number | null
   /** Start of the last record that lies entirely in this segment. */
   readonly lastRecordLsn: number | null
-  /** Excludes records that span segments. */
-  readonly transactions: Iterable<Transaction>
-  /** The first bytes that continue a record from the previous segment. */
-  readonly head: readonly number[] | null
-  /** Position and first bytes of a record that continues in the next segment. */
-  readonly tail: { readonly lsn: number; readonly bytes: readonly number[] } | null
+  /** The last commit record that lies entirely in this segment, with the primary's Unix time. */
+  readonly lastCommit: { readonly lsn: number; readonly ms: number } | null
+  /** Start of a record that continues in the next segment. */
+  readonly tailLsn: number | null
   /** The valid records stop early, as in the last segment of a timeline. */
   readonly isTruncated?: boolean
   /** Checksum of the uncompressed file. */
@@ -31,15 +20,13 @@ export interface Segment {
 const page = { bytes: 8192, header: 24, firstHeader: 40, magic: 0xd116, continues: 1, overwrites: 8 }
 const pageDataBytes = page.bytes - page.header
 /** Offsets in XLogRecord. */
-const field = { xid: 4, info: 16, manager: 17, crc: 20, data: 24 }
+const field = { info: 16, manager: 17, crc: 20, data: 24 }
 const manager = { xlog: 0, transaction: 1 }
-const operation = { commit: 0x00, abort: 0x20, switch: 0x40 }
+const operation = { commit: 0x00, switch: 0x40 }
 /** Sizes of the headers that can precede a transaction's timestamp, by block id. */
 const headerBytes: Readonly<Record<number, number>> = { 252: 5, 253: 3, 254: 5, 255: 2 }
 const firstMainDataId = 254
-/** Enough of a record to reach that timestamp. */
-const prefixBytes = 48
-const postgresEpochUs = 946_684_800_000_000
+const postgresEpochMs = 946_684_800_000
 
 const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 const align = (offset: number): number => Math.ceil(offset / 8) * 8
@@ -64,30 +51,13 @@ function hasValidChecksum(record: Uint8Array): boolean {
 }
 
 /** Returns null for other records. Prepared transactions are disabled in this stack. */
-export function readTransaction(lsn: number, record: Uint8Array): Transaction | null {
+function readCommitMs(record: Uint8Array): number | null {
   if (record[field.manager] !== manager.transaction) return null
   const view = viewOf(record)
-  const kind = view.getUint8(field.info) & 0x70
-  if (kind !== operation.commit && kind !== operation.abort) return null
+  if ((view.getUint8(field.info) & 0x70) !== operation.commit) return null
   let at = field.data
   for (let id = 0; id < firstMainDataId; at += headerBytes[id] ?? 1) id = view.getUint8(at)
-  const us = Number(view.getBigInt64(at, true)) + postgresEpochUs
-  return { lsn, xid: view.getUint32(field.xid, true), us, isCommit: kind === operation.commit }
-}
-
-/** Takes a quarter of the memory of objects. A store keeps every transaction of its archive. */
-function pack(transactions: readonly Transaction[]): Iterable<Transaction> {
-  const packed = Float64Array.from(
-    transactions.flatMap(({ lsn, xid, us, isCommit }) => [lsn, isCommit ? xid : -xid, us]),
-  )
-  return {
-    *[Symbol.iterator]() {
-      for (let at = 0; at < packed.length; at += 3) {
-        const xid = packed[at + 1] ?? 0
-        yield { lsn: packed[at] ?? 0, xid: Math.abs(xid), us: packed[at + 2] ?? 0, isCommit: xid > 0 }
-      }
-    },
-  }
+  return Number(view.getBigInt64(at, true) / 1000n) + postgresEpochMs
 }
 
 /**
@@ -133,21 +103,21 @@ export function readSegment(file: Uint8Array, number: number): Segment & { reado
   if (file.length !== segmentBytes || data.length === 0) throw new Error('the file is not the expected WAL segment')
   const header = viewOf(file)
   const lsnAt = (offset: number): number => startLsn + offset + (Math.floor(offset / pageDataBytes) + 1) * page.header
-  const prefixAt = (offset: number): number[] => [...data.subarray(offset, offset + prefixBytes)]
   const first = page.firstHeader - page.header
   const continued = (header.getUint16(2, true) & page.continues) === 0 ? 0 : header.getUint32(16, true)
 
-  const transactions: Transaction[] = []
+  let lastCommit: Segment['lastCommit'] = null
   let end = align(first + continued)
   let lastRecordLsn: number | null = null
   // A switch record is only a header, and can itself span two segments.
-  let isSwitched = continued > 0 && continued < field.data && prefixAt(end).every((byte) => byte === 0)
+  let isSwitched =
+    continued > 0 && continued < field.data && data.subarray(end, end + field.data).every((byte) => byte === 0)
   for (const [at, record] of readRecords(pages, end)) {
     lastRecordLsn = lsnAt(at)
     end = align(at + record.length)
     isSwitched = record[field.manager] === manager.xlog && record[field.info] === operation.switch
-    const transaction = readTransaction(lastRecordLsn, record)
-    if (transaction !== null) transactions.push(transaction)
+    const commitMs = readCommitMs(record)
+    if (commitMs !== null) lastCommit = { lsn: lastRecordLsn, ms: commitMs }
   }
   const hasTail = end < data.length && end + viewOf(data).getUint32(end, true) > data.length
   const isFull = lsnAt(data.length) > startLsn + segmentBytes && (hasTail || end >= data.length)
@@ -156,9 +126,8 @@ export function readSegment(file: Uint8Array, number: number): Segment & { reado
     system: Number(header.getBigUint64(page.header, true)),
     endLsn: end > data.length ? null : endLsn,
     lastRecordLsn,
-    transactions: pack(transactions),
-    head: continued === 0 ? null : prefixAt(first),
-    tail: hasTail ? { lsn: lsnAt(end), bytes: prefixAt(end) } : null,
+    lastCommit,
+    tailLsn: hasTail ? lsnAt(end) : null,
     isTruncated: !isSwitched && !isFull,
   }
 }

@@ -2,24 +2,24 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import type { RecoveryPlan, RecoveryTarget } from '#services/shared/reference/recovery.ts'
+import type { RecoveryPlan } from '#services/shared/reference/recovery.ts'
 import { historyFileName } from '#services/shared/reference/wal.ts'
 import {
   ancestry,
   type EpochSpec,
-  lsnAt,
+  type ModelRepository,
   recordsOf,
   repositoryFor,
   timelineOf,
   unitBytes,
 } from '#test/fixtures/archives.ts'
-import { offsetOf, type Repository } from './lineage.ts'
+import { offsetOf } from './lineage.ts'
 import { planRecovery } from './plan.ts'
 import { computeWindow } from './window.ts'
 
 interface Archive {
   readonly newest: EpochSpec
-  readonly repositories: readonly Repository[]
+  readonly repositories: readonly ModelRepository[]
 }
 
 /** A tree of epochs, in which siblings have the same timeline id. Some files are lost or in a later repository. */
@@ -63,7 +63,7 @@ function reachable({ newest, repositories }: Archive): Set<number> {
   const stored = own
     .flatMap(({ segments }) => [...segments])
     .filter(([name]) => own.some(({ historyFiles }) => historyFiles.has(`${name.slice(0, 8)}.history`)))
-    .flatMap(([, segment]) => [...(segment?.transactions ?? [])].map(({ xid }) => xid))
+    .flatMap(([, segment]) => (segment?.records ?? []).map(({ xid }) => xid))
   const readable = new Map(
     recordsOf(newest)
       .filter(({ xid }) => stored.includes(xid))
@@ -81,13 +81,13 @@ function reachable({ newest, repositories }: Archive): Set<number> {
 function replay({ newest, repositories }: Archive, { backup, files, stopLsn, timeline }: RecoveryPlan): number {
   assert.ok(timeline <= timelineOf(newest) && files.some(({ name }) => name === historyFileName(timeline)))
   const records = files.flatMap(({ epoch, name }) => [
-    ...(repositories.find((repository) => repository.epoch === epoch)?.segments.get(name)?.transactions ?? []),
+    ...(repositories.find((repository) => repository.epoch === epoch)?.segments.get(name)?.records ?? []),
   ])
   let at = offsetOf(backup.stopLsn) / unitBytes - 1
   const expected = new Map(recordsOf(newest).map((record) => [record.at, record.xid]))
-  for (const { lsn, xid } of records.slice(at % 4)) {
-    if (stopLsn !== null && lsn >= offsetOf(stopLsn)) return at
-    assert.equal(xid, expected.get(at++))
+  for (const record of records.slice(at % 4)) {
+    if (stopLsn !== null && record.at * unitBytes >= offsetOf(stopLsn)) return at
+    assert.equal(record.xid, expected.get(at++))
   }
   assert.equal(stopLsn, null, 'recovery ended before its target')
   return at
@@ -95,41 +95,18 @@ function replay({ newest, repositories }: Archive, { backup, files, stopLsn, tim
 
 function check(archive: Archive): void {
   const positions = reachable(archive)
-  const restore = (target: RecoveryTarget): number | null => {
-    const plan = planRecovery(archive.repositories, target)
-    if (!('refusal' in plan)) return replay(archive, plan)
-    const nearest = /nearest .* --before (\S+)$/.exec(plan.refusal)?.[1]
-    if (target.kind !== 'xid' && positions.size > 0)
-      assert.ok(positions.has(offsetOf(nearest ?? '0/0') / unitBytes), plan.refusal)
-    return null
-  }
   const { ranges } = computeWindow(archive.repositories)
-  const records = recordsOf(archive.newest)
-  const commitsBefore = (position: number): number =>
-    records.filter(({ at, ms }) => ms !== null && at < position).length
-  assert.equal(restore({ kind: 'latest' }), positions.size === 0 ? null : Math.max(...positions))
-  for (const { at, xid, ms } of records) {
+  const plan = planRecovery(archive.repositories)
+  assert.equal('refusal' in plan ? null : replay(archive, plan), positions.size === 0 ? null : Math.max(...positions))
+  for (const { at } of recordsOf(archive.newest)) {
     const isAdvertised = ranges.some(
       ({ from, to }) => offsetOf(from.lsn) <= at * unitBytes && at * unitBytes <= offsetOf(to.lsn),
     )
     assert.equal(isAdvertised, positions.has(at))
-    assert.equal(restore({ kind: 'lsn', lsn: lsnAt(at) }), isAdvertised ? at : null)
-    assert.equal(restore({ kind: 'xid', xid }), ms !== null && isAdvertised && positions.has(at + 1) ? at : null)
-    if (ms === null) continue
-    const reached = restore({ kind: 'time', us: ms * 1000 })
-    if (ranges.some(({ from, to }) => (from.commitMs ?? Infinity) <= ms && ms <= (to.commitMs ?? 0)))
-      assert.notEqual(reached, null)
-    const first = records.find((record) => (record.ms ?? 0) >= ms)?.at ?? 0
-    if (reached !== null && positions.has(first) && positions.has(first + 1))
-      assert.equal(commitsBefore(reached), commitsBefore(first))
-  }
-  for (const { lsn, commitMs } of ranges.flatMap(({ from, to }) => [from, to])) {
-    assert.equal(restore({ kind: 'lsn', lsn }), offsetOf(lsn) / unitBytes)
-    if (commitMs !== null) assert.notEqual(restore({ kind: 'time', us: commitMs * 1000 }), null)
   }
 }
 
-void test('the window has exactly the restorable positions, and every plan replays the lineage up to its target', () => {
+void test('the window has exactly the restorable positions, and the plan replays the lineage up to the last of them', () => {
   const property = fc.property(fc.gen(), (next) => check(generate((limit) => next(fc.nat, { max: limit - 1 }))))
   fc.assert(property, { seed: -1085123821, numRuns: 150, unbiased: true })
 })

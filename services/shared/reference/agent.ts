@@ -2,7 +2,6 @@
 import { z } from 'zod'
 import { regionName } from '#schema/topology/sites.ts'
 import { history, lsn, position } from './epoch.ts'
-import { recoveryTarget } from './recovery.ts'
 import { commitModes } from './topology.ts'
 import { epochNumber } from './epoch-limits.ts'
 
@@ -137,13 +136,13 @@ export type FollowReply = z.infer<typeof followReply>
 
 /**
  * POST /restore: restores an empty node from backups. Has the preconditions of POST /follow. Returns immediately, with 409
- * if the restore has failed. Without `target` (cold standby), it restores the latest point and the node's promise then
- * counts. With an operator's `target`, the node stays `empty`, so only a failover that accepts data loss can promote it.
+ * if the restore has failed. After an automatic restore (cold standby), the node's promise counts. After a restore that
+ * an operator has requested, the node stays `empty`, so only a failover that accepts data loss can promote it.
  */
 export const restoreRequest = z.strictObject({
   epoch: epochNumber,
   disk: z.string().min(1),
-  target: recoveryTarget.optional(),
+  isRequested: z.boolean(),
 })
 export type RestoreRequest = z.infer<typeof restoreRequest>
 export const restoreReply = z.object({ isDone: z.boolean() })

@@ -3,7 +3,6 @@ import { z } from 'zod'
 import { regionName } from '#schema/topology/sites.ts'
 import { lsn } from './epoch.ts'
 
-/** Versioned, and locked: no version can be removed for a day. */
 export const backupBucket = 'backups'
 
 /** Each epoch has its own repository, so an old primary cannot overwrite the archive of a newer one. */
@@ -20,8 +19,6 @@ export const maxArchiveLagMs = 5000
 export const storeStatus = z.object({
   /** Self-signed, in PEM format. */
   certificate: z.string(),
-  /** Logical timestamp of the newest object version; empty if there is none. */
-  newest: z.string(),
   versions: z.number().int(),
   /** Total size of all object versions. */
   bytes: z.number(),
@@ -45,12 +42,8 @@ export const backup = z.object({
   epoch: z.number().int().positive(),
   /** For example `20261225-220100F` (full) or `20261225-220100F_20261225-220600I` (incremental). */
   label: z.string(),
-  type: z.enum(['full', 'diff', 'incr']),
-  /** Unix time on the Postgres host, truncated to whole seconds. */
-  endedMs: z.number(),
-  /** Size of the restored cluster. `storedBytes` is the space that the backup added to the store. */
+  /** Size of the restored cluster. */
   bytes: z.number(),
-  storedBytes: z.number(),
   /** The range of WAL segments needed to make the backup consistent. */
   walFrom: z.string(),
   walTo: z.string(),
@@ -61,31 +54,8 @@ export const backup = z.object({
 })
 export type Backup = z.infer<typeof backup>
 
-/** Query of GET /backups and POST /verify. Defaults to all epochs. */
-export const backupsQuery = z.object({ dataSet: z.string(), epoch: z.coerce.number().int().positive().optional() })
-
 /** `error` is the reason why the backup cannot be restored; null if it can. */
-const listedBackup = backup.extend({ error: z.string().nullable() })
-export type ListedBackup = z.infer<typeof listedBackup>
-
-/**
- * GET /backups, newest first by epoch and LSN. `errors` has a message for each unusable repository. POST /verify rereads
- * every file first, and adds a message for each gap in the WAL.
- */
-export const backupsReply = z.object({ backups: z.array(listedBackup), errors: z.array(z.string()) })
-export type BackupsReply = z.infer<typeof backupsReply>
-
-/**
- * POST /undelete restores every key that was deleted after the timestamp `since`. GET /deleted takes the same query and
- * counts the deleted keys (`keys`) and the recoverable ones (`kept`). POST /delete-all simulates ransomware.
- */
-export const undeleteRequest = z.object({ since: z.string() })
-export const deletedReply = z.object({ keys: z.number().int(), kept: z.number().int() })
+export type ListedBackup = Backup & { readonly error: string | null }
 
 /** GET /archive on an agent: the reasons why the primary is not fully backed up in every region; empty if it is. */
 export const archiveStatus = z.object({ missing: z.array(z.string()) })
-
-/** POST /backup on an agent: returns once the backup is in the local store, or 409 if the node is not the primary. */
-export const backupRequest = z.strictObject({ type: z.enum(['full', 'incr']) })
-export const backupReply = z.object({ epoch: z.number(), label: z.string() })
-export type BackupReply = z.infer<typeof backupReply>

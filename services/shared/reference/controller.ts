@@ -3,7 +3,6 @@ import { z } from 'zod'
 import { regionName } from '#schema/topology/sites.ts'
 import { agentStatus } from './agent.ts'
 import { epochRecord } from './epoch.ts'
-import { recoveryTarget } from './recovery.ts'
 
 /** GET /status. `epoch` is null until the first epoch has been claimed. */
 export const controllerStatus = z.object({
@@ -42,8 +41,8 @@ export const failoverRequest = z.strictObject({
   dataSet: z.string(),
   to: regionName.optional(),
   acceptDataLoss: z.boolean().default(false),
-  /** If the loss of disks must be accepted, first restores one of them from backups up to this target. */
-  restore: recoveryTarget.optional(),
+  /** If the loss of disks must be accepted, first restores one of them from backups. */
+  restore: z.boolean().default(false),
 })
 /** Time limit of a failover with `restore`, ms. */
 export const restoreTimeoutMs = 30 * 60_000

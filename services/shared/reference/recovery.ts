@@ -1,15 +1,15 @@
-// Recovery windows, targets and plans, which each object store computes from its contents (contributing/protocol.md#backups).
+// Recovery windows and plans, which each object store computes from its contents (contributing/protocol.md#backups).
 import { z } from 'zod'
 import { regionName } from '#schema/topology/sites.ts'
 import { backup } from './backups.ts'
 import { history, lsn, position } from './epoch.ts'
 
-/** A WAL position. `commitMs` is a Unix time that restores the same data; null if no commit is archived nearby. */
+/** A WAL position. `commitMs` is the Unix time of a commit shortly before it; null if none is archived. */
 export const recoveryPoint = position.extend({ commitMs: z.number().nullable() })
 export type RecoveryPoint = z.infer<typeof recoveryPoint>
 
 /** A valid backup that is consistent at `from`, and contiguous WAL up to `to`. Both are inclusive. May span epochs. */
-export const recoveryRange = z.object({ from: recoveryPoint, to: recoveryPoint })
+export const recoveryRange = z.object({ from: position, to: recoveryPoint })
 export type RecoveryRange = z.infer<typeof recoveryRange>
 
 /** Consecutive WAL files, by name, that are missing or corrupt although later WAL exists. */
@@ -31,30 +31,9 @@ export type RecoveryWindow = z.infer<typeof recoveryWindow>
 export const recoveryWindows = z.array(recoveryWindow.extend({ region: regionName, ageMs: z.number() }))
 export type RecoveryWindows = z.infer<typeof recoveryWindows>
 
-/** Recovery stops just before the target. `latest` is the end of the newest range. */
-export const recoveryTarget = z.discriminatedUnion('kind', [
-  z.strictObject({ kind: z.literal('latest') }),
-  /** Unix time in microseconds, compared with commit timestamps. */
-  z.strictObject({ kind: z.literal('time'), us: z.number().int() }),
-  z.strictObject({ kind: z.literal('lsn'), lsn }),
-  z.strictObject({ kind: z.literal('xid'), xid: z.number().int().positive() }),
-])
-export type RecoveryTarget = z.infer<typeof recoveryTarget>
-
-/** Formats a target for messages. A time is truncated to milliseconds. */
-export function formatTarget(target: RecoveryTarget): string {
-  if (target.kind === 'time') return new Date(target.us / 1000).toISOString()
-  if (target.kind === 'xid') return `transaction ${target.xid}`
-  return target.kind === 'lsn' ? target.lsn : 'the latest point'
-}
-
-/**
- * POST /plan on a store. Returns 409 if the target is out of reach, naming the nearest one that works, or if it is
- * ambiguous, listing the candidate LSNs and setting `isAmbiguous`.
- */
+/** POST /plan on a store: how to restore the end of its window. Returns 409 if nothing can be restored. */
 export const recoveryPlanRequest = z.strictObject({
   dataSet: z.string(),
-  target: recoveryTarget,
   /** Labels of backups that the caller failed to restore. */
   exclude: z.array(z.string()).default([]),
 })
@@ -67,7 +46,7 @@ export const recoveryPlan = z.object({
   /** Records that start at or after this position must not be replayed; null to replay all files. */
   stopLsn: lsn.nullable(),
   /** The restored position, at or before the end of the last replayed record. */
-  point: recoveryPoint,
+  point: position,
   /** The epoch history up to `point`. */
   history,
 })

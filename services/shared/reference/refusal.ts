@@ -4,8 +4,3 @@ export function refusalReason(error: unknown): string {
   const { reason } = (error instanceof CallRefused ? (error.body ?? {}) : {}) as { readonly reason?: unknown }
   return typeof reason === 'string' ? reason : messageOf(error)
 }
-
-/** Whether a store refused POST /plan because the target time is ambiguous. */
-export function isAmbiguousTime(error: unknown): boolean {
-  return error instanceof CallRefused && (error.body as { readonly isAmbiguous?: unknown } | null)?.isAmbiguous === true
-}

@@ -9,7 +9,6 @@ import { countFalseFailovers, epochsOf } from './epochs.ts'
 import { discardedByRewinds, divergentWrites, duplicatedEvents } from './items.ts'
 import { phasesByIncident } from './phases.ts'
 import { capacityTable } from './capacity-table.ts'
-import { backupTable } from './backup-table.ts'
 
 export function countRepeatedEvents({
   topology,
@@ -33,7 +32,6 @@ export function analyzeReference(input: AnalysisInput<ReferenceTopology>): Analy
   const exports = discardedByRewinds(record)
   const tables = [
     patterns[topology.pattern].standby === null ? null : capacityTable(input, epochs),
-    backupTable(record.events, record.load?.fromNs ?? record.originNs),
     divergentTable(divergent),
     discardedTable(exports),
     duplicatedTable(duplicated),

@@ -2,7 +2,7 @@
 import { comparePositions } from '#services/shared/reference/epoch.ts'
 import { electorateOf } from '#schema/topology/layout.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
-import type { RecoveryPoint, RecoveryTarget } from '#services/shared/reference/recovery.ts'
+import type { RecoveryPoint } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { firedrill } from '#stacks/plugin.ts'
@@ -24,22 +24,22 @@ export function windowEnds(windows: readonly StoreWindow[]): readonly (RecoveryP
 }
 
 /** Whether a surviving disk has everything up to `point`. */
-export function survives({ surviving }: DiskAssessment, point: RecoveryPoint): boolean {
+function survives({ surviving }: DiskAssessment, point: RecoveryPoint): boolean {
   return surviving.some((position) => comparePositions(position, point) >= 0)
 }
 
 /**
- * The restore that must precede an accepted loss; undefined if the backups add nothing to the surviving disks.
+ * Whether a restore must precede an accepted loss, because the backups reach further than the surviving disks.
  * @throws EnvironmentError if the database would be empty although an unresponsive store may have backups
  */
-export async function requiredRestore(view: DataSetView): Promise<RecoveryTarget | undefined> {
+export async function needsRestore(view: DataSetView): Promise<boolean> {
   const { backups, regions } = view.topology
-  if (!backups) return undefined
+  if (!backups) return false
   const [disks, windows] = await Promise.all([readDisks(view), readRecoveryWindows(view, 2000)])
   const [end] = windowEnds(windows)
-  if (end !== undefined) return survives(disks, end) ? undefined : { kind: 'latest' }
+  if (end !== undefined) return !survives(disks, end)
   const silent = regions.find((candidate) => !windows.some(({ region }) => region === candidate))
-  if (silent === undefined || disks.surviving.length > 0) return undefined
+  if (silent === undefined || disks.surviving.length > 0) return false
   throw new EnvironmentError(
     `objects.${silent} is not responding and may have the only backups of data set ${view.dataSet.name}; start it and retry: ${firedrill} fault heal --world ${view.world.name}`,
   )
@@ -56,9 +56,6 @@ export async function describeDiskLoss(view: DataSetView, known?: DiskAssessment
     : `data set ${dataSet.name} has no primary, because too many Postgres nodes have lost their disks.`
   const backups = end === undefined ? '' : ` Backups in objects.${end.region} reach ${describePoint(end)}.`
   const first = disks.unreachable.map((region) => ` Start postgres.${region} first.`).join('')
-  const command =
-    end === undefined
-      ? `To accept the data loss: ${firedrill} failover --accept-data-loss`
-      : `To restore them and accept the loss of later writes: ${firedrill} backup restore`
-  return `${problem}${backups}${first} ${command} --world ${world.name}`
+  const outcome = end === undefined ? 'To accept the data loss' : 'To restore them and accept the loss of later writes'
+  return `${problem}${backups}${first} ${outcome}: ${firedrill} failover --accept-data-loss --world ${world.name}`
 }

@@ -1,13 +1,12 @@
 // Sends operator commands (switchover, failover, failback) through the gateway to any responsive controller.
 import type { CommandListener, OperatorCommand } from '#stacks/plugin.ts'
-import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { type MoveReply, moveReply, restoreTimeoutMs } from '#services/shared/reference/controller.ts'
 import { otherElectors } from '#schema/topology/layout.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import { CallRefused, CommandFailed, EnvironmentError, GatewayFailed, messageOf } from '#util/errors.ts'
 import { firedrill } from '#stacks/plugin.ts'
 import type { DataSetView } from './data-set-view.ts'
-import { describeDiskLoss, requiredRestore } from './disk-loss.ts'
+import { describeDiskLoss, needsRestore } from './disk-loss.ts'
 import { queryController, readWorldView } from './view-world.ts'
 import { acceptsWrites, currentPrimary } from './conditions.ts'
 import { scaleDown, scaleUp, withScalingIntent } from './scaling.ts'
@@ -70,14 +69,13 @@ export async function failover(
   options: {
     readonly to: Region | null
     readonly acceptDataLoss: boolean
-    readonly restore?: RecoveryTarget | undefined
   },
   onSend?: OnSend,
 ): Promise<MoveReply> {
   const body = {
     dataSet: view.dataSet.name,
     acceptDataLoss: options.acceptDataLoss,
-    restore: options.acceptDataLoss ? (options.restore ?? (await requiredRestore(view))) : undefined,
+    restore: options.acceptDataLoss && (await needsRestore(view)),
     ...(options.to === null ? {} : { to: options.to }),
   }
   const { home } = view.topology
@@ -203,7 +201,7 @@ async function sendCommand(
       path,
       body,
       reply: moveReply,
-      timeoutMs: moveTimeoutMs + (body['restore'] === undefined ? 0 : restoreTimeoutMs),
+      timeoutMs: moveTimeoutMs + (body['restore'] === true ? restoreTimeoutMs : 0),
     })
     if (reply.outcome === 'completed') return reply
     throw new CallRefused(path, 409, reply)

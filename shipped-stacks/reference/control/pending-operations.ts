@@ -4,13 +4,12 @@ import { waitUntil } from '#util/wait.ts'
 import { type DataSetView, dataSetViews, type ReferenceWorld } from './data-set-view.ts'
 import { describeIntent, readIntents } from './intents.ts'
 import { readProvisioner } from './device-calls.ts'
-import { pendingRestores } from './restore.ts'
 import { readControllersView } from './view-world.ts'
 
 const finishedWithinMs = 120_000
 
 export interface PendingOperation {
-  /** `scaling`, `restore`, or the kind of a controller's move, such as `switchover`. */
+  /** `scaling`, or the kind of a controller's move, such as `switchover`. */
   readonly kind: string
   readonly description: string
   /** Its current step, or the reason why it is waiting. */
@@ -52,25 +51,17 @@ export function waitForWatchdogOperations(
 }
 
 async function readDataSetOperations(view: DataSetView): Promise<readonly PendingOperation[]> {
-  const [{ controllers }, restores] = await Promise.all([readControllersView(view), pendingRestores(view)])
+  const { controllers } = await readControllersView(view)
   const { name } = view.dataSet
-  const began = (ageMs: number): string => `began ${Math.round(ageMs / 1000)} s ago`
   const moves = Object.values(controllers).flatMap((status) => status?.move ?? [])
-  return [
-    ...moves.map(({ kind, to, phase, ageMs }) => ({
-      kind,
-      description: `${kind} of ${name}${to === null ? '' : ` to region ${to}`}`,
-      state: `${phase}, ${began(ageMs)}`,
-    })),
-    ...restores.map(({ region, description, ageMs }) => ({
-      kind: 'restore',
-      description: `restore of ${name} in region ${region}`,
-      state: `${description}, ${began(ageMs)}`,
-    })),
-  ]
+  return moves.map(({ kind, to, phase, ageMs }) => ({
+    kind,
+    description: `${kind} of ${name}${to === null ? '' : ` to region ${to}`}`,
+    state: `${phase}, began ${Math.round(ageMs / 1000)} s ago`,
+  }))
 }
 
-/** Omits the operations of controllers and agents that do not respond. @throws Error if the WAN does not respond */
+/** Omits the operations of controllers that do not respond. @throws Error if the WAN does not respond */
 export async function readPendingOperations(world: ReferenceWorld): Promise<readonly PendingOperation[]> {
   return (await Promise.all([...dataSetViews(world).map(readDataSetOperations), readWatchdogOperations(world)])).flat()
 }

@@ -44,11 +44,10 @@ export const hosts: Readonly<Record<Host, HostFacts & { port: number; cpuShares:
 }
 
 /** `postgres` is the agent. Bridges and object stores are not timed, because they run at low priority by design. */
-const drillFacts: Partial<Record<Host, Pick<SiteService, 'events' | 'isTimed' | 'hasSingleListener'>>> = {
+const drillFacts: Partial<Record<Host, Pick<SiteService, 'events' | 'isTimed'>>> = {
   controller: { events: 'required', isTimed: true },
   postgres: { events: 'optional', isTimed: true },
   gate: { isTimed: true },
-  objects: { events: 'optional', hasSingleListener: true },
 }
 
 export function configuredRole(site: string, home: Region): 'primary' | 'standby' {

@@ -2,8 +2,6 @@
 import { clockSkew, type Fault, processCrashWith } from '#stacks/plugin.ts'
 import { hasClockLibrary, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { regionOf } from '#schema/faults/fault-target.ts'
-import { backupsDeleted, badBackup } from './backup-faults.ts'
-import { badDelete, badDeploy } from './operator-errors.ts'
 import { referenceDiskLoss } from './disk-loss.ts'
 import { etcdLoss } from './etcd-loss.ts'
 import { fenceBreak } from './fence-break.ts'
@@ -39,8 +37,4 @@ export const referenceFaults: readonly Fault<ReferenceTopology>[] = [
   fenceBreak,
   provisionerDown,
   noCapacity,
-  badDelete,
-  badDeploy,
-  badBackup,
-  backupsDeleted,
 ]

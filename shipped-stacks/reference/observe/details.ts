@@ -5,13 +5,12 @@ import type { DetailRow, StackDetails } from '#schema/world/stack-state.ts'
 import { formatMegabytes } from '#schema/values.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
-import { hasObjectStores } from '#services/shared/reference/hosts.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { readWorldCapacity, type WorldCapacity } from '../control/capacity.ts'
 import { type DataSetView, dataSetViews, type ReferenceWorld } from '../control/data-set-view.ts'
 import { describeDiskLoss } from '../control/disk-loss.ts'
 import { formatPendingOperation, readPendingOperations } from '../control/pending-operations.ts'
-import { describeWindow, readRecoveryStatus } from '../control/recovery-windows.ts'
+import { assessRecovery, describeWindow, readRecoveryWindows } from '../control/recovery-windows.ts'
 import { readStandbyRegions } from '../control/sizes.ts'
 import { readControllersView, unmetArchiveConditions } from '../control/view-world.ts'
 import { configuredRole } from '../deployment/services.ts'
@@ -48,26 +47,27 @@ export async function readDetails(world: ReferenceWorld): Promise<StackDetails> 
 /** @param prefix names the data set in a world that has several */
 async function readDataSet(view: DataSetView, prefix: string): Promise<StackDetails> {
   const { topology } = view.world
-  const [{ controllers }, diskLoss, recovery] = await Promise.all([
+  const [{ controllers }, diskLoss, windows] = await Promise.all([
     readControllersView(view),
     describeDiskLoss(view),
-    hasObjectStores(topology) ? readRecoveryStatus(view, timeoutMs) : null,
+    readRecoveryWindows(view, timeoutMs),
   ])
+  const { risks, notes } = assessRecovery(windows)
   const statuses = Object.values(controllers).flatMap((status) => status ?? [])
   const primary = statuses.find(({ holdsEpoch }) => holdsEpoch)?.epoch?.primary ?? null
   const unarchived = primary === null ? [] : await unmetArchiveConditions(view, primary)
-  const warnings = [...unarchived, ...(recovery?.risks ?? [])].map((risk) => `AT RISK: ${prefix}${risk}`)
+  const warnings = [...unarchived, ...risks].map((risk) => `AT RISK: ${prefix}${risk}`)
   if (diskLoss !== null) warnings.unshift(diskLoss)
   const sites = mapSites(electorateOf(view.topology), (site) => {
     const rows: DetailRow[] = [['controller', prefix + describeController(controllers[site] ?? null)]]
     if (view.topology.regions.includes(site)) rows.push(['postgres', prefix + describePostgres(statuses, site)])
     if (topology.backups && site !== topology.witness) {
-      const window = recovery?.windows.find(({ region }) => region === site)
+      const window = windows.find(({ region }) => region === site)
       rows.push(['backups', prefix + (window ? describeWindow(window) : 'the object store is not responding')])
     }
     return rows
   })
-  return { warnings, notes: (recovery?.notes ?? []).map((note) => prefix + note), sites }
+  return { warnings, notes: notes.map((note) => prefix + note), sites }
 }
 
 function describeController(status: ControllerStatus | null): string {

@@ -109,9 +109,9 @@ function windowFacts(window: RecoveryWindow | undefined): readonly Fact[] {
   if (window === undefined) return [['restorable', 'unknown', true]]
   const time = ({ commitMs, lsn }: RecoveryPoint): string =>
     commitMs === null ? lsn : `${new Date(commitMs).toISOString().slice(11, 19)}Z`
-  const ranges = window.ranges.map(({ from, to }) => `${time(from)} to ${time(to)}`)
+  const end = window.ranges.at(-1)?.to
   return [
-    ['restorable', ranges.join(', ') || 'nothing', ranges.length === 0],
+    ['restorable', end === undefined ? 'nothing' : `up to ${time(end)}`, end === undefined],
     ['archive gaps', String(window.gaps.length), window.gaps.some((gap) => isOpenGap(window, gap))],
   ]
 }

@@ -9,7 +9,6 @@ export type ClaimType =
   | 'memory'
   | 'clock'
   | 'disk'
-  | 'backups'
   | 'dns'
   | 'blind'
   | 'broken'

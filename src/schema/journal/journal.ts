@@ -93,8 +93,6 @@ export type AreaRto = z.infer<typeof areaRto>
 
 /** The properties of a kind of fault that affect the measurement. The judge reads these, and never the kind's name. */
 const faultTraits = z.object({
-  /** The fault deletes data, so that a read which finds nothing counts as failed until the heal. */
-  deletesData: z.boolean().optional(),
   /** The fault ends the processes of its targets, and leaves their disks and links alone. */
   killsProcesses: z.boolean().optional(),
   /** The fault's targets lose the data that they have not synced. */

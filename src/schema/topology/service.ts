@@ -60,8 +60,6 @@ export interface Service extends Target {
   readonly sharesNetworkWith?: string
   /** Set if its control listener serves GET /events. Missing `required` events make some results unknown. */
   readonly events?: 'required' | 'optional' | undefined
-  /** True if it has no control listener for data sets other than the first. */
-  readonly hasSingleListener?: boolean
   /** True if a drill checks its clock through its control listener, as it does for the load clients. */
   readonly isTimed?: boolean
   /** Set if it answers POST /final-read for its region. `singly` means one request to the stack for each key. */

@@ -7,11 +7,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, beforeEach, test } from 'node:test'
 import fastify from 'fastify'
-import { backupsReply } from '#services/shared/reference/backups.ts'
-import { recoveryPlan, type RecoveryTarget, recoveryWindow } from '#services/shared/reference/recovery.ts'
+import { recoveryPlan } from '#services/shared/reference/recovery.ts'
 import { Catalog, type CatalogStore } from '#services/objects/catalog.ts'
-import { offsetOf } from '#services/objects/core/lineage.ts'
-import { skipBackOverHeader } from '#services/objects/core/wal-segment.ts'
 import { Rig, type StartedRigContainer } from '#test/rigs/rig.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'catalog-'))
@@ -27,25 +24,21 @@ const store: CatalogStore = {
   get revision() {
     return revision++
   },
-  intact: () =>
+  list: () =>
     globSync('orders/**', { cwd: folder })
       .filter((key) => statSync(join(folder, key)).isFile() && damage.deleted?.test(key) !== true)
       .map((key) => {
         const path = join(folder, damage.overwritten?.test(key) === true ? 'garbage' : key)
-        return { key, path, versionId: path, bytes: 0 }
+        return { key, path, versionId: path }
       }),
-  damaged: () => [],
-  check: () => Promise.resolve(),
-  scrub: () => Promise.resolve(),
   write: (key, body) => writeFile(join(folder, key), body),
 }
 const server = fastify()
-new Catalog(store, ['orders']).addRoutes(server)
+const catalog = new Catalog(store, ['orders'])
+catalog.addRoutes(server)
 
-const requestPlan = (target: RecoveryTarget) => server.inject().post('/plan').body({ dataSet: 'orders', target }).end()
-const plan = async (target: RecoveryTarget) => recoveryPlan.parse((await requestPlan(target)).json())
-const verify = async () => backupsReply.parse((await server.inject().post('/verify?dataSet=orders')).json())
-const ranges = async () => recoveryWindow.parse((await server.inject('/window?dataSet=orders')).json()).ranges
+const requestPlan = () => server.inject().post('/plan').body({ dataSet: 'orders' }).end()
+const plan = async () => recoveryPlan.parse((await requestPlan()).json())
 
 async function shell(script: string): Promise<string> {
   const { exitCode, stdout, stderr } = await postgres.exec(['bash', '-ec', script], 'postgres')
@@ -54,8 +47,8 @@ async function shell(script: string): Promise<string> {
 }
 
 /** @returns the xids of the restored rows */
-async function restore(target: RecoveryTarget): Promise<number[]> {
-  const { backup, files, stopLsn, timeline, point } = await plan(target)
+async function restore(): Promise<number[]> {
+  const { backup, files, stopLsn, timeline, point } = await plan()
   const pgbackrest =
     'pgbackrest --stanza=orders --pg1-path=$PGDATA --log-level-file=off --repo1-path=/tmp/out/orders/epoch-'
   const fetches = files.map(
@@ -93,64 +86,40 @@ after(async () => {
   await rig[Symbol.asyncDispose]()
 })
 
-void test('xids and times resolve to the records that pg_waldump shows', async () => {
-  const records = [...read('waldump').matchAll(/tx: +(\d+), lsn: (\S+),.*(COMMIT|ABORT) (.{19})\.(\d{6})/g)].filter(
-    ([, xid]) => Number(xid) >= Math.min(...marks()),
-  )
-  assert.equal(records.length, marks().length + 1)
-  for (const [, xid, lsn = '', kind, second, fraction] of records) {
-    const byXid = { kind: 'xid', xid: Number(xid) } as const
-    const byTime = { kind: 'time', us: Date.parse(`${second}Z`) * 1000 + Number(fraction) } as const
-    if (kind === 'ABORT') assert.match((await requestPlan(byXid)).body, /aborted/)
-    else
-      for (const target of [byXid, byTime])
-        assert.equal(offsetOf((await plan(target)).point.lsn), skipBackOverHeader(offsetOf(lsn)))
-  }
-})
-
-void test('Postgres restores both ends of the window and the points around the fork', async () => {
-  const [range] = await ranges()
-  assert.deepEqual(await restore({ kind: 'lsn', lsn: range?.from.lsn ?? '' }), [])
-  assert.deepEqual(await restore({ kind: 'time', us: (range?.to.commitMs ?? 0) * 1000 }), marks())
-  for (const index of [0, 1, -2, -1])
-    assert.deepEqual(await restore({ kind: 'xid', xid: marks().at(index) ?? 0 }), marks().slice(0, index))
+void test('Postgres restores the end of the window, which has the time of the last commit', async () => {
+  assert.deepEqual(await restore(), marks())
+  const [, time] = [...read('waldump').matchAll(/COMMIT (.{23})/g)].at(-1) ?? []
+  assert.equal((await catalog.window('orders')).ranges.at(-1)?.to.commitMs, Date.parse(`${time}Z`))
 })
 
 void test('without the first segment of the new timeline, the .partial file reaches the fork', async () => {
   damage = { deleted: /00000002\w{16}-/ }
-  assert.deepEqual(await restore({ kind: 'latest' }), marks().slice(0, -1))
+  assert.deepEqual(await restore(), marks().slice(0, -1))
 })
 
-void test('a missing segment is reported, and ends the range before the commit that continues in it', async () => {
-  const { files } = await plan({ kind: 'xid', xid: marks()[4] ?? 0 })
-  const name = files
-    .at(-1)
-    ?.name.replace(/.{8}$/, (digits) => (Number.parseInt(digits, 16) + 1).toString(16).toUpperCase().padStart(8, '0'))
-  for (const kind of ['deleted', 'overwritten']) {
-    damage = { [kind]: new RegExp(`${name}-`) }
-    assert.match((await verify()).errors.join(), new RegExp(`${name}; the last restorable time before this gap is 2`))
-  }
-  assert.equal((await requestPlan({ kind: 'xid', xid: marks()[4] ?? 0 })).statusCode, 409)
-  assert.deepEqual(await restore({ kind: 'lsn', lsn: (await ranges())[0]?.to.lsn ?? '' }), marks().slice(0, 4))
+void test('a missing segment is reported, and ends the restore', async () => {
+  damage = { deleted: /I\/bundle\/1/ }
+  const name = (await plan()).files.filter((file) => file.sha1 !== null)[5]?.name ?? assert.fail()
+  damage = { ...damage, overwritten: new RegExp(`${name}-`) }
+  assert.deepEqual((await catalog.window('orders')).gaps, [{ epoch: 1, files: [name] }])
+  const restored = await restore()
+  assert.ok(restored.length > 0 && restored.length < marks().length)
+  assert.deepEqual(restored, marks().slice(0, restored.length))
 })
 
-for (const [pattern, valid] of [
-  [/\.(info|manifest)$/, ['incr', 'full']],
-  [/I\/bundle\/1/, ['full']],
-  [/I\/backup\.manifest/, ['full']],
-  [/F\/pg_data\/backup_label/, ['incr']],
-  [/F\/bundle\/1/, []],
-  [/epoch-1.*archive\.info/, []],
-  [/epoch-1.*backup\.info/, []],
+// A label ends with I for an incremental backup, and with F for a full one.
+for (const [pattern, newest] of [
+  [/\.(info|manifest)$/, 'I'],
+  [/I\/bundle\/1/, 'F'],
+  [/I\/backup\.manifest/, 'F'],
+  [/F\/pg_data\/backup_label/, 'I'],
+  [/F\/bundle\/1/, undefined],
+  [/epoch-1.*archive\.info/, undefined],
+  [/epoch-1.*backup\.info/, undefined],
 ] as const)
-  void test(`valid backups without ${pattern.source}: ${valid.join(', ') || 'none'}`, async () => {
+  void test(`the newest valid backup without ${pattern.source}: ${newest ?? 'none'}`, async () => {
     for (const kind of ['deleted', 'overwritten']) {
       damage = { [kind]: pattern }
-      const { backups, errors } = await verify()
-      assert.deepEqual(
-        backups.filter(({ error }) => error === null).map(({ type }) => type),
-        valid,
-      )
-      assert.equal(errors.length > 0, pattern.source.startsWith('epoch-1'), errors.join())
+      assert.equal((await catalog.window('orders')).newestBackup?.label.at(-1), newest)
     }
   })

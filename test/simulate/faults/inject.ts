@@ -176,7 +176,7 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     return nothing
   },
   'container-pause objects': storeFault((store, isActive) => (store.isStalled = isActive)),
-  'bad-backup': storeFault((store, isActive) => store.setDamaged(isActive)),
+  'corrupt-backup': storeFault((store, isActive) => store.setDamaged(isActive)),
   'disk-loss objects': archiveLoss('loseDisk'),
   'lost-segment': archiveLoss('loseSegment'),
 }
@@ -204,10 +204,10 @@ export function sendOperatorCommand(
   if (controller === undefined) return
   const request = `${command.kind}-${world.now}`
   controller.process.deliver(() => {
-    // Like `requiredRestore` in control/disk-loss.ts.
-    const restore = lane.archive?.hasBackups === true ? ({ kind: 'latest' } as const) : undefined
+    // Like `needsRestore` in control/disk-loss.ts.
+    const restore = lane.archive?.hasBackups === true
     if (command.kind === 'failover')
-      controller.take({ ...command, request, restore: command.acceptDataLoss ? restore : undefined })
+      controller.take({ ...command, request, restore: command.acceptDataLoss && restore })
     else controller.take({ ...command, request, to: world.regions[command.to] ?? controller.region })
   })
 }

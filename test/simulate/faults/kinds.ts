@@ -45,7 +45,12 @@ export const faultKinds = [
 /** Only for patterns with reduced or stopped standbys. */
 export const sizeFaultKinds = ['provisioner-down', 'order scale-up', 'order scale-down'] as const
 /** Only in cold standby. */
-export const archiveFaultKinds = ['container-pause objects', 'bad-backup', 'disk-loss objects', 'lost-segment'] as const
+export const archiveFaultKinds = [
+  'container-pause objects',
+  'corrupt-backup',
+  'disk-loss objects',
+  'lost-segment',
+] as const
 export const allFaultKinds = [...faultKinds, ...sizeFaultKinds, ...archiveFaultKinds] as const
 export type FaultKind = (typeof allFaultKinds)[number]
 

@@ -46,7 +46,7 @@ function segmentsOf({ wal, flushedCount, flushedLsn }: Postgres, { manifest, arc
   const kept = wal.slice(indexAbove(wal, fromLsn - (fromLsn % segmentBytes)), flushedCount)
   return [...Map.groupBy(kept, segmentOf)].flatMap(([number, records]) => {
     const { kind, timeline, startLsn, endLsn } = records.at(-1) as WalRecord
-    const segment = { endLsn, lastRecordLsn: startLsn, transactions: [], head: null, tail: null }
+    const segment = { endLsn, lastRecordLsn: startLsn, lastCommit: null, tailLsn: null }
     return kind === 'switch' ? [{ epoch: manifest.epoch, name: segmentName(timeline, number), segment, records }] : []
   })
 }
@@ -58,7 +58,7 @@ function backUp(postgres: Postgres, epoch: number, label: string): StoredObject 
   const range = { walFrom: file, walTo: file, stopLsn: lsn }
   const records = [...postgres.wal]
   postgres.insert('switch', [], epoch)
-  const constants = { type: 'full', endedMs: 0, bytes: 0, storedBytes: 0, system: 1, error: null } as const
+  const constants = { bytes: 0, system: 1, error: null } as const
   return { epoch, name: label, records, backup: { epoch, label, ...range, ...constants } }
 }
 
@@ -67,7 +67,7 @@ function restoreLatest(stores: readonly ObjectStore[]): RestoredData[] {
   return stores
     .flatMap((store) => store.window.ranges.slice(-1).map(({ to }) => ({ store, to })))
     .toSorted((left, right) => comparePositions(left.to, right.to))
-    .flatMap(({ store }) => store.restore({ kind: 'latest' }) ?? [])
+    .flatMap(({ store }) => store.restore() ?? [])
 }
 
 export class Archive {

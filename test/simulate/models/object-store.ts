@@ -1,7 +1,7 @@
 // Model of one region's object store. The production catalog computes its recovery window and plans.
 import type { ListedBackup } from '#services/shared/reference/backups.ts'
 import type { History } from '#services/shared/reference/epoch.ts'
-import type { EpochManifest, RecoveryTarget, RecoveryWindow } from '#services/shared/reference/recovery.ts'
+import type { EpochManifest, RecoveryWindow } from '#services/shared/reference/recovery.ts'
 import type { Repository } from '#services/objects/core/lineage.ts'
 import { planRecovery } from '#services/objects/core/plan.ts'
 import type { Segment } from '#services/objects/core/wal-segment.ts'
@@ -76,9 +76,9 @@ export class ObjectStore {
     }))
   }
 
-  /** Executes the catalog's plan. Like Postgres, it stops at missing WAL. Null if the target is refused. */
-  restore(target: RecoveryTarget, repositories = this.#repositories()): RestoredData | null {
-    const plan = planRecovery(repositories, target)
+  /** Executes the catalog's plan. Like Postgres, it stops at missing WAL. Null if nothing can be restored. */
+  restore(): RestoredData | null {
+    const plan = planRecovery(this.#repositories())
     if ('refusal' in plan) return null
     const stopLsn = plan.stopLsn === null ? Number.POSITIVE_INFINITY : parseLsn(plan.stopLsn)
     const wal: WalRecord[] = []
@@ -88,24 +88,23 @@ export class ObjectStore {
     return { history: plan.history, wal }
   }
 
-  /** Restores the ends of each range if the window has changed. @returns what is wrong; null if nothing is */
+  /** Restores the end of the window if it has changed. @returns what is wrong; null if nothing is */
   checkWindow(): string | null {
     if (this.window === this.#checked) return null
     this.#checked = this.window
-    const repositories = this.#repositories()
-    for (const { lsn } of this.window.ranges.flatMap(({ from, to }) => [from, to])) {
-      const { history = [], wal = [] } = this.restore({ kind: 'lsn', lsn }, repositories) ?? {}
-      const reached = formatLsn(endLsnOf(wal, wal.length))
-      if (reached !== lsn) return `advertises ${lsn}, but a restore reaches ${reached}`
-      const starts = history.map(({ epoch, startLsn }) => ({ epoch, lsn: parseLsn(startLsn) }))
-      // A transaction's record has the epoch that its session read, but a switch has that of the segment's writer.
-      const foreign = wal.find(
-        ({ kind, epoch, startLsn }) =>
-          kind === 'switch' && epoch !== starts.findLast((start) => start.lsn <= startLsn)?.epoch,
-      )
-      if (foreign !== undefined)
-        return `restores discarded WAL of epoch ${foreign.epoch} at ${formatLsn(foreign.startLsn)}`
-    }
+    const lsn = this.window.ranges.at(-1)?.to.lsn
+    if (lsn === undefined) return null
+    const { history = [], wal = [] } = this.restore() ?? {}
+    const reached = formatLsn(endLsnOf(wal, wal.length))
+    if (reached !== lsn) return `advertises ${lsn}, but a restore reaches ${reached}`
+    const starts = history.map(({ epoch, startLsn }) => ({ epoch, lsn: parseLsn(startLsn) }))
+    // A transaction's record has the epoch that its session read, but a switch has that of the segment's writer.
+    const foreign = wal.find(
+      ({ kind, epoch, startLsn }) =>
+        kind === 'switch' && epoch !== starts.findLast((start) => start.lsn <= startLsn)?.epoch,
+    )
+    if (foreign !== undefined)
+      return `restores discarded WAL of epoch ${foreign.epoch} at ${formatLsn(foreign.startLsn)}`
     return null
   }
 }

@@ -63,7 +63,7 @@ export const patternMutations: readonly Mutation[] = [
     patches: [
       {
         file: 'orchestrator/controller/core/accepted-loss.ts',
-        before: 'needsRestore = restoreTarget(move) !== undefined',
+        before: 'needsRestore = isRestoreRequested(move)',
         after: 'needsRestore = false',
       },
     ],
@@ -74,7 +74,7 @@ export const patternMutations: readonly Mutation[] = [
     name: 'restored-node-votes',
     what: 'With commit: quorum, a node that was restored from a backup counts towards a majority.',
     breaks: 'contributing/safety.md#lost-disks',
-    patches: [{ file: restoring, before: 'empty = target !== undefined', after: 'empty = false' }],
+    patches: [{ file: restoring, before: 'empty = isRequested', after: 'empty = false' }],
     namedBy: ['no-loss', 'no-phantom', 'comes-back', 'as-fresh'],
     scheduleOptions: pilotLight,
   },

@@ -1,7 +1,7 @@
 // Indexes a history for the measurement of its incidents.
 import { isNamedRequest } from '#schema/load/http-template.ts'
 import type { Area } from '#schema/topology/sites.ts'
-import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import type { History } from '../history/history.ts'
 import { type AckedWrite, ackedWrites, type ClientOperation } from '../history/operations.ts'
@@ -104,26 +104,17 @@ function blindReads(reads: readonly ClientOperation[], causes: readonly Cause[])
 }
 
 /** Returns a function that gives an operation the outcome that counts for availability. */
-function availabilityOutcomes(
-  { record, operations }: History,
-  causes: readonly Cause[],
-  voided: ReadonlySet<ClientOperation>,
-) {
+function availabilityOutcomes({ operations }: History, causes: readonly Cause[], voided: ReadonlySet<ClientOperation>) {
   const reads = operations.filter(
     ({ kind, request, outcome }) => kind === 'read' && !isNamedRequest(request) && outcome === 'ok',
   )
   const blind = new Set(
     [...Map.groupBy(reads, ({ area }) => area).values()].flatMap((areaReads) => blindReads(areaReads, causes)),
   )
-  const deletions = record.faults
-    .filter(({ deletesData }) => deletesData)
-    .map(({ firstNs, healedNs }) => spanSince(record.originNs, { fromNs: firstNs, toNs: healedNs ?? record.endNs }))
   return (operation: ClientOperation): ClientOperation => {
     if (voided.has(operation)) return { ...operation, outcome: 'unknown' }
     if (!operation.stale) return operation
-    // Deleted data is unavailable until it has been restored.
-    const isDeleted = deletions.some(({ fromMs, toMs }) => operation.doneMs >= fromMs && operation.intendedMs < toMs)
-    return { ...operation, outcome: isDeleted || blind.has(operation) ? 'failed' : 'ok' }
+    return { ...operation, outcome: blind.has(operation) ? 'failed' : 'ok' }
   }
 }
 

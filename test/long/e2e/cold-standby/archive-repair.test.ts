@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { journal } from '#schema/journal/journal.ts'
 import { compareLsns } from '#services/shared/reference/epoch.ts'
-import { primaryOf, runSql, takeBackup } from '#shipped-stacks/reference/control/backups.ts'
 import { asReference, ordersView } from '#shipped-stacks/reference/control/data-set-view.ts'
 import { readRecoveryWindows } from '#shipped-stacks/reference/control/recovery-windows.ts'
+import { primaryOf, runOnPrimary } from '#test/rigs/fault-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { acquireSharedWorld, releaseSharedWorld, sharedWorldName } from '#test/rigs/take-world.ts'
@@ -18,7 +18,7 @@ const view = ordersView(asReference(world))
 
 /** Waits until every store has one range without gaps that reaches the present. */
 async function waitForContiguousWindows(): Promise<void> {
-  const lsn = await runSql(view, await primaryOf(view), 'SELECT pg_current_wal_flush_lsn()')
+  const lsn = await runOnPrimary(world, 'SELECT pg_current_wal_flush_lsn()')
   await eventually(`one range up to ${lsn} in every store`, async () => {
     const complete = (await readRecoveryWindows(view)).filter(
       ({ ranges, gaps }) => gaps.length === 0 && compareLsns(ranges[0]?.to.lsn ?? '0/0', lsn) >= 0,
@@ -38,13 +38,8 @@ void test('WAL that a store lost before it was copied is archived again, so the 
   await waitForContiguousWindows()
 })
 
-void test('archiving and backups continue across clock steps in both directions', async (context) => {
-  const target = `postgres.${await primaryOf(view)}`
-  const labels: string[] = []
+void test('archiving continues across clock steps in both directions', async (context) => {
+  const target = `postgres.${await primaryOf(world)}`
   for (const by of ['+30h', '-20m', '-5s'])
-    await tryFault(world, { kind: 'clock-skew', options: { target, by } }, context, async () => {
-      await waitForContiguousWindows()
-      labels.push((await takeBackup(view, 'incr')).label)
-    })
-  assert.deepEqual(labels, labels.toSorted())
+    await tryFault(world, { kind: 'clock-skew', options: { target, by } }, context, waitForContiguousWindows)
 })

@@ -1,4 +1,4 @@
-// Cold standby: a standby region is started and restored from backups. test/long/e2e/backups covers damaged backups and the failback.
+// Cold standby: a standby region is started and restored from backups. failback.test.ts covers the failback.
 // This world also covers dormant containers and the `app` setting, which saves starting another one.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'

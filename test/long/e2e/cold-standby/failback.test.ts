@@ -1,21 +1,53 @@
-// Cold standby: the home region is lost while the provisioner is down and the newest backup is damaged.
+// Cold standby: the home region is lost while the provisioner is down, and later fails back.
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { a } from '#test/fixtures/layouts.ts'
-import { checkout } from '#world/host/checkout.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { findStoredOrders } from '#test/rigs/find-stored-orders.ts'
 import { releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 import { assertRto } from '#test/rigs/short-drill.ts'
-import { downMs, runColdDrill } from '#test/rigs/cold-drill.ts'
+import { journal } from '#schema/journal/journal.ts'
 import { resultOf } from '#schema/journal/rules.ts'
 
 after(releaseSharedWorld)
 
-void test('a region is restored from the last intact backup once the provisioner recovers', async () => {
-  const { rto, rpo, lost, splitBrain, faults, rules, epochs, interruption, drill } = await runColdDrill(world)
+/** How long the provisioner stays down after the region is lost. */
+const downMs = 3000
+const method = [
+  { hold: '3s' },
+  { fault: { id: 'cloud', kind: 'provisioner-down', target: 'provisioner', background: true } },
+  { fault: { id: 'outage', kind: 'power-loss', target: 'region a' } },
+  { hold: `${downMs}ms` },
+  { heal: 'cloud' },
+  { 'wait-for': { event: 'failover-complete', within: '120s' } },
+  { hold: '4s' },
+  { heal: 'outage' },
+  { 'wait-for': { event: 'resynced', within: '120s' } },
+  { action: 'failback' },
+  { hold: '3s' },
+]
+const settings = [
+  'topology.pattern=cold-standby',
+  // A busy machine archives late.
+  'topology.max-loss=60s',
+  'load.rate=20/s',
+  'steady-state-hypothesis.p99=<= 2s',
+  'objectives={}',
+  `method=${JSON.stringify(method)}`,
+].flatMap((assignment) => ['--set', assignment])
+
+void test('a region is restored from its backups once the provisioner recovers', async () => {
+  const { stdout, stderr } = await firedrill(
+    'run',
+    'region-loss',
+    '--world',
+    world,
+    '--recreate',
+    '--json',
+    ...settings,
+  )
+  assert.notEqual(stdout, '', stderr)
+  const { rto, rpo, lost, splitBrain, faults, rules, epochs, interruption, drill } = journal.parse(JSON.parse(stdout))
   assert.equal(interruption, null)
   assert.match(epochs.map(({ region }) => region).join(), /^a,[bc],a$/)
   assert.ok((rto.firstWriteMs ?? 0) > downMs, `${drill}: first write after ${rto.firstWriteMs} ms`)
@@ -30,13 +62,6 @@ void test('a region is restored from the last intact backup once the provisioner
   assert.deepEqual([splitBrain.count, faults.filter(({ outside }) => outside)], [0, []], drill)
   for (const name of ['world-recovered', 'stores-agree'])
     assert.equal(resultOf({ rules }, name).status, 'pass', `${drill}: ${name}`)
-  assert.match(faults.find(({ id }) => id === 'rot')?.proof ?? '', /objects\.b: backup \S+I failed its checksum/)
-  const report = await readFile(join(checkout, 'drills', drill, 'report.html'), 'utf8')
-  // The primary may have replaced the damaged backup before the outage.
-  const [, damaged] = /(\d[\w-]+I)\/bundle\/\d+ is corrupt in objects\.b/.exec(report) ?? []
-  const [, restored] = /backup (\S+) \(\d+ MB\) and \d+ WAL/.exec(report) ?? []
-  assert.ok(damaged !== undefined && restored !== undefined, drill)
-  assert.notEqual(restored, damaged)
 })
 
 void test('heal and up do not start dormant containers', async () => {
