@@ -152,7 +152,7 @@ void test("a limit above the container's own, a pod as target and another stack'
     injectFault(world, 'drill', spec('memory-limit', `pod-${db1}`)),
     /a service that this topology has/,
   )
-  await assert.rejects(injectFault(world, 'drill', spec('postgres-crash', east)), /does not support/)
+  await assert.rejects(injectFault(world, 'drill', spec('fence-break', 'fence device')), /does not support/)
   assert.deepEqual(world.ledger, [])
 })
 

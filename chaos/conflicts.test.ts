@@ -33,7 +33,6 @@ void describe('pauses and kills', () => {
     [big, small, 'controller.c', 'paused'],
     [killed, powerLoss, 'redis.c', 'exited'],
     [powerLoss, killed, 'redis.c', 'exited'],
-    [spec('e', { kind: 'etcd-loss', target: 'etcd.c' }), powerLoss, 'etcd.c', 'exited'],
   ] as const)
     void test(`${one.kind} (${one.id}), then ${other.kind} (${other.id}): ${shared} stays ${state} until both are healed`, async () => {
       const world = createFakeWorld()

@@ -8,13 +8,12 @@ import { targetName } from '#schema/topology/service.ts'
 import { faultOf } from './library.ts'
 import { servicesOf } from './proof/targets.ts'
 
-const shared: readonly string[] = ['paused', 'dead', 'hung'] satisfies readonly SharedClaimType[]
+const shared: readonly string[] = ['paused', 'dead'] satisfies readonly SharedClaimType[]
 
 /** Verb phrases for conflict messages. */
 const claimPhrases: Readonly<Record<ClaimType, string>> = {
   paused: 'pauses',
   dead: 'kills',
-  hung: 'hangs',
   cpu: 'sets the CPU limit of',
   memory: 'sets the memory of',
   clock: 'sets the clock of',
@@ -36,7 +35,7 @@ export function parseClaim(claim: string): ParsedClaim {
 }
 
 /**
- * Whether two claims conflict. Different run states (paused, dead, hung) do. So does any of them with a damaged disk,
+ * Whether two claims conflict. Different run states (paused, dead) do. So does either of them with a damaged disk,
  * because stopping a service thaws its disks, and a cut disk prevents its start. Any other claim type conflicts only
  * with itself.
  */

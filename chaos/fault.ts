@@ -96,7 +96,7 @@ export interface Fault<
   readonly kind: string
   /** One-line description for `list faults`, editors and the fault reference. */
   readonly summary: string
-  /** A way to the same effect in a stack that lacks this kind, such as `disk-loss of the broker`. */
+  /** A way to the same effect in a stack that lacks this kind, such as `an exec step`. */
   readonly alternative?: string
   /** Default: any services, by name or by role. */
   readonly target?: z.ZodType<string>
@@ -159,8 +159,6 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, N
   readonly impliedSetting?: string
   /** Links on which the fault blocks all traffic of its class, at least intermittently. Default: none. */
   cuts?(topology: T, spec: Spec): readonly Link[]
-  /** An optional fault is skipped if its target is not running, and other heals do not wait for it. Default: false. */
-  isOptional?(spec: Spec): boolean
   /** The capability of the kernel that this form needs, or null. It is probed before the drill. */
   kernelNeeds?(topology: T, spec: Spec): KernelCapability | null
   /** Returns the reason why this world or machine does not support the fault, or null if it does. */

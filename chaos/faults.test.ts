@@ -7,7 +7,7 @@ import type { LedgerEntry } from '#schema/world/wan.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { leaseMs } from '#schema/faults/fault-lease.ts'
-import { FaultUnproven, NothingToBreak } from './fault.ts'
+import { FaultUnproven } from './fault.ts'
 import { healAll } from './heal.ts'
 import { healFault, injectFault, proveFault } from './inject.ts'
 import { parseFault } from './fault-schema.ts'
@@ -90,9 +90,9 @@ void test('a freeze fails verification if a pause failed silently', async () => 
 const crashed: LedgerEntry = {
   id: 'drill.crash',
   drill: 'drill',
-  kind: 'postgres-crash',
-  target: 'region a',
-  detail: { region: 'a' },
+  kind: 'process-crash',
+  target: 'postgres.a',
+  detail: { target: 'postgres.a', process: 'postgres', victims: {} },
   injectedNs: '1',
   expiresNs: '2',
 }
@@ -114,34 +114,10 @@ const agentStatus = (state: AgentStatus['state']): AgentStatus => ({
   systemIdentifier: '1',
 })
 
-void test('postgres-crash waits for the agent to detect the crash', async () => {
-  const world = createFakeWorld()
-  world.responses.set('postgres.a', [agentStatus('primary'), agentStatus('primary'), agentStatus('crashed')])
-  assert.match(await proveFault(world, crashed), /the agent of region a is running and reports crashed/)
-})
-
-void test('postgres-crash without a running postmaster throws and leaves the ledger empty', async () => {
-  const world = createFakeWorld()
-  const waits: string[] = []
-  const without = {
-    ...world,
-    exec: (_target: unknown, [, , script = '']: readonly string[]) => {
-      waits.push(/no postmaster ran for (\d+) s/.exec(script)?.[1] ?? '')
-      return Promise.resolve({ exitCode: 3, stdout: '', stderr: 'no postmaster ran' })
-    },
-  }
-  for (const optional of [true, false]) {
-    const spec = parseFault({ id: 'x', kind: 'postgres-crash', target: 'region a', optional })
-    await assert.rejects(injectFault(without, 'drill', spec), NothingToBreak)
-    assert.deepEqual(world.ledger, [])
-  }
-  assert.deepEqual(waits, ['3', '15'])
-})
-
-void test('postgres-crash is healed once the agent responds, even if the node still needs a rebuild', async () => {
+void test('a crash of Postgres is healed once the agent responds, even if the node still needs a rebuild', async () => {
   const world = createFakeWorld()
   world.responses.set('postgres.a', [agentStatus('crashed'), { ...agentStatus('stopped'), consistent: false }])
-  assert.match(await healFault(world, crashed), /Postgres will start after it is rebuilt/)
+  assert.match(await healFault(world, crashed), /its server responds/)
 })
 
 void test('a partial injection is rolled back immediately', async () => {

@@ -12,7 +12,7 @@ import { clockFolder, clockReceiptsFile, clockSettingFile } from '#schema/faults
 import { servicesInTarget } from '#schema/faults/fault-target.ts'
 import { checkContainersRunning, containersInState } from '../proof/containers.ts'
 import { type Fault, FaultUnproven, NothingToBreak } from '../fault.ts'
-import { ContainerProcesses, type Process } from '../proof/processes.ts'
+import { ContainerProcesses, type ProcessIdentity } from '../proof/processes.ts'
 import { servicesOf } from '../proof/targets.ts'
 
 const skewDetail = z.object({
@@ -60,7 +60,7 @@ async function readReceipts(world: ContainerWorld, service: Service, entry: Ledg
   const servers = all.filter(({ pid, name }) => earlier.includes(pid) && !wrapperName.test(name))
   const argv = ['sh', '-c', printReceipts, 'sh', ...servers.map(({ pid }) => String(pid))]
   const receipts = (await world.exec(fileOwnerOf(service), argv)).stdout.split('\n')
-  const namesOf = (processes: readonly Process[]) => new Set(processes.map(({ name }) => name))
+  const namesOf = (processes: readonly ProcessIdentity[]) => new Set(processes.map(({ name }) => name))
   const loaded = namesOf(servers.filter(({ name }, index) => receipts[index]?.endsWith(name)))
   const skewed = namesOf(servers.filter(({ name }, index) => receipts[index] === settingOf(entry) + name))
   return { skewed: [...skewed], unaffected: [...namesOf(servers).difference(loaded)] }

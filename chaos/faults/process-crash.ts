@@ -119,7 +119,7 @@ export const processCrash: Fault<Topology, typeof options> = {
         if (victim !== undefined && victim.pid !== 1) {
           const { wallOffsetMs, errorNs } = await readClockOffset(world, targetName(service))
           const atMs =
-            (await new ContainerProcesses(world, service).signal(victim, 'KILL')) - wallOffsetMs - Number(errorNs) / 1e6
+            (await new ContainerProcesses(world, service).kill(victim)) - wallOffsetMs - Number(errorNs) / 1e6
           // The other containers can have a skewed clock.
           return service.pod !== undefined || service.role === 'steering' ? atMs : wallMs
         }

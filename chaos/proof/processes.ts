@@ -1,4 +1,4 @@
-// Lists and signals processes inside a container, using only /proc and a shell.
+// Lists and kills processes inside a container, using only /proc and a shell.
 import { z } from 'zod'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#schema/topology/service.ts'
@@ -18,11 +18,6 @@ export const processIdentity = z.object({
 })
 export type ProcessIdentity = Readonly<z.infer<typeof processIdentity>>
 
-export interface Process extends ProcessIdentity {
-  /** Whether a signal such as SIGSTOP has suspended the process. */
-  readonly isStopped: boolean
-}
-
 // One line each: pid, parent, state, start, name, title. The first line is the shell's own pid.
 const listing = `echo $$
 for folder in /proc/[0-9]*; do
@@ -31,20 +26,20 @@ for folder in /proc/[0-9]*; do
   printf '%s\\t%s\\t%s\\t%s\\t%s\\t%s\\n' \${folder#/proc/} $2 $1 \${20} "$name" "$(tr '\\0\\n\\t' '   ' <$folder/cmdline 2>/dev/null)"
 done`
 
-/** Sends the signal $1 to the process $2 if it is still the one that started at $3. Prints the wall time in ms first. */
-const signalling = `IFS= read -r line </proc/$2/stat && signal=$1 && pid=$2 && started=$3 && set -- \${line##*) } && [ \${20} = $started ] && date +%s%3N && kill -$signal $pid`
+/** Kills the process $1 if it is still the one that started at $2. Prints the wall time in ms first. */
+const killing = `IFS= read -r line </proc/$1/stat && pid=$1 && started=$2 && set -- \${line##*) } && [ \${20} = $started ] && date +%s%3N && kill -KILL $pid`
 
-export function parseProcessList(text: string): readonly Process[] {
+export function parseProcessList(text: string): readonly ProcessIdentity[] {
   const [own = '', ...lines] = text.split('\n')
   return lines.flatMap((line) => {
     const [pid = '', parent, state, started, name = '', title = ''] = line.split('\t')
     if (pid === '' || /^(docker-init|tini)$/.test(name) || pid === own || parent === own || state === 'Z') return []
-    return [{ pid: Number(pid), startedTicks: Number(started), name, title: title.trim(), isStopped: state === 'T' }]
+    return [{ pid: Number(pid), startedTicks: Number(started), name, title: title.trim() }]
   })
 }
 
 /** Returns the oldest process whose name, program or command-line prefix matches `wanted`. */
-export function findProcess(processes: readonly Process[], wanted: string): Process | null {
+export function findProcess(processes: readonly ProcessIdentity[], wanted: string): ProcessIdentity | null {
   const found = processes.filter((candidate) => isCalled(candidate, wanted))
   return found.toSorted((left, right) => left.startedTicks - right.startedTicks || left.pid - right.pid)[0] ?? null
 }
@@ -52,7 +47,7 @@ export function findProcess(processes: readonly Process[], wanted: string): Proc
 /** The title that a server gives its workers: `SERVER: DUTY` or `SERVER: CLUSTER: DUTY`. SERVER may be redacted. */
 export const workerTitle = /^([\w*]+): (?:\S+: )?(.*)$/
 
-function isCalled({ name, title }: Process, wanted: string): boolean {
+function isCalled({ name, title }: ProcessIdentity, wanted: string): boolean {
   const [, server, duty] = workerTitle.exec(title) ?? []
   const program = title.split(' ')[0]?.split('/').at(-1)
   if (name === wanted || program === wanted || title.startsWith(wanted)) return true
@@ -69,13 +64,13 @@ export class ContainerProcesses {
   }
 
   /** Excludes an init process, zombies and the listing script. */
-  async list(): Promise<readonly Process[]> {
+  async list(): Promise<readonly ProcessIdentity[]> {
     const { stdout } = await this.#world.execWithTools(this.#container, ['sh', '-c', listing])
     return parseProcessList(stdout)
   }
 
   /** @throws NothingToBreak if the container is not running or has no matching process */
-  async find(wanted: string): Promise<Process> {
+  async find(wanted: string): Promise<ProcessIdentity> {
     const [world, container] = [this.#world, targetName(this.#container)]
     if ((await checkContainersRunning(world, [this.#container])) !== null)
       throw new NothingToBreak(`${container} is not running`)
@@ -90,8 +85,8 @@ export class ContainerProcesses {
   }
 
   /** Does nothing if the process has already exited. @returns the wall time just before the signal in ms, or 0 if unknown */
-  async signal(process: Pick<Process, 'pid' | 'startedTicks'>, signal: 'KILL' | 'STOP' | 'CONT'): Promise<number> {
-    const argv = ['sh', '-c', signalling, 'sh', signal, String(process.pid), String(process.startedTicks)]
+  async kill({ pid, startedTicks }: ProcessIdentity): Promise<number> {
+    const argv = ['sh', '-c', killing, 'sh', String(pid), String(startedTicks)]
     const { stdout } = await this.#world.execWithTools(this.#container, argv)
     return Number.parseInt(stdout, 10) || 0
   }

@@ -293,7 +293,7 @@ void test('only faults without claims are instantaneous', () => {
     momentary.add(kind)
     assert.ok(handler.claims === undefined, kind)
   }
-  assert.deepEqual([...momentary].toSorted(), ['postgres-crash', 'process-crash', 'redis-empty', 'rolling-restart'])
+  assert.deepEqual([...momentary].toSorted(), ['process-crash', 'rolling-restart'])
 })
 
 const anything = z.unknown()

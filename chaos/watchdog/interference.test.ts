@@ -240,7 +240,7 @@ void describe('attributing events to the drill', () => {
   })
 
   void test('a heal may restart its containers more than once', () => {
-    const lost = entryOf('kafka-loss', 'kafka.a', 9, { healing: true, healingNs: `${at(14)}` })
+    const lost = entryOf('disk-loss', 'kafka.a', 9, { healing: true, healingNs: `${at(14)}` })
     const heal = [
       ['kafka.a', 'kill', 9.1],
       ['kafka.a', 'die', 9.2],

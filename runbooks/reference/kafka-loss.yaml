@@ -6,7 +6,7 @@ objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 method:
   - hold: 15s
-  - fault: { id: broker, kind: kafka-loss, target: kafka.primary, data: lost }
+  - fault: { id: broker, kind: disk-loss, target: kafka.primary }
   - hold: 10s
     expect: { failed: 0 }
   - heal: broker
@@ -25,7 +25,7 @@ advice:
     A failed request means that the request path depends on Kafka. For orders missing in a, check the backfill with
     `firedrill logs bridge.a`. For orders missing in b or c, check the relay with `firedrill logs gate.a`.
   variations: >-
-    `--set 'method[1].fault.data=kept'` keeps the disk. `--set 'method[1].fault.target=kafka.b'` targets a standby,
+    `--set 'method[1].fault.kind=container-kill'` keeps the disk. `--set 'method[1].fault.target=kafka.b'` targets a standby,
     which only delays outbox cleanup.
   manual-response:
     - Do not restore the log from a backup, because its offsets would not match the bridges' positions.

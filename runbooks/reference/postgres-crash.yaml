@@ -6,7 +6,7 @@ objectives: { rto: 8s, rto-first-write: 3s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 method:
   - hold: 15s
-  - fault: { id: crash, kind: postgres-crash, target: region of primary }
+  - fault: { id: crash, kind: process-crash, target: postgres.primary, process: postgres }
   - wait-for: { event: failover-complete, within: 30s }
   - hold: 20s
   - heal: crash

@@ -6,14 +6,15 @@ objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.7 }
 method:
   - hold: 15s
-  - fault: { id: memory, kind: redis-empty, target: redis.primary }
-  - hold: 15s
+  - fault: { id: memory, kind: disk-loss, target: redis.primary }
+  - hold: 5s
     expect: { failed: 0 }
   - heal: memory
-  - hold: 10s
+  - hold: 15s
+    expect: { failed: 0 }
 advice:
   background: >-
-    Redis in region a loses all keys at once and keeps running. The drill verifies that Postgres can handle the reads
+    Redis in region a is killed, and restarts without its keys. The drill verifies that Postgres can handle the reads
     without it, and that every projection is rebuilt with each acknowledged order exactly once.
   expected: >-
     Reads use the local Postgres until the cache is warm. The region's consumer finds that its offset is gone and

@@ -6,7 +6,7 @@ objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.7 }
 method:
   - hold: 15s
-  - fault: { id: silence, kind: redis-hang, target: redis.primary }
+  - fault: { id: silence, kind: container-pause, target: redis.primary }
   - hold: 20s
     expect: { failed: 0 }
   - heal: silence
@@ -14,7 +14,7 @@ method:
   - hold: 10s
 advice:
   background: >-
-    Redis in region a accepts connections but never responds. Its container keeps running and its data is intact. A
+    Redis in region a is paused, so it accepts connections but never responds. Its data is intact. A
     crashed Redis refuses connections immediately, but a hung one adds the timeout to every read. The drill tests the
     gate's cache timeout, and the report shows the added latency for each area.
   expected: >-

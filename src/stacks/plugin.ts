@@ -26,7 +26,6 @@ export { DecisionNeeded } from '#world/existing.ts'
 export type { Gateway, GatewayCall } from '#world/gateway.ts'
 export { stateFolder } from '#world/host/checkout.ts'
 export { firedrill } from '#world/host/checkout.ts'
-export { readClockOffset } from '#world/host-clocks.ts'
 export { setupFile, setupProgress } from '#world/reset/data-state.ts'
 export type { ContainerWorld } from '#world/running-world.ts'
 export { readAgents, steeringProblems, waitForSteering } from '#world/steering/agents.ts'
@@ -40,14 +39,7 @@ export { monitorRivalPrimaries } from '#run/final-state/recovery-wait.ts'
 
 // Faults.
 export { claimsOfOtherFaults } from '#chaos/conflicts.ts'
-export {
-  type Fault,
-  type FaultOnset,
-  type FaultOptionError,
-  type FaultStep,
-  FaultUnproven,
-  NothingToBreak,
-} from '#chaos/fault.ts'
+export { type Fault, type FaultOnset, type FaultOptionError, type FaultStep, FaultUnproven } from '#chaos/fault.ts'
 export { clockSkew } from '#chaos/faults/clock-skew.ts'
 export { commandFault } from '#chaos/faults/command.ts'
 export { diskLoss } from '#chaos/faults/disk-faults.ts'
@@ -55,11 +47,10 @@ export { processCrashWith } from '#chaos/faults/process-crash.ts'
 export { genericContainerKill, genericPartition, genericPowerLoss } from '#chaos/library.ts'
 export { surveyDelay } from '#chaos/faults/service-traffic.ts'
 export { inspectContainers } from '#chaos/proof/containers.ts'
-export { runInside, runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
+export { runInside, runningContainerNames } from '#chaos/proof/network-probes.ts'
 export { countClosed } from '#chaos/proof/pod-sockets.ts'
 export { thaw } from '#chaos/proof/pausing.ts'
 export { podsOf, removeTable, runInEach, tableOf } from '#chaos/proof/pod-rules.ts'
-export { ContainerProcesses } from '#chaos/proof/processes.ts'
 export { awaitRequest, countMessages } from '#chaos/proof/restarts.ts'
 export {
   linkSurvey,

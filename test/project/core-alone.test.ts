@@ -22,7 +22,7 @@ test('the core validates a runbook for a compose stack, and asks for a topology 
 
 test('a built-in runbook may name a fault kind of a removed stack in a step for that stack only', async () => {
   const validate = (condition: string) => {
-    const steps = `[{ hold: 1s }, { fault: { id: cache, kind: redis-empty, target: region a }, ${condition} }]`
+    const steps = `[{ hold: 1s }, { fault: { id: fence, kind: fence-break, target: fence device }, ${condition} }]`
     writeFileSync(
       join(copy.path, 'runbooks/cluster/planted.yaml'),
       `title: Planted\nload: { rate: 30/s }\nmethod: ${steps}\n`,
@@ -33,5 +33,5 @@ test('a built-in runbook may name a fault kind of a removed stack in a step for 
   assert.equal(skipped.exitCode, 0, skipped.stdout + skipped.stderr)
   const included = await validate('only: compose')
   assert.equal(included.exitCode, 3)
-  assert.match(included.stdout + included.stderr, /redis-empty/)
+  assert.match(included.stdout + included.stderr, /fence-break/)
 })

@@ -57,11 +57,11 @@ export const networkFaultVariants: readonly (readonly [FaultExample, RegExp])[] 
 ]
 
 export const storeFaultVariants: readonly FaultExample[] = [
-  { kind: 'etcd-loss', options: { target: 'etcd.*' } },
-  { kind: 'kafka-loss', options: { target: 'kafka.a', data: 'kept' } },
-  { kind: 'kafka-loss', options: { target: 'kafka.a', data: 'lost' } },
+  { kind: 'container-kill', options: { target: 'etcd.*' } },
+  { kind: 'container-kill', options: { target: 'kafka.a' } },
+  { kind: 'disk-loss', options: { target: 'kafka.a' } },
   // One of the brokers that refill this one was itself refilled in the previous case.
-  { kind: 'kafka-loss', options: { target: 'kafka.b', data: 'lost' } },
+  { kind: 'disk-loss', options: { target: 'kafka.b' } },
   { kind: 'disk-error', options: { target: 'kafka.a, redis.a, etcd.a' } },
   { kind: 'disk-loss', options: { target: 'postgres.b, etcd.b' } },
 ]

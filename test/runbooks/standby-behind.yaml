@@ -16,7 +16,7 @@ method:
       bandwidth: 384kbit
       background: true
   - hold: 15s
-  - fault: { id: crash, kind: postgres-crash, target: region of primary }
+  - fault: { id: crash, kind: process-crash, target: postgres.primary, process: postgres }
   - wait-for: { event: failover-complete, within: 45s }
   - hold: 15s
   - heal: behind

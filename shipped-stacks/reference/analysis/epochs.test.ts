@@ -20,7 +20,7 @@ void test('a fault that cannot cause a failover does not explain a new epoch', (
     return measure({ ...record, events: [taken] }).falseFailovers
   }
   assert.equal(falseFailovers({ kind: 'clock-skew', target: 'app.c', by: '+90s' }), 1)
-  assert.equal(falseFailovers({ kind: 'redis-empty', target: 'redis.a' }), 1)
+  assert.equal(falseFailovers({ kind: 'container-kill', target: 'redis.a' }), 1)
   assert.equal(falseFailovers({ kind: 'power-loss', target: 'region c' }), 1)
   assert.equal(falseFailovers({ kind: 'container-kill', target: 'controller.b' }), 1)
   assert.equal(falseFailovers({ kind: 'power-loss', target: 'region a' }), 0)

@@ -2,14 +2,14 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { electorateOf, isElector, majorityOf } from '#schema/topology/layout.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import type { Target } from '#schema/topology/service.ts'
-import { diskLoss, type Fault, servicesOf } from '#stacks/plugin.ts'
-import { claimOn } from '#schema/faults/claims.ts'
+import { diskLoss, type Fault, runningContainerNames, servicesOf } from '#stacks/plugin.ts'
+import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#schema/faults/claims.ts'
 import { parseOrDefault } from '#schema/faults/fault-target.ts'
 import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
 import { readObjectStoreStatus } from '../control/object-stores.ts'
-import { findPrimary, nodeStatus, storeLoss } from './stores.ts'
-import { checkBrokerRecovered } from './kafka-loss.ts'
-import { checkMemberRecovered } from './etcd-loss.ts'
+import { findPrimary, nodeStatus } from './stores.ts'
+import { checkBrokerRecovered } from './kafka-recovery.ts'
+import { checkMemberRecovered } from './etcd-recovery.ts'
 
 /** Returns evidence once the node is fully rebuilt, or is up with no primary to rebuild from; otherwise null. */
 async function nodeIsBack(view: DataSetView, region: Region): Promise<string | null> {
@@ -38,7 +38,17 @@ async function isBack(
 
 export const referenceDiskLoss: Fault<ReferenceTopology> = {
   ...diskLoss,
-  isHealed: storeLoss(isBack).isHealed,
+  async isHealed(world, entry, claimOwners = noClaims) {
+    const running = await runningContainerNames(world)
+    const targets = servicesOf(world.topology, entry.target)
+    // A store that is still starting does not respond.
+    const checks = unclaimedTargets(targets, 'dead', claimOwners).map((target) =>
+      isBack(world, target, running).catch(() => null),
+    )
+    const evidence = await Promise.all(checks)
+    if (evidence.includes(null)) return null
+    return `${evidence.join('; ')}${describeClaims(targets, 'dead', claimOwners)}`.replace(/^; /, '')
+  },
   generate(random, topology) {
     const fault = diskLoss.generate!(random, topology)
     // Object stores and asynchronous primaries have the only copy of recent writes.

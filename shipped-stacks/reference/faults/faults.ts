@@ -3,13 +3,8 @@ import { clockSkew, type Fault, processCrashWith } from '#stacks/plugin.ts'
 import { hasClockLibrary, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { regionOf } from '#schema/faults/fault-target.ts'
 import { referenceDiskLoss } from './disk-loss.ts'
-import { etcdLoss } from './etcd-loss.ts'
 import { fenceBreak } from './fence-break.ts'
-import { kafkaLoss } from './kafka-loss.ts'
-import { postgresCrash } from './postgres-crash.ts'
 import { noCapacity, provisionerDown } from './provisioner-faults.ts'
-import { redisEmpty } from './redis-empty.ts'
-import { redisHang } from './redis-hang.ts'
 import { replicationLag } from './replication-lag.ts'
 import { checkPostgresRecovered } from './stores.ts'
 
@@ -27,13 +22,8 @@ const referenceClockSkew: Fault<ReferenceTopology> = {
 export const referenceFaults: readonly Fault<ReferenceTopology>[] = [
   processCrash,
   replicationLag,
-  postgresCrash,
   referenceDiskLoss,
   referenceClockSkew,
-  redisEmpty,
-  redisHang,
-  kafkaLoss,
-  etcdLoss,
   fenceBreak,
   provisionerDown,
   noCapacity,

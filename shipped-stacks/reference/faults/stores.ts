@@ -1,29 +1,9 @@
-// Queries and behavior shared by the Postgres, Kafka, Redis and etcd faults.
-import {
-  type Fault,
-  FaultUnproven,
-  NothingToBreak,
-  runningContainerNames,
-  runningServicesOf,
-  servicesOf,
-} from '#stacks/plugin.ts'
+// Queries that show whether a store has recovered from a fault.
 import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { otherElectors } from '#schema/topology/layout.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
 import type { LinkClass, Region } from '#schema/topology/sites.ts'
 import { type KafkaSession, withTopicPrefix } from '#services/shared/clients/kafka.ts'
-import { type Target, targetName } from '#schema/topology/service.ts'
-import { regionsDependingOn } from '#schema/faults/fault-target.ts'
-import {
-  claimOn,
-  type ClaimOwners,
-  describeClaims,
-  noClaims,
-  type SharedClaimType,
-  unclaimedTargets,
-} from '#schema/faults/claims.ts'
-import { containerFaultStatus } from '#schema/faults/fault-status.ts'
-import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
@@ -31,20 +11,6 @@ import { queryAgent } from '../control/view-world.ts'
 
 export interface OpenSession extends AsyncDisposable {
   readonly session: KafkaSession
-}
-
-/** Runs a script in a container and returns its stdout. @throws FaultUnproven if it fails */
-export async function runShellScript(world: ReferenceWorld, target: Target, script: string): Promise<string> {
-  const { exitCode, stdout, stderr } = await world.exec(target, ['sh', '-c', script])
-  if (exitCode !== 0) throw new FaultUnproven(`"${script}" failed in ${targetName(target)}: ${stderr.trim()}`)
-  return stdout
-}
-
-/** @throws NothingToBreak if no target is running */
-export async function runningTargets(world: ReferenceWorld, target: string): Promise<readonly Target[]> {
-  const found = await runningServicesOf(world, target)
-  if (found.length === 0) throw new NothingToBreak(`${target} is not running`)
-  return found
 }
 
 /** Opens a session to a region's Kafka through the gateway, scoped to the data set's topics. */
@@ -90,49 +56,6 @@ export async function reachableRegions(
         ((link.from === region && link.to === other) || (link.from === other && link.to === region)),
     )
   return otherElectors(world.topology, region).filter((other) => !fenced.includes(other) && !isCut(other))
-}
-
-/** Returns evidence that the restarted container has recovered; null until then. */
-type RecoveryCheck = (world: ReferenceWorld, target: Target, running: ReadonlySet<string>) => Promise<string | null>
-
-/** The behavior of a fault that kills stores, and restarts them in its heal. */
-export function storeLoss(checkRecovered: RecoveryCheck) {
-  return {
-    affectedRegions: (topology, target) => regionsDependingOn(topology, servicesOf(topology, target)),
-    claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
-    endedIn: (topology, entry, snapshot) => containerFaultStatus(servicesOf(topology, entry.target), 'dead', snapshot),
-
-    async inject(world, entry) {
-      const targets = await runningTargets(world, entry.target)
-      return world.wan.time(() => world.kill(targets))
-    },
-
-    heal(world, entry, claimOwners = noClaims) {
-      const targets = unclaimedTargets(servicesOf(world.topology, entry.target), 'dead', claimOwners)
-      return world.start(targets)
-    },
-
-    isHealed: async (world, entry, claimOwners = noClaims) => {
-      const running = await runningContainerNames(world)
-      const targets = servicesOf(world.topology, entry.target)
-      const evidence = unclaimedTargets(targets, 'dead', claimOwners).map((target) =>
-        checkRecovered(world, target, running).catch(() => null),
-      )
-      return describeRecovery(await Promise.all(evidence), targets, 'dead', claimOwners)
-    },
-  } satisfies Partial<Fault<ReferenceTopology>>
-}
-
-/** Joins the recovery evidence of each container and lists remaining claims. Returns null if any evidence is still null. */
-export function describeRecovery(
-  evidence: readonly (string | null)[],
-  targets: readonly Target[],
-  type: SharedClaimType,
-  claimOwners: ClaimOwners,
-): string | null {
-  return evidence.includes(null)
-    ? null
-    : `${evidence.join('; ')}${describeClaims(targets, type, claimOwners)}`.replace(/^; /, '')
 }
 
 const requestTimeoutMs = 1500

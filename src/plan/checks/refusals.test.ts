@@ -72,7 +72,7 @@ void test('the suggested minimum hold duration is accepted', () => {
 
 for (const fault of [
   'kind: process-crash, target: app.na, process: node',
-  'kind: redis-empty, target: redis.eu',
+  'kind: container-kill, target: redis.eu',
   'kind: health-check-blind, target: glb.a',
 ])
   void test(`reports a service that does not exist in its site: ${fault}`, () => {

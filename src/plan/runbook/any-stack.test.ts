@@ -81,14 +81,14 @@ void test('does not assume that the primary stays', () => {
 void test('skips an unsupported optional step, with its heal and its objectives', () => {
   const { method, objectives } = parse(
     [
-      'fault: { id: x, kind: redis-hang, target: redis.a }, optional: true',
+      'fault: { id: x, kind: fence-break, target: fence device }, optional: true',
       'heal: x',
       'action: failback, optional: true',
       `${outage}, optional: true`,
     ],
     'objectives: { failback-failed: 0 }',
   )
-  const noFault = 'the plain stack does not support the fault redis-hang'
+  const noFault = 'the plain stack does not support the fault fence-break'
   assert.deepEqual(
     method.map(({ skipped }) => skipped),
     [noFault, noFault, 'the plain stack has no failback command', undefined],
@@ -117,7 +117,7 @@ void test('accepts exec steps, http steps and probes', () => {
 for (const [step, rest, expected] of [
   ['action: failback', '', 'has no failback command'],
   ['wait-for: { event: suspected }', '', 'does not report when it suspects'],
-  ['fault: { id: x, kind: redis-hang, target: redis.a }', '', 'does not support the fault redis-hang'],
+  ['fault: { id: x, kind: fence-break, target: fence device }', '', 'does not support the fault fence-break'],
   ['fault: { id: x, kind: partition, target: region home, class: kafka }', '', 'no traffic of the class kafka'],
   ['fault: { id: x, kind: container-kill, target: pod-db1 }', '', 'no service "pod-db1"'],
   ['exec: { command: ls }', '', 'Pass --allow-exec'],
@@ -144,6 +144,6 @@ void test('refuses a topology setting or a workload that the stack lacks', async
 })
 
 void test('rejects a runbook whose faults are all skipped, because it would test nothing', () => {
-  const steps = ['fault: { id: x, kind: redis-hang, target: redis.a }, optional: true', 'hold: 4s']
+  const steps = ['fault: { id: x, kind: fence-break, target: fence device }, optional: true', 'hold: 4s']
   assert.throws(() => parse(steps, 'objectives: { rpo: 0s }'), /would test nothing/)
 })

@@ -87,13 +87,13 @@ void test('rejects faults on stopped or scaled-down standby services, unless the
     'hold: 9s',
   ]
   assertRunbookRejected(
-    { method: hit('redis-empty', 'redis.b') },
+    { method: hit('container-pause', 'redis.b') },
     /target: .*redis\.b is dormant.*Choose another target/,
     pilot,
   )
   assertRunbookRejected({ method: hit('cpu-starvation', 'app.c') }, /the stack sets the CPU limit of app\.c/, warm)
-  assert.deepEqual(problemsIn({ method: hit('redis-empty', 'redis.b') }, warm), [])
+  assert.deepEqual(problemsIn({ method: hit('container-pause', 'redis.b') }, warm), [])
   assert.deepEqual(problemsIn({ method: hit('power-loss', 'region b') }, pilot), [])
-  const moved = ['action: { kind: switchover, to: b }', 'hold: 9s', ...hit('redis-empty', 'redis.b')]
+  const moved = ['action: { kind: switchover, to: b }', 'hold: 9s', ...hit('container-pause', 'redis.b')]
   assert.deepEqual(problemsIn({ method: moved }, pilot), [])
 })

@@ -33,10 +33,7 @@ const stoppedStates: Readonly<Record<string, string>> = {
   'container-kill': 'down',
   'docker-kill': 'down',
   'disk-loss': 'down',
-  'etcd-loss': 'down',
-  'kafka-loss': 'down',
   'process-crash': 'process killed',
-  'postgres-crash': 'process killed',
   'database-failover': 'failing over',
 }
 /** Roles are sampled about once a second. */

@@ -153,13 +153,6 @@ void test('a fault that finds nothing to break leaves no record', async () => {
   assert.deepEqual(rig.faults.records, [])
 })
 
-void test('records a one-off fault as momentary', async () => {
-  const rig = createRig()
-  rig.world.onExec = (_container, argv) => (argv.includes('GET') ? 'd.x 7' : '7')
-  await rig.faults.inject(spec({ kind: 'redis-empty', target: 'redis.b' }), noteIn(rig))
-  assert.equal(rig.faults.records[0]?.momentary, true)
-})
-
 void test('records when a killed process restarts, without waiting for the heal', { timeout: 20_000 }, async () => {
   const rig = createRig()
   let isKilled = false
@@ -171,6 +164,7 @@ void test('records when a killed process restarts, without waiting for the heal'
   }
   await rig.faults.inject(spec({ kind: 'process-crash', target: 'app.b', process: 'node' }), noteIn(rig))
   const availableNs = (): string | null | undefined => rig.faults.records[0]?.availableNs
+  assert.equal(rig.faults.records[0]?.momentary, true)
   assert.equal(availableNs(), null)
   started = 80
   while (availableNs() === null) await new Promise((resolve) => setTimeout(resolve, 50))

@@ -8,7 +8,7 @@ import type { LedgerEntry } from '#schema/world/wan.ts'
 import { sanitizeLine } from '#schema/names.ts'
 import { listServices } from '#world/registry.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
-import { type FaultOnset, type FaultStep, InjectionFailed, isMomentary, NothingToBreak } from '#chaos/fault.ts'
+import { type FaultOnset, type FaultStep, InjectionFailed, isMomentary } from '#chaos/fault.ts'
 import { undoFaultWithRetry } from '#chaos/heal.ts'
 import { type InjectedFault, injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
 import { recordFailedHeal } from '#chaos/unhealed.ts'
@@ -34,7 +34,6 @@ interface LiveFault {
   record: FaultRecord
   /** The heal in progress, if any. It may overlap later steps, because it can depend on other faults being healed. */
   healing: Promise<string> | null
-  readonly healsInBackground: boolean
   /** Set if a person caused the fault. It enters the ledger only if the drill has to heal it. */
   readonly isAdopted?: true
   /** Set if a person ended the fault. */
@@ -154,7 +153,7 @@ export class LiveFaults {
     const entry = { id: `${drill}.${id}`, drill, kind, target, detail: {}, ...leaseFrom(atNs) }
     const record = newRecord({ id, kind, target, background, isolatedAreas: [] }, { firstNs: atNs, lastNs: atNs })
     record.proof = 'reported by Docker'
-    this.#faults.push({ entry, record, healing: null, healsInBackground: false, isAdopted: true })
+    this.#faults.push({ entry, record, healing: null, isAdopted: true })
   }
 
   /** Asks the fault's target whether the fault has ended. */
@@ -213,7 +212,7 @@ export class LiveFaults {
 
   /**
    * @param requestedTarget the target as the runbook states it
-   * @returns when the fault took effect, or null if an optional fault was skipped
+   * @returns when the fault took effect
    * @throws Error if the fault could not be injected or fully verified
    */
   async inject(
@@ -222,10 +221,9 @@ export class LiveFaults {
     requestedTarget = spec.target,
     members: string[] = [],
     step?: FaultStep,
-  ): Promise<FaultOnset | null> {
+  ): Promise<FaultOnset> {
     const { world, drill, collector } = this.#context
     await this.#monitor.start()
-    const isOptional = faultOfWorld(this.#context.world, spec.kind).isOptional?.(spec) ?? false
     const { id, kind, target, background } = spec
     const role = requestedTarget === target ? {} : { requestedTarget, members }
     const identity = { id, kind, target, background, ...role, isolatedAreas: [...isolatedAreas(world.topology, spec)] }
@@ -237,9 +235,7 @@ export class LiveFaults {
       injected = await injectFault(world, drill, spec, step, onBegin)
     } catch (error) {
       if (error instanceof InjectionFailed) this.#keepBroken(identity, error)
-      if (!(error instanceof NothingToBreak && isOptional)) throw error
-      note(`skipped: ${error.message}`)
-      return null
+      throw error
     } finally {
       this.#injecting.delete(id)
     }
@@ -249,7 +245,6 @@ export class LiveFaults {
       entry,
       record: newRecord(identity, onset),
       healing: null,
-      healsInBackground: isOptional,
     }
     if (isPermanent(spec)) fault.record.permanent = true
     this.#faults.push(fault)
@@ -267,7 +262,7 @@ export class LiveFaults {
     const record = brokenRecord(identity, error)
     if (error.isUndone) this.#broken.push(record)
     else {
-      this.#faults.push({ entry: error.entry, record, healing: null, healsInBackground: false })
+      this.#faults.push({ entry: error.entry, record, healing: null })
       this.#keepRenewing()
     }
   }
@@ -321,8 +316,6 @@ export class LiveFaults {
     const fault = this.#faults.find((candidate) => candidate.record.id === id)
     if (fault === undefined || fault.record.healedNs !== null) return this.#context.hosts.heal(id, note)
     fault.healing ??= this.#heal(fault, note)
-    // `healRest` checks the result at the end of the method.
-    if (fault.healsInBackground) return void fault.healing.catch(() => {})
     try {
       note(await fault.healing)
     } catch (error) {

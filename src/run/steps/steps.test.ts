@@ -45,12 +45,6 @@ function runbookWith(method: readonly unknown[]): Runbook {
   return referenceRunbookSchema.parse(runbookInput(method))
 }
 
-const noPostmaster: Awaited<ReturnType<ContainerWorld['exec']>> = {
-  exitCode: 3,
-  stdout: '',
-  stderr: 'no postmaster ran',
-}
-
 /** Steps on a fake world that logs every request. */
 interface Rig {
   readonly steps: StepRunner
@@ -60,17 +54,12 @@ interface Rig {
   readonly progress: string[]
 }
 
-function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new AbortController().signal): Rig {
+function createRig(testRunbook: Runbook, signal = new AbortController().signal): Rig {
   const progress: string[] = []
   const fake = createFakeWorld()
   const requests: string[] = []
   const world: ContainerWorld = {
     ...fake,
-    // The fake world handles the handshake probes. Any other command is the crash.
-    exec: async (target, argv) => {
-      const timed = await fake.exec(target, argv)
-      return timed.stdout === '' ? killed : timed
-    },
     ...overrideGateway(fake, {
       control: (host, call) => {
         requests.push(host)
@@ -105,33 +94,10 @@ function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new Abo
   return { steps, requests, fake, progress }
 }
 
-const crash = { id: 'crash', kind: 'postgres-crash', target: 'region a' }
+const crash = { id: 'crash', kind: 'process-crash', target: 'postgres.a', process: 'postgres' }
 
-void test('crashing a stopped Postgres is skipped if optional, and fails the drill otherwise', async () => {
-  const optional = runbookWith([{ fault: { ...crash, optional: true } }, { heal: 'crash' }])
-  const { steps } = createRig(optional)
-  await steps.method()
-  assert.deepEqual(steps.faults, [])
-  assert.deepEqual(
-    steps.takenFor('orders').map((command) => command.failed),
-    [null, null],
-  )
-  const required = runbookWith([{ fault: crash }])
-  await assert.rejects(createRig(required).steps.method(), StepFailed)
-})
-
-void test('heals an optional crash in the background', async () => {
-  const testRunbook = runbookWith([{ fault: { ...crash, optional: true } }, { heal: 'crash' }])
-  const stdout = JSON.stringify({ pid: 7, firstNs: '1', lastNs: '2' })
-  const { steps, fake } = createRig(testRunbook, { exitCode: 0, stdout, stderr: '' })
-  fake.responses.set('postgres.a', [{ ...fakeAgentStatus(a, a, {}), state: 'crashed', responsive: false }])
-  await steps.method()
-  assert.equal(steps.faults[0]?.healedNs, null)
-  assert.equal(fake.ledger.length, 1)
-  fake.responses.set('postgres.a', [fakeAgentStatus(a, b, {})])
-  assert.deepEqual(await steps.liveFaults.healRest(() => {}), [])
-  assert.notEqual(steps.faults[0]?.healedNs, null)
-  assert.deepEqual(fake.ledger, [])
+void test('crashing a process that is not running fails the drill', async () => {
+  await assert.rejects(createRig(runbookWith([{ fault: crash }])).steps.method(), StepFailed)
 })
 
 void test('queries the epoch before a fault only if the runbook waits for a failover', async () => {
@@ -216,7 +182,7 @@ void test('a failed branch lets the others finish, then ends the method', async 
   const { steps, progress } = createRig(testRunbook)
   await assert.rejects(
     steps.method(),
-    (error: Error) => error instanceof StepFailed && /postgres-crash/.test(error.message),
+    (error: Error) => error instanceof StepFailed && /process-crash/.test(error.message),
   )
   assert.ok(progress.includes('ended method[0].parallel[1][1]'), progress.join('\n'))
   assert.ok(!progress.includes('began method[1]'))
@@ -242,7 +208,7 @@ void test('a failed heal ends all branches at once', async () => {
 void test('an interruption ends all branches at once, with its reason', async () => {
   const controller = new AbortController()
   const testRunbook = runbookWith([{ parallel: [{ hold: '60s' }, [{ hold: '60s' }, { hold: '60s' }]] }])
-  const { steps, progress } = createRig(testRunbook, noPostmaster, controller.signal)
+  const { steps, progress } = createRig(testRunbook, controller.signal)
   const ended = assert.rejects(steps.method(), { name: 'Interrupted', message: 'abort condition: p99: too slow' })
   setTimeout(() => controller.abort(new Error('abort condition: p99: too slow')), 10)
   await ended
@@ -274,7 +240,7 @@ void test('a rollback runs after an interruption, attempts every step and skips 
       { hold: '1ms' },
     ],
   })
-  const { steps, fake } = createRig(testRunbook, noPostmaster, controller.signal)
+  const { steps, fake } = createRig(testRunbook, controller.signal)
   const began = steps.method()
   controller.abort(new Error('interrupted by SIGINT'))
   await assert.rejects(began, { name: 'Interrupted' })
@@ -297,16 +263,15 @@ void test('a rollback runs after an interruption, attempts every step and skips 
 })
 
 void test('write-acked ignores writes acked during the injection, including in a rollback', async () => {
-  const stdout = JSON.stringify({ pid: 7, firstNs: '1', lastNs: '2' })
   const acked = { 'wait-for': { event: 'write-acked', within: '1ms' } }
   const testRunbook = referenceRunbookSchema.parse({ ...runbookInput([{ fault: crash }, acked]), rollback: [acked] })
-  const { steps, fake } = createRig(testRunbook, { exitCode: 0, stdout, stderr: '' })
+  const { steps, fake } = createRig(testRunbook)
   fake.responses.set('postgres.a', [fakeAgentStatus(a, b, {})])
   // The injection takes ten seconds, during which the last write is acked.
   let isCrashed = false
-  fake.onExec = () => {
-    isCrashed = true
-    return ''
+  fake.onExec = (_container, argv) => {
+    isCrashed ||= argv.length > 3
+    return isCrashed ? '' : '90\n8\t1\tS\t40\tpostgres\tpostgres\n'
   }
   const wan = fake.gateway.wan.bind(fake.gateway)
   fake.gateway.wan = async (call) =>

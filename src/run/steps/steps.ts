@@ -440,8 +440,8 @@ export class StepRunner {
     const onset = await this.liveFaults.inject(spec, note, step.fault!.target, members, faultStep)
     if (step.until === 'measured') for (const load of this.#context.collector.loads) await load.raiseRate()
     // Writes acked during the injection do not show recovery.
-    if (onset !== null) branch.disturbedNs = onset.lastNs
-    if (onset && spec.kind === 'command' && !spec.background) this.#events.expectOnset(onset.firstNs)
+    branch.disturbedNs = onset.lastNs
+    if (spec.kind === 'command' && !spec.background) this.#events.expectOnset(onset.firstNs)
   }
 
   async #waitFor(event: AwaitedEvent, withinMs: number, branch: Branch, note: Note): Promise<void> {

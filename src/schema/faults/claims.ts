@@ -2,17 +2,8 @@
 import { type Target, targetName } from '../topology/service.ts'
 
 /** Claim types that several faults may have on one container at the same time. All other types are exclusive. */
-export type SharedClaimType = 'paused' | 'dead' | 'hung'
-export type ClaimType =
-  | SharedClaimType
-  | 'cpu'
-  | 'memory'
-  | 'clock'
-  | 'disk'
-  | 'dns'
-  | 'blind'
-  | 'broken'
-  | 'member'
+export type SharedClaimType = 'paused' | 'dead'
+export type ClaimType = SharedClaimType | 'cpu' | 'memory' | 'clock' | 'disk' | 'dns' | 'blind' | 'broken' | 'member'
 
 /** A claim type and a resource, such as `paused:db3.c`. */
 export type Claim = `${ClaimType}:${string}`

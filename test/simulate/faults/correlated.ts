@@ -10,7 +10,7 @@ const primaryFaults: readonly FaultKind[] = [
   'power-loss',
   'power-loss',
   'container-kill postgres',
-  'postgres-crash',
+  'process-crash postgres',
   'container-pause postgres',
   'region-freeze',
   'partition region',
@@ -46,7 +46,7 @@ const companions: readonly FaultKind[] = [
   'container-kill postgres',
   'container-kill postgres',
   'disk-loss postgres',
-  'postgres-crash',
+  'process-crash postgres',
   'order failover',
   'order switchover',
   'cancel-waits',
@@ -138,7 +138,7 @@ function stall(random: SeededRandom, kinds: readonly FaultKind[], regionCount: n
   const trigger = random.pick([
     'order failover',
     'order switchover',
-    'postgres-crash',
+    'process-crash postgres',
     'power-loss',
     'container-kill postgres',
   ] as const)

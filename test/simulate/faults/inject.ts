@@ -72,7 +72,7 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
   },
   'container-kill etcd': killing('etcd'),
   'container-kill bridge': killing('bridge'),
-  'postgres-crash': (world, { site }) => {
+  'process-crash postgres': (world, { site }) => {
     for (const agent of world.agentsIn(site)) agent.crashPostgres()
     return nothing
   },
@@ -132,7 +132,7 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     findBySite(world.lane.agents, site)?.postgres.endWaits('broken')
     return nothing
   },
-  'kafka-loss': (world, { site }) => {
+  'disk-loss kafka': (world, { site }) => {
     if (world.provisioner.isDormant('bridge', site)) world.deprovision('bridge', site, true)
     else for (const { bridges } of world.lanes) findBySite(bridges, site)?.loseKafka()
     return nothing

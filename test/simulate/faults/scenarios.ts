@@ -110,7 +110,7 @@ const promiserRestarts: Scenario = (context) => {
 /** Two candidates stall in turn, with unread promise replies. The first then resumes, unaware of the second. */
 const candidatesStall: Scenario = (context) => {
   const { random, atMs } = context
-  const kind = random.pick(['order failover', 'postgres-crash', 'power-loss'] as const)
+  const kind = random.pick(['order failover', 'process-crash postgres', 'power-loss'] as const)
   const againMs = atMs + random.between(400, 2000)
   const stalledMs = againMs + random.between(150, 500)
   const endsMs = stalledMs + random.between(0, 1500)
@@ -159,7 +159,12 @@ const confirmerLosesDisk: Scenario = (context) => {
   const laggard = (slow.other - slow.site + context.regionCount) % context.regionCount
   const lost = fault(context, 'disk-loss postgres', 'standby', { atMs }, random.between(50, 1500))
   const lossMs = atMs + random.between(200, 3000)
-  const kind = random.pick(['power-loss', 'postgres-crash', 'partition region', 'container-kill postgres'] as const)
+  const kind = random.pick([
+    'power-loss',
+    'process-crash postgres',
+    'partition region',
+    'container-kill postgres',
+  ] as const)
   return [
     slow,
     cut,

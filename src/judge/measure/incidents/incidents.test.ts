@@ -155,7 +155,7 @@ void test('consecutive faults form one incident, and a later fault starts anothe
   const record = recordOf(
     [
       [0, { hold: '5s' }],
-      [5000, { fault: { id: 'store', kind: 'etcd-loss', target: 'etcd.c', background: true } }],
+      [5000, { fault: { id: 'store', kind: 'container-kill', target: 'etcd.c', background: true } }],
       [5500, cut('one')],
       [6000, cut('two', { target: 'region b' })],
       [7000, { hold: '10s' }],

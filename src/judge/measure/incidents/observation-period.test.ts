@@ -16,11 +16,11 @@ function firstWriteMs(record: DrillRecord, endedMs: number): unknown {
 
 const begin = [
   [0, { hold: '10s' }],
-  [10_000, { fault: { id: 'first', kind: 'redis-empty', target: 'redis.a' } }],
+  [10_000, { fault: { id: 'first', kind: 'process-crash', target: 'redis.a', process: 'redis-server' } }],
 ] as const
 
 void test('consecutive faults are observed beyond the last one, even if the first has ended', () => {
-  const crash = { fault: { id: 'last', kind: 'postgres-crash', target: 'region a' } }
+  const crash = { fault: { id: 'last', kind: 'process-crash', target: 'postgres.a', process: 'postgres' } }
   const record = recordOf([...begin, [15_900, crash], [16_000, { hold: '24s' }]], operations)
   for (const endedMs of [14_000, 15_950]) assert.deepEqual(firstWriteMs(record, endedMs), [['first+last', 7050]])
 })
@@ -40,7 +40,7 @@ void test('observation continues if a fault ends between a new epoch and its fir
 
 void test('a consecutive fault injected after a stable recovery starts a separate incident', () => {
   const late = regularOperations({ everyMs: 100, endMs: 70_000, out: [[50_000, 51_000]], epochs: [51_000] })
-  const crash = { fault: { id: 'last', kind: 'postgres-crash', target: 'region a' } }
+  const crash = { fault: { id: 'last', kind: 'process-crash', target: 'postgres.a', process: 'postgres' } }
   const record = recordOf([...begin, [49_900, crash], [50_000, { hold: '20s' }]], late)
   assert.deepEqual(firstWriteMs(record, 14_000), [
     ['first+last', 98],

@@ -74,7 +74,7 @@ steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 2s' }
 method:
   - fault: { id: clocks, kind: clock-skew, target: 'controller.*', by: +5m, background: true }
   - hold: 5s
-  - fault: { id: crash, kind: postgres-crash, target: region a }
+  - fault: { id: crash, kind: process-crash, target: postgres.a, process: postgres }
   - wait-for: { event: failover-complete, within: 60s }
   - hold: 8s
   - heal: crash
