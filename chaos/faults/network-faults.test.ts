@@ -1,18 +1,15 @@
-// Link and replication faults in a fake world: WAN requests, failed verification, and healing.
+// Link faults in a fake world: WAN requests, failed verification, and healing.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import type { FaultSpec } from '#schema/faults/faults.ts'
-import type { Region } from '#schema/topology/sites.ts'
 import type { LinkChange } from '#schema/world/wan.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import { overrideGateway } from '#test/fixtures/override-gateway.ts'
-import { type FaultHandler, FaultImpossible, FaultUnproven } from '../fault.ts'
+import { FaultUnproven } from '../fault.ts'
 import { healFault, injectFault, proveFault } from '../inject.ts'
 import { parseFault } from '../fault-schema.ts'
-import { faultOf } from '../library.ts'
 
 function specOf(options: Record<string, unknown>): FaultSpec {
   return parseFault({ id: 'x', for: '30s', ...options })
@@ -128,54 +125,3 @@ for (const [options, expected] of [
     const other = createFakeWorld()
     await assert.rejects(proveFault(other, entry), FaultUnproven)
   })
-
-const status = (region: Region, state: AgentStatus['state'], lsn: string): AgentStatus => ({
-  region,
-  incarnation: 'one',
-  state,
-  promised: 1,
-  consistent: true,
-  disk: 'disk-1',
-  empty: false,
-  position: { epoch: 1, lsn },
-  history: [],
-  following: state === 'standby' ? a : null,
-  streaming: state === 'standby',
-  epochCommitted: true,
-  followers: [],
-  responsive: true,
-  systemIdentifier: '1',
-})
-
-void test('only a standby can lag, and only while it streams', async (context) => {
-  skipPauses(context)
-  const world = createFakeWorld()
-  world.responses.set('postgres.a', [status(a, 'primary', '0/200')])
-  const ofPrimary = specOf({ kind: 'replication-lag', target: 'region a' })
-  await assert.rejects(injectFault(world, 'd', ofPrimary), FaultImpossible)
-  const { entry } = await injectFault(world, 'd', specOf({ kind: 'replication-lag', target: 'region b' }))
-  assert.deepEqual(
-    world.links.map(({ from, to, class: linkClass, expiresInMs }) => [from, to, linkClass, expiresInMs]),
-    [[['a', 'c'], ['b'], 'replication', 30_000]],
-  )
-  world.responses.set('postgres.b', [status(b, 'standby', '0/100')])
-  assert.match(await proveFault(world, entry), /region b streams from a and is 256 bytes of WAL behind, at 0\/100$/)
-  world.responses.set('postgres.b', [{ ...status(b, 'standby', '0/100'), streaming: false, following: null }])
-  await assert.rejects(proveFault(world, entry), unproven(/it kept up or was not streaming/))
-})
-
-void test('a lag is healed when the standby has caught up, or when there is nothing to catch up with', async () => {
-  const world = createFakeWorld()
-  const { entry } = await injectFault(world, 'd', specOf({ kind: 'replication-lag', target: 'region b' }))
-  const isHealed: FaultHandler['isHealed'] = (...of) =>
-    faultOf({ stack: 'reference' }, 'replication-lag').isHealed(...of)
-  assert.equal(await isHealed(world, entry), null)
-  world.links.length = 0
-  assert.match((await isHealed(world, entry)) ?? '', /no primary to catch up with/)
-  const standby = status(b, 'standby', '0/100')
-  world.responses.set('postgres.a', [status(a, 'primary', '0/200')])
-  world.responses.set('postgres.b', [standby, standby, { reached: false }])
-  assert.equal(await isHealed(world, entry), null)
-  world.responses.set('postgres.b', [standby, standby, { reached: true }])
-  assert.match((await isHealed(world, entry)) ?? '', /caught up with a at 0\/200$/)
-})

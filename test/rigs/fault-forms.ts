@@ -47,10 +47,6 @@ export const networkFaultVariants: readonly (readonly [FaultExample, RegExp])[] 
     /bytes in \d+ ms over a -> na of a burst/,
   ],
   [{ kind: 'link-degrade', options: { target: 'b -> c', bandwidth: '10Mbit', class: 'app' } }, /overflowed its queue/],
-  [
-    { kind: 'replication-lag', options: { target: 'region b' } },
-    /region b streams from a and is \d+ bytes of WAL behind/,
-  ],
   [{ kind: 'fence-break', options: { target: 'fence device', mode: 'refuse' } }, /the fence device returns 503/],
   [{ kind: 'fence-break', options: { target: 'fence device' } }, /the fence device is silent/],
   [{ kind: 'health-check-blind', options: { target: 'glb.ap' } }, /glb\.ap reports that its health checks are blind/],

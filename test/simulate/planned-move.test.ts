@@ -16,7 +16,7 @@ for (const [name, options] of Object.entries(worlds))
     const story = StoryWorld.steady(options)
     for (const obstacle of obstacles) {
       // Replay that has only just stopped is not behind yet.
-      if (obstacle !== 'replication-lag')
+      if (obstacle !== 'link-degrade replication')
         assert.equal(runPlannedMove(story.world, site(b), obstacle, false), 'refused', obstacle)
       assert.equal(runPlannedMove(story.world, site(b), obstacle, true), 'aborted', obstacle)
     }
@@ -74,7 +74,7 @@ for (const effect of ['check', 'claim', 'prepare', 'drain', 'abandon'] as const)
 test('async: an abort after a slow preparation comes before the permit of the old primary expires', () => {
   const story = StoryWorld.steady({ commit: 'async' })
   story.before('prepare', () => void Object.defineProperty(story.node(c), 'isStreaming', { value: false }))
-  assert.equal(runPlannedMove(story.world, site(b), 'replication-lag', true), 'aborted')
+  assert.equal(runPlannedMove(story.world, site(b), 'link-degrade replication', true), 'aborted')
 })
 
 test('no obstacle is injected into a target that has become the primary', () => {

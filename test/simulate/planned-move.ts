@@ -12,7 +12,7 @@ export const obstacles = [
   'container-kill app',
   'container-kill gate',
   'container-pause gate',
-  'replication-lag',
+  'link-degrade replication',
 ] as const satisfies readonly FaultKind[]
 
 /** Longer than a client's timeout, and than a move. */

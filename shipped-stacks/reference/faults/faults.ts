@@ -5,7 +5,6 @@ import { regionOf } from '#schema/faults/fault-target.ts'
 import { referenceDiskLoss } from './disk-loss.ts'
 import { fenceBreak } from './fence-break.ts'
 import { noCapacity, provisionerDown } from './provisioner-faults.ts'
-import { replicationLag } from './replication-lag.ts'
 import { checkPostgresRecovered } from './stores.ts'
 
 const processCrash = processCrashWith<ReferenceTopology>(async (world, { service, site }) => {
@@ -21,7 +20,6 @@ const referenceClockSkew: Fault<ReferenceTopology> = {
 
 export const referenceFaults: readonly Fault<ReferenceTopology>[] = [
   processCrash,
-  replicationLag,
   referenceDiskLoss,
   referenceClockSkew,
   fenceBreak,

@@ -112,7 +112,7 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
   },
   'cpu-starvation regions': (world, { site, variant, amountMs }) =>
     starveSites(world, variant ? [...world.regions.keys()] : [site], Math.min(amountMs, 2000)),
-  'replication-lag': (world, { site, forMs }) => {
+  'link-degrade replication': (world, { site, forMs }) => {
     for (const { postgres } of world.agentsIn(site)) postgres.replayPausedUntilMs = world.now + Math.min(forMs, 10_000)
     return nothing
   },

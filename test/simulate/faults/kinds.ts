@@ -29,7 +29,7 @@ export const faultKinds = [
   'slow-disk',
   'cpu-starvation',
   'cpu-starvation regions',
-  'replication-lag',
+  'link-degrade replication',
   'fence-break',
   'lost-answers',
   'cancel-waits',

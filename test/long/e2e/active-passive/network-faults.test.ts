@@ -1,7 +1,6 @@
 // Injects, verifies and heals every variant of every network fault, and checks that each kind expires automatically.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
-import { FaultImpossible } from '#chaos/fault.ts'
 import { healFault, injectFault } from '#chaos/inject.ts'
 import { handshakeTimes } from '#chaos/proof/network-probes.ts'
 import { b } from '#test/fixtures/layouts.ts'
@@ -20,7 +19,6 @@ const expiringFaults: readonly FaultExample[] = [
   { kind: 'partition', options: { target: 'region c' } },
   { kind: 'partition', options: { target: 'b -> c', flap: { down: '300ms', up: '300ms' } } },
   { kind: 'link-degrade', options: { target: 'b <-> c', delay: '300ms', loss: 0.2 } },
-  { kind: 'replication-lag', options: { target: 'region b' } },
   { kind: 'fence-break', options: { target: 'fence device' } },
   { kind: 'health-check-blind', options: { target: 'glb.*' } },
 ]
@@ -61,12 +59,6 @@ describe('network faults in a world', () => {
     })
     await Promise.all(expiries)
     assert.deepEqual(await world.wan.linkChanges(), [])
-  })
-
-  test('replication lag cannot target the primary', async () => {
-    const spec = parseFault({ id: 'lag', kind: 'replication-lag', target: 'region a' })
-    await assert.rejects(injectFault(world, manualDrill, spec), FaultImpossible)
-    assert.deepEqual(await world.wan.readLedger(), [])
   })
 
   test('cutting one class blocks its TCP handshakes but not those of other classes', async () => {
