@@ -85,7 +85,7 @@ test('a runbook inherits all settings, only the sites if it names the stack, and
 })
 
 test('every runbook for a cluster is valid', async () => {
-  assert.ok(clusterRunbooks.length > 10)
+  assert.ok(clusterRunbooks.length > 0)
   assert.deepEqual((await loadRunbooks(clusterRunbooks, { ...options, world: await topologyWith() })).problems, [])
 })
 

@@ -68,7 +68,7 @@ const ofTestbed: Failure = { reason: 'the WAN did not respond', isSystemAtFault:
 
 const guarded = withRunbook(good, { 'abort-when': { 'no-acks-for': 5000 } })
 
-function monitored(changes: Partial<NonNullable<Evidence['abort']>>, condition = 'no-acks-for'): DrillRecord {
+function monitored(changes: Partial<NonNullable<Evidence['abort']>>, condition = 'probes'): DrillRecord {
   const record = withEvidence(guarded, { abort: { trigger: null, probeErrors: [], unmonitoredMs: 0, ...changes } })
   if (!changes.trigger) return record
   const aborted = { atNs: at(20), source: 'harness', site: 'local', kind: 'aborted', reason: 'aborted' } as const

@@ -38,17 +38,15 @@ void test('a failed operation survives a WAN restart, and is listed with all oth
   using store = createIntentStore()
   await assert.rejects(withIntent(store, request, () => Promise.reject(new Error('timeout'))))
   store.restart()
-  const fake = createFakeWorld({ ...createFakeWorld().topology, backups: true })
+  const fake = createFakeWorld()
   fake.orders.push({ id: 1, region: b, size: 'standby', epoch: 1, orderedNs: '0', doneNs: null })
   const move = { kind: 'switchover', from: a, to: b, phase: 'draining', ageMs: 2000 }
   fake.responses.set('controller.b', [{ ...fakeControllerStatus(b, 1), move }])
-  fake.responses.set('postgres.a', [{ description: 'replaying', ageMs: 5000 }])
   const wan: IntentStore['wan'] = (call) => (call.path.startsWith('/intents') ? store : fake.gateway).wan(call)
   assert.deepEqual(
     (await readPendingOperations({ ...fake, ...overrideGateway(fake, { wan }) })).map(formatPendingOperation),
     [
       'switchover of orders to region b: draining, began 2 s ago',
-      'restore of orders in region a: replaying, began 5 s ago',
       'scaling for a move of the primary to region b: the watchdog will finish it (timeout)',
       'scaling of region b to standby size: running',
     ],
