@@ -37,7 +37,8 @@ export async function runTests(names: readonly string[], { shard, totals }: Test
     plain: {
       name: 'unit',
       files: plan.unit.filter((file) => !generatesCases(file)),
-      concurrency: 2,
+      // The tests of drills and drivers mostly wait for timers, so two processes would leave a core idle.
+      concurrency: 3,
       batched: true,
       coverage,
     },
