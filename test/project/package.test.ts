@@ -45,10 +45,9 @@ void test('the package works in any folder, with the paths that the documentatio
   const help = await firedrill(0, '--help')
   assert.doesNotMatch(help, /\.\/firedrill/)
   assert.match(read(help.trim().split(' ').at(-1)!, 'how-to/common-tasks.md'), /^# Common tasks/)
-  await firedrill(0, 'init')
   await firedrill(
     0,
-    'validate gamedays region-loss runbooks/cluster/region-loss.yaml --topology examples/topologies/standard.yaml',
+    'validate region-loss runbooks/cluster/region-loss.yaml --topology examples/topologies/standard.yaml',
   )
   await firedrill(0, 'run runbooks/compare/no-fault.yaml --topology multi-writer --dry-run')
   assert.match(await firedrill(3, 'test'), /not available in an installed package/)
