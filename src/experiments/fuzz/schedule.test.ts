@@ -174,5 +174,5 @@ void test('coverage counts kinds, overlapping pairs, and commands during faults'
   assert.equal(generated, schedules.flatMap(({ faults }) => faults).length)
   assert.ok(Object.values(coverage.withCommand).every((count) => count > 0))
   assert.ok(coverage.overlaps.size > 10)
-  assert.match(renderCoverage(coverage), /of 21 pairs of kinds overlapped$/)
+  assert.match(renderCoverage(coverage), /of 15 pairs of kinds overlapped$/)
 })
