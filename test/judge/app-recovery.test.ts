@@ -333,7 +333,7 @@ test('a restart covers the app, but not the database or an unrelated service', a
 
 test('runbooks that could not be measured are refused', async () => {
   const refusals = [
-    [{ ...withCheck, set: ['objectives.rpo=0s'] }, /rpo cannot be measured without writes\. Replace "check"/],
+    [{ ...withCheck, set: ['objectives.rpo=0s'] }, /rpo cannot be measured without writes\. Add a write/],
     [{ set: [], canApprove: false }, /needs an app with a dependency/],
   ] as const
   for (const [options, expected] of refusals) await assert.rejects(loadRunbook('database-failover', options), expected)

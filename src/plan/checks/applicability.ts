@@ -139,7 +139,7 @@ export function findInapplicable(runbook: Runbook): readonly Inapplicable[] {
 export function applicabilityProblems(runbook: Runbook): readonly Problem[] {
   const found = [...findInapplicable(runbook)]
   if (describeStack(runbook.topology).isAvailabilityOnly)
-    found.push(...missingFor(writeObjectives, runbook, 'writes', 'Replace "check" in the topology with "write"'))
+    found.push(...missingFor(writeObjectives, runbook, 'writes', 'Add a write to the workload'))
   return found
     .filter(({ path }, index) => found.findIndex((other) => other.path.at(-1) === path.at(-1)) === index)
     .map(({ path, reason, remedy }) => ({

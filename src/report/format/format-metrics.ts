@@ -173,7 +173,7 @@ function lossText(journal: Journal, loss: NamedLoss): string {
   return `${label} ${formatMetric(journal, `rpo.${store}.lostCount`, lostCount, format).text}`
 }
 
-export const howToMeasureLoss = 'replace "check" in the topology with a "write" request (docs/how-to/your-app.md)'
+export const howToMeasureLoss = 'add a write to the workload (docs/how-to/your-app.md)'
 
 /** The loss in each store. If the source of truth lost nothing, adds the resolution: a shorter lag could go unnoticed. */
 export function formatRpo(journal: Journal): string {
