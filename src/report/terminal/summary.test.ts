@@ -251,7 +251,7 @@ test('measuring the loss takes a write, and no read', async () => {
   const journal = await goldenJournal('sentinel')
   assert.match(
     formatRpo({ ...journal, stack: { ...journal.stack, isAvailabilityOnly: true } }),
-    /with a "write" request/,
+    /add a write to the workload/,
   )
 })
 
