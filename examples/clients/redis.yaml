@@ -1,7 +1,8 @@
 compose: [compose.yaml, databases/redis.yaml]
 environment: { RUNTIME: node, CLIENT: ioredis }
 dependencies:
-  db: { url: redis://db, accept-data-loss: true } # it has no append-only file
+  db: { url: redis://db }
+accept: { parts: [db] } # it has no append-only file
 workload:
   write: { post: 'http://app:8080/{key}' }
   read: { get: 'http://app:8080/{key}' }

@@ -98,7 +98,7 @@ const recordFile = z.object({
         regions: z.array(text).default(['a', 'b', 'c']),
         stores: z.record(text, z.array(text)).optional(),
         attachments: z.boolean().optional(),
-        acceptedLosses: z.array(text).optional(),
+        accept: z.object({ parts: z.array(text) }).optional(),
       })
       .prefault({}),
     objectives: z.record(text, z.unknown()).optional(),

@@ -216,12 +216,10 @@ export function duplicates(
 }
 
 export function acceptedCrashTimes({ record }: DrillFiles): readonly number[] {
-  const { acceptedLosses = [] } = record.runbook.topology
+  const accepted = record.runbook.topology.accept?.parts ?? []
   const crashes = record.faults.filter(
     ({ crash, store, targets = [] }) =>
-      crash?.lossySettings.length &&
-      !store?.isOptional &&
-      targets.some(({ service }) => acceptedLosses.includes(service)),
+      crash?.lossySettings.length && !store?.isOptional && targets.some(({ service }) => accepted.includes(service)),
   )
   return crashes.map(({ firstNs, lastNs = firstNs }) => nanoseconds(lastNs, BigInt(record.originNs)))
 }

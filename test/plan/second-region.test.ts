@@ -82,6 +82,7 @@ const inRegion = (settings: object) => ({ 'second-region': settings })
 const mistakes: readonly (readonly [line: string, settings: object, message: RegExp])[] = [
   ['validate', inRegion({ copy: ['ap:/tmp'] }), /copy\[0\]: ap is not a service .*did you mean "app"/],
   ['validate', inRegion({ replicate: ['redis'] }), /replicate\[0\]: there is no service redis/],
+  ['validate', { accept: { parts: ['redis'] } }, /accept.parts\[0\]: there is no service redis/],
   ['validate', inRegion({ delay: 'far' }), /delay: expected .*, found "far"/],
   ['validate', inRegion({ delay: 40 }), /delay: expected a duration such as .*, found 40/],
   ['validate', inRegion({ interval: '1h' }), /interval: .* To rehearse a less frequent backup, remove this key/],

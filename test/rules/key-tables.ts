@@ -185,9 +185,9 @@ export const duplicateExamples: Examples[string] = [
   ...['pgboss.job', 'solid_queue_jobs', 'good_job_executions', 'bull:mail:*'].map((name) =>
     passes(`${name} has a job twice`, withJobs({ orders: once, [name]: atCut(2) }), 'found none'),
   ),
-  isUnknown('a list has a key twice', withJobs({ orders: once, new: inRedis('list', atCut(2)) }), 'ignore'),
+  isUnknown('a list has a key twice', withJobs({ orders: once, new: inRedis('list', atCut(2)) }), 'accept.tables'),
   ...['outbox_events', 'print_jobs', 'SendAttempts', 'worker_log', 'order_history'].map((name) =>
-    isUnknown(`${name} has a key twice`, withJobs({ orders: once, [name]: atCut(2) }), 'ignore'),
+    isUnknown(`${name} has a key twice`, withJobs({ orders: once, [name]: atCut(2) }), 'accept.tables'),
   ),
   ...['charges', 'job_applications', 'jobs.charges', 'blog', 'messages'].map((name) =>
     fails(`${name} has a row twice, but the effect once`, withJobs({ orders: once, [name]: atCut(2) }), name),

@@ -1,4 +1,5 @@
 // Small records for the examples: one client area sends an operation every 100 ms for 50 s.
+import { nothingAccepted } from '#schema/topology/accept.ts'
 import type { Sample } from '#schema/record/sample.ts'
 import type { ClientOperation } from '#judge/measure/history/operations.ts'
 import type { DrillRecord, ExecutedStep } from '#judge/measure/record.ts'
@@ -244,7 +245,7 @@ export function crash(periods: readonly Period[], changes: Partial<FaultRecord['
 }
 
 export const acceptingLoss = (record: DrillRecord, service = 'db1') =>
-  withTopology(record, { acceptedLosses: [service] })
+  withTopology(record, { accept: { ...nothingAccepted, parts: [service] } })
 
 /** The data is lost at 10 s, and a restore runs from 14 s to 20 s. */
 export function restore(periods: readonly Period[]): DrillRecord {

@@ -1,5 +1,6 @@
 // Examples of the rules about each service. The fault lasts from 10 s to 30 s, and the recovery limit ends at 40 s.
 import type { DrillRecord } from '#judge/measure/record.ts'
+import { nothingAccepted } from '#schema/topology/accept.ts'
 import type { ObservedService } from '#schema/record/service-recovery.ts'
 import { loadClients } from '#schema/record/traffic.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes, warns } from './examples.ts'
@@ -221,7 +222,7 @@ export const serviceExamples: Examples = {
     ),
     sound(
       'the error is exempt',
-      withTopology(complaining, { ignore: { errors: ['already closed'], dependencies: [] } }),
+      withTopology(complaining, { accept: { ...nothingAccepted, errors: ['already closed'] } }),
     ),
     isUnknown(
       'a frequent error begins just before the end',
@@ -295,7 +296,10 @@ export const serviceExamples: Examples = {
       withEvidence(healthy, { traffic: [{ caller: 'worker', endsMs: [], flows: [] }] }),
       'the traffic of worker',
     ),
-    sound('the dependency is exempt', withTopology(stuck, { ignore: { errors: [], dependencies: ['worker -> db'] } })),
+    sound(
+      'the dependency is exempt',
+      withTopology(stuck, { accept: { ...nothingAccepted, dependencies: ['worker -> db'] } }),
+    ),
     doesNotApply(
       'a worker gets no jobs',
       application({ 'worker>db': stops }, {}, { base: drill([['down', 10, 60]]) }),

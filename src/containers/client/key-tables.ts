@@ -3,7 +3,7 @@ import { columnSeparator, type FoundRows, type Select } from '#databases/databas
 import { databaseOf } from '#databases/registry.ts'
 import { parseDatabaseUrl, withDatabase } from '#databases/url.ts'
 import type { WrittenKey } from '#schema/load/driver.ts'
-import { ignoreTableHint, type TableRows, type TableSettings, type TablesRequest } from '#schema/load/key-tables.ts'
+import { acceptTableHint, type TableRows, type TableSettings, type TablesRequest } from '#schema/load/key-tables.ts'
 import { messageOf } from '#util/errors.ts'
 import { findKeys, keyPattern, prefixesOf, prefixOfKey } from '#util/keys.ts'
 import type { KeyTable } from '#schema/load/trial.ts'
@@ -135,7 +135,7 @@ export class KeyTables {
         // The app may have dropped the table since it was listed.
         if (error instanceof MissingTable) return []
         if (table === undefined || link.isClosed?.()) throw error
-        throw new Error(`${table} could not be searched (${messageOf(error)}); ${ignoreTableHint}`, { cause: error })
+        throw new Error(`${table} could not be searched (${messageOf(error)}); ${acceptTableHint}`, { cause: error })
       }
     }
     try {

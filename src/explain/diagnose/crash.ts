@@ -34,7 +34,7 @@ function lostThroughSettings(outage: Outage, missing: Writes, noun: string): Cra
   const reasons = lossySettings.map(({ setting, consequence }) => `With ${setting}, it ${consequence}`)
   const summary = `${service} lost ${formatCount(writes.length, noun)} when it was killed. ${reasons.join('. ')}`
   const remedies = lossySettings.map(({ remedy }) => remedy).join(' ')
-  const fix = `In ${service}: ${remedies} If production differs, add "accept-data-loss: true" to ${service} under "dependencies".`
+  const fix = `In ${service}: ${remedies} If production differs, add "accept: { parts: [${service}] }" to the topology.`
   return { writes, causes: [{ summary, evidence: null, setting: null, fix }] }
 }
 
@@ -86,7 +86,7 @@ export function jobsLostInCrash(outage: Outage, roles: ServiceRoles | undefined,
 }
 
 /**
- * Reports a server that returned without any of its data. The fix does not suggest `accept-data-loss`, because the app
+ * Reports a server that returned without any of its data. The fix does not suggest accepting the loss, because the app
  * cannot work without its tables.
  */
 export function wipedServer({ failover, hasEnded }: Outage): readonly Cause[] {

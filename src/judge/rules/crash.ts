@@ -15,19 +15,19 @@ const settingsOf = ({ crash }: FaultRecord): string => crash!.lossySettings.map(
 export const crashFindings = [
   finding({
     id: 'accepted-loss',
-    summary: 'No acknowledged write is lost under `accept-data-loss`.',
+    summary: 'No acknowledged write is lost by a server that is listed under `accept.parts`.',
     remedy: 'Check that the server in production has other settings, or that its data is disposable.',
     notApplicable: needsCrash,
     find({ context: { record, forfeited } }) {
       if (forfeited.length === 0) return null
       const servers = findAcceptedCrashes(record).map((fault) => `${nameOf(fault)} (${settingsOf(fault)})`)
-      return `The crash of ${servers.join(' and ')} lost ${formatCount(forfeited.length, 'acknowledged write')} or their jobs, which accept-data-loss allows.`
+      return `The crash of ${servers.join(' and ')} lost ${formatCount(forfeited.length, 'acknowledged write')} or their jobs, which the topology accepts.`
     },
   }),
   finding({
     id: 'lossy-settings',
     summary: "A killed server's settings keep acknowledged writes, unless it is a cache.",
-    remedy: 'Change the setting, or give the dependency `accept-data-loss: true`.',
+    remedy: 'Change the setting, or list the dependency under `accept.parts`.',
     notApplicable: needsCrash,
     find(drill) {
       const { context } = drill

@@ -1,5 +1,5 @@
 // Every table that holds the written keys has each acknowledged write, and has it once.
-import { ignoreTableHint } from '#schema/load/key-tables.ts'
+import { acceptTableHint } from '#schema/load/key-tables.ts'
 import { formatCount, formatList } from '#schema/values.ts'
 import type { Drill } from '../measure/measure.ts'
 import { classifyRepeats, findDuplicated, type PartialWrites } from '../measure/workloads/key-tables.ts'
@@ -31,7 +31,7 @@ export const noPartialWrites: Rule = {
   id: 'no-partial-writes',
   kind: 'safety',
   summary: 'Each acknowledged write is in every table that normally holds all keys.',
-  remedy: `Store the rows of a write in one transaction, or fail the request. A worker must retry until its row is stored. If a table may lack rows, ${ignoreTableHint}.`,
+  remedy: `Store the rows of a write in one transaction, or fail the request. A worker must retry until its row is stored. If a table may lack rows, ${acceptTableHint}.`,
   excusedBy: [],
   notApplicable: whyNoTables,
   judge({ context: { tables } }) {
@@ -66,7 +66,7 @@ export function judgeDuplicates({ context: { record, tables } }: Drill): readonl
   const { duplicates = [], mayBeNormal = [], jobs = [], attempts = [] } = classifyRepeats(record, tables)
   const outcomes = mayBeNormal.map(({ name, duplicated }) =>
     unknown(
-      `${name} has extra rows for ${formatCount(duplicated.length, 'key')}, even long after the fault; if that is normal, ${ignoreTableHint}`,
+      `${name} has extra rows for ${formatCount(duplicated.length, 'key')}, even long after the fault; if that is normal, ${acceptTableHint}`,
     ),
   )
   for (const { name, duplicated } of jobs)
@@ -78,7 +78,7 @@ export function judgeDuplicates({ context: { record, tables } }: Drill): readonl
   for (const { name, duplicated } of attempts)
     outcomes.push(
       unknown(
-        `${name} has extra rows for ${formatCount(duplicated.length, 'key')}; if it records each attempt or job, ${ignoreTableHint}`,
+        `${name} has extra rows for ${formatCount(duplicated.length, 'key')}; if it records each attempt or job, ${acceptTableHint}`,
       ),
     )
   const keys = findDuplicated(record, tables)

@@ -1,5 +1,5 @@
 // The rules that require correct data. Nothing excuses their failure.
-import { ignoreTableHint } from '#schema/load/key-tables.ts'
+import { acceptTableHint } from '#schema/load/key-tables.ts'
 import { countAmongAcks, countOrLowerBound } from '#schema/journal/counts.ts'
 import { secondPrimary } from '#schema/load/external-data.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -278,7 +278,7 @@ const noDuplicateRows: Rule = {
   kind: 'safety',
   summary:
     'No key that was written once has more rows in a table than keys had before the fault, or several in a `verify.query`. A queue may repeat a job whose effect happens once.',
-  remedy: `Make retries idempotent, for example with a unique constraint. If a table may repeat a key, ${ignoreTableHint}.`,
+  remedy: `Make retries idempotent, for example with a unique constraint. If a table may repeat a key, ${acceptTableHint}.`,
   excusedBy: [],
   notApplicable: (drill) => (drill.context.tables && wereRowsCounted(drill) ? null : whyNotListed(drill)),
   judge: judgeDuplicates,

@@ -58,7 +58,7 @@ function judgeUndecided(service: AffectedService, record: DrillRecord, passed: s
   if (state === 'lasting') {
     const obstacle = freshWorldError === undefined ? '' : `, and no fresh world could be observed (${freshWorldError})`
     const hold = `begin the method with a hold of ${Math.ceil(neededHealthyMs! / 1000)}s`
-    const hint = stepHint(record, hold, 'if it is, list it under "ignore" in the topology')
+    const hint = stepHint(record, hold, 'if it is, list it under "accept" in the topology')
     doubt = `the healthy period was too short to show whether that is normal${obstacle}; ${hint}`
   }
   const outcome =
@@ -88,7 +88,8 @@ export const serviceRecovery = {
   kind: 'liveness',
   summary:
     'After the last heal and the recovery limit, no service keeps exiting or logging an error, or has lost a subscription or stopped using a dependency, unless it also does so in a healthy period.',
-  remedy: 'Make the service reconnect and subscribe again, or restart cleanly. List a harmless error under `ignore`.',
+  remedy:
+    'Make the service reconnect and subscribe again, or restart cleanly. List a harmless error under `accept.errors`.',
   excusedBy: ['outside-fault', 'cpu'],
   notApplicable: whyServicesAreUnjudged,
   judge(drill) {

@@ -84,7 +84,7 @@ function judgeMove(move: Move): Outcome | null {
     return fail(reason + explanation)
   if (broken.length === 0) return unknown(reason + explanation)
   const difference = `after the move, ${nameOfPage(example)} ${describeSymptom(example)}, which returns after the next one`
-  return unknown(`${difference}${explanation}. If the page is meant to differ, list it under \`ignore.pages\``)
+  return unknown(`${difference}${explanation}. If the page is meant to differ, list it under \`accept.pages\``)
 }
 
 function findProblems({ moves, context: { record } }: Drill): readonly Outcome[] {
@@ -120,7 +120,7 @@ export const pagesSurvive: Rule = {
   summary:
     'The pages, images and downloads that worked before a failover or a restore work afterwards, with a new login if necessary.',
   remedy:
-    'Find the data that these pages need, and replicate it or back it up. If a page is expected to change, list it under `ignore.pages`.',
+    'Find the data that these pages need, and replicate it or back it up. If a page is expected to change, list it under `accept.pages`.',
   excusedBy: [],
   isIndependentOfLoad: true,
   notApplicable(drill) {

@@ -139,7 +139,7 @@ function unverifiedTables(journals: readonly Journal[]): readonly string[] {
   const names = [...namesOf('unverified').difference(namesOf('verified'))]
   if (names.length === 0) return []
   return [
-    `firedrill found only some of the writes in ${formatList(names)}, so it did not count a loss there. If that is normal, as in a queue, list the name under \`ignore.tables\`.`,
+    `firedrill found only some of the writes in ${formatList(names)}, so it did not count a loss there. If that is normal, as in a queue, list the name under \`accept.tables\`.`,
   ]
 }
 

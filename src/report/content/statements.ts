@@ -112,7 +112,7 @@ function describeLoss(journal: Journal): string {
   })
   const isUnverified = losses.some(({ name }) => journal.unverified?.[`rpo.${name}.lostCount`])
   const isAccepted = journal.rules.some(({ id, status }) => id === 'accepted-loss' && status === 'warning')
-  const intact = isAccepted ? 'no write was lost except those that accept-data-loss allows' : noWriteLost
+  const intact = isAccepted ? 'no write was lost except those that the topology accepts' : noWriteLost
   const takeover = journal.state?.takeover === undefined ? '' : `${journal.state.takeover}, and `
   return `${takeover}${parts.join('; ') || intact}${isUnverified ? ' (unverified)' : ''}${conflictCaveat(journal)}`
 }

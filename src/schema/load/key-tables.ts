@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { nanoseconds } from '../nanoseconds.ts'
 
-export const ignoreTableHint = 'list it under ignore.tables'
+export const acceptTableHint = 'list it under accept.tables'
 
 /** The part of a load client's settings that names the servers to search. */
 export const tableSettings = z.object({

@@ -1,6 +1,5 @@
 // The evidence and the settings of the rule `service-recovery`. Times are in ms from the drill's origin.
 import { z } from 'zod'
-import { regularExpression } from '../journal/log-patterns.ts'
 import { callerTraffic } from './traffic.ts'
 
 /** The error lines of one service that differ only in numbers, addresses and IDs. */
@@ -46,20 +45,3 @@ export type ServiceEvidence = z.infer<typeof serviceEvidence>
 /** The same observations in a fresh world, under the same load and without a fault. Its times have their own origin. */
 export const healthyPeriod = serviceEvidence.extend({ traffic: z.array(callerTraffic).readonly() })
 export type HealthyPeriod = z.infer<typeof healthyPeriod>
-
-export const ignoreSettings = z.strictObject({
-  errors: z.array(regularExpression).default([]).describe('Regular expressions for log lines that are harmless.'),
-  dependencies: z
-    .array(z.string().regex(/^\S+ -> \S+$/, 'expected CALLER -> CALLEE, such as importer -> db'))
-    .default([])
-    .describe('Traffic that may stop, such as `importer -> db`.'),
-  pages: z
-    .array(regularExpression)
-    .optional()
-    .describe('Regular expressions for the paths that are not requested when the pages of an app are compared.'),
-  tables: z
-    .array(z.string())
-    .optional()
-    .describe('Tables that may lack or repeat a written key, and are not searched.'),
-})
-export type IgnoreSettings = z.infer<typeof ignoreSettings>

@@ -52,7 +52,7 @@ const workloadFacts = [
   'unbuiltImages',
 ]
 /** The keys that are not compared. `swarm` follows from `hosts`, and the others affect only drills. */
-const uncompared = ['defaults', 'ignore', 'providers', 'acceptedLosses', 'swarm', ...workloadFacts]
+const uncompared = ['defaults', 'accept', 'providers', 'swarm', ...workloadFacts]
 
 export function withWorkloadOf<Own extends Topology>(topology: Own, source: Topology): Own {
   const kept = Object.entries(topology).filter(([name]) => !workloadFacts.includes(name))

@@ -1,6 +1,6 @@
 // The part of a topology that every stack has. A stack extends it with its own settings.
 import { z } from 'zod'
-import { type IgnoreSettings, ignoreSettings } from '#schema/record/service-recovery.ts'
+import { type AcceptSettings, acceptSettings } from './accept.ts'
 import type { EffectFacts } from '../load/effect.ts'
 import type { RequestFacts } from '../load/http-template.ts'
 import { type DiagnosisSettings, diagnosisSettings } from '../journal/log-patterns.ts'
@@ -35,13 +35,11 @@ export type Topology = Layout &
     /** The size of each real disk in bytes. Without it, volumes are folders on Docker's own disk. */
     disks?: number | undefined
     diagnosis?: DiagnosisSettings | undefined
-    ignore?: IgnoreSettings | undefined
+    accept?: AcceptSettings | undefined
     /** The targets of `database-failover`. */
     dependencies?: readonly Dependency[] | undefined
     /** The providers of the managed stores that name one, by service. */
     providers?: Readonly<Record<string, string>> | undefined
-    /** The dependencies with `accept-data-loss`. */
-    acceptedLosses?: readonly string[] | undefined
     /** One sentence for each image that runs instead of its source. */
     unbuiltImages?: readonly string[] | undefined
     /** The containers that may be workers. Only the traffic of a running world shows whether they are. */
@@ -75,7 +73,7 @@ export const storedTopology = z.looseObject({
   stack: z.string(),
   home: regionName,
   diagnosis: diagnosisSettings.optional(),
-  ignore: ignoreSettings.optional(),
+  accept: acceptSettings.optional(),
   external: externalSystem.optional(),
   swarm: swarmPlacement.optional(),
 })

@@ -133,9 +133,8 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
       ['regions'],
       `a cluster needs this key, because its members (${members.join(', ')}) would all fail together. List the services of each region.`,
     )
-  checkIgnoredDependencies(file, settings, resolved.instances)
+  checkAccepted(file, settings, resolved.instances)
   checkSetupServices(file, settings, resolved.instances)
-  const acceptedLosses = Object.keys(dependencies).filter((name) => dependencies[name]!['accept-data-loss'])
   const unbuiltImages = describeUnbuiltImages(outline)
   const topology = {
     stack: 'compose',
@@ -154,12 +153,11 @@ async function definitionOf(file: SourceFile, environment: Variables): Promise<D
     }),
     ...(settings.clocks.length > 0 && { clocks: resolveClocks(file, settings.clocks, resolved.instances) }),
     ...resolveProviders(file, settings, resolved.dependencies),
-    ...(acceptedLosses.length > 0 && { acceptedLosses }),
     ...(unbuiltImages.length > 0 && { unbuiltImages }),
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
     ...(settings.diagnosis && { diagnosis: settings.diagnosis }),
-    ...(settings.ignore && { ignore: settings.ignore }),
+    ...(settings.accept && { accept: settings.accept }),
     ...(settings.disks && { disks: settings.disks }),
     ...hostSettings.parse(settings),
     ...(file.overrides.length > 0 && { overrides: file.effectiveOverrides }),
@@ -183,17 +181,14 @@ function checkSetupServices(file: SourceFile, { setup }: TopologySettings, insta
       reject(file, ['setup', index, 'in'], `no service ${name} is started. Use one of ${[...names].join(', ')}.`)
 }
 
-function checkIgnoredDependencies(
-  file: SourceFile,
-  { ignore }: TopologySettings,
-  instances: readonly Instance[],
-): void {
+function checkAccepted(file: SourceFile, { accept }: TopologySettings, instances: readonly Instance[]): void {
   const names = instances.map(({ service }) => service)
-  for (const [index, dependency] of (ignore?.dependencies ?? []).entries()) {
-    const unknown = dependency.split(' -> ').find((name) => !names.includes(name))
-    if (unknown !== undefined)
-      reject(file, ['ignore', 'dependencies', index], `there is no service ${unknown}. Use one of ${names.join(', ')}.`)
-  }
+  for (const key of ['parts', 'dependencies'] as const)
+    for (const [index, entry] of (accept?.[key] ?? []).entries()) {
+      const unknown = (key === 'parts' ? [entry] : entry.split(' -> ')).find((name) => !names.includes(name))
+      if (unknown !== undefined)
+        reject(file, ['accept', key, index], `there is no service ${unknown}. Use one of ${names.join(', ')}.`)
+    }
 }
 
 function withProduct(instance: Instance, outline: Outline): Instance {

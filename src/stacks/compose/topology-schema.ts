@@ -7,7 +7,7 @@ import { scalar, texts } from '#schema/load/http-template.ts'
 import { diagnosisSettings, regularExpression } from '#schema/journal/log-patterns.ts'
 import { lineOfText } from '#schema/names.ts'
 import { runbookDefaultsShape } from '#schema/runbook/runbook.ts'
-import { ignoreSettings } from '#schema/record/service-recovery.ts'
+import { acceptSettings } from '#schema/topology/accept.ts'
 import { areaName, regionName } from '#schema/topology/sites.ts'
 import { statedSteering } from '#schema/steering/settings.ts'
 import { positiveDurationText } from '#schema/values.ts'
@@ -72,10 +72,6 @@ const dependency = z
       url: z.string().optional().describe('Its URL, if firedrill has a driver for this product.'),
       port: z.int().min(1).max(65_535).optional().describe('Its TCP port, which is enough for any service.'),
       optional: z.boolean().default(false).describe('Whether the app must keep serving while it is down.'),
-      'accept-data-loss': z
-        .boolean()
-        .default(false)
-        .describe('Whether its own settings may lose writes when it is killed, because production has other settings.'),
       provider: z
         .enum(Object.keys(providers))
         .optional()
@@ -163,7 +159,7 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
       .describe('The services that store the data, as `SERVICE` or `SERVICE:PORT`.'),
     primary: roleProbe.optional().describe('How to find the primary, or `none` if several members accept writes.'),
     diagnosis: diagnosisSettings.optional().describe('Log patterns that explain an outage.'),
-    ignore: ignoreSettings.optional().describe('Symptoms that the rules accept.'),
+    accept: acceptSettings.optional().describe('The parts and symptoms that do not fail a drill.'),
     allow: z
       .record(z.string(), z.array(z.enum(permissions)), {
         error: 'expected permissions by service, such as { app: [internet] }',

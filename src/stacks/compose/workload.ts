@@ -133,7 +133,7 @@ function driverFor(context: Context, region: Region): DriverSettings {
     tables:
       urls.length === 0
         ? undefined
-        : { urls: Object.fromEntries(urls), ignored: context.settings.ignore?.tables ?? [] },
+        : { urls: Object.fromEntries(urls), ignored: context.settings.accept?.tables ?? [] },
     databaseUrl: defaultDatabaseUrl(stores),
     captured: setup.flatMap(({ capture }) => Object.keys(capture)),
   })

@@ -15,8 +15,8 @@ export function canLoseWrites({ crash, store }: FaultRecord): boolean {
 }
 
 export function findAcceptedCrashes({ faults, runbook }: DrillRecord): readonly FaultRecord[] {
-  const { acceptedLosses = [] } = runbook.topology
-  return faults.filter((fault) => canLoseWrites(fault) && acceptedLosses.includes(fault.targets[0]!.service))
+  const accepted = runbook.topology.accept?.parts ?? []
+  return faults.filter((fault) => canLoseWrites(fault) && accepted.includes(fault.targets[0]!.service))
 }
 
 /**

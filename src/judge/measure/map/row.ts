@@ -219,7 +219,7 @@ function findCallerError({ drill: { context }, mapCase, fault, span }: Scene): s
   if (fault === undefined || evidence.services === undefined) return undefined
   const replicas = runbook.map!.discovery.services.find(({ name }) => name === mapCase.caller)?.replicas ?? []
   const { services, observed } = evidence.services
-  const ignored = (runbook.topology.ignore?.errors ?? []).map((source) => new RegExp(source))
+  const ignored = (runbook.topology.accept?.errors ?? []).map((source) => new RegExp(source))
   const faultMs = sinceMs(originNs, fault.firstNs) - policy.logClockErrorMs
   const errors = services
     .flatMap(({ name, errors: own }) => (replicas.includes(name) ? (own ?? []) : []))

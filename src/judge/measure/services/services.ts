@@ -2,6 +2,7 @@
 import { heldIn } from '#schema/record/connections.ts'
 import { appRecoveryLimitMs, regionReturnLimitMs, type Runbook } from '#schema/runbook/runbook.ts'
 import { crashesIn, emulatedFailovers } from '#schema/runbook/runbook-steps.ts'
+import { nothingAccepted } from '#schema/topology/accept.ts'
 import { policy } from '../../policy.ts'
 import type { DrillRecord } from '../record.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
@@ -84,7 +85,7 @@ export function findAffectedServices(
   const { observed } = services
   const dueMs = disturbed.toMs + serviceRecoveryLimitMs(record.runbook)
   const map = new DependencyMap(services.services, traffic)
-  const ignore = record.runbook.topology.ignore ?? { errors: [], dependencies: [] }
+  const { accept = nothingAccepted } = record.runbook.topology
   const asOf = (toMs: number) =>
     findAffected({
       ...services,
@@ -93,7 +94,7 @@ export function findAffectedServices(
       dueMs,
       isServing,
       map,
-      ignore,
+      accept,
       subscribers,
       freshWorld,
     })

@@ -24,7 +24,7 @@ export interface StoppedUse extends Symptom {
 
 const possibleTotal: Assessment = {
   state: 'lasting',
-  doubt: 'the line only counts errors, and may be a total since the start; if so, list it under ignore',
+  doubt: 'the line only counts errors, and may be a total since the start; if so, list it under accept.errors',
 }
 
 const ascending = (left: number, right: number): number => left - right
@@ -43,7 +43,7 @@ function timesOf(template: string, services: readonly ObservedService[]): readon
 }
 
 export function findRepeatedErrors({ name, errors }: ObservedService, scene: Scene): readonly RepeatedError[] {
-  const { services, observed, disturbed, map, ignore, freshWorld } = scene
+  const { services, observed, disturbed, map, accept, freshWorld } = scene
   const lost = services.flatMap((service) => (service.isLost ? service.name : []))
   const survivors = services.flatMap((service) => (service.isLost ? [] : service.name))
   // Compare with the logs of all peers, because an error tied to a role, such as standby, moves to another member in a
@@ -53,7 +53,7 @@ export function findRepeatedErrors({ name, errors }: ObservedService, scene: Sce
   const isComparable = freshPeers.length > 0 && freshPeers.every((peer) => peer.errors !== null)
   return (errors ?? []).flatMap((error) => {
     const own = error.bursts.filter(([atMs]) => atMs >= disturbed.fromMs)
-    if (own.length === 0 || ignore.errors.some((source) => new RegExp(source).test(error.text))) return []
+    if (own.length === 0 || accept.errors.some((source) => new RegExp(source).test(error.text))) return []
     if (lost.length > 0 && isAboutReaching(error.text, lost, survivors)) return []
     const template = templateOfError(error)
     const earlier = timesOf(template, services.filter(isPeer)).filter((atMs) => atMs < disturbed.fromMs)
@@ -200,12 +200,12 @@ function assessUse({ name, sinceMs }: ObservedService, dependency: readonly stri
 }
 
 export function findStoppedUses(service: ObservedService, scene: Scene): readonly StoppedUse[] {
-  const { services, map, ignore } = scene
+  const { services, map, accept } = scene
   const survivors = services.filter(({ isLost }) => !isLost)
   const groups = new Map(survivors.map(({ name }) => [map.peersOf(name).join(), map.peersOf(name)]))
   return [...groups.values()]
     .filter((group) => !group.includes(service.name))
-    .filter((group) => !group.some((callee) => ignore.dependencies.includes(`${service.name} -> ${callee}`)))
+    .filter((group) => !group.some((callee) => accept.dependencies.includes(`${service.name} -> ${callee}`)))
     .flatMap((dependency) => {
       const assessment = assessUse(service, dependency, scene)
       return assessment === null ? [] : { ...assessment, service: service.name, dependency }

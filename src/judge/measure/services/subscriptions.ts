@@ -12,14 +12,14 @@ export interface LostSubscription extends Symptom {
 
 /** The subscriptions that were in every list of the healthy period, and are in none since the fault. */
 export function findLostSubscriptions({ name }: ObservedService, scene: Scene): readonly LostSubscription[] {
-  const { services, observed, disturbed, dueMs, map, ignore } = scene
+  const { services, observed, disturbed, dueMs, map, accept } = scene
   // Replicas may elect one of them to subscribe.
   const isListed = ({ subscribers }: SubscriberList, kind: string): boolean =>
     subscribers.some((subscriber) => subscriber.kind === kind && map.peersOf(name).includes(subscriber.service))
   return [...Map.groupBy(scene.subscribers, ({ store }) => store)].flatMap(([store, lists]) => {
     const isLost = services.some((service) => service.name === store && service.isLost)
     const [idle, ...loaded] = lists.filter(({ atMs }) => atMs < disturbed.fromMs)
-    if (isLost || loaded.length === 0 || ignore.dependencies.includes(`${name} -> ${store}`)) return []
+    if (isLost || loaded.length === 0 || accept.dependencies.includes(`${name} -> ${store}`)) return []
     const later = lists.filter(({ atMs }) => atMs >= disturbed.toMs && atMs <= observed.toMs)
     const isOverdue = later.length >= policy.minFailures && later.at(-1)!.atMs > dueMs
     // An ordinary pooled session looks like a possible listener only occasionally, so require this in each recent list.
@@ -27,7 +27,7 @@ export function findLostSubscriptions({ name }: ObservedService, scene: Scene): 
     const overdue: Assessment = mayListen
       ? {
           state: 'lasting',
-          doubt: `one of its sessions may have sent another statement after LISTEN; move that statement to another connection, or list "${name} -> ${store}" under ignore.dependencies`,
+          doubt: `one of its sessions may have sent another statement after LISTEN; move that statement to another connection, or list "${name} -> ${store}" under accept.dependencies`,
         }
       : { state: 'failed' }
     const assessment: Assessment = isOverdue ? overdue : { state: 'open', needsTime: true }

@@ -1,8 +1,9 @@
 // The types and the assessment logic that all symptoms of a service share.
 import { availableNsOf } from '#schema/journal/journal.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
-import type { HealthyPeriod, IgnoreSettings, ServiceEvidence } from '#schema/record/service-recovery.ts'
+import type { HealthyPeriod, ServiceEvidence } from '#schema/record/service-recovery.ts'
 import type { SubscriberList } from '#schema/record/subscriptions.ts'
+import type { AcceptSettings } from '#schema/topology/accept.ts'
 import { policy } from '../../policy.ts'
 import { commandKind } from '../incidents/causes.ts'
 import type { DrillRecord } from '../record.ts'
@@ -42,7 +43,7 @@ export interface Scene extends ServiceEvidence {
   /** False if requests still failed at the end, so that workers had nothing to do. */
   readonly isServing: boolean
   readonly map: DependencyMap
-  readonly ignore: IgnoreSettings
+  readonly accept: AcceptSettings
   readonly subscribers: readonly SubscriberList[]
   readonly freshWorld: HealthyPeriod | undefined
 }
@@ -135,6 +136,6 @@ export function assessRecurrence(series: BadSeries, scene: Scene): Assessment | 
   const needsTime = !hasEnded && (freshWorld !== undefined || countRounds(timesMs) < policy.minRounds)
   const doubt = isProvable
     ? undefined
-    : 'it recurred too rarely to prove that the fault caused it; read the log, and list a harmless error under ignore'
+    : 'it recurred too rarely to prove that the fault caused it; read the log, and list a harmless error under accept.errors'
   return { state: 'lasting', hasEnded, needsTime, neededHealthyMs, doubt }
 }

@@ -168,12 +168,12 @@ class StateObservation implements Observation {
 
   #siteIn(area: Area): Site {
     const { runbook, signal } = this.#scope
-    const { requests = [], ignore } = this.#world.topology
+    const { requests = [], accept } = this.#world.topology
     return {
       browse: browserOf(this.#world, area, runbook.load.timeout, signal),
       concurrency: concurrencyOf(runbook),
       requests: requests.map(({ name }) => name),
-      ignored: (ignore?.pages ?? []).map((pattern) => new RegExp(pattern)),
+      ignored: (accept?.pages ?? []).map((pattern) => new RegExp(pattern)),
     }
   }
 
