@@ -7,7 +7,7 @@ import { formatCount } from '#schema/values.ts'
 import { wrapLine } from '#util/text-table.ts'
 import { paint, type Screen, type Style } from '#world/host/terminal.ts'
 import { caseJournals } from './cases.ts'
-import { gapsOf } from './scope.ts'
+import { gapsOf, scopeFacts } from './scope.ts'
 import { statusOf, toSentence } from './content.ts'
 import { diagnosesOf } from './diagnosis.ts'
 import {
@@ -159,7 +159,10 @@ export function renderMapSummary(
     ...renderVerdict(statusOf(journal), journal.title, asides.join(' · '), screen),
     ...renderRows([...changes, ...verdictFacts(journal)], screen),
     ...renderRows(weaknessRows(journal), screen),
-    ...renderRows([...itemRows('Not tested', gapsOf(journal)), ...remarkFacts(journal), ...commands], screen),
+    ...renderRows(
+      [...scopeFacts(journal), ...itemRows('Not tested', gapsOf(journal)), ...remarkFacts(journal), ...commands],
+      screen,
+    ),
   ].join('\n')
 }
 

@@ -1,14 +1,16 @@
 // Describes the scope of a drill's result. A *doubt* is a reason to distrust this result. A *gap* is an untested part of
 // this stack, which the user can add to the drill.
 import { nameOfStore } from '#schema/faults/database-failover.ts'
-import type { CaseResult, Journal } from '#schema/journal/journal.ts'
+import { availableNsOf, type CaseResult, dataSetJournals, type Journal } from '#schema/journal/journal.ts'
 import { isOfWorker } from '#schema/journal/map.ts'
 import { resultOf, type RuleResult, wasViolated } from '#schema/journal/rules.ts'
-import { formatList } from '#schema/values.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { formatCount, formatList, formatMs, wasOrWere } from '#schema/values.ts'
 import { otherHosts } from '#schema/world/third-parties.ts'
+import { sum } from '#util/distribution.ts'
 import { firedrill } from '#world/host/checkout.ts'
 import { caseJournals } from './cases.ts'
-import { type Section } from './content.ts'
+import type { Fact, Section } from './content.ts'
 import { findingsOf, objectivesOf } from './rules.ts'
 
 /** The findings that are gaps, the most important first. Their reasons explain how to close them. */
@@ -240,6 +242,48 @@ export function gapsOf(...drills: readonly Journal[]): readonly string[] {
     ...journals.flatMap(planGaps),
     ...unselectedCases(drills.flatMap(({ cases = [] }) => cases)),
   ])
+}
+
+/** The acknowledged writes that the final read found in the first store. */
+function countVerifiedWrites({ ackedWrites, rpo, stack }: Journal): number {
+  const lostCount = rpo[stack.stores[0]?.name ?? '']?.lostCount ?? null
+  return lostCount === null ? 0 : ackedWrites - lostCount
+}
+
+/** The duration of the drill's longest fault. The time after the end of the load does not count. */
+function longestFaultMs({ faults, loadNs }: Journal): number {
+  const durationsMs = faults
+    .filter(({ outside, background }) => !outside && !background)
+    .map((fault) => {
+      const endsNs = [availableNsOf(fault), loadNs?.to ?? null].filter((endNs) => endNs !== null)
+      return endsNs.length === 0 ? 0 : Math.min(...endsNs.map((endNs) => sinceMs(BigInt(fault.firstNs), endNs)))
+    })
+  return Math.max(0, ...durationsMs)
+}
+
+/**
+ * States in one sentence how much a PASS has tested. Null for any other verdict.
+ * @param drills one drill, or those of a suite
+ */
+function describeScope(...drills: readonly Journal[]): string | null {
+  const journals = drills.flatMap(caseJournals).flatMap(dataSetJournals)
+  if (journals.length === 0 || drills.some(({ verdict }) => verdict !== 'pass')) return null
+  const clients = journals.flatMap((journal) => Object.values(journal.clients))
+  const hasReads = clients.some(({ read }) => read.healthyMedianMs !== null)
+  const hasWrites = journals.some(({ ackedWrites }) => ackedWrites > 0)
+  const verified = sum(journals.map(countVerifiedWrites))
+  const faultMs = Math.max(...journals.map(longestFaultMs))
+  const onlyKind = hasWrites ? 'only writes' : 'only reads'
+  const clauses = [`The load had ${hasWrites && hasReads ? 'reads and writes' : onlyKind}`]
+  if (hasWrites) clauses.push(`${formatCount(verified, 'write')} ${wasOrWere(verified)} verified`)
+  if (faultMs > 0) clauses.push(`the longest fault lasted ${formatMs(faultMs)}`)
+  const last = clauses.pop()
+  return clauses.length === 0 ? `${last}.` : `${clauses.join(', ')}, and ${last}.`
+}
+
+export function scopeFacts(...drills: readonly Journal[]): readonly Fact[] {
+  const text = describeScope(...drills)
+  return text === null ? [] : [{ label: 'Scope', text }]
 }
 
 export function gapsSection(whole: Journal): Section {

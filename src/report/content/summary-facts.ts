@@ -3,6 +3,7 @@ import type { Journal } from '#schema/journal/journal.ts'
 import type { Fact } from './content.ts'
 import { withoutImplicitRegion } from './lead.ts'
 import { describeShares, failbackFacts } from './regions.ts'
+import { scopeFacts } from './scope.ts'
 import { labelOfRule } from './state.ts'
 import { sentenceOf, statementsOf } from './statements.ts'
 
@@ -14,5 +15,5 @@ export function summaryFacts(journal: Journal): readonly Fact[] {
     level: statement.status,
     text: [withoutImplicitRegion(sentenceOf(statement)), statement.id === 'rto' && shares].filter(Boolean).join(' '),
   }))
-  return [...facts, ...failbackFacts(journal)]
+  return [...facts, ...failbackFacts(journal), ...scopeFacts(journal)]
 }

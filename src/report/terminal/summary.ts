@@ -6,7 +6,7 @@ import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#s
 import { formatCount, formatList, formatMs } from '#schema/values.ts'
 import { plainScreen, type Screen, type Style } from '#world/host/terminal.ts'
 import { describeProviders, suspectOf } from '../content/cases.ts'
-import { doubtsOf, gapsOf, hasNotBegun } from '../content/scope.ts'
+import { doubtsOf, gapsOf, hasNotBegun, scopeFacts } from '../content/scope.ts'
 import { summarizeConsistency, summarizeTables } from '../content/consistency.ts'
 import { toSentence } from '../content/content.ts'
 import { diagnosesOf, type DiagnosisSummary, totalMs } from '../content/diagnosis.ts'
@@ -334,6 +334,7 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
   const unapplied = journals.flatMap(({ objectiveSources }) => unappliedFacts(objectiveSources))
   const providers = describeProviders(journals.flatMap(({ cases = [] }) => cases))
   return [
+    ...scopeFacts(...journals),
     ...unique(unapplied),
     ...providers.map((text) => ({ label: 'Provider', text: `${text}.` })),
     ...itemRows('Not tested', gapsOf(...journals)),
