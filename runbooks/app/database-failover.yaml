@@ -4,6 +4,8 @@ description: The app must recover from several emulated failovers of its databas
 parameters:
   downtime: { default: 5s, description: How long the database is unavailable. }
   long-downtime: { default: 30s, description: The downtime of long-outage. A provider replaces this default. }
+  # By default, a probe in Kubernetes acts after 3 failures at intervals of 10 s. The rest is time to see its effect.
+  optional-downtime: { default: 40s, description: The downtime of long-outage for an optional dependency. }
 objectives: { app-recovery: 10s }
 load: { rate: 40/s, reads: 0.5 }
 cases: built-in

@@ -59,6 +59,11 @@ function defectInRun(name: string, defect: string, truth: Truth): Entry {
   return { ...failover(name, `${notes}/topology.yaml`, 'reset', truth), environment: { DEFECT: defect } }
 }
 
+function healthCheck(name: string, path: string, truth: Truth): Entry {
+  const topology = 'test/fixtures/deep-health-check/topology.yaml'
+  return { ...failover(name, topology, 'cache-long-outage', truth), environment: { PROBE: path } }
+}
+
 function defectInMap(name: string, defect: string, truth: Truth): Entry {
   const command = ['map', '--topology', `${notes}/topology.yaml`, '--case', 'app-db-reset']
   return { name, command, environment: { DEFECT: defect }, truth }
@@ -227,6 +232,15 @@ export const entries: readonly Entry[] = [
     { FAILOVER: 'true' },
     { verdict: 'pass', why: 'The standby has a copy of the slot, so the subscriber continues from it.' },
   ),
+  healthCheck('health-check-needs-cache', '/health/cache', {
+    verdict: 'fail',
+    caughtBy: /^app-recovery .*while cache was down/,
+    why: 'Every request works without the cache, but the load balancer removes the app after three failed probes.',
+  }),
+  healthCheck('health-check-without-cache', '/health', {
+    verdict: 'pass',
+    why: 'Neither the requests nor the probe need the cache.',
+  }),
   variantOf('patroni-hung-pool', 'patroni-app/lose-primary.yaml', 'TIMEOUTS=no', {
     verdict: 'fail',
     caughtBy: /^pool-recovery .*hung in app/,

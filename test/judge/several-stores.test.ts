@@ -57,20 +57,20 @@ async function builtInRunbook(context: TestContext, settings?: object) {
   return (await loadRunbook('database-failover', await load(context, settings))).runbook
 }
 
-test('each case runs for the required stores first, and an optional one has only three', async (context) => {
+test('each case runs for the required stores first, and an optional one has only four', async (context) => {
   const runbook = await builtInRunbook(context)
   assert.equal(
     casesOf(runbook)
       .map(({ name }) => name)
       .join(' '),
-    'db-reset job-queue-reset cache-reset db-silent job-queue-silent cache-silent db-read-only job-queue-read-only db-new-address job-queue-new-address db-long-outage job-queue-long-outage db-crash job-queue-crash cache-crash worker-crash',
+    'db-reset job-queue-reset cache-reset db-silent job-queue-silent cache-silent db-read-only job-queue-read-only db-new-address job-queue-new-address db-long-outage job-queue-long-outage cache-long-outage db-crash job-queue-crash cache-crash worker-crash',
   )
   const select = (selection: CaseSelection) =>
     runbooksToRun(selectCases(runbook, selection, 'drill')).map((caseRunbook) => caseRunbook.case!.name)
   assert.deepEqual(select({ case: ['reset'] }), ['db-reset', 'job-queue-reset', 'cache-reset'])
   assert.deepEqual(select({ case: ['read-only', 'cache-silent'] }), ['cache-silent', 'db-read-only'])
   assert.deepEqual(select({ case: ['silent'], service: ['job_queue'] }), ['job-queue-silent'])
-  assert.deepEqual(select({ service: ['cache'] }), ['cache-reset', 'cache-silent', 'cache-crash'])
+  assert.deepEqual(select({ service: ['cache'] }), ['cache-reset', 'cache-silent', 'cache-long-outage', 'cache-crash'])
   assert.throws(() => select({ case: ['db-reset', 'job-queue-read-only'] }), /job-queue-read-only of drill cannot run/)
   assert.throws(() => select({ service: ['cach'] }), /unknown service "cach".*did you mean "cache"/)
   assert.deepEqual(
@@ -88,7 +88,7 @@ test('the only listed store can be optional, and the others are named as unteste
   const runbook = await builtInRunbook(context, { dependencies: { cache: { url: 'redis://cache', optional: true } } })
   assert.deepEqual(
     casesOf(runbook).map(({ name }) => name),
-    ['cache-reset', 'cache-silent', 'cache-crash', 'worker-crash'],
+    ['cache-reset', 'cache-silent', 'cache-long-outage', 'cache-crash', 'worker-crash'],
   )
   assert.match(stackFactsOf(runbook.topology).notCovered.join(), /^No case tests a failover of db, job_queue\./)
 })

@@ -59,9 +59,9 @@ for (const [title, lines, expected] of [
     'db-reset 5, queue-reset 5, queue-silent 5, db-long-outage 60, queue-long-outage 15',
   ],
   [
-    'an optional store keeps both of its cases',
+    'an optional store keeps its cases and their downtimes',
     `provider: cloud-sql${queue('provider: memorystore, optional: true')}`,
-    'db-reset 5, queue-reset 5, queue-silent 5, db-long-outage 60',
+    'db-reset 5, queue-reset 5, queue-silent 5, db-long-outage 60, queue-long-outage 40',
   ],
   [
     'silent replaces a new-address that cannot run',

@@ -53,6 +53,14 @@ void test('a map gives the errors of a weakness that has no known cause', async 
   assert.doesNotMatch(summary, /Fix/)
 })
 
+// https://github.com/civitai/civitai/pull/2921: the health check needs an optional cache.
+void test('the cache client is not blamed when a load balancer has removed the app', async () => {
+  const { summary, symptoms } = await read(join(records, 'health-check-needs-cache'))
+  assert.match(summary, /No server is available.*Fix: app: Let requests and health checks succeed/)
+  assert.doesNotMatch(summary, /redis-py|waited for/)
+  assert.deepEqual(symptoms, ['not-optional'])
+})
+
 for (const [name, expected] of Object.entries({
   'client-gives-up-broken': ['stays-down'],
   'missing-script-broken': [],

@@ -34,6 +34,12 @@ def health():
     return query("SELECT 'ok'")
 
 
+@app.get("/health/cache")
+def cache_health():
+    """For monitoring only. A load balancer that probes this path removes the app when the cache is down."""
+    return str(cache.ping())
+
+
 @app.put("/notes/<key>")
 def write_note(key):
     query("INSERT INTO notes VALUES (:key) ON CONFLICT DO NOTHING", key=key)

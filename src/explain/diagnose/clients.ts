@@ -4,6 +4,7 @@ import type { DrillRecord } from '#judge/measure/record.ts'
 import { edgesOf, intervalMs, totalOf } from '#judge/measure/services/dependencies.ts'
 import { connectionsOf, poolLimitMs } from '#judge/measure/services/pools.ts'
 import type { AffectedService } from '#judge/measure/services/services.ts'
+import { policy } from '#judge/policy.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import { type ConnectionCount, type HeldConnections, heldIn } from '#schema/record/connections.ts'
@@ -50,10 +51,12 @@ export function madeNoAttempt(
   return totalOf(edges, 'connections', span) + totalOf(edges, 'replies', later) === 0
 }
 
-/** Whether a request of this period was slow or timed out, instead of failing at once. */
+/** Whether more requests of this period were slow or timed out than in a healthy app, instead of failing at once. */
 export function hasWaitedIn({ runbook }: DrillRecord, operations: readonly ClientOperation[], period: Span): boolean {
   const patienceMs = Math.min(runbook['steady-state-hypothesis'].p99, runbook.load.timeout)
-  return operations.some(
-    ({ intendedMs, doneMs }) => doneMs > period.fromMs && intendedMs < period.toMs && doneMs - intendedMs >= patienceMs,
+  const sent = operations.filter(
+    ({ intendedMs, doneMs, shed }) => !shed && doneMs > period.fromMs && intendedMs < period.toMs,
   )
+  const waiting = sent.filter(({ intendedMs, doneMs }) => doneMs - intendedMs >= patienceMs)
+  return waiting.length > policy.slowRatio * sent.length
 }

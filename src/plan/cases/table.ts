@@ -43,7 +43,7 @@ interface MappedCase extends CaseBase {
 export type Case = MappedCase | (CaseBase & { readonly name: string; readonly inMap?: undefined })
 
 /** The parameters that the steps use. A runbook with `cases: built-in` declares them. */
-export const caseParameters = ['downtime', 'long-downtime']
+export const caseParameters = ['downtime', 'long-downtime', 'optional-downtime']
 
 /**
  * The duration of a hold or a downtime in a map's case. It is only an upper bound, because the map continues as soon as
@@ -113,9 +113,11 @@ export const caseTable: readonly Case[] = [
   // Only this case has a long outage. The others are short, so that the app's timeouts and DNS caches do not expire.
   {
     name: 'long-outage',
-    summary: "A reset that lasts as long as a provider's failover",
-    inRun: requiredDependencies,
-    steps: (subject) => failover('long-outage', 'reset', subject, 'long-downtime'),
+    summary:
+      "A reset that lasts as long as a provider's failover, or for an optional dependency until health checks act",
+    inRun: dependencies,
+    steps: (subject) =>
+      failover('long-outage', 'reset', subject, subject.isOptional ? 'optional-downtime' : 'long-downtime'),
     typicalMs: 22_000,
   },
   // This case comes late: a killed server may lose its data, and the later cases would then need a new world.

@@ -86,6 +86,8 @@ function fixWithoutChange(entry: Advice, all: readonly Advice[]): Fix {
   const users = services.join(', ')
   const caveats = [...requirements.map(describeRequirement), ...describeBypass(entry, all)]
   if (isDamage(symptom) || symptom === 'stays-down') return { text: [`${library} in ${users}:`, ...caveats].join(' ') }
+  // A fallback is the task of the app's own code, and nothing shows that its client library is at fault.
+  if (symptom === 'not-optional' || symptom === 'no-fallback') return { text: `${users}: ${generalRemedies[symptom]}.` }
   let scope = `; the client library of ${users} was not recognized`
   if (library !== null) scope = isAmbiguous ? ` for ${users}` : ` for ${library} in ${users}`
   return { text: [`${generalRemedies[symptom]} (general advice${scope}).`, ...caveats].join(' ') }

@@ -10,7 +10,7 @@ void test('run is interrupted, and resumed with another case, but only with the 
   const run = ['run', 'database-failover', ...stack, '--set', prices, '--out', out]
   const { exitCode, stderr } = await runAndInterrupt(run, { at: /✓ prices-reset/, by: 'SIGINT' })
   assert.equal(exitCode, 2, stderr)
-  assert.match(stderr, /3 cases: about \d min.*to finish the drill, run .*--resume/s)
+  assert.match(stderr, /4 cases: about \d min.*to finish the drill, run .*--resume/s)
   const [reset] = readLatest().cases!
 
   assert.match(await expectExit(3, ...run, '--rate', '8', '--resume'), /cannot resume .* has changed/)
@@ -20,6 +20,6 @@ void test('run is interrupted, and resumed with another case, but only with the 
   assert.deepEqual(cases![0], reset)
   assert.deepEqual(
     cases!.map(({ status }) => status),
-    ['pass', 'fail', 'not-selected'],
+    ['pass', 'fail', 'not-selected', 'not-selected'],
   )
 })
