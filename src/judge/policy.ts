@@ -308,12 +308,11 @@ export const policy = {
 
   // An overloaded machine
 
+  /** An error that arrives sooner is instant. No timeout is this short, so waiting for a CPU cannot have caused it. */
+  instantErrorMs: 500,
   /** A delay is blamed on the machine if waiting for a CPU explains this fraction of it. */
   excusedDelayRatio: 0.5,
-  /**
-   * The periods before a failed or slow operation in which a CPU wait can explain it, for example through a health
-   * check that timed out, or through a backlog.
-   */
+  /** The periods before the end of a slow operation in which a CPU wait can explain it, through a backlog. */
   starvationLookbacksMs: [1000, 5000, 20_000],
   /** Below this fraction of the CPUs, other programs did not overload the machine. firedrill itself uses less. */
   minOutsideCpuRatio: 0.25,

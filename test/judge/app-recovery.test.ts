@@ -116,7 +116,7 @@ const relapses = (afterMs: number) => (afterMs < 0 || (afterMs > 32_000 && after
 
 for (const [behavior, model, starvedStatus, text] of [
   ['recovers too late', { respond: recoversAfter(18_500) }, 'unknown', /18\.\d+ s/],
-  ['goes down again', { respond: relapses }, 'unknown', /went down again/],
+  ['goes down again', { respond: relapses }, 'fail', /went down again/],
   ['has hung connections', { connections: { hung: 2 } }, 'fail', /2 connections hung/],
   ['fills the server', { connections: { isServerFull: true } }, 'fail', /used up the database's connections/],
   [

@@ -1,10 +1,13 @@
 // Turns a table of examples into tests. Each example is a whole record, and is measured as a drill would be.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { isInstantError, toClientOperation } from '#judge/measure/history/operations.ts'
 import type { DrillRecord } from '#judge/measure/record.ts'
+import { policy } from '#judge/policy.ts'
 import type { Excuse, Rule } from '#judge/rules/rule.ts'
 import type { Journal } from '#schema/journal/journal.ts'
 import { resultOf, type RuleStatus } from '#schema/journal/rules.ts'
+import type { Operation } from '#schema/load/operation.ts'
 import { ns, starvedSamples } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { withOutsideFault } from './records.ts'
@@ -44,6 +47,13 @@ const stalls = Array.from({ length: 100 }, (_, second) => {
   return { part: 'wan', kind: 'stall', fromNs: ns(fromMs), toNs: ns(fromMs + 1), ms: 1 } as const
 })
 
+/** Waiting for a CPU explains an error only if the request has waited too. */
+function delayInstantError(operation: Operation): Operation {
+  if (!isInstantError(toClientOperation(operation, 0n))) return operation
+  const doneNs = BigInt(operation.doneNs) + BigInt(policy.instantErrorMs * 1e6)
+  return { ...operation, doneNs: String(doneNs) }
+}
+
 /** `add` puts the evidence of a cause into a record, and leaves the outcomes of its operations as they are. */
 const causes: Record<Excuse, { readonly add: (record: DrillRecord) => DrillRecord; readonly evidence: string }> = {
   'outside-fault': {
@@ -52,7 +62,11 @@ const causes: Record<Excuse, { readonly add: (record: DrillRecord) => DrillRecor
   },
   stall: { add: (record) => ({ ...record, stalls }), evidence: 'but the machine or the WAN stalled' },
   cpu: {
-    add: (record) => ({ ...record, samples: starvedSamples(0, Infinity, 1000, ['neighbour.elsewhere']) }),
+    add: (record) => ({
+      ...record,
+      operations: record.operations.map(delayInstantError),
+      samples: starvedSamples(0, Infinity, 1000, ['neighbour.elsewhere']),
+    }),
     evidence: 'or use a faster machine',
   },
   'rate-limit': {

@@ -5,7 +5,8 @@ import { formatMs } from '#schema/values.ts'
 import { isHostLoss } from '#schema/journal/journal.ts'
 import { describeExternalFault } from '../measure/format.ts'
 import { faultSpans } from '../measure/history/fault-spans.ts'
-import { isOutageCausedByStarvation } from '../measure/incidents/breakdowns.ts'
+import type { ClientOperation } from '../measure/history/operations.ts'
+import { failsAfterServing, isOutageExplained } from '../measure/incidents/breakdowns.ts'
 import type { Drill } from '../measure/measure.ts'
 import type { DrillRecord } from '../measure/record.ts'
 import { reduceLoadHint } from '../measure/uncertainty/starvation.ts'
@@ -36,6 +37,13 @@ function explainStalledDns({ evidence, operations, originNs, runbook }: DrillRec
   )
   if (unconnected.length === 0 || failed.length - unconnected.length >= policy.minFailures) return null
   return `only new connections failed, and Docker, which resolves their names, stalled for ${formatMs(unmonitoredMs)}: ${reduceLoadHint}`
+}
+
+/** Excuses the overdue part of an outage. Requests may fail at once while a starved server starts or is promoted. */
+function explainLateRecovery({ context, starvation }: Drill, overdue: Span): string | null {
+  const isStarved = (operation: ClientOperation): boolean =>
+    starvation.explains(operation) || starvation.followsOverload(operation)
+  return isOutageExplained(context, overdue, isStarved) ? starvation.excuse(overdue, 0) : null
 }
 
 export function describeExemptAccount(account: string): string {
@@ -86,16 +94,21 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
 
   cpu: {
     summary:
-      'Other programs made a container wait for a CPU long enough to explain the excess. This never excuses a loss or a crash.',
-    explain(miss, { context, starvation }) {
-      const explainOutage = (span: Span): string | null =>
-        isOutageCausedByStarvation(context, starvation, span) ? starvation.excuse(span, 0) : null
+      'Other programs made a container wait for a CPU long enough to explain the excess. This excuses slow requests, timeouts and a late recovery, but never an instant error, a loss or a crash.',
+    explain(miss, drill) {
+      const { context, starvation } = drill
       if (miss.kind === 'delay') {
-        // Short waits can keep requests slow for much longer than their sum.
         const overdue = { fromMs: miss.toMs - miss.excessMs, toMs: miss.toMs }
-        return starvation.excuse(miss, miss.excessMs) ?? (miss.isOutage ? explainOutage(overdue) : null)
+        if (miss.outage === 'ongoing' && failsAfterServing(context, overdue)) return null
+        // Short waits can keep requests slow for much longer than their sum.
+        return starvation.excuse(miss, miss.excessMs) ?? (miss.outage ? explainLateRecovery(drill, overdue) : null)
       }
-      if (miss.kind === 'outage') return explainOutage(miss) ?? explainStalledDns(context.record, miss)
+      if (miss.kind === 'outage') {
+        if (isOutageExplained(context, miss, (operation) => starvation.explains(operation)))
+          return `CPU starvation can explain its slow requests and timeouts: ${reduceLoadHint}`
+        const mayBeStarting = miss.isLateRecovery && !failsAfterServing(context, miss)
+        return (mayBeStarting ? explainLateRecovery(drill, miss) : null) ?? explainStalledDns(context.record, miss)
+      }
       if (miss.kind === 'event') return null
       const remaining = miss.operations.filter((operation) => !starvation.explains(operation))
       if (!miss.isTolerable(remaining)) return null

@@ -125,7 +125,14 @@ function incidentsThatHadTime({ context: { record }, incidents }: Drill): readon
 /** Returns null if the incident's outage has ended. */
 function findLastingOutage({ context }: Drill, { cause, areas, firstWrite, cutOff }: MeasuredIncident): Outcome | null {
   const { rto } = context.record.runbook.objectives
-  const overdue: Miss = { kind: 'outage', fromMs: cause.t0Ms + (rto ?? 0), toMs: context.load.toMs }
+  const dueMs = cause.t0Ms + (rto ?? 0)
+  const { toMs } = context.load
+  const overdue: Miss = { kind: 'outage', fromMs: dueMs, toMs, isLateRecovery: true }
+  // If service had returned, only the operations of the last outage fail this rule, so only they need an excuse.
+  const missIn = (area: Area): Miss => {
+    const last = context.availability.get(area)?.series.badPeriods(dueMs, toMs).at(-1)
+    return last === undefined || last.isFromStart ? overdue : { kind: 'outage', fromMs: last.fromMs, toMs }
+  }
   const hasSilentGroup = (area: Area): boolean =>
     context.availability.get(area)?.runs.some(({ nextMs }) => nextMs === Infinity) === true
   const isUnconfirmed = (area: Area): boolean =>
@@ -136,9 +143,10 @@ function findLastingOutage({ context }: Drill, { cause, areas, firstWrite, cutOf
     ([, recovery]) => recovery.restored.ongoingOutageMs !== null && recovery.isolation === null,
   )
   const names = unrecovered.map(([area]) => area)
-  if (names.some((area) => endsInOutage(context, area) && !isUnconfirmed(area))) {
+  const down = names.filter((area) => endsInOutage(context, area) && !isUnconfirmed(area))
+  if (down.length > 0) {
     const worst = worstOf(unrecovered.map(([, recovery]) => recovery.restored))!
-    return fail(`${formatTiming(worst)} (${names.join(', ')})`, [overdue])
+    return fail(`${formatTiming(worst)} (${names.join(', ')})`, down.map(missIn))
   }
 
   const withoutAckMs = firstWrite.ongoingOutageMs

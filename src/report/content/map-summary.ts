@@ -148,7 +148,9 @@ export function renderMapSummary(
   screen: Screen,
 ): string {
   const map = journal.map!
-  const asides = [formatCount(map.rows.length, 'case'), `${countWeaknesses(map)} found`]
+  const asides = [formatCount(map.rows.length, 'case')]
+  // A map that did not pass cannot rule weaknesses out.
+  if (journal.verdict === 'pass' || map.weaknesses.length > 0) asides.push(`${countWeaknesses(map)} found`)
   if (statusOf(journal) === 'pass' && resultOf(journal, 'no-worse-cell').status === 'pass')
     asides.push('no worse than the saved map')
   const dependencies = renderRows([...dependencyFacts(map), ...itemRows('Errors', describeAppErrors(map))], screen)

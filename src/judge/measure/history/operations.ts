@@ -3,6 +3,7 @@ import { isTimeout, type Operation } from '#schema/load/operation.ts'
 import type { Area } from '#schema/topology/sites.ts'
 import type { FinalReads } from '#schema/record/final-reads.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
+import { policy } from '../../policy.ts'
 
 /** One client operation. Times in ms since the drill's origin. */
 export interface ClientOperation extends Readonly<
@@ -100,6 +101,11 @@ export function failuresIn(
 
 export function isBadOperation({ outcome, intendedMs, doneMs }: ClientOperation, p99Ms: number): boolean {
   return outcome !== 'ok' || doneMs - intendedMs > p99Ms
+}
+
+/** Whether an operation failed without waiting. The client sheds an operation only because others are waiting. */
+export function isInstantError({ outcome, shed, sentMs, doneMs }: ClientOperation): boolean {
+  return outcome !== 'ok' && !shed && doneMs - sentMs < policy.instantErrorMs
 }
 
 export function hasTimedOut({ outcome, intendedMs, doneMs }: ClientOperation, timeoutMs: number): boolean {

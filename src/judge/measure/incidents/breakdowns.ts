@@ -1,15 +1,15 @@
 // Detects breakdowns: outages that do not start with a fault injection or an operator command.
 import type { FaultRecord, IncidentCause } from '#schema/journal/journal.ts'
 import type { Area } from '#schema/topology/sites.ts'
-import type { Span } from '#schema/nanoseconds.ts'
+import { isWithin, type Span } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
-import { type ClientOperation, outcomeTimeMs } from '../history/operations.ts'
+import { type ClientOperation, isInstantError, outcomeTimeMs } from '../history/operations.ts'
 import { firstAbove } from '../sorted.ts'
-import type { Starvation } from '../uncertainty/starvation.ts'
 import { type FaultEnd, faultEnds, type FaultSpan, faultSpans } from '../history/fault-spans.ts'
 import { type Cause, observedCause } from './causes.ts'
 import type { MeasurementContext } from './context.ts'
 import { type ObservedIncident, observeIncident } from './recovery.ts'
+import { requestOf } from './series.ts'
 import { AvailabilitySeries, type Thresholds } from './windows.ts'
 
 interface Breakdown {
@@ -109,16 +109,36 @@ export function endsInOutage({ availability, load }: MeasurementContext, area: A
   return series.isOutage(bad[0]?.intendedMs ?? load.toMs, bad.at(-1)?.intendedMs ?? load.toMs)
 }
 
-/** Whether CPU starvation explains most failed or slow operations in the span, leaving too few in any area for an outage. */
-export function isOutageCausedByStarvation(
+/**
+ * Whether an area kept getting instant errors in the span, after each kind of its requests had succeeded in it. A slow
+ * start cannot explain those.
+ */
+export function failsAfterServing({ availability, isCounted }: MeasurementContext, span: Span): boolean {
+  return [...availability.values()].some(({ series }) => {
+    const operations = series.operations.filter(
+      (operation) => isCounted(operation) && isWithin(operation.intendedMs, span),
+    )
+    const firstSuccessesMs = [...Map.groupBy(operations, requestOf).values()].map(
+      (own) => own.find(({ outcome }) => outcome === 'ok')?.doneMs ?? Infinity,
+    )
+    const servedMs = Math.max(...firstSuccessesMs)
+    return (
+      operations.filter((operation) => operation.sentMs > servedMs && isInstantError(operation)).length >=
+      policy.minFailures
+    )
+  })
+}
+
+/** Whether most failed or slow operations in the span are explained, leaving too few in any area for an outage. */
+export function isOutageExplained(
   { availability, isCounted }: MeasurementContext,
-  starvation: Starvation,
   { fromMs, toMs }: Span,
+  isExplained: (operation: ClientOperation) => boolean,
 ): boolean {
   const bad = [...availability.values()]
     .flatMap(({ series }) => series.bad().filter(isCounted))
     .filter(({ intendedMs }) => intendedMs >= fromMs && intendedMs < toMs)
-  const unexplained = bad.filter((operation) => !starvation.explains(operation))
+  const unexplained = bad.filter((operation) => !isExplained(operation))
   const isNoise = (rest: readonly ClientOperation[]): boolean =>
     rest.filter(({ outcome }) => outcome !== 'ok').length < policy.minFailures &&
     (rest.at(-1)?.intendedMs ?? 0) - (rest[0]?.intendedMs ?? 0) < policy.windowMs

@@ -85,13 +85,15 @@ function findObstacle({ fault, span, mapCase, uses, isOfThirdParty, drill }: Sce
 }
 
 /** Whether a stall or CPU contention on this machine explains the operation's failure, or enough of its latency. */
-function isDueToMachine(operation: ClientOperation, { drill: { context, starvation }, timeoutMs }: Scene): boolean {
+function isDueToMachine(
+  operation: ClientOperation,
+  slowMs: number,
+  { drill: { context, starvation } }: Scene,
+): boolean {
   const span = { fromMs: operation.intendedMs, toMs: operation.doneMs }
   const delayMs = policy.excusedDelayRatio * latencyOf(operation)
   const stalls = context.disturbed.filter(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs)
-  if (stalls.some(({ fromMs, toMs }) => toMs - fromMs > delayMs)) return true
-  if (hasFailed(operation) && !hasTimedOut(operation, timeoutMs)) return starvation.explains(operation)
-  return starvation.excuse(span, delayMs) !== null
+  return stalls.some(({ fromMs, toMs }) => toMs - fromMs > delayMs) || starvation.explains(operation, slowMs)
 }
 
 function describeSamples({ during, normalMs }: Column, behavior: Behavior, timeoutMs: number): string {
@@ -128,9 +130,9 @@ function judgeRequest(column: Column, scene: Scene): Finding {
   const doubt = isFailure(behavior) ? undefined : findDoubt(column, scene)
   if (doubt !== undefined) return unknown(doubt)
 
-  const isGood = (operation: ClientOperation): boolean =>
-    !hasFailed(operation) && latencyOf(operation) <= column.normalMs + policy.slowCellMs
-  const during = column.during.filter((operation) => isGood(operation) || !isDueToMachine(operation, scene))
+  const slowMs = column.normalMs + policy.slowCellMs
+  const isGood = (operation: ClientOperation): boolean => !hasFailed(operation) && latencyOf(operation) <= slowMs
+  const during = column.during.filter((operation) => isGood(operation) || !isDueToMachine(operation, slowMs, scene))
   const unexcused = classify({ ...column, during }, timeoutMs)
   // If a request always fails while a dependency that it uses is down, the fault is the cause even on a busy machine.
   const isExpected = mapCase.fault !== 'slow' && isUser(column, scene) && column.during.every(hasFailed)

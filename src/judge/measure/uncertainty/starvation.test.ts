@@ -4,13 +4,21 @@ import { test } from 'node:test'
 import { busyMachineWarning } from '#report/format/format.ts'
 import type { Journal, Verdict } from '#schema/journal/journal.ts'
 import type { RuleResult } from '#schema/journal/rules.ts'
-import { goodRecord, ns, recordOf, regularOperations, starvedSamples, write } from '#test/fixtures/histories.ts'
+import {
+  goodRecord,
+  ns,
+  recordOf,
+  regularOperations,
+  starvedSamples,
+  withTimeouts,
+  write,
+} from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { objectivesOf } from '#report/content/rules.ts'
 import type { DrillRecord } from '../record.ts'
 import { Starvation } from './starvation.ts'
 
-/** A command at 5 s, followed by an outage from 6 s to 16 s. */
+/** A command at 5 s, followed by an outage from 6 s to 16 s in which requests time out. */
 function outageAfter(action: object, objectives: Record<string, unknown>): DrillRecord {
   const operations = regularOperations({ everyMs: 100, endMs: 30_000, out: [[6000, 16_000]], epochs: [16_000] })
   return recordOf(
@@ -19,7 +27,7 @@ function outageAfter(action: object, objectives: Record<string, unknown>): Drill
       [5000, { action }],
       [5500, { hold: '24s', expect: { failed: 0 } }],
     ],
-    operations,
+    withTimeouts(operations),
     { objectives },
   )
 }
@@ -49,6 +57,16 @@ for (const [title, samples, expected] of [
   void test(`a 10 s outage against a 2 s limit is ${expected} with ${title}`, () => {
     for (const record of [switchover, failback]) assert.deepEqual(statuses({ ...record, samples }), [expected])
   })
+
+void test('an overload explains an error after a wait, but no instant error', () => {
+  const starvation = new Starvation({ ...goodRecord(), samples: starvedSamples(0, 30_000) })
+  const failedAfter = (ms: number) => ({ ...write(10_000, 10_000 + ms, 1), outcome: 'failed' as const })
+  const operations = [failedAfter(1000), failedAfter(128), { ...failedAfter(0), shed: true }]
+  assert.deepEqual(
+    operations.map((operation) => starvation.explains(operation)),
+    [true, false, true],
+  )
+})
 
 void test('a backlog can outlast an overload by 5 s, but not by 10 s', () => {
   const samples = starvedSamples(0, 30_000, 800)

@@ -5,7 +5,7 @@ import { formatMs } from '#schema/values.ts'
 import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import { exitsOf } from '../history/exits.ts'
-import type { ClientOperation } from '../history/operations.ts'
+import { type ClientOperation, isInstantError } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'
 import { firstAfter } from '../sorted.ts'
 
@@ -74,10 +74,21 @@ export class Starvation {
     return `${wait.host} waited ${formatMs(wait.ms)} for ${cpuOf(wait)} in that time: ${reduceLoadHint}`
   }
 
-  /** Whether waiting for a CPU can explain why an operation was slow, or why it failed. */
-  explains({ outcome, intendedMs, doneMs }: ClientOperation): boolean {
-    const excessMs = doneMs - intendedMs - this.#p99Ms
+  /**
+   * Whether waiting for a CPU can explain why an operation was slow, or why it failed after a wait. Every rule and the
+   * map use this definition.
+   * @param limitMs the latency above which a successful operation is slow
+   */
+  explains(operation: ClientOperation, limitMs = this.#p99Ms): boolean {
+    if (isInstantError(operation)) return false
+    const { outcome, intendedMs, doneMs } = operation
+    const excessMs = doneMs - intendedMs - limitMs
     if (outcome === 'ok' && this.#outsideMs({ fromMs: intendedMs, toMs: doneMs }) >= excessMs) return true
+    return this.followsOverload(operation)
+  }
+
+  /** Whether the machine was overloaded during an operation, or shortly before it. */
+  followsOverload({ intendedMs, doneMs }: ClientOperation): boolean {
     return policy.starvationLookbacksMs.some((ms) =>
       this.#wasOverloaded({ fromMs: Math.min(intendedMs, doneMs - ms), toMs: doneMs }),
     )

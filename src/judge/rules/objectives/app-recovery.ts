@@ -140,7 +140,8 @@ function judgeRecovery(drill: Drill, recovery: AppRecovery): Outcome {
     if (down.names.length > 0) defectNames = down.names.map((name) => `request ${name} does not recover`)
     if (!fault.crash?.isEmpty && hasBacklog(drill.context.record, fault)) details.push(backlogHint)
     const toMs = backMs + timing.lowMs
-    misses.push({ kind: 'delay', fromMs: backMs, toMs, excessMs: toMs - dueMs, isOutage: true })
+    const outage = timing.ongoingOutageMs === null ? 'ended' : 'ongoing'
+    misses.push({ kind: 'delay', fromMs: backMs, toMs, excessMs: toMs - dueMs, outage })
   }
   // A recovery in time must not hide the reason for the failure.
   const parts = timing.unknown === null ? [time, ...details] : [...details, time]

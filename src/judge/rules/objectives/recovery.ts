@@ -165,14 +165,15 @@ function judgeIncidents(
 
 function lateRecovery(
   { context: { load } }: Drill,
-  { cause: { t0Ms }, firstWrite, heldMs }: MeasuredIncident,
+  { cause: { t0Ms }, firstWrite, restored, heldMs }: MeasuredIncident,
   tookMs: number,
   excessMs: number,
   limitMs: number,
 ): Miss {
   const certainMs = firstWrite.lowMs > heldMs + limitMs ? t0Ms + heldMs + limitMs : Infinity
   const toMs = Math.min(t0Ms + tookMs, load.toMs)
-  return { kind: 'delay', fromMs: t0Ms + heldMs, toMs, excessMs, certainMs, isOutage: true }
+  const outage = restored.ongoingOutageMs === null ? 'ended' : 'ongoing'
+  return { kind: 'delay', fromMs: t0Ms + heldMs, toMs, excessMs, certainMs, outage }
 }
 
 /** Every wait for an acknowledgement that exceeds the limit, the longest first. */
