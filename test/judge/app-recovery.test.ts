@@ -247,6 +247,18 @@ test('a topology that hides connections from the fault, or may lead to real data
   }
 })
 
+test('a stand-in for a third party may be outside the regions, unless it names the database', async (context) => {
+  const load = async (awaited: string) => {
+    const folder = writeProject(context, {
+      'docker-compose.yml': `services: { app: { image: notes, depends_on: [db, mail] }, db: { image: postgres }, mail: { image: notes, depends_on: [${awaited}] } }`,
+      'topology.yaml': `compose: docker-compose.yml\ndependencies: { db: { url: postgres://db/app } }\noutside: [mail]\nworkload: { write: { put: 'http://app/{key}' } }`,
+    })
+    return loadRunbook('database-failover', { ...withWrites, topology: await loadTopology(`${folder}/topology.yaml`) })
+  }
+  await load('')
+  await assert.rejects(load('db'), /every service in a region.*mail/)
+})
+
 test('a pause between scattered errors is no recovery', async () => {
   for (let seed = 1; seed <= 10; seed += 1)
     assert.equal(checked(await modelledFailover({ respond: failsRatio(0.03), seed })).verdict, 'fail', `seed ${seed}`)

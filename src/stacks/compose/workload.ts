@@ -13,6 +13,7 @@ import { didYouMean } from '#util/did-you-mean.ts'
 import { messageOf } from '#util/errors.ts'
 import type { SourceFile } from '#stacks/plugin.ts'
 import { mapStrings } from '#util/json-strings.ts'
+import { findNamedServices } from './database/apps.ts'
 import { findReplicationSource, primaryAmong } from './database/roles.ts'
 import { httpDriverOf } from './http-workload.ts'
 import type { Outline } from './outline.ts'
@@ -241,9 +242,13 @@ function resolveDependency(context: Context, name: string, stated: DependencySet
   if (instance.site === null) reject(file, path, `${instance.service} is not in a region. Place it in one.`)
   if (kindOf(outline, instance) === 'balancer')
     reject(file, path, `${instance.service} is a proxy. Name the database behind it; the app can keep using the proxy.`)
+  // A stand-in for a third party is named by its callers, and does not name the store.
+  const names = (caller: Instance, callee: Instance) => findNamedServices(outline, instances, caller).includes(callee)
+  const isStandIn = (other: Instance): boolean =>
+    !names(other, instance) && instances.some((caller) => caller.site !== null && names(caller, other))
   const unobserved = instances
     .filter((other) => other !== instance && other.role !== 'job' && kindOf(outline, other) !== 'tool')
-    .filter(({ site, networkOwner }) => site === null || networkOwner === instance.networkOwner)
+    .filter((other) => (other.site === null && !isStandIn(other)) || other.networkOwner === instance.networkOwner)
     .map(({ service }) => service)
   const { service, site, networkOwner } = instance
   const { port } = hosts[0]!
