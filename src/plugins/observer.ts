@@ -36,6 +36,8 @@ export interface Observation {
   read(record: DrillRecord): Promise<Evidence>
   /** Like `read`, just before the heal of this fault begins. It is for evidence that the heal would erase. */
   readBeforeHeal?(record: DrillRecord, fault: string): Promise<Evidence>
+  /** Like `read`, under load and before the first step, which waits for it. A game day does not call it. */
+  readBeforeMethod?(record: DrillRecord): Promise<Evidence>
   /** Like `read`, before a step of the method that may disturb the system. The step waits for it. */
   readBeforeStep?(record: DrillRecord, step: SingleStep): Promise<Evidence>
   /** Like `read`, once the load has ended. Permanent faults are still active, and no service has been repaired. */

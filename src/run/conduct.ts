@@ -87,6 +87,7 @@ export async function executeDrill(
     await onLoadStarted?.()
     for (const abortMonitor of abortMonitors) abortMonitor.start()
     steps.baseline.startMonitor()
+    if (options.stepProvider === undefined) await steps.judge.readBeforeMethod()
     await steps.method(options.stepProvider)
   } catch (error) {
     interruptions.push(describeInterruption(error))

@@ -170,6 +170,10 @@ export class LiveJudge {
     return this.#readOnce('readBeforeHeal', (observation, record) => observation.readBeforeHeal!(record, fault))
   }
 
+  readBeforeMethod(): Promise<void> {
+    return this.#readOnce('readBeforeMethod', (observation, record) => observation.readBeforeMethod!(record))
+  }
+
   readBeforeStep(step: SingleStep): Promise<void> {
     return this.#readOnce('readBeforeStep', (observation, record) => observation.readBeforeStep!(record, step))
   }

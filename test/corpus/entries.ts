@@ -103,6 +103,11 @@ function secondRegion(name: string, runbook: string, settings: readonly string[]
   return { name: `second-region-${name}`, command: ['run', runbook, ...topology, '--rate', '10', ...options], truth }
 }
 
+function standby(name: string, defect: string, truth: Truth): Entry {
+  const command = ['run', 'region-loss', '--topology', 'test/fixtures/standby/topology.yaml', '--rate', '10']
+  return { name: `standby-${name}`, command, environment: { DEFECT: defect }, truth }
+}
+
 /** The rates are those of docs/applications.md. */
 function realAppEntries(app: string, rate: number): Entry[] {
   const command = ['run', '--topology', `examples/apps/${app}/topology.yaml`, '--rate', String(rate)]
@@ -326,6 +331,23 @@ export const entries: readonly Entry[] = [
     verdict: 'fail',
     caughtBy: /^no-split-brain /,
     why: 'The old primary accepts the writes of the clients in region a after the standby has been promoted.',
+  }),
+  standby('idle', 'none', {
+    verdict: 'pass',
+    cause: /app-b called updates.example.com. The topology accepts that/,
+    why: "On a replica, the app skips its migration and the scheduler sends nothing. The app's update check is accepted.",
+  }),
+  standby('sends-mail', 'mails', {
+    verdict: 'fail',
+    caughtBy: /^standby-idle .*scheduler-b called mail/,
+    cause: /accept: \{ parts: \[.*scheduler\] \}/,
+    why: 'The scheduler of each region sends the digest every 5 s.',
+  }),
+  standby('migrates', 'migrates', {
+    verdict: 'fail',
+    caughtBy: /^standby-starts .*app-b.* keeps exiting/,
+    cause: /cannot execute CREATE TABLE in a read-only transaction.*pilot-light/,
+    why: 'The app runs its migration at each start, and exits because the replica refuses it.',
   }),
   watch('failover', {
     verdict: 'pass',

@@ -47,6 +47,8 @@ function calls(caller: string, callee: string, seconds: readonly number[]) {
 const underLoad = [-15, ...range(0, 60)]
 const requests = [calls('load clients', 'app', underLoad), calls('load clients', 'app-b', underLoad)]
 
+const standbyCalls = { outsideServices: { '10.0.1.9': 'feeds', '10.0.2.9': 'feeds' } }
+
 function journalOf(
   pattern: RegionPattern,
   { traffic = requests, errors = [] as object[], appState = {} } = {},
@@ -72,7 +74,7 @@ function journalOf(
         { at: 'method[2]', action: 'failback', fromNs: ns(30), toNs: ns(50) },
       ],
       events,
-      evidence: { traffic, appState, services: { services, observed: { fromMs: 0, toMs: 60_000 } } },
+      evidence: { traffic, appState, standbyCalls, services: { services, observed: { fromMs: 0, toMs: 60_000 } } },
     },
     operations,
     acks: operations.filter(({ outcome }) => outcome === 'ok'),

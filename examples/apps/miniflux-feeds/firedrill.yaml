@@ -3,6 +3,8 @@ compose: compose.yaml
 dependencies:
   db: { url: 'postgres://miniflux:${POSTGRES_PASSWORD}@db/miniflux' }
 outside: [feeds]
+# Miniflux's scheduler also runs in a standby region, and fetching a feed twice does no harm.
+accept: { parts: [miniflux] }
 setup:
   - { in: miniflux, command: [miniflux, -migrate] }
   - in: db

@@ -10,9 +10,9 @@ variants:
   - name: pilot-light
     set: { topology.second-region.pattern: pilot-light }
   - name: active-passive
-    # Long enough to see a job that runs each minute in the second region.
-    set: { topology.second-region.pattern: active-passive, 'method[0].hold': 70s }
+    set: { topology.second-region.pattern: active-passive }
   - name: one-writer
+    # Long enough to see a job that runs each minute in the second region.
     set: { topology.second-region.pattern: one-writer, 'method[0].hold': 70s }
 tables:
   - title: Loss of region a

@@ -23,10 +23,18 @@ test("a pod's totals become counts for each service, across a new address and a 
     ),
     {
       caller: 'app',
+      blockedMs: {},
       endsMs: [1000, 2000],
       flows: [{ callee: 'db', protocol: 'tcp', port: 5432, connections: [1, 0], messages: [7, 3], replies: [0, 0] }],
     },
   )
+})
+
+test('attempts to reach an address outside the world are timed, and are no flow', () => {
+  const log = new TrafficLog()
+  for (const [second, total] of [1, 1, 2].entries()) log.add(1000 * second, `traffic blocked,192.0.2.1,6,443,${total}`)
+  const { flows, blockedMs } = log.summarize('app', new Map())
+  assert.deepEqual({ flows, blockedMs }, { flows: [], blockedMs: { '192.0.2.1': [2000] } })
 })
 
 test('errors are counted by kind and redacted, even among many unique ones', () => {

@@ -1,5 +1,6 @@
 // Turns the totals that src/containers/pod/firedrill-traffic prints into counts for each interval.
 import { type CallerTraffic, type Flow, type TrafficCounter } from '#schema/record/traffic.ts'
+import { isThirdPartyAddress } from '#schema/world/third-parties.ts'
 
 const tcpProtocol = '6'
 
@@ -21,8 +22,8 @@ export class TrafficLog {
     for (const word of words) {
       const comma = word.lastIndexOf(',')
       if (comma < 0) this.addresses.add(word)
-      else if (word.startsWith('blocked,')) this.blocked.add(word.split(',')[1]!)
       else totals.set(word.slice(0, comma), Number(word.slice(comma + 1)))
+      if (word.startsWith('blocked,')) this.blocked.add(word.split(',')[1]!)
     }
     for (const [key, total] of totals) {
       const previous = this.#totals?.get(key) ?? 0
@@ -39,10 +40,16 @@ export class TrafficLog {
   /** @param names the services, by address. The addresses of one service share their flows. */
   summarize(caller: string, names: ReadonlyMap<string, string>): CallerTraffic {
     const flows = new Map<string, Flow & Record<TrafficCounter, number[]>>()
+    const blockedMs: Record<string, number[]> = {}
     const zeros = (): number[] => this.#endsMs.map(() => 0)
     for (const [index, counts] of this.#counts.entries())
       for (const [key, count] of counts) {
         const [counter, address = '', protocol, port] = key.split(',')
+        if (counter === 'blocked') {
+          if (isThirdPartyAddress(address, names))
+            blockedMs[address] = [...(blockedMs[address] ?? []), this.#endsMs[index]!]
+          continue
+        }
         const callee = names.get(address) ?? address
         const id = [callee, protocol, port].join()
         const flow = flows.get(id) ?? {
@@ -56,6 +63,6 @@ export class TrafficLog {
         flow[counter as TrafficCounter][index]! += count
         flows.set(id, flow)
       }
-    return { caller, endsMs: [...this.#endsMs], flows: [...flows.values()] }
+    return { caller, endsMs: [...this.#endsMs], flows: [...flows.values()], blockedMs }
   }
 }

@@ -28,8 +28,8 @@ const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
   'service-recovery': 'service',
 }
 
-/** The rules about an app's files and sessions. No diagnosis of an outage or of lost writes explains their failure. */
-const rulesOfFiles = ['pages-survive', 'sessions', 'copy-rpo']
+/** The rules about an app's files, sessions and standby. No diagnosis of an outage or a loss explains their failure. */
+const undiagnosedRules = ['pages-survive', 'sessions', 'copy-rpo', 'standby-starts', 'standby-idle']
 
 interface DiagnosisRow {
   readonly duration: string
@@ -151,7 +151,7 @@ function headingOf(journal: Journal, incident: Incident): string {
 /** The topics of the rules that kept the drill from passing, as far as they concern this incident. */
 function missedTopics({ rules, rto, incidents }: Journal, { id }: Incident): readonly DiagnosisTopic[] {
   return rules.filter(withholdsPass).flatMap((rule): DiagnosisTopic | [] => {
-    if (rule.kind === 'validity' || rulesOfFiles.includes(rule.id)) return []
+    if (rule.kind === 'validity' || undiagnosedRules.includes(rule.id)) return []
     const topic = topicByRule[rule.id] ?? (rule.kind === 'safety' ? 'loss' : 'outage')
     if (topic !== 'outage') return topic
     const part = rule.parts?.find(({ subject }) => subject === id)

@@ -57,6 +57,8 @@ async function waitForBaseline(
   const withinMs = waitLimitMs(topology, 'steady', steadyWithinMs)
   const missing = await judge.waitForRules('baseline', withinMs, { signal, note }, { isHopeless })
   if (overload !== undefined) await collector.note('overloaded', overload)
+  if (missing.length > 0 && (await judge.findDecisiveFailures()).length > 0)
+    return 'the drill had already failed, so no fault was injected'
   if (missing.length > 0) return overload ?? `no steady state before the first fault: ${missing.join('; ')}`
   if (store !== undefined)
     await collector.note('store-unreached', describeUnreachedStore(store), {

@@ -47,6 +47,19 @@ export const appRestart = z.object({
 })
 export type AppRestart = z.infer<typeof appRestart>
 
+/** A service of region b looked up a third party's name at some time within this period, in ms from the origin. */
+const standbyLookup = z.object({ caller: z.string(), host: z.string(), fromMs: z.number(), toMs: z.number() })
+export type StandbyLookup = z.infer<typeof standbyLookup>
+
+/** A service of region b that did not start on the replica. */
+export const standbyFailure = z.object({
+  /** A clause, such as `app-b.b exited`. */
+  problem: z.string(),
+  /** The last lines of its log. They are redacted, but untrusted. */
+  log: texts,
+})
+export type StandbyFailure = z.infer<typeof standbyFailure>
+
 /** A key is absent if the drill did not make that observation. */
 export const evidence = z.object({
   /** The number of processes whose clock agreed with the WAN's, and the names of the others. */
@@ -94,6 +107,11 @@ export const evidence = z.object({
   appState: appStateEvidence.optional(),
   effects: effectEvidence.optional(),
   standby: z.array(standbyContainer).readonly().optional(),
+  standbyFailure: standbyFailure.optional(),
+  /** Completes `traffic` for a second region. `outsideServices` has the services in no region, by address. */
+  standbyCalls: z
+    .object({ outsideServices: z.record(z.string(), z.string()), lookups: z.array(standbyLookup).readonly() })
+    .optional(),
   clients: z.array(clientFacts).readonly().optional(),
   /** The readings of a plug-in's observers, under names that it chooses. */
   custom: z.record(z.string(), z.unknown()).optional(),

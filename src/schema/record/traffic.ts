@@ -32,5 +32,7 @@ export const callerTraffic = z.object({
   /** The end of each interval. They last about a second, and begin before the drill. Empty if nothing could be counted. */
   endsMs: z.array(z.number()).readonly(),
   flows: z.array(flow).readonly(),
+  /** By address outside the world, the ends of the intervals in which the caller tried to connect to it. */
+  blockedMs: z.record(z.string(), z.array(z.number()).readonly()).optional(),
 })
 export type CallerTraffic = z.infer<typeof callerTraffic>

@@ -7,7 +7,7 @@ export const acceptSettings = z.strictObject({
     .array(z.string())
     .default([])
     .describe(
-      'Services whose own settings may lose writes when they are killed, because production has other settings.',
+      'Services whose own settings may lose writes when they are killed, because production has other settings, or that may do work in a standby region without users.',
     ),
   errors: z.array(regularExpression).default([]).describe('Regular expressions for log lines that are harmless.'),
   dependencies: z

@@ -375,7 +375,8 @@ export async function waitUntilReady(
   const { definition, isTested } = await applyDefinition(world, stated, { startedMs: performance.now(), ...options })
   if (world.topology.secondRegion !== undefined) {
     const listener = { signal: options.signal, report: (text: string) => options.note?.(text) }
-    await (await RegionOperator.open(world, definition, listener)).createStandby()
+    const failure = await (await RegionOperator.open(world, definition, listener)).createStandby()
+    if (failure !== undefined) options.say?.(`the standby did not start: ${failure.problem}`)
   }
   await world.wan.removeLinkChange(startupChange)
   await proveWanPath(world)

@@ -18,8 +18,10 @@ import { displayPath, reject } from './source-file.ts'
 import { verifyWorkload, waitUntilReady } from './readiness.ts'
 import { learnFromResponses } from './search/error-pages.ts'
 import { analyzeRegions, copyRpo } from './second-region/analysis.ts'
+import { standbyIdle } from './second-region/idle.ts'
 import { RegionOperator } from './second-region/operator.ts'
-import { observeStandby } from './second-region/standby.ts'
+import { observeStandby } from './second-region/standby-observer.ts'
+import { standbyStarts } from './second-region/standby-start.ts'
 import { readRegionState, readServingRegions } from './second-region/state.ts'
 import { isStarting } from './startup.ts'
 import { stateObserver } from './state/observer.ts'
@@ -124,10 +126,10 @@ export const composeStack: Stack<ComposeTopology> = {
   observers: [
     { start: ({ world }) => observeConnections(world as ComposeWorld) },
     { start: ({ world, originNs }) => observeSubscriptions(world as ComposeWorld, originNs) },
-    { start: ({ world }) => observeStandby(world as ComposeWorld) },
+    { start: observeStandby },
     stateObserver,
   ],
-  rules: [copyRpo],
+  rules: [copyRpo, standbyStarts, standbyIdle],
   analyze: analyzeRegions,
   async operate(world, command, listener) {
     const operator = await RegionOperator.open(world, await reloadDefinition(world.topology), listener)

@@ -2,9 +2,9 @@
 // because nothing else promotes a replica (contributing/decisions.md#a-second-region).
 import { type CommandListener, convergeOverrides, type OperatorCommand } from '#stacks/plugin.ts'
 import { backlogReply } from '#schema/load/effect.ts'
+import type { StandbyFailure } from '#schema/record/evidence.ts'
 import type { CommandStep } from '#schema/record/timeline.ts'
 import { regionA, regionB, type SecondRegion } from '#schema/topology/second-region.ts'
-import { includesTarget } from '#schema/topology/service.ts'
 import type { Region } from '#schema/topology/sites.ts'
 import { formatList } from '#schema/values.ts'
 import { settleAllOrThrow } from '#util/all-done.ts'
@@ -12,18 +12,20 @@ import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { retryUntilSuccess, throwIfInterrupted, waitUntil } from '#util/wait.ts'
 import type { Definition } from '../definition.ts'
 import type { ComposeWorld } from '../health.ts'
-import { startInOrder } from '../setup/start-order.ts'
-import { explain } from '../startup.ts'
+import { StartFailed, startInOrder } from '../setup/start-order.ts'
 import { dataSetName } from '../steering.ts'
 import type { Instance } from '../topology.ts'
 import { copierOf, dumperOf, writerOf, writerTargetFile } from './generate.ts'
 import { instanceIn, ReplicatedStore, runIn } from './replicas.ts'
+import { StandbyFailed } from './standby-start.ts'
 import { readRegionState, type RegionState, writeRegionState } from './state.ts'
 
 /** The time allowed for a copier's rsync daemon to listen, and for a power loss to finish its kills. */
 const retryMs = 10_000
 /** The time for workers to finish their jobs before a planned move, with and without a way to count them. */
 const drainMs = { counted: 30_000, uncounted: 2000 }
+/** Enough lines of a log to have an error above its stack trace. */
+const logLines = 100
 
 const otherRegion = (region: Region): Region => (region === regionA ? regionB : regionA)
 const namesOf = (instances: readonly Instance[]): string[] => instances.map(({ service }) => service)
@@ -51,9 +53,20 @@ export class RegionOperator {
     return new RegionOperator(world, definition, listener, await readRegionState(world))
   }
 
-  /** Gives a new world its standby. @throws EnvironmentError */
-  async createStandby(): Promise<void> {
-    if (!this.#state.hasStandby && this.#state.primary === regionA) await this.#makeStandby()
+  /**
+   * Gives a new world its standby. If the app does not start on the replica, the world is usable without it, so that a
+   * drill can report that. @throws EnvironmentError
+   */
+  async createStandby(): Promise<StandbyFailure | undefined> {
+    if (this.#state.hasStandby || this.#state.primary !== regionA) return this.#state.standbyFailure
+    try {
+      await this.#makeStandby()
+    } catch (error) {
+      if (!(error instanceof StandbyFailed) || this.#plan.pattern !== 'active-passive') throw error
+      await this.#stop([...this.#appsIn(regionB), ...this.#jobsIn(regionB)], 0)
+      await this.#save({ standbyFailure: error.failure })
+    }
+    return this.#state.standbyFailure
   }
 
   /** @throws EnvironmentError if the command is refused, or one of its steps fails */
@@ -126,28 +139,16 @@ export class RegionOperator {
     await this.#save({ hasStandby: true })
     if (pattern === 'backup' || pattern === 'pilot-light') return
     if (pattern === 'one-writer') await this.#pointWritersAt(regionA)
-    await this.#startApps(regionB).catch(async (error: unknown) => {
-      throwIfInterrupted(this.#signal)
-      throw await this.#explainStandby(error)
+    await this.#startApps(regionB, { mustStayUp: true }).catch(async (error: unknown) => {
+      if (!(error instanceof StartFailed)) throw error
+      const log = (await this.#world.logs(error.instance, logLines)).split('\n').filter(Boolean)
+      throw new StandbyFailed({ problem: error.message, log }, pattern)
     })
     // Catching up fails if the app has written to a replica, as an administrator of MariaDB can.
     if (pattern === 'active-passive') for (const store of this.#stores) await store.catchUp(regionA, regionB)
     if (pattern !== 'one-writer') return
     await this.#save({ serving: [regionA, regionB] })
     await this.#moveTraffic([], `Send the users near region ${regionB} to it`)
-  }
-
-  async #explainStandby(error: unknown): Promise<EnvironmentError> {
-    const apps = this.#appsIn(regionB)
-    const target = (await this.#world.containers()).find(
-      (facts) => includesTarget(apps, facts) && ['exited', 'restarting'].includes(facts.state),
-    )
-    const advice =
-      this.#plan.pattern === 'active-passive'
-        ? '. An app that writes while it starts, as in a migration, cannot run on a read-only replica. Move that to "setup", or use the pattern pilot-light'
-        : ''
-    const message = `the standby in region ${regionB} did not start: ${messageOf(error)}${advice}`
-    return explain(this.#world, this.#definition, { target, message })
   }
 
   async #createReplicas(from: Region, to: Region): Promise<void> {
@@ -217,13 +218,11 @@ export class RegionOperator {
     await this.#moveTraffic(isDrainNeeded ? [otherRegion(region)] : [], `Send all users to region ${region}`)
   }
 
-  async #startApps(region: Region): Promise<void> {
+  async #startApps(region: Region, { mustStayUp = false } = {}): Promise<void> {
     const hasRun = new Set(
       (await this.#world.containers()).filter(({ state }) => state !== 'created').map(({ service }) => service),
     )
-    const jobs = this.#world.topology.instances.filter(
-      ({ role, runsWith, service }) => role === 'job' && runsWith === region && !hasRun.has(service),
-    )
+    const jobs = this.#jobsIn(region).filter(({ service }) => !hasRun.has(service))
     const stopped = this.#appsIn(region).filter(({ service }) => this.#state.stopped.includes(service))
     const instances = [...jobs, ...stopped]
     if (instances.length === 0) return
@@ -232,7 +231,7 @@ export class RegionOperator {
       const { defaults, entryPoints } = this.#world.topology
       const ports = { [entryPoints!.hosts[region]!]: entryPoints!.port }
       const note = (text: string): void => this.#listener.report(text)
-      const options = { signal: this.#signal, note, withinMs: defaults.within.steady, ports }
+      const options = { signal: this.#signal, note, withinMs: defaults.within.steady, ports, mustStayUp }
       await startInOrder(this.#world, this.#definition, instances, options)
     })
   }
@@ -341,6 +340,10 @@ export class RegionOperator {
   /** The user's services that have no replica. */
   #appsIn(region: Region): readonly Instance[] {
     return this.#instancesIn(region).filter((instance) => !instance.isGenerated && !this.#isReplicated(instance))
+  }
+
+  #jobsIn(region: Region): readonly Instance[] {
+    return this.#world.topology.instances.filter(({ role, runsWith }) => role === 'job' && runsWith === region)
   }
 
   #named(names: readonly string[]): readonly Instance[] {

@@ -1,45 +1,26 @@
 // Measures what the second region costs and does while the first one is healthy.
-import { isIP } from 'node:net'
 import {
   type AnalysisInput,
   DependencyMap,
   disturbanceOf,
   type Edge,
   intervalMs,
-  type Observation,
   withoutCrawl,
 } from '#stacks/plugin.ts'
 import type { RegionResults } from '#schema/journal/regions.ts'
 import { regionB, twinOf } from '#schema/topology/second-region.ts'
 import { loadClients } from '#schema/record/traffic.ts'
-import { includesTarget } from '#schema/topology/service.ts'
-import { formatList } from '#schema/values.ts'
 import { median, sum } from '#util/distribution.ts'
 import { quoteOutput } from '#util/quoted-output.ts'
-import type { ComposeWorld } from '../health.ts'
 import type { ComposeTopology } from '../topology.ts'
+import { startupMs } from './idle.ts'
 
 type Input = AnalysisInput<ComposeTopology>
 
-/** For this long after its start, a service connects and checks its schema. That does not count as background work. */
-const startupMs = 5000
 /** If this many requests of each kind complete without a call to a service, the requests do not cause its calls. */
 const minSilentRequests = 5
 /** Matches the errors with which Postgres, MySQL and Redis refuse a write. Only Postgres also logs the error itself. */
 const refusedWrite = /in a read-only transaction|running with the --(super-)?read-only|READONLY You can't write/
-
-export async function observeStandby(world: ComposeWorld): Promise<Observation | undefined> {
-  const { secondRegion, instances } = world.topology
-  if (secondRegion === undefined) return undefined
-  const own = instances.filter(({ site }) => site === regionB)
-  const running = (await world.containers()).filter((facts) => facts.state === 'running' && includesTarget(own, facts))
-  const measuring = running.map(async (container) => ({
-    service: container.service,
-    memoryBytes: (await world.statistics(container)).memoryBytes,
-  }))
-  const standby = await Promise.all(measuring).catch(() => undefined)
-  return standby && { read: async () => ({ standby }) }
-}
 
 function latenciesOf({ operations }: Input, untilMs: number): RegionResults['latencies'] {
   const healthy = operations.filter(({ outcome, doneMs }) => outcome === 'ok' && doneMs < untilMs)
@@ -82,13 +63,7 @@ function backgroundOf(input: Input, untilMs: number): RegionResults['background'
   const isWorker = (name: string): boolean =>
     map.between([loadClients, ...names], [name]).every(({ messages }) => sum(messages) === 0)
 
-  // A service outside the regions has no pod, so its callers know only its address.
-  const outside = topology.instances.filter(({ site, role }) => site === null && role !== 'job')
-  const outsideName = formatList(
-    outside.map(({ service }) => service),
-    'disjunction',
-  )
-  const nameOf = ({ callee }: Edge): string => (isIP(callee) === 0 ? callee : outsideName || callee)
+  const nameOf = ({ callee }: Edge): string => evidence.standbyCalls?.outsideServices[callee] ?? callee
 
   function calleesOf(name: string): string[] {
     const sinceMs = services.find((service) => service.name === name)?.sinceMs ?? Infinity

@@ -1,6 +1,7 @@
 // The operator's record of which region serves, and which services it keeps stopped. It lasts as long as the world.
 import { z } from 'zod'
 import type { ContainerWorld } from '#stacks/plugin.ts'
+import { standbyFailure } from '#schema/record/evidence.ts'
 import { regionA } from '#schema/topology/second-region.ts'
 import { wanTarget } from '#schema/topology/service.ts'
 import { type Region, regionName } from '#schema/topology/sites.ts'
@@ -18,6 +19,8 @@ const regionState = z.object({
   hasStandby: z.boolean(),
   /** The services that no heal may start. This is the fence. */
   stopped: z.array(z.string()),
+  /** Set if the app of a new world's standby did not start. It is then kept stopped. */
+  standbyFailure: standbyFailure.optional(),
 })
 export type RegionState = z.infer<typeof regionState>
 

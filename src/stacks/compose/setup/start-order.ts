@@ -8,6 +8,20 @@ import { readListeningPorts } from '../ports.ts'
 import type { Instance } from '../topology.ts'
 
 const pollIntervalMs = 100
+/** Restarts may repair an exit while another service is starting. After this much longer, they will not. */
+const restartingMs = 15_000
+/** A service without a health check or a port counts as ready at once, and may exit only after it has loaded. */
+const stableMs = 5000
+
+/** A service exited, or did not become ready. */
+export class StartFailed extends EnvironmentError {
+  readonly instance: Instance
+
+  constructor(instance: Instance, problem: string) {
+    super(`${targetName(instance)} ${problem}`)
+    this.instance = instance
+  }
+}
 
 function dependenciesOf({ outline }: Definition, source: string) {
   return Object.entries(outline.services.get(source)?.depends_on ?? {})
@@ -49,6 +63,16 @@ export async function startWaitingServices(
   }
 }
 
+/** Returns a check of whether the container has been running without a restart for `stableMs` of these checks. */
+function staysUp(world: ComposeWorld, instance: Instance): () => Promise<boolean> {
+  let run: { readonly startedMs: number | null; readonly seenMs: number } | undefined
+  return async () => {
+    const startedMs = await world.runningSinceMs(instance)
+    if (run?.startedMs !== startedMs) run = { startedMs, seenMs: performance.now() }
+    return startedMs !== null && performance.now() - run.seenMs > stableMs
+  }
+}
+
 interface StartOptions {
   readonly signal: AbortSignal
   readonly note: (text: string) => void
@@ -58,34 +82,41 @@ interface StartOptions {
   readonly beforeApps?: Promise<unknown>
   /** The ports that services other than stores must open. */
   readonly ports?: Readonly<Record<string, number>>
+  /** Set if nobody waits for the services, and nothing will change that could repair them. Each must then stay up. */
+  readonly mustStayUp?: boolean
 }
 
 /**
  * Starts each container as soon as those among them that it depends on are ready, and the apps after the stores. Docker
  * would run the first health check only after its interval, so the checks are run here.
- * @throws EnvironmentError if a service exits or does not become ready, or a job fails
+ * @throws StartFailed if a service exits or does not become ready, or a job fails
  */
 export async function startInOrder(
   world: ComposeWorld,
   { outline }: Definition,
   instances: readonly Instance[],
-  { signal, note, withinMs, beforeApps = Promise.resolve(), ports = {} }: StartOptions,
+  { signal, note, withinMs, beforeApps = Promise.resolve(), ports = {}, mustStayUp = false }: StartOptions,
 ): Promise<void> {
   const { dependencies = [], apps = [] } = world.topology
   const failed = new AbortController()
   const factsOf = async (instance: Instance) => findContainer(await world.containers(), instance)
+  const restarted = new Set<Instance>()
+  let startingMs = performance.now()
   const waitFor = async (instance: Instance, isReady: () => Promise<boolean>): Promise<void> => {
     const name = targetName(instance)
     const poll = async (): Promise<readonly string[]> => {
       if (await isReady()) return []
       const { state, exitCode } = (await factsOf(instance)) ?? {}
-      if (state === 'exited' && (instance.role !== 'job' || exitCode !== 0))
-        throw new EnvironmentError(`${name} exited`)
+      if (state === 'exited' && (instance.role !== 'job' || exitCode !== 0)) throw new StartFailed(instance, 'exited')
+      if (!restarted.has(instance)) startingMs = performance.now()
+      if (state === 'restarting') restarted.add(instance)
+      if (mustStayUp && state === 'restarting' && performance.now() - startingMs > restartingMs)
+        throw new StartFailed(instance, 'keeps exiting')
       return [`${name} is starting`]
     }
     const ended = AbortSignal.any([signal, failed.signal])
     if ((await waitUntil(poll, withinMs, ended, note, pollIntervalMs)).length > 0)
-      throw new EnvironmentError(`${name} did not become ready`)
+      throw new StartFailed(instance, 'did not become ready')
   }
 
   const listening = new Map(instances.map((instance) => [instance, Promise.withResolvers<void>()]))
@@ -113,6 +144,7 @@ export async function startInOrder(
     const hasFinished = async () => meets('service_completed_successfully', await factsOf(instance))
     await waitFor(instance, instance.role === 'job' ? hasFinished : () => world.runHealthCheck(instance))
     ready.get(instance)!.resolve()
+    if (mustStayUp && instance.role !== 'job') await waitFor(instance, staysUp(world, instance))
   }
   await Promise.all(
     [beforeApps, ...instances.map(start)].map((started) => started.catch((error: unknown) => failed.abort(error))),

@@ -1,0 +1,82 @@
+// Observes region b while it is the standby: its start, its memory, and the hosts outside the regions that it calls.
+import type { Observation, ObserverScope } from '#stacks/plugin.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import type { Evidence, StandbyLookup } from '#schema/record/evidence.ts'
+import { regionB } from '#schema/topology/second-region.ts'
+import { includesTarget } from '#schema/topology/service.ts'
+import { waitUntil } from '#util/wait.ts'
+import type { ComposeWorld } from '../health.ts'
+import { listStandbyApps } from './idle.ts'
+import { readRegionState } from './state.ts'
+
+/** Long enough for a startup, and then one run of a job that runs each minute, which is cron's shortest interval. */
+const idleWatchMs = 70_000
+const pollMs = 1000
+
+async function measureMemory(world: ComposeWorld): Promise<Evidence['standby']> {
+  const own = world.topology.instances.filter(({ site }) => site === regionB)
+  const running = (await world.containers()).filter((facts) => facts.state === 'running' && includesTarget(own, facts))
+  const measuring = running.map(async (container) => ({
+    service: container.service,
+    memoryBytes: (await world.statistics(container)).memoryBytes,
+  }))
+  // The memory affects no verdict, and the report omits it if a container stopped meanwhile.
+  return Promise.all(measuring).catch(() => undefined)
+}
+
+/** A service outside the regions has no pod, so the traffic to it is recorded under its addresses. */
+async function readOutsideServices(world: ComposeWorld): Promise<Record<string, string>> {
+  const names: Record<string, string> = {}
+  for (const instance of world.topology.instances.filter(({ site, role }) => site === null && role !== 'job'))
+    for (const address of await world.addressesOf(instance)) names[address] = instance.service
+  return names
+}
+
+export async function observeStandby(scope: ObserverScope): Promise<Observation | undefined> {
+  const world = scope.world as ComposeWorld
+  const { secondRegion } = world.topology
+  if (secondRegion === undefined) return undefined
+  const standby = await measureMemory(world)
+  const { standbyFailure } = await readRegionState(world)
+  const outsideServices = await readOutsideServices(world)
+  const callers = new Map<string, string>()
+  for (const app of listStandbyApps(world.topology))
+    for (const address of await world.wan.readAddresses([app])) callers.set(address, app.service)
+
+  const lookups: StandbyLookup[] = []
+  const counts = new Map<string, number>()
+  // The first reading has every lookup since the world started, so its period must begin before the drill.
+  let readMs = -1
+  const nowMs = async (): Promise<number> => Math.round(sinceMs(scope.originNs, await world.wan.clockNs()))
+  async function read(): Promise<Evidence> {
+    const [fromMs, beganMs] = [readMs, await nowMs()]
+    const totals = await world.wan.readThirdPartyLookups()
+    const toMs = await nowMs()
+    for (const { address, host, count } of totals) {
+      const key = `${address} ${host}`
+      const caller = callers.get(address)
+      if (caller !== undefined && count > (counts.get(key) ?? 0))
+        lookups.push({ caller, host: scope.redact(host), fromMs, toMs })
+      counts.set(key, count)
+    }
+    readMs = beganMs
+    return { standby, standbyFailure, standbyCalls: { outsideServices, lookups: [...lookups] } }
+  }
+
+  async function watchIdleStandby(): Promise<readonly string[]> {
+    await read()
+    return readMs < idleWatchMs ? [`${Math.ceil((idleWatchMs - readMs) / 1000)} s left`] : []
+  }
+  await read()
+  return {
+    read,
+    readBeforeStep: read,
+    async readBeforeMethod() {
+      if (secondRegion.pattern === 'active-passive' && standbyFailure === undefined)
+        await scope.progress.step(`Watch region ${regionB} for background work`, (note) =>
+          waitUntil(watchIdleStandby, idleWatchMs, scope.signal, note, pollMs),
+        )
+      return read()
+    },
+  }
+}
