@@ -258,16 +258,11 @@ export const entries: readonly Entry[] = [
   variantOf('subscriptions-lost', 'subscriptions/break-both.yaml', 'RESUBSCRIBE=no', {
     verdict: 'fail',
     caughtBy: /^service-recovery .*subscription on db.*subscription on cache/,
-    why: 'The threads that run LISTEN and SUBSCRIBE end silently when their connections are closed.',
+    why: 'The threads that run LISTEN and SUBSCRIBE end silently when their connections are closed. A query hides the LISTEN.',
   }),
   variantOf('subscriptions-renewed', 'subscriptions/break-both.yaml', 'RESUBSCRIBE=yes', {
     verdict: 'pass',
     why: 'Both threads try again every second.',
-  }),
-  variantOf('subscriptions-caught-up', 'subscriptions/break-both.yaml', 'RESUBSCRIBE=catch-up', {
-    verdict: 'unknown',
-    caughtBy: /^service-recovery .*another statement after LISTEN/,
-    why: 'The listener is sound, but Postgres shows only the query that follows its second LISTEN.',
   }),
   // Only a heavily overloaded machine can record this one again.
   logicalSlot(

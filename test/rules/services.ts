@@ -157,10 +157,16 @@ export const serviceExamples: Examples = {
     isUnknown(
       'a listener may have caught up after its LISTEN',
       subscribed([0, 8], [31], [35, 41]),
-      'another statement after LISTEN',
+      'did not show which sessions listen',
     ),
     failing('a pooled session resembles a listener once', subscribed([0, 8], [31, 35, 38], [41]), 'lacked its'),
-    sound('an idle session is no subscription', subscribed([], [31, 41], [0, 8])),
+    isUnknown(
+      'a session that may listen is gone',
+      subscribed([], [31, 41], [0, 8]),
+      'lacked its possible subscription',
+    ),
+    sound('a session that may listen is replaced', subscribed([], [31], [0, 8, 35, 41])),
+    sound('a session was too busy to be tested once', subscribed([], [8, 31, 41], [0])),
     isUnknown('the drill ends while it may still be made again', subscribed([0, 8], [31, 39]), 'hold for longer'),
     failing('a restart policy hides a crash loop', exiting([31, 32, 34, 38], null), 'worker kept exiting'),
     sound('a service exits until its database is back', exiting([28, 29, 31, 35], 39_000)),

@@ -1,10 +1,10 @@
 // The statements that emulate a failover (contributing/fault-injection.md#emulated-database-failover).
 import type { DatabaseHost, DatabaseUrl } from '#schema/topology/database-url.ts'
-import { possibleSubscription, type StoreSession } from '#schema/record/subscriptions.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
 import type { CommitGate, FailoverSession } from '../database.ts'
 import { connectPostgres, type Run } from './driver.ts'
 import { listUnlogged, readDurability } from './durability.ts'
+import { listSubscribers } from './listeners.ts'
 import { startStandby, stopStandby } from './standby.ts'
 
 const reload = 'SELECT pg_reload_conf()'
@@ -21,17 +21,6 @@ const listTransactions = `SELECT host(client_addr), client_port, backend_xid::te
   WHERE client_port > 0 AND state = 'idle in transaction' AND backend_xid IS NOT NULL`
 const listAttributes = `SELECT DISTINCT host(client_addr), application_name FROM pg_stat_activity
   WHERE client_port > 0 AND application_name <> ''`
-/**
- * Classifies the client sessions. Postgres does not show which channels another session listens on, but a listener's
- * last statement is usually LISTEN. Some listeners then query for events that they missed. So a session is a possible
- * listener if it has been idle since just after it connected, and no other session of its client ran the same last
- * query.
- */
-const listSubscribers = String.raw`SELECT host(client_addr), client_port, CASE
-  WHEN backend_type = 'walsender' THEN 'replication stream' WHEN query ~* '(^|;)\s*listen\s' THEN 'subscription'
-  WHEN state = 'idle' AND query_start < backend_start + interval '5s' AND query !~* '^\s*(commit|rollback|;|$)'
-    AND count(*) OVER (PARTITION BY client_addr, query) = 1 THEN '${possibleSubscription}' END
-  FROM pg_stat_activity WHERE client_port > 0`
 /**
  * Ends the client sessions. The conditions skip the sessions that this user may not end, whose port is null, and those
  * of standbys, which have no database.
@@ -96,10 +85,7 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
       const rows = (await link.run(attempt, listAttributes)) as [address: string, name: string][]
       return rows.map(([address, name]) => ({ address, attribute: `application_name=${name}` }))
     },
-    async listSessions(attempt) {
-      const rows = (await link.run(attempt, listSubscribers)) as [string, number, StoreSession['kind']][]
-      return rows.map(([address, port, kind]) => ({ address, port, kind }))
-    },
+    listSessions: (attempt) => listSubscribers(link.run, attempt, url, address),
     readDurability: (attempt) =>
       readDurability(async (query) => (await link.query(query, attempt)).map(([text]) => text)),
     async loseVolatileState(attempt) {

@@ -24,16 +24,24 @@ export function findLostSubscriptions({ name }: ObservedService, scene: Scene): 
     const isOverdue = later.length >= policy.minFailures && later.at(-1)!.atMs > dueMs
     // An ordinary pooled session looks like a possible listener only occasionally, so require this in each recent list.
     const mayListen = later.slice(Math.floor(later.length / 2)).every((list) => isListed(list, possibleSubscription))
-    const overdue: Assessment = mayListen
-      ? {
-          state: 'lasting',
-          doubt: `one of its sessions may have sent another statement after LISTEN; move that statement to another connection, or list "${name} -> ${store}" under accept.dependencies`,
-        }
-      : { state: 'failed' }
-    const assessment: Assessment = isOverdue ? overdue : { state: 'open', needsTime: true }
+    const doubtful: Assessment = {
+      state: 'lasting',
+      doubt: `${store} did not show which sessions listen; make LISTEN the last statement on its connection, or list "${name} -> ${store}" under accept.dependencies`,
+    }
+    const isConfirmed = (list: SubscriberList): boolean => isListed(list, 'subscription')
+    const isKept = (list: SubscriberList, kind: string): boolean =>
+      isListed(list, kind) || (kind === possibleSubscription && isConfirmed(list))
     return idle!.subscribers
-      .filter(({ service, kind }) => service === name && kind !== possibleSubscription)
-      .filter(({ kind }) => loaded.every((list) => isListed(list, kind)) && !later.some((list) => isListed(list, kind)))
-      .map(({ kind }) => ({ ...assessment, service: name, store, kind }))
+      .filter(({ service, kind }) => service === name && loaded.every((list) => isKept(list, kind)))
+      .flatMap(({ kind }) => {
+        const isPossible = kind === possibleSubscription
+        const isBack = isPossible
+          ? later.some(isConfirmed) || (mayListen && later.length > 0)
+          : later.some((list) => isListed(list, kind))
+        if (isBack) return []
+        const overdue: Assessment = mayListen || isPossible ? doubtful : { state: 'failed' }
+        const assessment: Assessment = isOverdue ? overdue : { state: 'open', needsTime: true }
+        return { ...assessment, service: name, store, kind }
+      })
   })
 }

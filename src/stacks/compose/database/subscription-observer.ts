@@ -12,8 +12,8 @@ const relistMs = 1000
 interface Source {
   readonly store: ManagedStore
   /**
-   * The kind of each session that has been identified, by address and port. It is remembered because a server may show
-   * only a session's last statement, so a later query would hide a LISTEN.
+   * The kind of each session that has been identified, by address and port. It is remembered because a session cannot
+   * be identified while it is busy.
    */
   readonly knownKinds: Map<string, StoreSession['kind']>
   listedMs: number
@@ -31,7 +31,8 @@ export async function observeSubscriptions(world: ComposeWorld, originNs: bigint
     const [sessions, { hosts }] = await Promise.all([readSessions(world, store), world.wan.readSharedNetwork()])
     const subscribers = sessions.flatMap((session) => {
       const id = `${session.address}:${session.port}`
-      const kind = (isDisturbed ? knownKinds.get(id) : null) ?? session.kind
+      const usesMemory = isDisturbed || session.kind === possibleSubscription
+      const kind = (usesMemory ? knownKinds.get(id) : null) ?? session.kind
       const host = hosts.find(({ addresses }) => addresses.includes(session.address))
       const owner = instances.find((instance) => targetName(instance) === host?.name)
       if (!kind || owner === undefined || owner.service === store.service) return []
@@ -59,6 +60,8 @@ export async function observeSubscriptions(world: ComposeWorld, originNs: bigint
 
   // The load has not begun, so this listing has no subscription that lasts only for one request.
   await Promise.allSettled(sources.map((source) => list(source, { isDisturbed: false })))
-  const subscribed = sources.filter(({ knownKinds }) => knownKinds.size > 0)
+  const subscribed = sources.filter((source) =>
+    lists.some(({ store, subscribers }) => store === source.store.service && subscribers.length > 0),
+  )
   return subscribed.length === 0 ? undefined : { read }
 }
