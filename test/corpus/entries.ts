@@ -264,6 +264,15 @@ export const entries: readonly Entry[] = [
     verdict: 'pass',
     why: 'Both threads try again every second.',
   }),
+  variantOf('schedule-lost', 'schedule/kill-redis.yaml', 'REGISTER=once', {
+    verdict: 'fail',
+    caughtBy: /^service-recovery scheduler stopped using db/,
+    why: 'The schedule vanishes with Redis, and the scheduler registers it only at startup.',
+  }),
+  variantOf('schedule-restored', 'schedule/kill-redis.yaml', 'REGISTER=always', {
+    verdict: 'pass',
+    why: 'No request uses Redis, but the scheduler does, and registers its schedule again.',
+  }),
   // Only a heavily overloaded machine can record this one again.
   logicalSlot(
     'slow-injection',

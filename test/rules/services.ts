@@ -325,15 +325,20 @@ export const serviceExamples: Examples = {
       killing('mail', application({ 'mail>dns': never })),
       'no request used mail',
     ),
-    isUnknown(
-      'the target is a queue that is only polled',
+    passes(
+      'the target is a queue that is polled steadily',
       killing('queue', application({ 'web>queue': () => 9 }, { queue: redis })),
-      'no request used queue',
+      'met traffic',
+    ),
+    passes(
+      'the target is a scheduler',
+      killing('worker', application({ 'worker>db': atSeconds(...every(5, 0)) })),
+      'met traffic',
     ),
     isUnknown(
-      'the target is a worker without jobs',
-      killing('worker', application({ 'worker>db': atSeconds(...every(5, 0)) })),
-      'no request used worker',
+      'a client only connects to the target, and reconnects',
+      killing('queue', application({ 'web>queue': atSeconds(0, 31, 32) }, { queue: redis })),
+      'no request used queue',
     ),
     isUnknown('it matches no packet', withFault(good, { matchedPackets: 0 }), 'matched no traffic'),
     passes('the target is a busy worker', killing('worker', healthy), 'met traffic'),
@@ -345,13 +350,13 @@ export const serviceExamples: Examples = {
     isUnknown('requests fail only because of another fault', withIdleVictim, 'no request used mail'),
     passes('the target is an idle replica', killing('web-2', application({ 'web-2>db': never })), 'standby'),
     passes(
-      'a balancer only checks the target',
-      killing('green', application({ 'web>blue': steady, 'web>green': () => 1 }, { green: { copyOf: 'blue' } })),
+      'a balancer only connects to the target',
+      killing('green', application({ 'web>blue': steady, 'web>green': never }, { green: { copyOf: 'blue' } })),
       'standby',
     ),
     isUnknown(
-      'another program on the same port is only checked',
-      killing('mail', application({ 'web>prices': steady, 'web>mail': () => 1 })),
+      'another program on the same port gets only connections',
+      killing('mail', application({ 'web>prices': steady, 'web>mail': never })),
       'no request used mail',
     ),
     passes(
@@ -381,21 +386,11 @@ export const serviceExamples: Examples = {
       'did not exercise kv.',
     ),
     warns(
-      'an app polls its empty queues',
-      application({ 'web>queue': (second) => (second % 2 === 0 ? 12 : 2) }),
-      'did not exercise queue.',
-    ),
-    warns(
       'only the probes reach the database',
-      application({ 'web>db': () => 0, [`${loadClients}>db`]: steady }),
+      application({ 'web>db': never, 'worker>db': never, [`${loadClients}>db`]: steady }),
       'did not exercise db, worker.',
     ),
     passes('a worker receives jobs', application({ 'web>queue': steady, 'mailer>queue': steady }), 'nothing'),
-    warns('a worker polls an unused queue', application({ 'mailer>queue': steady }), 'did not exercise mailer, queue.'),
-    warns(
-      'a cache gets only heartbeats',
-      application({ 'web>cache': atSeconds(...every(10, 0)) }),
-      'did not exercise cache.',
-    ),
+    passes('a scheduler has its own store', application({ 'cron>kv': atSeconds(...every(10, 0)) }), 'nothing'),
   ],
 }

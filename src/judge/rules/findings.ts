@@ -318,7 +318,7 @@ const serviceFindings = [
   }),
   finding({
     id: 'unexercised-services',
-    summary: 'The workload causes traffic to or from every service.',
+    summary: 'Every service has steady traffic, or traffic that the workload causes.',
     remedy: 'Add requests that need the named services.',
     notApplicable: ({ context: { record } }) =>
       findUnexercised(record) === null ? "the workload's traffic was not counted" : null,

@@ -150,7 +150,7 @@ function findUntested(drill: Drill, { fault, ...span }: FaultSpan): Outcome | nu
 export const faultTested: Rule = {
   id: 'fault-tested',
   kind: 'validity',
-  summary: 'Each fault affects traffic that the workload causes, unless its target is a standby.',
+  summary: 'Each fault affects steady traffic or traffic that the workload causes, unless its target is a standby.',
   remedy: 'Add a request that needs the service, or choose another target.',
   excusedBy: [],
   notApplicable({ context: { record } }) {

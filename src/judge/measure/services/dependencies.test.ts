@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ObservedService } from '#schema/record/service-recovery.ts'
-import { type CallerTraffic, loadClients } from '#schema/record/traffic.ts'
+import type { CallerTraffic } from '#schema/record/traffic.ts'
 import { DependencyMap } from './dependencies.ts'
 
-function traffic(caller: string, callee: string, before: number, underLoad: number): CallerTraffic {
-  const endsMs = [-3000, -2000, -1000, 0, 1000, 2000]
-  const counts = endsMs.map((endMs) => (endMs > 0 ? underLoad : before))
+function traffic(caller: string, callee: string, activeS: readonly number[]): CallerTraffic {
+  const endsMs = Array.from({ length: 20 }, (_, index) => 1000 * (index + 1))
+  const counts = endsMs.map((endMs) => Number(activeS.includes(endMs / 1000)))
   return {
     caller,
     endsMs,
@@ -14,15 +14,19 @@ function traffic(caller: string, callee: string, before: number, underLoad: numb
   }
 }
 
-test('traffic from before the load is polling only if the clients sent no requests then', () => {
-  const services = [{ name: 'app' }, { name: 'db', isMember: true }] as ObservedService[]
-  const span = { fromMs: 0, toMs: 2000 }
-  const isExercised = (earlierRequests: number): boolean => {
-    const map = new DependencyMap(services, [
-      traffic(loadClients, 'app', earlierRequests, 3),
-      traffic('app', 'db', 30, 30),
-    ])
-    return map.exercised(span, 6, span).includes('db')
-  }
-  assert.deepEqual([isExercised(0), isExercised(1), isExercised(3)], [false, true, true])
+function isInUse(caller: string, activeS: readonly number[]): boolean {
+  const services = [{ name: 'job' }, { name: 'store', product: 'redis' }, { name: 'replica', product: 'redis' }]
+  const span = { fromMs: 0, toMs: 20_000 }
+  const map = new DependencyMap(services as ObservedService[], [traffic(caller, 'store', activeS)])
+  return map.exercised(span, 400, [span]).includes('store')
+}
+
+test('a store is in use if a job calls it steadily, although no request does', () => {
+  assert.equal(isInUse('job', [3, 8, 13, 18]), true)
+})
+
+test('handshakes and replication are no use of a store', () => {
+  assert.equal(isInUse('job', [1, 15]), false)
+  assert.equal(isInUse('job', [14, 15, 16]), false)
+  assert.equal(isInUse('replica', [3, 8, 13, 18]), false)
 })

@@ -34,15 +34,25 @@ export function totalOf(edges: readonly Edge[], counter: TrafficCounter, span: S
   return edges.flatMap((edge) => readingsOf([edge], counter, span)).reduce((sum, { count }) => sum + count, 0)
 }
 
-/** The names that can be reached from `first`, including itself. */
-function connectedTo(first: string, names: readonly string[], isLinked: (left: string, right: string) => boolean) {
-  const found = new Set([first])
+/** The names that can be reached from the origins, including those. */
+function connectedTo(
+  origins: readonly string[],
+  names: readonly string[],
+  isLinked: (left: string, right: string) => boolean,
+) {
+  const found = new Set(origins)
   for (const known of found) for (const name of names) if (isLinked(known, name)) found.add(name)
   return [...found]
 }
 
 const meanOf = (readings: readonly Reading[]): number =>
   readings.reduce((sum, { count }) => sum + count, 0) / readings.length
+
+/** Whether replies recur over most of a span, unlike the handshakes of a client that only connects. */
+function isSteady(edge: Edge, span: Span): boolean {
+  const timesMs = readingsOf([edge], 'replies', span).flatMap(({ count, endMs }) => (count > 0 ? endMs : []))
+  return timesMs.length >= policy.minSteadyIntervals && timesMs.at(-1)! - timesMs[0]! > (span.toMs - span.fromMs) / 2
+}
 
 export class DependencyMap {
   readonly edges: readonly Edge[]
@@ -72,7 +82,7 @@ export class DependencyMap {
   peersOf(name: string): readonly string[] {
     if (!this.#peers.has(name)) {
       const peers = connectedTo(
-        name,
+        [name],
         [...this.#services.keys()],
         (left, right) => this.#arePeers(left, right) || this.#arePeers(right, left),
       )
@@ -99,7 +109,7 @@ export class DependencyMap {
   get workers(): readonly string[] {
     const names = [...this.#services.keys()]
     const stores = names.filter((name) => this.isStore(name))
-    const called = connectedTo(loadClients, names, (caller, callee) => this.between([caller], [callee]).length > 0)
+    const called = connectedTo([loadClients], names, (caller, callee) => this.between([caller], [callee]).length > 0)
     return names
       .filter((name) => !stores.includes(name) && this.between([name], stores).length > 0)
       .filter((name) => !this.peersOf(name).some((peer) => called.includes(peer)))
@@ -130,19 +140,26 @@ export class DependencyMap {
     return Math.min(meanOf(idle.slice(-2)), meanOf(idle.slice(-4, -2)))
   }
 
-  #isOnlyPolled(edges: readonly Edge[], baseline: Span): boolean {
-    const idle = this.idleRateOf(edges, baseline.fromMs)
-    const loaded = meanOf(readingsOf(edges, 'replies', baseline))
-    // An idle rate far above the rate under load was not measured while the stack was idle.
-    return loaded < policy.loadedFactor * idle && idle < policy.loadedFactor * loaded
+  /**
+   * The services that call or answer steadily, such as a scheduler and its store. Servers that only talk to other
+   * servers, as in replication, do no work for anyone.
+   */
+  #steadyIn(span: Span): readonly string[] {
+    const productOf = (name: string) => this.#services.get(name)?.product
+    return this.edges
+      .filter(({ caller, callee }) => caller !== loadClients && caller !== callee && !this.isStore(caller))
+      .filter(({ caller, callee }) => productOf(caller) === undefined || productOf(caller) !== productOf(callee))
+      .filter((edge) => isSteady(edge, span))
+      .flatMap(({ caller, callee }) => [caller, callee])
   }
 
   /**
-   * The services that the load exercises: those connected to the load clients through a chain of busy connections.
-   * Connections are followed in both directions, because a worker opens the connection on which it receives its jobs.
-   * @param baseline the time under load before the first fault
+   * The services in use: those connected to the load clients, or to a service with steady traffic, through a chain of
+   * busy connections. Connections are followed in both directions, because a worker opens the connection on which it
+   * receives its jobs.
+   * @param steadySpans the periods in which traffic can be steady
    */
-  exercised(span: Span, operations: number, baseline: Span): readonly string[] {
+  exercised(span: Span, operations: number, steadySpans: readonly Span[]): readonly string[] {
     const names = [...this.#services.keys()]
     const hasEntryPoint = this.#entries.length > 0
     const isLinked = (caller: string, callee: string): boolean => {
@@ -155,12 +172,7 @@ export class DependencyMap {
       const isInCluster = this.isStore(caller) && this.isStore(callee)
       return messages > (isInCluster || caller === loadClients ? 0 : policy.minMessagesPerOperation * operations)
     }
-    const passesLoad = (caller: string, callee: string): boolean =>
-      caller === loadClients || this.isStore(caller) || !this.#isOnlyPolled(this.between([caller], [callee]), baseline)
-    return connectedTo(
-      loadClients,
-      names,
-      (known, other) => isLinked(other, known) || (isLinked(known, other) && passesLoad(known, other)),
-    )
+    const origins = [loadClients, ...steadySpans.flatMap((period) => this.#steadyIn(period))]
+    return connectedTo(origins, names, (known, other) => isLinked(other, known) || isLinked(known, other))
   }
 }

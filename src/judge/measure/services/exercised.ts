@@ -1,12 +1,13 @@
-// Finds the services that the load reaches, and so the faults that have tested something.
+// Finds the services that are in use, and so the faults that have tested something.
 import { loadClients } from '#schema/record/traffic.ts'
 import { twinOf } from '#schema/topology/second-region.ts'
 import { DependencyMap, edgesOf } from './dependencies.ts'
 import { disturbanceOf, type ServiceRecord } from './symptom.ts'
 
-const coordinators = ['coordinator', 'etcd', 'zookeeper']
-
-/** The services that the load did not reach. Null if that is unknown, because some traffic was not counted. */
+/**
+ * The services that the load did not reach, and that have no steady traffic either. Null if that is unknown, because
+ * some traffic was not counted.
+ */
 export function findUnexercised(record: ServiceRecord): readonly string[] | null {
   const { services, traffic = [] } = record.evidence
   if (services === undefined || traffic.some(({ endsMs }) => endsMs.length === 0)) return null
@@ -19,7 +20,7 @@ export function findUnexercised(record: ServiceRecord): readonly string[] | null
   // a failover. The latter is needed because the outage lowers the average traffic of the whole drill.
   if (disturbed !== null) spans.push(observed, { ...observed, fromMs: disturbed.toMs })
   const exercised = spans.flatMap((span) =>
-    map.exercised(span, (record.runbook.load.rate * (span.toMs - span.fromMs)) / 1000, baseline),
+    map.exercised(span, (record.runbook.load.rate * (span.toMs - span.fromMs)) / 1000, [baseline, observed]),
   )
   const isCounted = (name: string): boolean => traffic.some(({ caller }) => caller === name)
   const endsOutside = map.edges.some(
@@ -42,7 +43,7 @@ export function findUnexercisedOriginals(record: ServiceRecord): readonly string
 }
 
 /**
- * Whether the load reaches this service itself. Traffic from the service to a server that it replicates does not count.
+ * Whether this service itself is in use. Traffic from the service to a server that it replicates does not count.
  * Null if that is unknown.
  */
 export function isExercised(record: ServiceRecord, name: string): boolean | null {
@@ -70,7 +71,7 @@ export function findUsersOf(record: ServiceRecord, store: string): readonly stri
     : [...new Set(callers)].filter((name) => name !== loadClients && !idle.includes(name))
 }
 
-/** The workers that the load kept busy. */
+/** The workers that the load or their own schedule kept busy. */
 export function findBusyWorkers(record: ServiceRecord): readonly string[] {
   const { evidence } = record
   const idle = findUnexercised(record)
@@ -81,7 +82,7 @@ export function findBusyWorkers(record: ServiceRecord): readonly string[] {
 
 /**
  * The unexercised services that are not standbys. A standby is a backend with the same program, caller and port as a
- * busy one, or a coordinator that is in use. The replicas of a busy service count as exercised.
+ * busy one. The replicas of a busy service count as exercised.
  */
 export function findUnused(record: ServiceRecord): readonly string[] | null {
   const idle = findUnexercised(record)
@@ -100,13 +101,6 @@ export function findUnused(record: ServiceRecord): readonly string[] | null {
         ),
     )
   return services
-    .filter(({ name }) => idle.includes(name))
-    .filter(({ name, product }) => {
-      if (product === undefined) return !isSpareBackend(name)
-      return !(
-        coordinators.includes(product) &&
-        edges.some(({ caller, callee }) => caller !== loadClients && [caller, callee].includes(name))
-      )
-    })
+    .filter(({ name, product }) => idle.includes(name) && (product !== undefined || !isSpareBackend(name)))
     .map(({ name }) => name)
 }
