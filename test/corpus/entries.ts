@@ -273,6 +273,16 @@ export const entries: readonly Entry[] = [
     verdict: 'pass',
     why: 'No request uses Redis, but the scheduler does, and registers its schedule again.',
   }),
+  variantOf('sequence-left-behind', 'restored-sequence/restore.yaml', 'SET_SEQUENCE=no', {
+    verdict: 'fail',
+    caughtBy: /^statements-accepted /,
+    cause: /rejected statements.*duplicate key/,
+    why: 'Each insert collides with a restored row, until the load has used up their IDs.',
+  }),
+  variantOf('sequence-restored', 'restored-sequence/restore.yaml', 'SET_SEQUENCE=yes', {
+    verdict: 'pass',
+    why: 'The restore advances the sequence. The table is missing only until the restore ends.',
+  }),
   // Only a heavily overloaded machine can record this one again.
   logicalSlot(
     'slow-injection',

@@ -13,7 +13,7 @@ import { jobCauses } from './jobs.ts'
 import { classifyLogs, type Line } from './logs.ts'
 import { observeOutage, type Outage } from './outage.ts'
 import { phasesOf } from './phases.ts'
-import { serviceErrors } from './service-errors.ts'
+import { rejectionCauses, serviceErrors } from './service-errors.ts'
 
 const maxErrorGroups = 20
 
@@ -80,7 +80,8 @@ export function diagnose(metrics: Drill, builtIn: readonly LogPattern[]): readon
     const outage = observeOutage(observations, incident)
     const { durationMs, newPrimary } = outage
     const failures = failuresOf(outage)
-    const known = [...corruptionCauses(outage), ...causesOf(outage, failures, split ?? []), ...jobCauses(outage)]
+    const found = causesOf(outage, failures, split ?? [])
+    const known = [...corruptionCauses(outage), ...rejectionCauses(outage, found), ...found, ...jobCauses(outage)]
     const affected = incident === incidents.at(-1) ? metrics.affectedServices : []
     const causes = [...known, ...serviceErrors(outage, known, affected)]
     if (incident === incidents.at(-1) && known.every(({ isSymptom }) => isSymptom))

@@ -3,6 +3,7 @@ import { faultSpans } from '#judge/measure/history/fault-spans.ts'
 import type { MeasurementContext } from '#judge/measure/incidents/context.ts'
 import type { MeasuredIncident, RegionReturn } from '#judge/measure/uncertainty/uncertainty.ts'
 import type { Drill } from '#judge/measure/measure.ts'
+import type { Rejection } from '#judge/measure/services/rejections.ts'
 import type { Diagnosis, PhaseEnd, RoleChange } from '#schema/journal/diagnosis.ts'
 import type { LogPattern } from '#schema/journal/log-patterns.ts'
 import { type Term, termsAt, termsOf } from '#judge/measure/metrics/roles.ts'
@@ -36,6 +37,8 @@ export interface Outage extends Pick<Diagnosis, 'durationMs' | 'newPrimary'> {
   readonly roles: readonly RoleChange[]
   /** The returns of the areas that this incident isolated, each with the lines from its heal on. */
   readonly returns: readonly (RegionReturn & { readonly lines: readonly Line[] })[]
+  /** The periods in which the ready primary rejected statements. */
+  readonly rejections: readonly Rejection[]
   readonly stackPhases: readonly PhaseEnd[]
   /** The time from which the database had a reachable primary; Infinity if none was observed. */
   readonly availableMs: number
@@ -155,6 +158,9 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
         regionReturn.healMs + (regionReturn.afterHeal.ms ?? regionReturn.afterHeal.lowMs),
       ),
     }))
+  const rejections = (observations.rejections ?? [])
+    .filter(({ fromMs }) => fromMs >= t0Ms && fromMs < Math.max(untilMs, t0Ms + durationMs))
+    .map((rejection) => ({ ...rejection, fromMs: rejection.fromMs - t0Ms, toMs: rejection.toMs - t0Ms }))
   const primaryMs = newPrimary?.isResumed ? acceptedMs(newPrimary, patterns, lines, durationMs) : newPrimary?.atMs
   const outage = {
     context,
@@ -167,6 +173,7 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
     terms,
     roles,
     returns,
+    rejections,
     stackPhases,
     newPrimary,
     availableMs: primaryMs ?? (keptPrimary ? 0 : Infinity),

@@ -157,6 +157,13 @@ function withLongestWaits(phases: readonly Phase[], outage: Outage): readonly Ph
   return divided.map((phase) => (phase.name !== null || longest.includes(phase) ? phase : { ...phase, evidence: null }))
 }
 
+/** Renames a phase in most of which the primary rejected statements, because the clients had already reconnected. */
+function withRejection(phase: Phase, { rejections }: Outage): Phase {
+  const overlapMs = ({ fromMs, toMs }: Span) => Math.min(toMs, phase.toMs) - Math.max(fromMs, phase.fromMs)
+  const isRejected = rejections.some((rejection) => 2 * overlapMs(rejection) > lengthOf(phase))
+  return isRejected ? { ...phase, name: 'rejected statements' } : phase
+}
+
 function mergeAdjacent(phases: readonly Phase[]): Phase[] {
   const merged: Phase[] = []
   for (const phase of phases) {
@@ -175,5 +182,5 @@ export function phasesOf(outage: Outage): Phase[] {
     const toMs = Math.min(atMs, outage.durationMs)
     if (toMs - fromMs > minMs) phases.push({ name, fromMs, toMs, evidence, setting })
   }
-  return mergeAdjacent(withLongestWaits(phases, outage))
+  return mergeAdjacent(withLongestWaits(phases, outage).map((phase) => withRejection(phase, outage)))
 }

@@ -44,6 +44,22 @@ function findErrors({ context, lines, t0Ms, durationMs, availableMs }: Outage) {
   return found.filter(({ count }) => count > 1).toSorted((left, right) => right.count - left.count)
 }
 
+function isQuotedIn(causes: Causes, { service, text }: Pick<Evidence, 'service' | 'text'>): boolean {
+  return causes.some(({ evidence }) => evidence?.service === service && templateOf(evidence.text) === templateOf(text))
+}
+
+/** @param known the causes from log patterns, which explain an error better */
+export function rejectionCauses({ rejections }: Outage, known: Causes): Causes {
+  const unexplained = rejections.filter((rejection) => !isQuotedIn(known, rejection))
+  return unexplained.map(({ service, text, fromMs }) => ({
+    topic: 'outage',
+    summary: 'The database rejected statements that had worked before',
+    evidence: { atMs: fromMs, service, text },
+    setting: null,
+    fix: 'Make the backup or the standby complete: compare its sequences, grants, extensions and schema with the original.',
+  }))
+}
+
 /** The errors in order of frequency. Lines that are about equally frequent count as one, like those of a stack trace. */
 function distinctErrors(errors: readonly RepeatedError[]): readonly RepeatedError[] {
   const messages = errors.filter(({ text }) => !isStackFrame(text))
@@ -64,9 +80,7 @@ export function serviceErrors(outage: Outage, known: Causes, affected: readonly 
     .flatMap(({ errors }) => distinctErrors(errors).slice(0, limit))
     .map(({ service, text, firstMs, count }) => {
       const times = formatCount(count, 'time')
-      const isQuoted = known.some(
-        ({ evidence }) => evidence?.service === service && templateOf(evidence.text) === templateOf(text),
-      )
+      const isQuoted = isQuotedIn(known, { service, text })
       const cause = quote('service', { atMs: firstMs - t0Ms, service, text }, times)
       return isQuoted ? { ...cause, summary: `${service} logged that error ${times}`, evidence: null } : cause
     })

@@ -6,6 +6,7 @@ import type { History } from './history/history.ts'
 import { findIncidents } from './incidents/incidents.ts'
 import { type MeasuredRow, measureRow } from './map/row.ts'
 import { computeMetrics } from './metrics/metrics.ts'
+import { findRejections, type Rejection } from './services/rejections.ts'
 import { type AffectedService, findAffectedServices, isServingAtEnd } from './services/services.ts'
 import { measureMoves, type Move } from './state/state.ts'
 import { addUncertainty, type DrillMetrics } from './uncertainty/uncertainty.ts'
@@ -16,6 +17,8 @@ export interface Drill extends DrillMetrics {
   readonly analysisInput: AnalysisInput
   readonly analysis: Analysis
   readonly affectedServices: readonly AffectedService[]
+  /** Null if no log would show a rejected statement. */
+  readonly rejections: readonly Rejection[] | null
   readonly appRecoveries: readonly AppRecovery[]
   readonly map: MeasuredRow | undefined
   readonly moves: readonly Move[]
@@ -48,5 +51,7 @@ export function measureHistory(history: History, analyze: (input: AnalysisInput)
   const appRecoveries = findAppRecoveries(metrics)
   const map = measureRow(metrics, appRecoveries[0])
   const moves = measureMoves(history)
-  return { ...metrics, affectedServices, appRecoveries, map, moves, analysisInput, analysis: analyze(analysisInput) }
+  const rejections = findRejections(history)
+  const analysis = analyze(analysisInput)
+  return { ...metrics, affectedServices, rejections, appRecoveries, map, moves, analysisInput, analysis }
 }

@@ -6,6 +6,7 @@ import { livenessExamples } from '#test/rules/liveness.ts'
 import { mapExamples } from '#test/rules/map.ts'
 import { objectiveExamples } from '#test/rules/objectives.ts'
 import { poolExamples } from '#test/rules/pools.ts'
+import { rejectionExamples } from '#test/rules/rejections.ts'
 import { safetyExamples } from '#test/rules/safety.ts'
 import { serviceExamples } from '#test/rules/services.ts'
 import { responseExamples } from '#test/rules/responses.ts'
@@ -22,6 +23,7 @@ testExamples(coreRules, {
   ...livenessExamples,
   ...poolExamples,
   ...serviceExamples,
+  ...rejectionExamples,
   ...validityExamples,
   ...responseExamples,
   ...stateExamples,

@@ -115,6 +115,26 @@ export const serviceRecovery = {
   },
 } as const satisfies Rule
 
+export const statementsAccepted: Rule = {
+  id: 'statements-accepted',
+  kind: 'liveness',
+  summary:
+    'Once a Postgres or MySQL primary is ready after a fault or a restore, no requests fail because it rejects statements that worked before.',
+  remedy: 'Make the backup or the standby complete, with its sequences, grants and extensions.',
+  excusedBy: [],
+  notApplicable: ({ rejections }) =>
+    rejections === null ? 'no log would show a statement rejected after a fault' : null,
+  judge: ({ rejections }) =>
+    passUnless(
+      rejections!.map(({ service, failed, fromMs, toMs }) => {
+        const requests = `${formatCount(failed, 'request')} in ${formatMs(toMs - fromMs)}`
+        const reason = `the database was ready, but rejected the statements of ${requests}`
+        return defect(`${service} logs rejected statements`, fail(reason))
+      }),
+      'no new error of a statement kept failing requests',
+    ),
+}
+
 /** Reports a fault that tested nothing. Null if it affected traffic, or may have. */
 function findUntested(drill: Drill, { fault, ...span }: FaultSpan): Outcome | null {
   const { context, affectedServices } = drill

@@ -17,7 +17,7 @@ import { regionReturn } from './objectives/region-return.ts'
 import { changedResponses, errorPages } from './responses.ts'
 import type { Period, Rule } from './rule.ts'
 import { safetyRules } from './safety.ts'
-import { faultTested, serviceRecovery } from './services.ts'
+import { faultTested, serviceRecovery, statementsAccepted } from './services.ts'
 import { poolRecovery } from './pools.ts'
 import { sessions, stateRules } from './state.ts'
 import { validityRules } from './validity.ts'
@@ -47,6 +47,7 @@ export const coreRules: readonly Rule[] = [
   expectations,
   effect,
   poolRecovery,
+  statementsAccepted,
   ...safetyRules,
   ...stateRules,
   ...livenessRules,

@@ -56,6 +56,7 @@ const plainRules = new Set([
   ...mainObjectives,
   'pool-recovery',
   'service-recovery',
+  'statements-accepted',
   'fault-tested',
   'no-partial-writes',
   'no-duplicate-rows',

@@ -41,6 +41,16 @@ export function isAboutReaching(line: string, lost: readonly string[], survivors
   return reachTerms.test(line) && !ownConnectionErrors.test(line) && !namesSurvivor
 }
 
+/** Errors that a retry or a new session cures: a cancellation, a conflict, or the state of one session. */
+const sessionErrors =
+  /cancel|deadlock|serializ|read.?only|transaction is aborted|prepared statement|link failure|\bEOF\b/i
+
+/** Whether an error may be the server's answer to a statement itself. The quoted names of tables and keys are ignored. */
+export function isAboutStatement(line: string): boolean {
+  const message = messageOfLine(line).replaceAll(/(["'`])[\w.]+\1/g, '')
+  return ![reachTerms, connectionErrors, sessionErrors].some((terms) => terms.test(message))
+}
+
 function levelOf(line: string): string {
   const matches = levelForms.map((form) => form.exec(line)).filter((match) => match !== null)
   return matches.toSorted((left, right) => left.index - right.index)[0]?.[1] ?? ''
