@@ -60,6 +60,16 @@ function isImpossible(
   return outcome === 'ok' && lacks
 }
 
+/** Fails the reads that got a 404 from an app that is still starting. `operations` must be sorted by sequence number. */
+function withStartingApp(operations: readonly Op[]): readonly Op[] {
+  let dividers = 0
+  const parts = Map.groupBy(operations, (op) => (op.outcome === 'ok' && !op.isStale ? ++dividers : dividers))
+  return [...parts.values()].flatMap((part) => {
+    if (!part.some((op) => op.outcome !== 'ok' && op.is404)) return part
+    return part.map((op): Op => (op.isStale && op.is404 ? { ...op, outcome: 'failed', isStale: false } : op))
+  })
+}
+
 /** Without a planned count, the entire load of an area counts as missing. */
 export function collectUnplanned(count: number, load: Span): AreaOperations {
   const nothing = { repeated: 0, outside: 0, late: 0, shed: 0 }
@@ -93,7 +103,7 @@ export function collectArea(area: string, planned: number, files: DrillFiles, lo
     }
   }
   for (const seq of disputed) bySeq.delete(seq)
-  const operations = [...bySeq.values()].sort((left, right) => left.seq - right.seq)
+  const operations = withStartingApp([...bySeq.values()].sort((left, right) => left.seq - right.seq))
   return {
     planned,
     operations: [...operations, ...[...probes.values()].sort((left, right) => left.seq - right.seq)],

@@ -27,6 +27,7 @@ function op(intendedMs: number, more: Partial<Op> = {}): Op {
     done: intended + ns(10),
     outcome: 'ok' as const,
     isStale: false,
+    is404: false,
     isProbe: false,
     node: null,
     id: `o${intendedMs}`,

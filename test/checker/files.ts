@@ -224,6 +224,7 @@ export interface Op {
   readonly done: number
   readonly outcome: 'ok' | 'failed' | 'unknown'
   readonly isStale: boolean
+  readonly is404: boolean
   readonly isProbe: boolean
   readonly isSporadic?: true
   /** Set for a named request. */
@@ -291,6 +292,7 @@ export function toOp(line: OperationLine, origin: bigint): Op {
     outcome: line.outcome,
     isProbe: line.probe === true,
     isStale: line.stale === true,
+    is404: line.status === 404,
     ...(line.group === undefined ? {} : { senders: [`${line.population}`, `${line.population}/${line.group}`] }),
     node: line.node,
     id: isShared ? `${line.key} ${line.type} ${JSON.stringify(line.value)}` : line.id,

@@ -7,6 +7,7 @@ import type { Area } from '#schema/topology/sites.ts'
 import { type Span, spanSince } from '#schema/nanoseconds.ts'
 import { policy } from '../../policy.ts'
 import type { DrillRecord } from '../record.ts'
+import { failMissingRoutes } from './missing-routes.ts'
 import { type ClientOperation, toClientOperation } from './operations.ts'
 
 export interface CollectionGap {
@@ -160,7 +161,7 @@ function accountOf(area: Area, record: DrillRecord, operations: readonly Operati
     reason: unsound === 0 ? plan.reason : `${unsound} have inconsistent records`,
     holes,
   }
-  return [account, inOrder.map(([, operation]) => operation)]
+  return [account, failMissingRoutes(inOrder.map(([, operation]) => operation))]
 }
 
 /** Compares collected with planned operations for each client area that has either. */
