@@ -160,7 +160,7 @@ const serves: AppModel = { respond: () => 'ok' }
 const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[] = [
   ['cache', 'keeps serving', { ...serves, connections: { hung: 1 } }, used, /^pass the app kept serving without cache/],
   ['cache', 'hangs', { respond: recoversAfter(0, 'hang') }, used, /^fail .*while cache was down/],
-  ['cache', 'polls it and hangs', { respond: recoversAfter(0, 'hang') }, polled, /^fail .*The app waited for cache/],
+  ['cache', 'polls it and hangs', { respond: recoversAfter(0, 'hang') }, polled, /^fail .*app waited for cache/],
   [
     'cache',
     'fails a tenth of its requests',
@@ -184,7 +184,7 @@ const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[
   ['job-queue', 'never uses it', serves, { idle: 0, loaded: 0, after: 0 }, /^unknown .*, but job_queue was not tested/],
   ['job-queue', 'fails without it, but also polls it', {}, polled, /^pass requests recovered/],
   ['db', 'leaves it to a worker', { ...serves, connections: { spare: 0 } }, used, /^pass .*after db returned/],
-  ['db', 'only polls it', serves, polled, /^unknown .*, but db was not tested/],
+  ['db', 'only polls it', { ...serves, connections: { spare: 0 } }, polled, /^pass .*after db returned/],
   ['db', 'keeps every connection busy', { connections: { spare: 0 } }, used, /^unknown every connection was busy/],
 ]
 for (const [store, behavior, model, traffic, expected] of verdicts)

@@ -141,6 +141,17 @@ export class DependencyMap {
   }
 
   /**
+   * Whether the traffic is about the same with and without the load.
+   * @param baseline the time under load before the first fault
+   */
+  isOnlyPolled(edges: readonly Edge[], baseline: Span): boolean {
+    const idle = this.idleRateOf(edges, baseline.fromMs)
+    const loaded = meanOf(readingsOf(edges, 'replies', baseline))
+    // An idle rate far above the rate under load was not measured while the stack was idle.
+    return loaded < policy.loadedFactor * idle && idle < policy.loadedFactor * loaded
+  }
+
+  /**
    * The services that call or answer steadily, such as a scheduler and its store. Servers that only talk to other
    * servers, as in replication, do no work for anyone.
    */

@@ -1,7 +1,7 @@
 // Finds the services that are in use, and so the faults that have tested something.
 import { loadClients } from '#schema/record/traffic.ts'
 import { twinOf } from '#schema/topology/second-region.ts'
-import { DependencyMap, edgesOf } from './dependencies.ts'
+import { DependencyMap, edgesOf, totalOf } from './dependencies.ts'
 import { disturbanceOf, type ServiceRecord } from './symptom.ts'
 
 /**
@@ -58,6 +58,17 @@ export function isExercised(record: ServiceRecord, name: string): boolean | null
   }))
   const idle = findUnexercised({ ...record, evidence: { ...record.evidence, traffic: withoutReplication } })
   return idle && !idle.includes(name)
+}
+
+/** Whether the load adds nothing to the traffic of any of a store's callers. The traffic must have been counted. */
+export function isOnlyPolled(record: ServiceRecord, store: string): boolean {
+  const { services, observed } = record.evidence.services!
+  const map = new DependencyMap(services, record.evidence.traffic ?? [])
+  const baseline = { ...observed, toMs: disturbanceOf(record)?.fromMs ?? observed.toMs }
+  const edges = map.edges.filter(({ caller, callee }) => callee === store && caller !== loadClients)
+  const byCaller = [...Map.groupBy(edges, ({ caller }) => caller).values()]
+  const active = byCaller.filter((own) => totalOf(own, 'replies', baseline) > 0)
+  return active.length > 0 && active.every((own) => map.isOnlyPolled(own, baseline))
 }
 
 /** The services through which the load reaches a store. */

@@ -1,5 +1,5 @@
 // Finds the periods in which a primary was ready, but rejected statements that had worked before. Such an outage may end
-// by itself, as when the load uses up the IDs of the restored rows, but its length then grows with the data.
+// without a repair, as when the load uses up the IDs of the restored rows, but its length then grows with the data.
 import { availableNsOf } from '#schema/journal/journal.ts'
 import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import { templateOf } from '#schema/record/log-template.ts'

@@ -1,6 +1,6 @@
 // How an app recovered from each emulated database failover, and from each other fault that the plan waits out.
 import { hasBacklog } from '#judge/measure/services/backlog.ts'
-import { isExercised } from '#judge/measure/services/exercised.ts'
+import { isExercised, isOnlyPolled } from '#judge/measure/services/exercised.ts'
 import { isOfDatabase, isOfOptionalStores, isOfSoleDatabase, nameOfStore } from '#schema/faults/database-failover.ts'
 import { isNamedRequest } from '#schema/load/http-template.ts'
 import type { FaultRecord } from '#schema/journal/journal.ts'
@@ -284,7 +284,9 @@ function findTrafficDoubt({ context }: Drill, fault: FaultRecord): string | null
   const store = fault.store!.service
   const isReached = isExercised(context.record, store)
   if (isReached === null) return `the traffic to ${store} could not be counted`
-  if (isReached) return null
+  // Polling shows that a store is in use, but not that the requests which need it can do without it.
+  const needsRequests = fault.store!.isOptional
+  if (isReached && !(needsRequests && isOnlyPolled(context.record, store))) return null
   return `${store} was not tested: the workload does not reach it; add a request that does, or remove it from "dependencies"`
 }
 
