@@ -28,16 +28,16 @@ const kindOf = (file: string): string => /^test\/(?:long\/)?(integration|e2e)\//
 
 /** The unit tests that generate many cases. They take most of the unit tests' time. */
 export const generatesCases = (file: string): boolean =>
-  /^test\/(property|consistency)\/|(\.property|checker-agreement|earned-pass|one-recovery|sample-stages|\/mutations|\/simulator|fuzz\/(schedule|plan)|soak\/generate)\.test\.ts$/.test(
+  /^test\/(property|consistency)\/|(\.property|checker-agreement|earned-pass|one-recovery|sample-stages|\/mutations|\/simulator|fuzz\/schedule|soak\/generate)\.test\.ts$/.test(
     file,
   )
 
-/** The unit tests in these folders start many programs, or simulate long runs. */
-const slowUnitFolders = /^test\/(project|runner|simulate)\//
+/** These unit tests start many programs, or simulate long runs. A drill among them would stall in the background. */
+const slowUnitTests = /^test\/(project|runner|simulate)\/|\/fuzz\/plan\.test\.ts$/
 
 function isQuick(file: string): boolean {
   if (kindOf(file) !== 'unit') return file.startsWith('test/e2e/active-passive/')
-  return !isLong(file) && !generatesCases(file) && !slowUnitFolders.test(file)
+  return !isLong(file) && !generatesCases(file) && !slowUnitTests.test(file)
 }
 
 const suites = new Map<string, (file: string) => boolean>([
