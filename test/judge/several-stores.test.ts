@@ -184,7 +184,7 @@ const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[
   ['job-queue', 'never uses it', serves, { idle: 0, loaded: 0, after: 0 }, /^unknown .*, but job_queue was not tested/],
   ['job-queue', 'fails without it, but also polls it', {}, polled, /^pass requests recovered/],
   ['db', 'leaves it to a worker', { ...serves, connections: { spare: 0 } }, used, /^pass .*after db returned/],
-  ['db', 'only polls it', { ...serves, connections: { spare: 0 } }, polled, /^pass .*after db returned/],
+  ['db', 'only polls it', serves, polled, /^unknown .*, but db was not tested/],
   ['db', 'keeps every connection busy', { connections: { spare: 0 } }, used, /^unknown every connection was busy/],
 ]
 for (const [store, behavior, model, traffic, expected] of verdicts)

@@ -109,7 +109,7 @@ export class DependencyMap {
   get workers(): readonly string[] {
     const names = [...this.#services.keys()]
     const stores = names.filter((name) => this.isStore(name))
-    const called = connectedTo([loadClients], names, (caller, callee) => this.between([caller], [callee]).length > 0)
+    const { called } = this
     return names
       .filter((name) => !stores.includes(name) && this.between([name], stores).length > 0)
       .filter((name) => !this.peersOf(name).some((peer) => called.includes(peer)))
@@ -138,6 +138,12 @@ export class DependencyMap {
   idleRateOf(edges: readonly Edge[], loadFromMs: number): number {
     const idle = this.idleReadingsOf(edges, loadFromMs)
     return Math.min(meanOf(idle.slice(-2)), meanOf(idle.slice(-4, -2)))
+  }
+
+  /** The load clients, and the services that they call directly or through others. */
+  get called(): readonly string[] {
+    const names = [...this.#services.keys()]
+    return connectedTo([loadClients], names, (caller, callee) => this.between([caller], [callee]).length > 0)
   }
 
   /**

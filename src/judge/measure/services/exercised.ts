@@ -1,7 +1,7 @@
 // Finds the services that are in use, and so the faults that have tested something.
 import { loadClients } from '#schema/record/traffic.ts'
 import { twinOf } from '#schema/topology/second-region.ts'
-import { DependencyMap, edgesOf, totalOf } from './dependencies.ts'
+import { DependencyMap, type Edge, edgesOf, totalOf } from './dependencies.ts'
 import { disturbanceOf, type ServiceRecord } from './symptom.ts'
 
 /**
@@ -60,7 +60,11 @@ export function isExercised(record: ServiceRecord, name: string): boolean | null
   return idle && !idle.includes(name)
 }
 
-/** Whether the load adds nothing to the traffic of any of a store's callers. The traffic must have been counted. */
+/**
+ * Whether a service is only polled, by callers that serve the load, as in a health check. Its failure then says nothing
+ * about the requests that need it. A scheduler serves no requests, so its traffic is its work. The traffic must have
+ * been counted.
+ */
 export function isOnlyPolled(record: ServiceRecord, store: string): boolean {
   const { services, observed } = record.evidence.services!
   const map = new DependencyMap(services, record.evidence.traffic ?? [])
@@ -68,7 +72,9 @@ export function isOnlyPolled(record: ServiceRecord, store: string): boolean {
   const edges = map.edges.filter(({ caller, callee }) => callee === store && caller !== loadClients)
   const byCaller = [...Map.groupBy(edges, ({ caller }) => caller).values()]
   const active = byCaller.filter((own) => totalOf(own, 'replies', baseline) > 0)
-  return active.length > 0 && active.every((own) => map.isOnlyPolled(own, baseline))
+  const isHealthCheck = (own: readonly Edge[]): boolean =>
+    map.called.includes(own[0]!.caller) && !map.isStore(own[0]!.caller) && map.isOnlyPolled(own, baseline)
+  return active.length > 0 && active.every(isHealthCheck)
 }
 
 /** The services through which the load reaches a store. */

@@ -284,9 +284,7 @@ function findTrafficDoubt({ context }: Drill, fault: FaultRecord): string | null
   const store = fault.store!.service
   const isReached = isExercised(context.record, store)
   if (isReached === null) return `the traffic to ${store} could not be counted`
-  // Polling shows that a store is in use, but not that the requests which need it can do without it.
-  const needsRequests = fault.store!.isOptional
-  if (isReached && !(needsRequests && isOnlyPolled(context.record, store))) return null
+  if (isReached && !isOnlyPolled(context.record, store)) return null
   return `${store} was not tested: the workload does not reach it; add a request that does, or remove it from "dependencies"`
 }
 
