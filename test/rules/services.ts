@@ -355,8 +355,8 @@ export const serviceExamples: Examples = {
       'standby',
     ),
     isUnknown(
-      'another program on the same port gets only connections',
-      killing('mail', application({ 'web>prices': steady, 'web>mail': never })),
+      'another program on the same port is only checked',
+      killing('mail', application({ 'web>prices': steady, 'web>mail': () => 1 })),
       'no request used mail',
     ),
     passes(

@@ -102,10 +102,19 @@ export function findBusyWorkers(record: ServiceRecord): readonly string[] {
  * busy one. The replicas of a busy service count as exercised.
  */
 export function findUnused(record: ServiceRecord): readonly string[] | null {
-  const idle = findUnexercised(record)
-  if (idle === null) return null
+  const unexercised = findUnexercised(record)
+  if (unexercised === null) return null
   const { services } = record.evidence.services!
-  const edges = edgesOf(record.evidence.traffic ?? [])
+  const map = new DependencyMap(services, record.evidence.traffic ?? [])
+  const { edges } = map
+  const onlyAnswersChecks = (name: string): boolean =>
+    edges.every(({ caller }) => caller !== name) &&
+    map.between([loadClients], [name]).length === 0 &&
+    isOnlyPolled(record, name)
+  // Steady traffic to a store or a coordinator is work, such as waiting for jobs or renewing a lease.
+  const backends = services.filter(({ product }) => product === undefined).map(({ name }) => name)
+  const checked = backends.filter((name) => map.peersOf(name).every(onlyAnswersChecks))
+  const idle = [...unexercised, ...checked]
   const programOf = (name: string): string => services.find((service) => service.name === name)?.copyOf ?? name
   const busy = edges.filter(({ callee }) => !idle.includes(callee))
   const isSpareBackend = (name: string): boolean =>
